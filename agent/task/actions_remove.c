@@ -18,6 +18,7 @@
 #include "agent/prepare/volumes.h"
 #include "agent/task/actions.h"
 #include "agent/task/vm_startup.h"
+#include "agent/task/vm_suspension.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -231,6 +232,7 @@ void actions_release(struct task *t) {
     hooks_end(t);
     docker_socket_close(t);
     vm_startup_unwatch(t);
+    vm_suspension_unwatch(t);
     list_del(&t->parts.untold);
     prepared_free(steal_ptr(&t->parts.prepared));
     fd_close(&t->parts.sockets);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "copy.h"
+#include "idle.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
@@ -132,7 +133,15 @@ static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec 
     return r < 0 ? run_send_failed(&g->line, number, -r, "exec", err.text) : 0;
 }
 
-/* --- snapshots --- */
+/* --- snapshots and suspension --- */
+
+static int report_idle(struct guest *g) {
+    const struct run *first = find(g, 0);
+    Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
+    m.what_case = ORLOP__GUEST_UP__WHAT_IDLE;
+    m.idle = first && idle_check(&g->workload, first->process.pid);
+    return run_send(&g->line, &m);
+}
 
 static int stand_still(struct guest *g) {
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
@@ -176,6 +185,7 @@ static int take(struct guest *g, const Orlop__GuestDown *m, struct arena *a, str
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet(g);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(g, m->start, a);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return stand_still(g);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE) return report_idle(g);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(g, m->resume);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(g, m->process, m->exec);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW) return g->ops->renew(m->renew, err);

@@ -7,11 +7,15 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "nbd.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/sys.h"
 #include "sandbox.h"
+#include "suspend.h"
 #include "template.h"
 #include "vm.h"
 
@@ -19,6 +23,11 @@ enum { OURS, THEIRS };
 
 struct pairs {
     int control[2], monitor[2], console[2], errors[2], status[2];
+};
+
+struct disks {
+    uint64_t largest;        /* size of the largest writable disk */
+    int nbd[VM_DEVICES_MAX]; /* the socket that QEMU gets instead of the file, or -1 */
 };
 
 static void close_pairs(struct pairs *p, int side) {
@@ -52,18 +61,20 @@ static int keep(int fd) {
     return fcntl(fd, F_SETFD, 0) < 0 ? -errno : 0;
 }
 
-static int keep_order(const Orlop__VmOrder *o) {
+static int keep_order(const Orlop__VmOrder *o, const struct disks *d) {
     int r = keep(o->fd_kernel);
     if (r == 0) r = keep(o->fd_initrd);
-    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = keep(o->disks[i]->fd);
+    for (size_t i = 0; r == 0 && i < o->n_disks; i++)
+        r = keep(d->nbd[i] >= 0 ? d->nbd[i] : o->disks[i]->fd);
     for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = keep(o->taps[i]->fd);
     return r;
 }
 
 /* All descriptors are CLOEXEC (main.c): the monitor gets what is named here. */
-static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, int memory, struct err *err) {
+static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, const struct disks *d,
+                     int memory, struct err *err) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    int r = null < 0 ? -errno : keep_order(o);
+    int r = null < 0 ? -errno : keep_order(o, d);
     if (r == 0) r = keep(p->control[THEIRS]);
     if (r == 0) r = keep(p->monitor[THEIRS]);
     if (r == 0) r = keep(p->console[THEIRS]);
@@ -74,32 +85,62 @@ static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, int memory,
     return r < 0 ? err_set(err, r, "cannot pass descriptors to QEMU") : 0;
 }
 
-/* Disks are all the files that the monitor writes to: it maps its memory, and its state goes through a socket. */
-static int find_largest_disk(const Orlop__VmOrder *o, uint64_t *ret, struct err *err) {
-    *ret = 0;
+/* --- disks --- */
+
+_Noreturn static void become_server(int socket, int file, uint64_t size) {
+    bool ready = dup2(socket, 0) == 0 && dup2(file, 1) == 1 && sys_close_range(2, ~0U, 0) == 0 &&
+                 vm_sandbox_enter(&(struct vm_sandbox_options){.file_bytes = size}, NULL) == 0;
+    _exit(ready && nbd_serve(0, 1, size) == 0 ? 0 : VM_EXIT_FAILED);
+}
+
+static int start_server(int file, uint64_t size, pid_t *ret, int *ret_socket) {
+    int pair[2], r = open_pair(pair, 0);
+    if (r < 0) return r;
+    auto_fd int server = pair[OURS];
+    auto_fd int client = pair[THEIRS];
+    pid_t pid = fork();
+    if (pid < 0) return -errno;
+    if (pid == 0) become_server(server, file, size);
+    *ret = pid;
+    *ret_socket = steal_fd(&client);
+    return 0;
+}
+
+/* Disks are the only files that QEMU writes: it maps its memory, and its state goes through a socket. */
+static int prepare_disks(const Orlop__VmOrder *o, struct disks *d, struct launched *l,
+                         struct err *err) {
+    uint64_t sizes[VM_DEVICES_MAX] = {0};
     for (size_t i = 0; i < o->n_disks; i++) {
         struct stat st;
         if (o->disks[i]->read_only) continue;
         if (fstat(o->disks[i]->fd, &st) < 0)
             return err_set(err, -errno, "cannot inspect the disks");
-        if ((uint64_t) st.st_size > *ret) *ret = (uint64_t) st.st_size;
+        sizes[i] = (uint64_t) st.st_size;
+        if (sizes[i] > d->largest) d->largest = sizes[i];
+    }
+    for (size_t i = 0; o->fixed_disk_sizes && i < o->n_disks; i++) {
+        if (o->disks[i]->read_only || sizes[i] == d->largest) continue;
+        int r = start_server(o->disks[i]->fd, sizes[i], &l->servers[i], &d->nbd[i]);
+        if (r < 0) return err_set(err, r, "cannot start a disk server");
     }
     return 0;
 }
 
+/* --- QEMU --- */
+
 _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], const struct pairs *p,
-                             const Orlop__VmOrder *o, int memory) {
+                             const Orlop__VmOrder *o, const struct disks *d, int memory) {
     struct err err = {0};
-    uint64_t file_bytes = 0;
+    const struct vm_sandbox_options sandbox = {.writable = !o->emulated || memory >= 0,
+                                               .taps_in_use = suspend_is_resuming(o),
+                                               .file_bytes = d->largest};
     sigset_t none;
     sigemptyset(&none);
-    int r = hand_over(p, o, memory, &err);
-    if (r == 0) r = find_largest_disk(o, &file_bytes, &err);
+    int r = hand_over(p, o, d, memory, &err);
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         r = err_set(&err, -errno, "cannot set the parent-death signal");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
-    if (r == 0)
-        r = vm_sandbox_exec(vmm->program, argv, !o->emulated || memory >= 0, file_bytes, &err);
+    if (r == 0) r = vm_sandbox_exec(vmm->program, argv, &sandbox, &err);
     err.code = r;
     (void) !write(p->status[THEIRS], &err, sizeof err);
     _exit(VM_EXIT_FAILED);
@@ -121,27 +162,57 @@ int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launch
     struct strv argv = {0};
     int r = open_pairs(&p, err);
     if (r < 0) return r;
-    int got = -1;
-    r = template_memory(order, &got, err);
-    auto_fd int memory = got;
-    const struct vmm_ends ends = {p.control[THEIRS], p.monitor[THEIRS], p.console[THEIRS], memory};
+    struct launched l = {.memory = -1};
+    struct disks d = {0};
+    for (size_t i = 0; i < array_len(d.nbd); i++) d.nbd[i] = -1;
+    r = prepare_disks(order, &d, &l, err);
+    if (r == 0) r = template_memory(order, &l.memory, err);
+    const struct vmm_ends ends = {p.control[THEIRS], p.monitor[THEIRS], p.console[THEIRS], l.memory,
+                                  d.nbd};
     if (r == 0) {
         r = vmm->arguments(order, &ends, &argv);
         if (r < 0) err_set(err, r, "cannot build QEMU's arguments");
     }
     pid_t pid = r < 0 ? r : fork();
-    if (pid == 0) become(vmm, argv.v, &p, order, memory);
+    if (pid == 0) become(vmm, argv.v, &p, order, &d, l.memory);
     if (pid < 0 && r == 0) r = err_set(err, -errno, "cannot fork");
     strv_fini(&argv);
     close_pairs(&p, THEIRS);
+    for (size_t i = 0; i < array_len(d.nbd); i++) fd_close(&d.nbd[i]);
     if (r == 0) r = wait_for_exec(p.status[OURS], err);
-    if (r == 0)
-        *ret = (struct launched){pid,
-                                 steal_fd(&p.control[OURS]),
-                                 steal_fd(&p.monitor[OURS]),
-                                 steal_fd(&p.console[OURS]),
-                                 steal_fd(&p.errors[OURS]),
-                                 steal_fd(&memory)};
+    l.pid = pid > 0 ? pid : 0;
+    l.control = steal_fd(&p.control[OURS]);
+    l.monitor = steal_fd(&p.monitor[OURS]);
+    l.console = steal_fd(&p.console[OURS]);
+    l.errors = steal_fd(&p.errors[OURS]);
     close_pairs(&p, OURS);
+    if (r == 0)
+        *ret = l;
+    else
+        launch_stop(&l);
     return r;
+}
+
+static void stop_child(pid_t *pid) {
+    if (*pid > 0 && kill(*pid, SIGKILL) == 0) (void) waitpid(*pid, NULL, 0);
+    *pid = 0;
+}
+
+void launch_stop(struct launched *l) {
+    stop_child(&l->pid);
+    for (size_t i = 0; i < array_len(l->servers); i++) stop_child(&l->servers[i]);
+    fd_close(&l->control);
+    fd_close(&l->monitor);
+    fd_close(&l->console);
+    fd_close(&l->errors);
+    fd_close(&l->memory);
+}
+
+bool launch_forget_server(struct launched *l, pid_t pid) {
+    for (size_t i = 0; i < array_len(l->servers); i++)
+        if (l->servers[i] == pid) {
+            l->servers[i] = 0;
+            return true;
+        }
+    return false;
 }

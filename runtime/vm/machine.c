@@ -3,7 +3,7 @@
  *      |                  |failed               |                  |
  *      +------------------+--- monitor ended, out of time, a lie --+---> GONE
  *
- * One that was saved begins with STARTING.
+ * A VM from a snapshot begins with STARTING. A suspended VM stays RUNNING (suspend.h).
  * When the guest says that the workload has ended, all that it wrote is written, and the monitor is killed.
  * What ends a machine before that is a failure, and the first one is what is told. */
 #include "machine.h"
@@ -28,6 +28,7 @@
 #include "renew.h"
 #include "runtime/keeper/outq.h"
 #include "spec.h"
+#include "suspend.h"
 #include "tail.h"
 #include "template.h"
 #include "vm.h"
@@ -61,6 +62,9 @@ struct machine {
     int code;    /* to end with */
     char why[ERR_TEXT_MAX];
     Orlop__VmReport report;
+    struct suspend suspend;
+    bool idle; /* the guest has confirmed it in this loop iteration */
+    struct err suspend_error;
 };
 
 /* --- how it went --- */
@@ -82,6 +86,24 @@ static void enter(struct machine *m, enum phase next) {
 
 static void kill_monitor(struct machine *m) {
     if (m->process.pid > 0) (void) kill(m->process.pid, SIGKILL); /* it may be ending */
+}
+
+/* These two replace the control socket, but keep the session with the guest. */
+static int start_monitor(struct machine *m, const Orlop__VmOrder *spec, struct err *err) {
+    int r = launch(m->vmm, spec, &m->process, err);
+    if (r < 0) return r;
+    m->monitor = (struct vmm_monitor){.fd = steal_fd(&m->process.monitor)};
+    buf_init(&m->monitor.in, VMM_LINE_MAX);
+    guest_channel_init(&m->link.channel, steal_fd(&m->process.control), GUEST_UP_MAX);
+    return 0;
+}
+
+static void stop_monitor(struct machine *m) {
+    launch_stop(&m->process);
+    fd_close(&m->monitor.fd);
+    buf_fini(&m->monitor.in);
+    link_fini(&m->link);
+    m->errors.n = 0;
 }
 
 /* The guest does not keep to the rules, or not to time. */
@@ -120,6 +142,16 @@ static bool read_tail(int *fd, struct tail *t) {
     return n > 0;
 }
 
+/* A QEMU that cannot load a state prints the reason and exits. */
+static void explain_load_failure(struct machine *m, int error, struct err *err) {
+    char said[ERR_TEXT_MAX];
+    while (read_tail(&m->process.errors, &m->errors)) {
+    }
+    tail_line(&m->errors, said);
+    if (*said || !*err->text)
+        err_say(err, error, "its memory cannot be loaded: %s", *said ? said : err_text(error));
+}
+
 static void hear_monitor(struct machine *m) {
     struct err err = {0};
     int r = m->monitor.fd < 0 ? 0 : m->vmm->hear(&m->monitor, &err);
@@ -149,7 +181,10 @@ static void monitor_ended(struct machine *m, int wait_status) {
 static void reap(struct machine *m) {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
-        if (pid == m->process.pid) monitor_ended(m, status);
+        if (pid == m->process.pid)
+            monitor_ended(m, status);
+        else if (launch_forget_server(&m->process, pid) && status != 0)
+            give_up(m, EIO, "the server of one of its disks failed");
 }
 
 /* --- the guest --- */
@@ -243,6 +278,10 @@ static int take_frame(struct machine *m, struct err *err) {
     if (r == 1) {
         int e = guest_session_up(&m->link.session, u, err);
         if (e == 0 && u->what_case == ORLOP__GUEST_UP__WHAT_STILL) m->frozen = u->still;
+        if (e == 0 && u->what_case == ORLOP__GUEST_UP__WHAT_IDLE) {
+            m->idle = u->idle;
+            if (!u->idle) suspend_note_activity(&m->suspend);
+        }
         if (e == 0) e = u->process ? execs_take(&m->execs, u, err) : take_of_workload(m, u, err);
         if (e < 0) r = e;
     }
@@ -270,6 +309,7 @@ static int pass_signal(struct machine *m, int sig, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_SIGNAL;
     d.signal = (uint32_t) (sig == VM_SIGNAL_KILL ? SIGKILL : sig);
+    suspend_note_signal(&m->suspend, sig);
     if (m->phase >= RUNNING) return m->phase == RUNNING ? link_send(&m->link, &d, err) : 0;
     /* Nothing of the workload has run: the machine is what ends. */
     if (sig != SIGTERM && sig != SIGINT && sig != SIGQUIT && sig != VM_SIGNAL_KILL) return 0;
@@ -286,7 +326,9 @@ static int hear_signals(struct machine *m, struct err *err) {
         int sig = (int) s.ssi_signo;
         if (sig == SIGCHLD) reap(m); /* a user's and the monitor's may have become one */
         if (sig == SIGCHLD && s.ssi_code != SI_USER) continue;
-        if (sig == SIGWINCH && m->order->start->spec->tty)
+        if (sig == SIGIO && s.ssi_code == SI_KERNEL)
+            suspend_note_packet(&m->suspend);
+        else if (sig == SIGWINCH && m->order->start->spec->tty)
             r = m->phase == RUNNING ? tell_size(m, err) : 0;
         else if (sig != SIGPIPE || (pid_t) s.ssi_pid != getpid()) /* that was a write of ours */
             r = pass_signal(m, sig, err);
@@ -307,15 +349,15 @@ static void answer_asker(int asker, int code, const struct err *why) {
 }
 
 /* Until nothing is on its way between us and the guest: a frame that the snapshot had a half of could never be read.
- * 1: it stands still; 0: it does not, or ASKER has gone; a failure is the guest's. */
-static int bring_to_stand(struct machine *m, int asker, struct err *err) {
+ * 1: it stands still; 0: it does not, or CANCEL is readable; a failure is the guest's. */
+static int bring_to_stand(struct machine *m, int cancel, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_STILL;
     d.still = true;
     int r = link_send(&m->link, &d, err);
     while (r == 0 && m->link.session.stills && m->phase == RUNNING) {
         struct watches w = {.n = 0};
-        watch(&w, asker, POLLRDHUP);
+        watch(&w, cancel, POLLIN);
         link_watch(&m->link, &w);
         (void) poll(w.fds, w.n, -1); /* all is tried anyway */
         if (w.fds[0].revents) return 0;
@@ -332,6 +374,12 @@ static void await_asker(int asker) {
     }
 }
 
+/* The loop reports a QEMU that has exited. One that is blocked on a disk executes the command later. */
+static int unpause(struct machine *m, struct err *err) {
+    int r = m->vmm->go_on(&m->monitor, err);
+    return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
+}
+
 /* A failure is the machine's: it does not go on. */
 static int save_for(struct machine *m, int asker, struct err *err) {
     const struct saved_machine saved = as_saved(m);
@@ -345,9 +393,7 @@ static int save_for(struct machine *m, int asker, struct err *err) {
     if (!asked) return 0;
     answer_asker(asker, r, &why);
     if (r == 0) await_asker(asker);
-    r = m->vmm->go_on(&m->monitor, err);
-    /* How the monitor ended is heard soon; one that waits for a disk has the command, and gets to it. */
-    return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
+    return unpause(m, err);
 }
 
 static int serve_asker(struct machine *m, struct err *err) {
@@ -360,6 +406,70 @@ static int serve_asker(struct machine *m, struct err *err) {
     return r < 0 || m->phase != RUNNING ? r : tell_time(m, err); /* and so it goes on */
 }
 
+/* --- suspension (suspend.h). The loop does not run meanwhile --- */
+
+static void report_suspension(struct machine *m, bool suspending, bool suspended) {
+    m->report.suspending = suspending;
+    m->report.suspended = suspended;
+    m->report.suspend_error = m->suspend_error.text;
+    vm_spec_report(m->order->fd_report, &m->report);
+}
+
+static int sleep_and_reload(struct machine *m, int wakeup, struct err *err) {
+    Orlop__VmSaved files;
+    const Orlop__VmOrder spec = suspend_resume_spec(&m->suspend, &files);
+    stop_monitor(m);
+    m->suspend_error = (struct err){0};
+    report_suspension(m, false, true);
+    suspend_sleep(wakeup);
+    int r = start_monitor(m, &spec, err);
+    const struct saved_machine saved = as_saved(m);
+    if (r == 0) r = suspend_load(&saved, err);
+    if (r == 0) return 0;
+    explain_load_failure(m, r, err);
+    return err_wrap(err, r, "cannot resume the suspended micro-VM");
+}
+
+/* A failed save is only reported: the VM keeps running. */
+static int suspend_frozen(struct machine *m, int wakeup, struct err *err) {
+    const struct saved_machine saved = as_saved(m);
+    struct err why = {0};
+    report_suspension(m, true, false);
+    int r = suspend_save(&m->suspend, &saved, wakeup, &why);
+    if (r < 0 && r != -ECANCELED) m->suspend_error = why;
+    r = r < 0 ? 0 : sleep_and_reload(m, wakeup, err);
+    return r < 0 ? r : unpause(m, err);
+}
+
+static int suspend_until_needed(struct machine *m, struct err *err) {
+    struct watches w = {.n = 0};
+    watch(&w, m->signals, POLLIN);
+    watch(&w, m->saves, POLLIN);
+    execs_watch(&m->execs, &m->link, &w);
+    link_watch_relay(&m->link, &m->workload, &w);
+    auto_fd int wakeup = suspend_open_wakeup(&m->suspend, &w, &m->suspend_error);
+    int r = wakeup < 0 ? 0 : bring_to_stand(m, wakeup, err);
+    relay_write(&m->workload);
+    if (r == 1) r = relay_done(&m->workload) ? suspend_frozen(m, wakeup, err) : 0;
+    if (r < 0 || m->phase != RUNNING) return r;
+    report_suspension(m, false, false);
+    suspend_note_packet(&m->suspend);
+    (void) suspend_turn(&m->suspend); /* sets the timer */
+    return tell_time(m, err);         /* also thaws the workload */
+}
+
+static int suspend_if_idle(struct machine *m, struct err *err) {
+    Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
+    bool confirmed = m->idle;
+    if (m->link.used) suspend_note_activity(&m->suspend);
+    m->idle = m->link.used = false;
+    if (!suspend_turn(&m->suspend) || m->execs.n || !relay_done(&m->workload)) return 0;
+    if (confirmed) return suspend_until_needed(m, err);
+    d.what_case = ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE;
+    d.check_idle = true;
+    return m->link.session.checking_idle ? 0 : link_send(&m->link, &d, err);
+}
+
 /* --- the loop --- */
 
 static int turn(struct machine *m, struct err *err) {
@@ -369,6 +479,7 @@ static int turn(struct machine *m, struct err *err) {
     if (r == 0) r = serve_asker(m, err);
     if (r == 0) r = link_relay(&m->link, &m->workload, err);
     if (r == 0) r = execs_turn(&m->execs, &m->link, err);
+    if (r == 0 && m->phase == RUNNING) r = suspend_if_idle(m, err);
     return r < 0 ? r : flush(m);
 }
 
@@ -379,7 +490,8 @@ static bool is_over(const struct machine *m) {
 /* What has hung up is closed, and so not waited for. */
 static void wait_for_work(const struct machine *m) {
     struct watches w = {.n = 0};
-    int64_t left = m->deadline_ms - clock_mono_ms();
+    int64_t timer = m->phase == RUNNING ? m->suspend.timer_ms : 0;
+    int64_t left = (timer && timer < m->deadline_ms ? timer : m->deadline_ms) - clock_mono_ms();
     watch(&w, m->signals, POLLIN);
     watch(&w, m->phase == RUNNING ? m->saves : -1, POLLIN);
     watch(&w, m->monitor.fd, POLLIN);
@@ -438,23 +550,6 @@ static void make_raw(const Orlop__VmOrder *order) {
     (void) tcsetattr(0, TCSANOW, &t); /* else lines look odd */
 }
 
-static void take_ends(struct machine *m) {
-    m->monitor = (struct vmm_monitor){.fd = steal_fd(&m->process.monitor)};
-    buf_init(&m->monitor.in, VMM_LINE_MAX);
-    link_init(&m->link, steal_fd(&m->process.control));
-}
-
-static void drop_ends(struct machine *m) {
-    kill_monitor(m);
-    if (m->process.pid > 0) (void) waitpid(m->process.pid, NULL, 0);
-    fd_close(&m->monitor.fd);
-    buf_fini(&m->monitor.in);
-    link_fini(&m->link);
-    fd_close(&m->process.console);
-    fd_close(&m->process.errors);
-    fd_close(&m->process.memory);
-}
-
 /* Its hello was heard by somebody else. */
 static int wake_copy(struct machine *m, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
@@ -464,17 +559,11 @@ static int wake_copy(struct machine *m, struct err *err) {
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
-/* A monitor that cannot load a state says why, and ends. */
 static int wake_saved(struct machine *m, struct err *err) {
     const struct saved_machine saved = as_saved(m);
-    char said[ERR_TEXT_MAX];
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     int r = vm_checkpoint_load(&saved, err);
-    while (r < 0 && read_tail(&m->process.errors, &m->errors)) {
-    }
-    tail_line(&m->errors, said);
-    if (r < 0 && r != -ESTALE && (*said || !*err->text))
-        err_say(err, r, "its memory cannot be loaded: %s", *said ? said : err_text(r));
+    if (r < 0 && r != -ESTALE) explain_load_failure(m, r, err);
     if (r < 0) return r;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_RESUME;
     d.resume = m->order->start;
@@ -486,9 +575,9 @@ static int wake_saved(struct machine *m, struct err *err) {
 static int begin(struct machine *m, struct err *err) {
     const Orlop__VmTemplate *t = m->order->template_;
     m->copy = t && !t->make;
-    int r = launch(m->vmm, m->order, &m->process, err);
+    link_init(&m->link, -1);
+    int r = start_monitor(m, m->order, err);
     if (r < 0) return r;
-    take_ends(m);
     enter(m, BOOTING);
     return m->order->saved ? wake_saved(m, err) : m->copy ? wake_copy(m, err) : 0;
 }
@@ -497,7 +586,7 @@ static int begin(struct machine *m, struct err *err) {
  * its workload. So is what does not go on as it was saved: its disks are as after a power cut. */
 static int boot_instead(struct machine *m, struct err *err) {
     static Orlop__VmOrder cold;
-    drop_ends(m);
+    stop_monitor(m);
     if (m->copy) template_invalidate(m->order->template_);
     close_origin(m->order);
     cold = *m->order;
@@ -529,7 +618,8 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
     struct err err = {0};
     m = (struct machine){.vmm = vmm,
                          .order = order,
-                         .process = {0, -1, -1, -1, -1, -1},
+                         .process = {0, -1, -1, -1, -1, -1, {0}},
+                         .suspend = {.order = order},
                          .monitor = {.fd = -1},
                          .link = {.channel = {.fd = -1}},
                          .report = ORLOP__VM_REPORT__INIT};

@@ -9,6 +9,7 @@
 #include <linux/seccomp.h>
 #include <sched.h>
 #include <stddef.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -251,6 +252,16 @@ static void allow_ioctls(struct vm_sandbox *c) {
     answer(c, SECCOMP_RET_ALLOW);
 }
 
+/* A starting QEMU resets a tap's header size, and reads one packet before it has loaded the size that the guest
+ * negotiated. That would corrupt the packet that resumes a suspended VM, so the ioctl succeeds without effect. */
+static void keep_tap_header_size(struct vm_sandbox *c) {
+    only_for(c, SYS_ioctl, 4);
+    load_low(c, 1);
+    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, TUNSETVNETHDRSZ, 0, 1));
+    answer(c, SECCOMP_RET_ERRNO | 0);
+    load(c, offsetof(struct seccomp_data, nr));
+}
+
 static void allow_own_settings(struct vm_sandbox *c) {
     static const uint32_t options[] = {PR_SET_NAME, PR_GET_NAME, PR_SET_TIMERSLACK, PR_MCE_KILL,
                                        PR_CAPBSET_READ};
@@ -272,10 +283,11 @@ static void allow_exec(struct vm_sandbox *c, const struct vm_sandbox_key *key) {
     answer(c, DENY);
 }
 
-void vm_sandbox_make(struct vm_sandbox *c, pid_t self, bool writable,
-                     const struct vm_sandbox_key *key) {
+/* SELF is the only process that may be signalled. */
+static void build_filter(struct vm_sandbox *c, pid_t self, const struct vm_sandbox_options *o,
+                         const struct vm_sandbox_key *key) {
     const uint32_t changes =
-        O_CREAT | O_TRUNC | O_APPEND | (O_TMPFILE & ~O_DIRECTORY) | (writable ? 0 : O_ACCMODE);
+        O_CREAT | O_TRUNC | O_APPEND | (O_TMPFILE & ~O_DIRECTORY) | (o->writable ? 0 : O_ACCMODE);
     static const int refused[] = {SYS_socket, SYS_socketpair, SYS_connect, SYS_bind,  SYS_listen,
                                   SYS_accept, SYS_accept4,    SYS_fork,    SYS_vfork, SYS_execveat,
                                   SYS_ptrace, SYS_mount,      SYS_tkill,   SYS_creat};
@@ -294,6 +306,7 @@ void vm_sandbox_make(struct vm_sandbox *c, pid_t self, bool writable,
     allow_bounded_files(c);
     allow_counted_memory(c);
     allow_descriptor_flags(c);
+    if (o->taps_in_use) keep_tap_header_size(c);
     allow_ioctls(c);
     allow_own_settings(c);
     allow_exec(c, key);
@@ -312,20 +325,34 @@ static int limit(uint64_t file_bytes, struct err *err) {
     return 0;
 }
 
-int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
-                    struct err *err) {
-    static struct vm_sandbox cage;
-    static char *const no_environment[] = {NULL};
-    struct vm_sandbox_key key;
-    int r = limit(file_bytes, err);
+static int enter(const struct vm_sandbox_options *o, struct vm_sandbox_key *ret, struct err *err) {
+    static struct vm_sandbox sandbox;
+    int r = limit(o->file_bytes, err);
     if (r < 0) return r;
-    if (getrandom(&key, sizeof key, 0) != sizeof key)
+    if (getrandom(ret, sizeof *ret, 0) != sizeof *ret)
         return err_set(err, -EIO, "cannot generate random bytes for the QEMU sandbox");
-    vm_sandbox_make(&cage, getpid(), writable, &key);
-    struct sock_fprog filter = {.len = (unsigned short) cage.n, .filter = cage.program};
+    build_filter(&sandbox, getpid(), o, ret);
+    struct sock_fprog filter = {.len = (unsigned short) sandbox.n, .filter = sandbox.program};
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
         syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter) < 0)
         return err_set(err, -errno, "cannot load the seccomp program");
+    explicit_bzero(&sandbox, sizeof sandbox); /* it contains the key */
+    return 0;
+}
+
+int vm_sandbox_enter(const struct vm_sandbox_options *o, struct err *err) {
+    struct vm_sandbox_key key;
+    int r = enter(o, &key, err);
+    explicit_bzero(&key, sizeof key);
+    return r;
+}
+
+int vm_sandbox_exec(const char *program, char *const argv[], const struct vm_sandbox_options *o,
+                    struct err *err) {
+    static char *const no_environment[] = {NULL};
+    struct vm_sandbox_key key = {{0}};
+    int r = enter(o, &key, err);
+    if (r < 0) return r;
     syscall(SYS_execve, program, argv, no_environment, key.words[0], key.words[1], key.words[2]);
     return err_set(err, -errno, "%s", program);
 }

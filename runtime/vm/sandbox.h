@@ -25,14 +25,17 @@ struct vm_sandbox {
     size_t n;
 };
 
-/* For the process SELF, the only one that it may signal. WRITABLE: it opens /dev/kvm, or a template's memory,
- * for writing; what there is else in its root is read-only. */
-void vm_sandbox_make(struct vm_sandbox *c, pid_t self, bool writable,
-                     const struct vm_sandbox_key *key);
+struct vm_sandbox_options {
+    bool writable; /* may open /dev/kvm or the guest's memory for writing; all else is read-only */
+    bool taps_in_use;    /* packets wait in the taps, whose header size must not change */
+    uint64_t file_bytes; /* RLIMIT_FSIZE */
+};
 
-/* Execs PROGRAM in the sandbox, without an environment and with files limited to FILE_BYTES. Returns only on
- * failure. */
-int vm_sandbox_exec(const char *program, char *const argv[], bool writable, uint64_t file_bytes,
+/* Sandboxes the calling process. */
+must_use int vm_sandbox_enter(const struct vm_sandbox_options *o, struct err *err);
+
+/* Execs PROGRAM in the sandbox, without an environment. Returns only on failure. */
+int vm_sandbox_exec(const char *program, char *const argv[], const struct vm_sandbox_options *o,
                     struct err *err);
 
 #endif

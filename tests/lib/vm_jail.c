@@ -5,6 +5,7 @@
  *   (none)         its streams are ours, and so is its exit code
  *   --turns        for bench_turns: a start for each byte that is read
  *   --warm-turns   the same, as copies of a first one
+ *   --resume-turns the same for one copy that is suspended: COMMAND must echo its input
  *   --copies       one that leaves a template, then two copies at once, each with a link; and whether the template is as it was
  *   --accelerator  says which it would be: kvm, tcg */
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <linux/if.h>
 #include <linux/if_tun.h>
 #include <linux/sched.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -45,13 +47,16 @@ enum {
     FD_MEMORY,
     FD_STATE,
     FD_TAP,
+    FD_SUSPEND_STATE,
+    FD_SUSPEND_MEMORY,
     FD__END
 };
 
 static struct {
     char **argv; /* from PROGRAM on */
     int argc;
-    bool emulated, templates, links;
+    bool emulated, templates, links, suspends;
+    int input; /* the workload's if its output is redirected; 0: none */
     struct strv files;
     int fds[FD__END]; /* by their numbers in the jail */
 } vm;
@@ -132,6 +137,12 @@ static int make_order(unsigned number) {
     template.fd_state = FD_STATE;
     template.make = !(fcntl(vm.fds[FD_MEMORY], F_GET_SEALS) & F_SEAL_WRITE);
     if (vm.templates) order.template_ = &template;
+    Orlop__VmSuspend suspend = ORLOP__VM_SUSPEND__INIT;
+    suspend.after_ms = 1;
+    suspend.fd_state = FD_SUSPEND_STATE;
+    suspend.fd_memory = FD_SUSPEND_MEMORY;
+    if (vm.suspends) order.suspend = &suspend;
+    spec.stdin_open = vm.input != 0;
     return pack(&order);
 }
 
@@ -180,7 +191,8 @@ static void enter_root(void) {
 
 static _Noreturn void become(int out) {
     char own[] = VM_PROGRAM, *argv[] = {own, NULL}, *env[] = {NULL};
-    if (out != 1) must(dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0), "stdin");
+    if (out != 1)
+        must(dup2(vm.input ? vm.input : open("/dev/null", O_RDONLY | O_CLOEXEC), 0), "stdin");
     must(dup2(out, 1), "stdout");
     enter_root();
     for (int i = VM_SPEC_FD; i < FD__END; i++)
@@ -260,6 +272,50 @@ static int answer_turns(void) {
     return 0;
 }
 
+static void enable_suspension(void) {
+    vm.suspends = true;
+    for (int i = FD_SUSPEND_STATE; i <= FD_SUSPEND_MEMORY; i++)
+        vm.fds[i] = high(open("/var/tmp", O_RDWR | O_TMPFILE | O_CLOEXEC, 0600), "saved files");
+}
+
+static void await_suspension(pid_t pid) {
+    for (bool suspended = false; !suspended;) {
+        uint8_t bytes[1024];
+        (void) poll(NULL, 0, 20);
+        if (waitpid(pid, NULL, WNOHANG) != 0) exit(1);
+        ssize_t n = pread(vm.fds[FD_REPORT], bytes, sizeof bytes, 0);
+        Orlop__VmReport *r = orlop__vm_report__unpack(NULL, n > 0 ? (size_t) n : 0, bytes);
+        suspended = r && r->suspended;
+        orlop__vm_report__free_unpacked(r, NULL);
+    }
+}
+
+/* Microseconds from a byte of input to its echo. A turn ends suspended, so that saving disturbs no other. */
+static int answer_resume_turns(void) {
+    struct rusage u;
+    int in[2], out[2];
+    char byte;
+    must(pipe2(in, O_CLOEXEC), "pipe");
+    must(pipe2(out, O_CLOEXEC), "pipe");
+    vm.templates = true;
+    if (wait_for(start(1, out[1]), &u) != 0) return 1; /* leaves the template */
+    vm.input = in[0];
+    enable_suspension();
+    pid_t pid = start(1, out[1]);
+    close(out[1]);
+    await_suspension(pid);
+    while (read(0, &byte, 1) == 1) {
+        int64_t from = clock__ns(CLOCK_MONOTONIC);
+        if (write(in[1], &byte, 1) != 1 || read(out[0], &byte, 1) != 1) return 1;
+        int64_t took = clock__ns(CLOCK_MONOTONIC) - from;
+        await_suspension(pid);
+        printf("%jd\n", (intmax_t) took / 1000);
+        fflush(stdout);
+    }
+    close(in[1]);
+    return wait_for(pid, &u);
+}
+
 /* Of what was written to the template's memory, and how much that is. */
 static uint64_t look_at_template(blkcnt_t *ret_blocks) {
     struct stat st;
@@ -317,5 +373,6 @@ int main(int argc, char **argv) {
     vm.fds[FD_MEMORY] = high(memfd_create("memory", MFD_CLOEXEC | MFD_ALLOW_SEALING), "template");
     vm.fds[FD_STATE] = high(memfd_create("state", MFD_CLOEXEC | MFD_ALLOW_SEALING), "template");
     if (vm.links) return run_copies();
+    if (str_eq(mode, "--resume-turns")) return answer_resume_turns();
     return *mode ? answer_turns() : run_one();
 }

@@ -162,6 +162,25 @@ static void run_still_unasked(void) {
     stay();
 }
 
+/* Confirms the second idle check, and exits when it is thawed. */
+static void run_idle(void) {
+    start();
+    wait_for(ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE);
+    SAY(0, idle, IDLE, false);
+    if (next()->what_case != ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE) _exit(1);
+    SAY(0, idle, IDLE, true);
+    wait_for(ORLOP__GUEST_DOWN__WHAT_STILL);
+    SAY(0, still, STILL, true);
+    wait_for(ORLOP__GUEST_DOWN__WHAT_RENEW);
+    say_end(0, 0, false);
+}
+
+static void run_idle_unasked(void) {
+    start();
+    SAY(0, idle, IDLE, true);
+    stay();
+}
+
 static void run_oom(void) {
     start();
     say_end(0, SIGKILL, true);
@@ -426,6 +445,8 @@ static const struct mode {
              {"still", run_still},
              {"still late", run_still_late},
              {"still unasked", run_still_unasked},
+             {"idle", run_idle},
+             {"idle unasked", run_idle_unasked},
              {"oom", run_oom},
              {"signal", run_signal},
              {"cat", run_cat},

@@ -46,8 +46,9 @@ static int fake_arguments(const Orlop__VmOrder *o, const struct vmm_ends *e, str
 
 static int fake_load(struct vmm_monitor *m, int in, struct err *err) {
     (void) m;
-    return str_eq(copy_mode, "other QEMU") ? err_say(err, -EPROTO, "state of another version")
-                                           : fcntl(in, F_GETFD);
+    return !copy_mode || str_eq(copy_mode, "other QEMU")
+               ? err_say(err, -EPROTO, "state of another version")
+               : fcntl(in, F_GETFD);
 }
 static int fake_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
     (void) m;
@@ -70,7 +71,8 @@ static struct vmm_ops fake = {.program = FAKE_VMM,
 
 enum { TEMPLATE_BYTES = 1 << 16 };
 static int template_fd = -1;
-static Orlop__VmDisk *disks[2];
+static Orlop__VmSuspend *suspend;
+static Orlop__VmDisk *disks[3];
 static size_t n_disks;
 
 struct vm {
@@ -92,6 +94,8 @@ static _Noreturn void run_machine(const int in[2], const int out[2], const int e
     order.fd_report = report;
     order.disks = disks;
     order.n_disks = n_disks;
+    order.fixed_disk_sizes = true;
+    order.suspend = suspend;
     Orlop__VmTemplate template = ORLOP__VM_TEMPLATE__INIT;
     template.fd_memory = template_fd;
     template.fd_state = fcntl(template_fd, F_DUPFD_CLOEXEC, 0);
@@ -315,6 +319,53 @@ static void test_it_goes_on_whenever_its_saver_goes(void **state) {
     }
 }
 
+/* --- faults in a suspension; tests/integration/vm_suspend.sh has the rest --- */
+
+static struct vm start_idle_vm(int state_file) {
+    Orlop__VmSuspend s = ORLOP__VM_SUSPEND__INIT;
+    auto_fd int memory = memfd_create("memory", MFD_CLOEXEC);
+    s.after_ms = 1;
+    s.fd_state = state_file;
+    s.fd_memory = memory;
+    suspend = &s;
+    struct vm v = start_vm("idle");
+    suspend = NULL;
+    return v;
+}
+
+static void test_a_vm_that_cannot_be_saved_keeps_running(void **state) {
+    (void) state;
+    char text[64];
+    auto_fd int full = open("/dev/full", O_WRONLY | O_CLOEXEC);
+    struct vm v = start_idle_vm(full);
+    assert_string_equal(read_all(v.errors, text, sizeof text), "stopped\n");
+    assert_int_equal(end_vm(&v), 0);
+    Orlop__VmReport *r = read_report(&v);
+    assert_false(r->suspending || r->suspended);
+    assert_non_null(strstr(r->suspend_error, "No space left"));
+    orlop__vm_report__free_unpacked(r, NULL);
+}
+
+static bool is_suspended(const struct vm *v) {
+    struct vm copy = {.report = fcntl(v->report, F_DUPFD_CLOEXEC, 0)};
+    Orlop__VmReport *r = read_report(&copy);
+    bool suspended = r && r->suspended;
+    orlop__vm_report__free_unpacked(r, NULL);
+    return suspended;
+}
+
+static void test_a_vm_that_cannot_be_resumed_fails(void **state) {
+    (void) state;
+    auto_fd int file = memfd_create("state", MFD_CLOEXEC);
+    struct vm v = start_idle_vm(file);
+    while (!is_suspended(&v)) assert_int_equal(poll(&(struct pollfd){v.out, POLLIN, 0}, 1, 10), 0);
+    assert_int_equal(end_vm(&v), VM_EXIT_FAILED); /* the end of its input wakes it */
+    Orlop__VmReport *r = read_report(&v);
+    assert_string_equal(r->failed->text,
+                        "cannot resume the suspended micro-VM: state of another version");
+    orlop__vm_report__free_unpacked(r, NULL);
+}
+
 static void test_who_stands_still_unasked_is_ended(void **state) {
     (void) state;
     struct vm v = start_vm("still unasked");
@@ -421,6 +472,7 @@ static void test_failures_say_why(void **state) {
         {"old", "vm", "QEMU 5 is too old: micro-VMs need 7 or newer"},
         {"other version", "vm", "the guest init uses protocol version 2, not 1"},
         {"unknown process", "vm", "frame for an unknown process"},
+        {"idle unasked", "vm", "unexpected idle check frame"},
         {"long frame", "vm", "a frame of 2147483647 bytes, more than 33792"},
         {"noise", "vm", "malformed GuestUp frame"},
         {"monitor flood", "vm", "QEMU's monitor: a line of more than 65536 bytes"},
@@ -606,7 +658,7 @@ static void test_the_monitor_can_do_next_to_nothing(void **state) {
     fd_close(&v.report);
 }
 
-/* Its image is larger. */
+/* Its image is larger. A smaller disk would be within its file size limit, so it must get no descriptor of that. */
 static void test_the_monitor_cannot_grow_its_disk(void **state) {
     (void) state;
     static const char expected[] = "write its last byte: done\n"
@@ -630,6 +682,9 @@ static void test_the_monitor_cannot_grow_its_disk(void **state) {
                                    "lease: refused\n";
     static Orlop__VmDisk own = ORLOP__VM_DISK__INIT, image = ORLOP__VM_DISK__INIT;
     char text[512];
+    static Orlop__VmDisk small = ORLOP__VM_DISK__INIT;
+    small.fd = memfd_create("disk", MFD_CLOEXEC); /* the fake takes the first of this name */
+    assert_int_equal(ftruncate(small.fd, 4096), 0);
     own.fd = memfd_create("disk", MFD_CLOEXEC);
     image.fd = memfd_create("image", MFD_CLOEXEC);
     image.read_only = true;
@@ -637,13 +692,15 @@ static void test_the_monitor_cannot_grow_its_disk(void **state) {
     assert_int_equal(ftruncate(image.fd, 2 << 20), 0);
     disks[0] = &image;
     disks[1] = &own;
-    n_disks = 2;
+    disks[2] = &small;
+    n_disks = 3;
     struct vm v = start_vm("disk");
     n_disks = 0;
     assert_string_equal(read_all(v.out, text, sizeof text), expected);
     assert_int_equal(end_vm(&v), 0);
     fd_close(&v.report);
     fd_close(&own.fd);
+    fd_close(&small.fd);
     fd_close(&image.fd);
 }
 
@@ -674,6 +731,8 @@ int main(void) {
         cmocka_unit_test(test_a_copy_that_does_not_wake_is_booted),
         cmocka_unit_test(test_a_machine_that_runs_keeps_no_template),
         cmocka_unit_test(test_it_goes_on_whenever_its_saver_goes),
+        cmocka_unit_test(test_a_vm_that_cannot_be_saved_keeps_running),
+        cmocka_unit_test(test_a_vm_that_cannot_be_resumed_fails),
         cmocka_unit_test(test_who_stands_still_unasked_is_ended),
         cmocka_unit_test(test_want_of_memory_is_told),
         cmocka_unit_test(test_signals_reach_the_workload),
