@@ -50,6 +50,8 @@ int microvm_begin(struct microvm *vm, struct err *err) {
     vm->order.emulated = vm->in->microvm->emulated;
     vm->order.memory_bytes = bytes ? bytes : (uint64_t) DEFAULT_MICROVM_MIB << 20;
     vm->order.cpus = count_cpus(r);
+    vm->order.disk_rate_bytes = vm->in->task->device_bytes;
+    vm->order.fixed_disk_sizes = vm->in->task->disk_bytes != 0;
     vm->order.start = &vm->start;
     vm->start.pids = r ? r->pids_limit : 0;
     vm->order.disks = arena_alloc(a, VM_DEVICES_MAX * sizeof(void *));
@@ -236,6 +238,27 @@ static int add_report(struct microvm *vm, struct err *err) {
     return vm->order.fd_report = microvm__keep(vm, fd, err);
 }
 
+/* The file has no name, so the guest's memory is deleted however the VM ends. */
+static int add_suspend_file(struct microvm *vm, struct err *err) {
+    int fd = open(vm->task_dir, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
+    return fd < 0 ? err_set(err, -errno, "cannot create a file in %s", vm->task_dir)
+                  : microvm__keep(vm, fd, err);
+}
+
+/* Nothing would resume an `orlop run` that sleeps. */
+static int add_suspend(struct microvm *vm, struct err *err) {
+    const Orlop__Service *service = vm->in->task->spec;
+    if (!service->suspend_after_ms || service->oneoff) return 0;
+    Orlop__VmSuspend *s = vm->order.suspend = arena_alloc(&vm->out->arena, sizeof *s);
+    if (!s) return no_memory(err);
+    orlop__vm_suspend__init(s);
+    s->after_ms = service->suspend_after_ms;
+    s->stop_signal = vm->out->merged.stop_signal;
+    s->fd_state = add_suspend_file(vm, err);
+    s->fd_memory = s->fd_state < 0 ? s->fd_state : add_suspend_file(vm, err);
+    return s->fd_memory < 0 ? s->fd_memory : 0;
+}
+
 /* The kernel and what is in the jail. */
 static int add_base(struct microvm *vm, struct strv *files, struct err *err) {
     struct vm_boot boot;
@@ -278,6 +301,7 @@ int microvm_finish(struct microvm *vm, struct err *err) {
     struct strv files = {0};
     int r = read_filter(vm, err);
     if (r == 0) r = add_links(vm, err);
+    if (r == 0) r = add_suspend(vm, err);
     if (r == 0) r = add_report(vm, err);
     if (r >= 0) r = add_base(vm, &files, err);
     if (r >= 0) r = add_workload(vm, err);

@@ -112,17 +112,24 @@ static int add_processor(struct strv *to, const Orlop__VmOrder *o) {
                o->emulated ? mem_printf("tcg,tb-size=%d", VM_TRANSLATED_MIB) : mem_strdup("kvm"));
 }
 
-/* By descriptor: the monitor opens no file of a name. Nor can it lock one: the agent has done that. */
-static int add_disk(struct strv *to, const Orlop__VmOrder *o, size_t i) {
+/* QEMU gets a descriptor of the file, which the agent has locked, or the socket NBD of its server (nbd.h).
+ * The rate limit is that of -drive: the throttle filter of -blockdev counts discarded bytes as written. */
+static int add_disk(struct strv *to, const Orlop__VmOrder *o, size_t i, int nbd) {
+    const uintmax_t rate_max = 1000000000000000; /* QEMU rejects more */
+    const uintmax_t rate = o->disk_rate_bytes < rate_max ? o->disk_rate_bytes : rate_max;
     const Orlop__VmDisk *d = o->disks[i];
-    const char *ro = d->read_only ? "on" : "off";
-    int r = add(to, "-add-fd", mem_printf("fd=%d,set=%zu", d->fd, i));
+    char file[128];
+    if (nbd >= 0)
+        snprintf(file, sizeof file, "nbd,file.server.type=fd,file.server.str=%d", nbd);
+    else
+        snprintf(file, sizeof file, "file,file.filename=/dev/fdset/%zu,file.locking=off", i);
+    int r = nbd >= 0 ? 0 : add(to, "-add-fd", mem_printf("fd=%d,set=%zu", d->fd, i));
     if (r == 0)
-        r = add(to, "-blockdev",
-                mem_printf("driver=raw,node-name=disk%zu,read-only=%s,discard=unmap,"
-                           "file.driver=file,file.filename=/dev/fdset/%zu,file.read-only=%s,"
-                           "file.auto-read-only=off,file.discard=unmap,file.locking=off",
-                           i, ro, i, ro));
+        r = add(to, "-drive",
+                mem_printf("if=none,id=disk%zu,driver=raw,read-only=%s,auto-read-only=off,"
+                           "discard=unmap,throttling.group=disks,throttling.bps-read=%ju,"
+                           "throttling.bps-write=%ju,file.driver=%s",
+                           i, d->read_only ? "on" : "off", rate, rate, file));
     if (r < 0) return r;
     char rest[64];
     snprintf(rest, sizeof rest, ",drive=disk%zu,serial=disk%zu", i, i);
@@ -150,7 +157,8 @@ static int arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struc
     if (r == 0 && is_loaded(o)) r = add(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);
     if (r == 0) r = add_kernel(ret, o);
-    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(ret, o, i);
+    for (size_t i = 0; r == 0 && i < o->n_disks; i++)
+        r = add_disk(ret, o, i, ends->nbd ? ends->nbd[i] : -1);
     for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = add_tap(ret, o, i);
     return r;
 }
