@@ -27,6 +27,7 @@
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
 #include "agent/task/live_update.h"
+#include "agent/task/vm_suspension.h"
 #include "agent/volumes/mount_helper.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -453,6 +454,7 @@ static void watch(struct agent *a, struct task *t) {
     if (p && p->n_fds) prepared_trim(p);    /* an earlier START of this attempt has done it */
     if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
     listen_check_watch(&a->core, t);
+    vm_suspension_watch(&a->core, t);
     health_watch(a->health, t);
     bool resumed = t->st && t->st->orders.swap && asnapshots_has_resumed(a->snapshots, t);
     if (p && !resumed) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
@@ -665,6 +667,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         return;
     case REC_UNWATCH:
         listen_check_unwatch(t);
+        vm_suspension_unwatch(t);
         health_unwatch(t);
         hooks_end(t);
         return;
