@@ -7,6 +7,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
+#include "proto/model/userns_mode.h"
 
 /* With its length, so that no two lists read the same. */
 static void add_text(struct buf *b, char kind, const char *text) {
@@ -23,6 +24,7 @@ static void write_question(const struct place *p, const struct affinities *l, si
     const Orlop__Placement *how = def->placement;
     if (which == FIT_ALLOWS) {
         if (microvm_wanted(def)) buf_putc(b, 'v');
+        if (userns_wanted(def)) buf_putc(b, 'u');
         if (p->def->for_managers) buf_putc(b, 'm');
         for (size_t i = 0; how && i < how->n_constraints; i++)
             add_text(b, 'c', how->constraints[i]);

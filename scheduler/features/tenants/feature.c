@@ -124,6 +124,7 @@ static void view_task(const struct task *t, Orlop__TaskSpec *out) {
     const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
     if (!tenant) return;
     out->device_bytes = tenant->device_bytes;
+    out->id_range = tenant->id_range;
     out->disk_bytes = tenant->disk_bytes;
     out->cpuset = tenant->cpuset;
 }

@@ -3,6 +3,7 @@
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
 #include "tenants.h"
+#include "userns.h"
 
 static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
                                struct err *why) {
@@ -18,8 +19,9 @@ static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct bu
 
 static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase what,
                                const void *request, struct err *why) {
-    if (what == ORLOP__ENTRY__WHAT_TENANT_SET) return compat_admit_tenant(s, request, why);
-    return 0;
+    if (what != ORLOP__ENTRY__WHAT_TENANT_SET) return 0;
+    int r = compat_admit_tenant(s, request, why);
+    return r ? r : tenant_userns_admit(s, request, why);
 }
 
 static int load_tenants(struct state *s, const Orlop__Snapshot *m, struct err *why) {

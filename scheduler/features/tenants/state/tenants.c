@@ -16,6 +16,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_feature.h"
+#include "userns.h"
 
 struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
@@ -60,6 +61,7 @@ int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *wh
             return refuse_isolation(t, d, d->isolation, why);
         d->isolation = t->isolation;
     }
+    tenant_userns_require(t, app);
     return 0;
 }
 
@@ -153,6 +155,7 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     t->m = *m;
     t->m.base = fresh.base;
     t->m.name = t->name;
+    t->m.userns = tenant_userns_intern(m->userns);
     t->m.isolation = t->isolation;
     t->m.cpuset = t->cpuset;
     t->m.hosts = t->hosts;
@@ -176,6 +179,7 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
     Orlop__Tenant m = *r->wanted;
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
+    tenant_userns_assign(s, old, &m);
     touch_networks(s, m.name);
     return tenants_restore(s, &m, why);
 }
