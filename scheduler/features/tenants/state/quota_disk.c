@@ -53,6 +53,8 @@ uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
         disks += d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source;
     uint64_t bytes = root ? logs(s, d->logging) : 0;
     quota_add(&bytes, root, disks);
+    if (root && d->suspend_after_ms && !d->oneoff && s->rules >= RULES_SUSPEND)
+        quota_add(&bytes, microvm_bytes(d), 1); /* its saved memory */
     return bytes;
 }
 
