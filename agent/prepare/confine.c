@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/prepare/confine.h"
 
+#include "agent/prepare/apparmor.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
+#include "proto/model/userns_mode.h"
 #include "runtime/container/prepare.h"
 
 /* Privileged is all that this machine can give, less what the service itself drops. */
@@ -47,7 +49,8 @@ int confine_exec(const char *app, const Orlop__Service *s, bool privileged, Orlo
     int r = confine_caps(&as, &e->capabilities, err);
     if (r < 0) return r;
     e->no_new_privs = confine_no_new_privs(&as);
-    e->apparmor = s->apparmor;
+    e->apparmor = apparmor_profile_of(app, s);
+    e->user_namespace = userns_wanted(s);
     e->extra_groups = s->group_add;
     e->n_extra_groups = s->n_group_add;
     e->extra_group_names = s->group_names;

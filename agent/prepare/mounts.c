@@ -15,6 +15,7 @@
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/userns.h"
 #include "agent/prepare/volumes.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
@@ -27,6 +28,7 @@
 #include "proto/validate/check.h"
 #include "runtime/container/prepare.h"
 #include "runtime/linux/user.h"
+#include "runtime/linux/userns.h"
 
 enum { FILE_TEXT_MAX = 1 << 20, FILE_MODE = 0444, TMPFS_MODE = 01777 };
 
@@ -74,6 +76,14 @@ static int add_bind(struct mounts *m, const struct prepare_bind *how, const char
     bool file = false;
     int fd = prepare_bind_as(how, &file, err);
     return fd < 0 ? fd : add_detached(m, fd, file, target, err);
+}
+
+/* The same for files on disk, whose owners must not depend on a user namespace. */
+static int add_mapped(struct mounts *m, const struct prepare_bind *how, const char *target,
+                      struct err *err) {
+    int r = add_bind(m, how, target, err);
+    if (r == 0) m->out->spec.mounts[m->out->spec.n_mounts - 1]->map_ids = true;
+    return r;
 }
 
 /* ---- volumes ---- */
@@ -170,6 +180,7 @@ static int add_place(struct mounts *m, const char *name, const char *volume,
                                  .volume = volume ? arena_strdup(a, volume) : NULL,
                                  .how = *how,
                                  .mount = m->out->spec.mounts[m->out->spec.n_mounts - 1]};
+    p->mount->map_ids = true;
     const char **const words[] = {&p->how.type,    &p->how.source,      &p->how.options,
                                   &p->how.subpath, &p->how.propagation, &p->how.target};
     bool all = p->name && (p->volume || !volume);
@@ -224,7 +235,7 @@ static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir
     if (r < 0) return r;
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
-    return add_bind(m, &how, mount->target, err);
+    return add_mapped(m, &how, mount->target, err);
 }
 
 /* The volume DIR has its limit from another service or app. A micro-VM's folder has none, nor has one of before the
@@ -278,9 +289,11 @@ static int add_image(struct mounts *m, const Orlop__Mount *mount, struct err *er
     snprintf(scratch, sizeof scratch, "%s/scratch", task);
     const char *digest = m->out->images.v[++m->n_images];
     int r = image_layers(m->in->images, digest, &layers, err);
-    if (r == 0)
-        r = prepare_image((const char *const *) layers.v, layers.n, scratch,
-                          m->vm ? NULL : mount->subpath, &file, err);
+    const struct prepare_layers how = {.layers = (const char *const *) layers.v,
+                                       .n_layers = layers.n,
+                                       .scratch = scratch,
+                                       .subpath = m->vm ? NULL : mount->subpath};
+    if (r == 0) r = userns_mount_layers(m->out, how, &file, err);
     strv_fini(&layers);
     if (r < 0) return err_wrap(err, r, "image %s", mount->source);
     if (m->vm) {
@@ -449,7 +462,9 @@ static int add_file(struct mounts *m, const char *target, const struct file *f, 
     if (fd < 0) return err_set(err, -errno, "cannot create a file for %s", target);
     r = fd_write_all(fd, f->data, f->len);
     if (r < 0) return err_set(err, r, "cannot write the file for %s", target);
-    if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
+    uint32_t first = (uint32_t) m->out->spec.id_map_first; /* before 6.3, tmpfs has no id-mapping */
+    if (fchown(fd, userns_to_host(first, f->uid), userns_to_host(first, f->gid)) < 0 ||
+        fchmod(fd, f->mode & 0777) < 0)
         return err_set(err, -errno, "cannot set the owner of %s", target);
     return add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
 }
@@ -532,7 +547,7 @@ static int add_text(struct mounts *m, const char *target, const struct buf *b, s
         .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
     if (buf_error(b) < 0) return err_set(err, buf_error(b), "cannot generate %s", target);
     if (may_write_etc(m) && !has_target(m, target) && write_on_disk(path, b) == 0)
-        return add_bind(m, &writable, target, err);
+        return add_mapped(m, &writable, target, err);
     struct file f = {b->data, b->len, 0, 0, 0644};
     return add_file(m, target, &f, err);
 }
