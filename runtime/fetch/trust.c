@@ -59,15 +59,15 @@ static int take_ca(int dir, const char *path, const char *name, int root, struct
     return r < 0 ? err_set(err, r, "cannot read %s/%s", path, name) : 0;
 }
 
-static int take_certificates(DIR *d, const char *path, const char *host, int root,
+static int take_certificates(DIR *d, const char *path, const struct fetch_endpoint *to, int root,
                              struct fetch_trust *t, struct err *err) {
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;) {
         if (*e->d_name == '.') continue;
         if (str_ends(e->d_name, ".crt"))
             r = take_ca(dirfd(d), path, e->d_name, root, t, err);
-        else if (str_ends(e->d_name, ".cert") && !*t->client_host) {
-            memcpy(t->client_host, host, strlen(host) + 1);
+        else if (str_ends(e->d_name, ".cert") && !*t->client_host && !to->withheld) {
+            memcpy(t->client_host, to->host, strlen(to->host) + 1);
             r = take_pair(dirfd(d), e->d_name, root, err);
         }
     }
@@ -83,7 +83,7 @@ static int look_in_certs_dirs(const struct fetch_endpoint *e, int root, struct f
         auto_free char *path = mem_printf("%.*s/%s", (int) n, at, e->host);
         if (!path) return err_set(err, -ENOMEM, "certificates");
         DIR *d = opendir(path);
-        if (d) r = take_certificates(d, path, e->host, root, t, err);
+        if (d) r = take_certificates(d, path, e, root, t, err);
         t->named |= d && !e->mirror;
         if (d) closedir(d);
         at += n + (at[n] == ':');
