@@ -62,6 +62,14 @@ struct net_local {
     bool asks; /* the task's source address for external traffic */
 };
 
+/* Restrictions on what one address of a local task sends. */
+struct net_egress {
+    const char *task;
+    uint32_t address;
+    const char *tenant, *service; /* policies (proto/model/egress.h) */
+    uint64_t send_bytes;          /* per second; 0: unlimited */
+};
+
 /* This node's overlay identity. Number 0 means a single node, without an overlay. */
 struct net_own {
     uint32_t number;        /* from 1 */
@@ -79,6 +87,8 @@ struct net_view {
     struct net_own own;
     Orlop__ViewPeer *const *peers; /* excludes nodes that are down */
     size_t n_peers;
+    const struct net_egress *egress; /* other addresses are unrestricted */
+    size_t n_egress;
 };
 
 /* What is different since the view that was applied last. */
@@ -91,6 +101,8 @@ struct net_change {
     size_t n_addresses;
     const struct net_local *local; /* those of them that are there now */
     size_t n_local;
+    const struct net_egress *egress; /* those of LOCAL that are restricted */
+    size_t n_egress;
 };
 
 /* Loads or adopts the tables and sets sysctls on Orlop's devices. -EBUSY if another Orlop uses this network
@@ -135,6 +147,11 @@ enum { NET_CROWDED_MAX = 64 };
 uint32_t
 net_owner(const Orlop__ViewNetwork *n); /* tenant ID of a network with a connection quota */
 size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]);
+
+/* Changes made through the filter (egress_filter.h) take effect with net_commit_egress. If that fails, net_dispatch
+ * reloads the rules. */
+struct egress_filter *net_egress_filter(struct net *n);
+must_use int net_commit_egress(struct net *n, struct err *err);
 
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */
 enum { NET_IFNAME_MAX = 16 };
