@@ -27,8 +27,9 @@ struct agent_dns_task {
     const char *app;      /* "<tenant>@<app>" */
     char *const *servers; /* its `dns:` servers; empty: the host's */
     size_t n_servers;
+    struct dns_filter *filter; /* filter.h; must outlive the server. NULL: forward every query */
 };
-/* *RET starts zeroed; leave it so if no task has ADDRESS. */
+/* *RET starts zeroed; set at most its filter if no task has ADDRESS. */
 typedef void (*agent_dns_task_cb)(void *arg, uint32_t address, struct agent_dns_task *ret);
 void agent_dns_set_tasks(struct agent_dns *d, agent_dns_task_cb cb, void *arg);
 

@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include "agent/dns/filter.h"
 #include "agent/dns/table.h"
 #include "agent/dns/upstream.h"
 #include "proto/base/clock.h"
@@ -42,6 +43,10 @@ struct job {
     struct sockaddr_in from;
     struct dns_query query;
     struct dns_lookup *ask;
+    struct dns_filter *filter; /* holds the response; NULL: it is sent immediately */
+    struct dns_hold hold;
+    uint8_t *response; /* while it is held */
+    size_t response_len;
 };
 
 /* --- a tenant's share of the loop --- */
@@ -78,6 +83,8 @@ static void client_close(struct client *c);
 
 static void job_free(struct job *j) {
     dns_upstream_cancel(j->ask);
+    if (j->response) list_del(&j->hold.node);
+    mem_free(j->response);
     if (j->client)
         j->client->job = NULL;
     else
@@ -101,13 +108,12 @@ static void reply_code(struct dns_listener *l, struct client *c, const struct so
     reply_to(l, c, from, buf, dns_reply_end(&reply));
 }
 
-static void on_upstream(void *arg, uint8_t *message, size_t n) {
-    struct job *j = arg;
+/* MESSAGE is NULL after a failure. */
+static void job_finish(struct job *j, uint8_t *message, size_t n) {
     struct dns_listener *l = j->listener;
     struct client *c = j->client;
     struct dns_query query = j->query;
     struct sockaddr_in from = j->from;
-    j->ask = NULL;
     job_free(j);
     if (!message) {
         reply_code(l, c, &from, &query, DNS_SERVFAIL);
@@ -117,6 +123,33 @@ static void on_upstream(void *arg, uint8_t *message, size_t n) {
     reply_to(l, c, &from, message, n);
 }
 
+static void on_released(struct dns_hold *h, bool ok) {
+    struct job *j = container_of(h, struct job, hold);
+    auto_free uint8_t *response = steal_ptr(&j->response);
+    list_del(&h->node);
+    job_finish(j, ok ? response : NULL, j->response_len);
+}
+
+static void on_upstream(void *arg, uint8_t *message, size_t n) {
+    struct job *j = arg;
+    struct dns_addresses addresses = {.n = 0};
+    j->ask = NULL;
+    if (message && j->filter) dns_parse_addresses(message, n, &j->query, &addresses);
+    if (!addresses.n) {
+        job_finish(j, message, n);
+        return;
+    }
+    auto_free uint8_t *copy = mem_dup(message, n);
+    uint32_t client = ntohl(j->from.sin_addr.s_addr);
+    j->hold.release = on_released;
+    if (!copy || j->filter->hold(j->filter, client, j->query.name, &addresses, &j->hold) < 0) {
+        job_finish(j, NULL, 0);
+        return;
+    }
+    j->response = steal_ptr(&copy);
+    j->response_len = n;
+}
+
 /* The host's programs ask by the address of whichever gateway: they count as one, and are no task. */
 static uint32_t asker_at(const struct dns_listener *l, uint32_t address) {
     return address == l->gateway ? INADDR_ANY : address;
@@ -124,13 +157,16 @@ static uint32_t asker_at(const struct dns_listener *l, uint32_t address) {
 
 static int forward(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
                    const struct dns_query *q) {
-    struct job *j = mem_zalloc(sizeof *j);
-    if (!j) return -ENOMEM;
-    *j = (struct job){.listener = l, .client = c, .from = *from, .query = *q};
     struct agent_dns *d = l->dns;
     uint32_t address = asker_at(l, ntohl(from->sin_addr.s_addr));
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
+    enum dns_access access = t.filter ? t.filter->check(t.filter, address, q) : DNS_ACCESS_ALLOW;
+    if (access == DNS_ACCESS_DENY) return -ENOENT;
+    struct job *j = mem_zalloc(sizeof *j);
+    if (!j) return -ENOMEM;
+    *j = (struct job){.listener = l, .client = c, .from = *from, .query = *q};
+    if (access == DNS_ACCESS_HOLD) j->filter = t.filter;
     const struct dns_requester asker = {.address = address,
                                         .app = t.app,
                                         .by_tcp = c != NULL,
@@ -149,7 +185,7 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
     return 0;
 }
 
-/* Without any nameserver the host knows no other names, so there are none. */
+/* A denied name, or any name if the host has no name server, gets NXDOMAIN: resolvers then try their next search domain. */
 static void forward_or_say_why(struct dns_listener *l, struct client *c,
                                const struct sockaddr_in *from, const struct dns_query *q) {
     int r = forward(l, c, from, q);

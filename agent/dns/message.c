@@ -112,6 +112,36 @@ bool dns_declines(const uint8_t *message) {
     return rcode == DNS_SERVFAIL || rcode == DNS_NOTIMP || rcode == DNS_REFUSED;
 }
 
+/* Returns the offset after the name at AT, which exceeds N if the name is cut off. */
+static size_t skip_name(const uint8_t *message, size_t n, size_t at) {
+    for (; at < n && message[at]; at += 1u + message[at])
+        if (message[at] > 63) return at + 2; /* a compression pointer */
+    return at + 1;
+}
+
+static uint32_t get32(const uint8_t *p) {
+    return (uint32_t) dns_get16(p) << 16 | dns_get16(p + 2);
+}
+
+void dns_parse_addresses(const uint8_t *message, size_t n, const struct dns_query *query,
+                         struct dns_addresses *ret) {
+    enum { FIXED = 10 }; /* type, class, TTL and data length */
+    size_t at = DNS_HEADER + query->question_len;
+    *ret = (struct dns_addresses){.n = 0};
+    if (n < at) return;
+    for (unsigned left = dns_get16(message + 6); left && ret->n < DNS_ADDRESSES_MAX; left--) {
+        at = skip_name(message, n, at);
+        if (at + FIXED > n) return;
+        const uint8_t *record = message + at;
+        size_t size = dns_get16(record + 8);
+        at += FIXED + size;
+        if (at > n) return;
+        if (dns_get16(record) != DNS_A || dns_get16(record + 2) != CLASS_IN || size != 4) continue;
+        ret->v[ret->n++] = get32(record + FIXED);
+        if (get32(record + 4) > ret->ttl_s) ret->ttl_s = get32(record + 4);
+    }
+}
+
 bool dns_reverse(const char *name, uint32_t *ret_address) {
     static const char suffix[] = ".in-addr.arpa";
     char quad[STR_IPV4_MAX];

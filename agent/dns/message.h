@@ -53,6 +53,16 @@ bool dns_answers(const uint8_t *message, size_t n, const struct dns_query *query
 /* True if the response MESSAGE reports a server failure or refusal. */
 bool dns_declines(const uint8_t *message);
 
+enum { DNS_ADDRESSES_MAX = 64 };
+struct dns_addresses {
+    uint32_t v[DNS_ADDRESSES_MAX]; /* host byte order */
+    size_t n;
+    uint32_t ttl_s; /* the longest */
+};
+/* Extracts the A records from the answer section of a response to QUERY, up to the first malformed record. */
+void dns_parse_addresses(const uint8_t *message, size_t n, const struct dns_query *query,
+                         struct dns_addresses *ret);
+
 /* Encodes QUERY with ID into BUF (DNS_QUERY_MAX bytes), without the client's additions. */
 size_t dns_build_query(const struct dns_query *query, uint16_t id, uint8_t *buf);
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Maps a DNS client's address to its task and upstream servers. Queries are forwarded from the host, so a tenant's
- * `dns:` servers are dropped if its container could not reach them. Any thread; no I/O. */
+/* Maps a DNS client's address to its task and upstream servers. Queries are forwarded from the host, so `dns:` servers
+ * are dropped if a tenant's container could not reach them, or an egress policy denies them. Any thread; no I/O. */
 #ifndef ORLOP_AGENT_NETWORK_DNS_CLIENT_H
 #define ORLOP_AGENT_NETWORK_DNS_CLIENT_H
 
 #include "agent.pb-c.h"
+#include "agent/dns/filter.h"
 #include "proto/base/map.h"
 #include "proto/model/pools.h"
 #include "proto/validate/check.h"
@@ -18,5 +19,9 @@ const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *plac
  * TASK. */
 size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *networks,
                           const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]);
+
+/* Applies TASK's egress policies to a query for an external name. */
+enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map *networks,
+                                  const struct dns_query *q);
 
 #endif

@@ -48,6 +48,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         auto_free uint8_t *copy = mem_dup(data, size);
         if (copy) ensure(dns_truncate(copy, size, &q, DNS_UDP_MIN) <= DNS_UDP_MIN);
     }
+    struct dns_addresses addresses;
+    dns_parse_addresses(data, size, &q, &addresses);
+    ensure(addresses.n <= DNS_ADDRESSES_MAX);
     auto_free char *text = mem_strndup((const char *) data, size);
     if (text) ensure(dns_upstream_servers(text, servers, NULL, NULL) <= DNS_SERVERS_MAX);
     return 0;
