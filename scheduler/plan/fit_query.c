@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "proto/model/userns_mode.h"
+#include "scheduler/state/node_support.h"
 
 /* With its length, so that no two lists read the same. */
 static void add_text(struct buf *b, char kind, const char *text) {
@@ -25,6 +26,8 @@ static void write_question(const struct place *p, const struct affinities *l, si
     if (which == FIT_ALLOWS) {
         if (microvm_wanted(def)) buf_putc(b, 'v');
         if (userns_wanted(def)) buf_putc(b, 'u');
+        if (node_support_needs_kvm(p->s, p->def)) buf_putc(b, 'k');
+        if (node_support_needs_egress(p->s, p->def)) buf_putc(b, 'e');
         if (p->def->for_managers) buf_putc(b, 'm');
         for (size_t i = 0; how && i < how->n_constraints; i++)
             add_text(b, 'c', how->constraints[i]);

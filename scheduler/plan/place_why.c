@@ -6,6 +6,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/str.h"
+#include "scheduler/state/node_support.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -46,7 +47,7 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
 
 /* --- many nodes ------------------------------------------------------------------------------ */
 
-enum barrier { DOWN, MODE, OTHER_KIND, TAKEN, MEMORY, CPU, TOLD, JOINED, BARRIERS };
+enum barrier { DOWN, MODE, UNSUPPORTED, OTHER_KIND, TAKEN, MEMORY, CPU, TOLD, JOINED, BARRIERS };
 
 /* What a node has less than the task needs. */
 struct gap {
@@ -71,6 +72,7 @@ static struct gap gap_of(const struct place *p, const struct node *n) {
 static enum barrier barrier_of(const struct place *p, const struct node *n, const struct gap *gap) {
     if (!n->up) return DOWN;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
+    if (node_support_check(n, p->def, NULL) < 0) return UNSUPPORTED;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
     if (rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), NULL) < 0)
         return TAKEN;
@@ -133,6 +135,7 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
     bool most = how && how->max_replicas_per_node;
     const char *const words[BARRIERS] = {
         [DOWN] = "down",
+        [UNSUPPORTED] = "unable to enforce its security settings",
         [MODE] = "cordoned",
         [OTHER_KIND] = kind_wanted(p, kind),
         [TAKEN] = most ? "at the replica limit" : "with its port taken",

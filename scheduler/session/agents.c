@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "denials.h"
 #include "dispatch.h"
 #include "hello.h"
 #include "proto/base/clock.h"
@@ -182,6 +183,7 @@ void agents_free(struct agents *a) {
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
         map_fini(&((struct agent *) value)->crowded);
         map_fini(&((struct agent *) value)->images);
+        denials_fini(value);
         mem_free(value);
     }
     map_fini(&a->by_node);

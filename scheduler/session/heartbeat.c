@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "denials.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -181,6 +182,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     note_dates(g, h);
     note_proxy(&g->proxy, h->proxy);
     tell_crowded(s, h);
+    denials_note(g, &s->agents->sched->state, h);
     if (h->images) note_images(&s->agents->sched->state, g, h->images);
     if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;
     if (h->idx == s->sent_idx && h->idx > s->acked_idx) { /* its Applied was lost */
