@@ -69,6 +69,8 @@ void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
 Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path);
 /* The only TCP port that S exposes or publishes; 80 where it has none; 0: it has several. */
 uint32_t cf_m_default_port(const Orlop__Service *s);
+/* Call after converting `network_mode`. */
+void cf_m_egress(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call last: it validates the converted service. */
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Whether SERVICE asks for Docker's default bridge, and so joins COMPOSE_BRIDGE. */

@@ -8,6 +8,7 @@
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/route_compat.h"
+#include "cli/client/state_version.h"
 #include "cli/output/render.h"
 #include "deploy.h"
 #include "orphans.h"
@@ -142,6 +143,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
              const struct strv *only, const struct strv *keep, struct arena *a) {
     int r = look_before(c, up, app->name, a, &up->before);
     if (!r) r = route_compat_check(c, app, a);
+    if (!r) r = client_check_app_supported(c, app);
     if (!r) r = keep_definitions(c, up, app, a);
     if (r) return r;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;

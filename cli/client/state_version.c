@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "state_version.h"
+
+#include "proto/model/state_version.h"
+
+int client_require_state_version(struct client *c, uint32_t version, const char *setting) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
+                        &answer);
+    if (r || ((const Orlop__VersionAnswer *) answer)->state_version >= version) return r;
+    return cli_fail(EXIT_FAILED, "not every scheduler supports %s yet: upgrade them all first",
+                    setting);
+}
+
+int client_check_app_supported(struct client *c, const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (*app->services[i]->egress)
+            return client_require_state_version(c, RULES_EGRESS, "`x-orlop.egress`");
+    return 0;
+}
