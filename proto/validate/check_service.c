@@ -11,6 +11,7 @@
 #include "proto/model/check_bounds.h"
 #include "proto/model/constraint.h"
 #include "proto/model/docker_socket.h"
+#include "proto/model/egress.h"
 #include "proto/model/logging.h"
 #include "proto/model/microvm.h"
 #include "proto/model/settings.h"
@@ -605,6 +606,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check_machine(s, err);
     if (!r) r = check__ports(s, err);
     if (!r) r = check__networks(refs, s, err);
+    if (!r && !refs->kept) r = egress_check_service(s, err);
     if (!r) r = check__routes(refs, s, err);
     if (!r) r = check__files(refs, s, err);
     if (!r) r = check_dependencies(refs, s, err);

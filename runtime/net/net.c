@@ -18,6 +18,7 @@
 #include "ct_flush.h"
 #include "ct_quota.h"
 #include "devices.h"
+#include "egress_filter.h"
 #include "fastpath.h"
 #include "ifname.h"
 #include "iproute.h"
@@ -54,6 +55,7 @@ struct net {
     struct fastpath fastpath;
     struct ct_flush forget;
     struct ct_quota excess;
+    struct egress_filter egress;
     struct net__state *loaded; /* what the kernel holds, if nobody touched it */
     bool whole;                /* the tables are not known to be ours: load all of it */
     bool not_admitted;         /* no `dup`: told once */
@@ -181,6 +183,7 @@ int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     n->cfg = *cfg;
     n->whole = true;
     buf_init(&n->text, NET__RULES_MAX);
+    egress_filter_init(&n->egress, &n->cfg, &n->watch.ask);
     n->loaded = net__state_new();
     if (cfg->record) n->record = mem_strdup(cfg->record);
     if (cfg->wireguard) n->key_path = mem_strdup(cfg->wireguard);
@@ -218,6 +221,7 @@ void net_free(struct net *n) {
     watch_close(&n->watch);
     net__state_free(n->loaded);
     ct_flush_fini(&n->forget);
+    egress_filter_clear(&n->egress);
     buf_fini(&n->text);
     mem_free(n->record);
     mem_free(n->key_path);
@@ -242,6 +246,7 @@ static int load_admit(struct net *n, struct err *err) {
 static int replace_tables(struct net *n, struct net__state *s, struct err *err) {
     buf_reset(&n->text);
     net__rules_whole(&n->text, &n->cfg, s);
+    egress_filter_write_all(&n->egress, &n->text);
     return commit(n, NFT_REPLACE, err);
 }
 
@@ -274,6 +279,7 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
     if (n->whole || other_chains) return load_whole(n, wanted, err);
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
+    egress_filter_write_pending(&n->egress, &n->text);
     struct err said = {0};
     int r = commit(n, NFT_UPDATE, &said);
     if (r == 0) {
@@ -418,6 +424,7 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     if (r == 0) settle_overlay(n, wanted, &log);
     if (r == 0) n->new_key = false;
     buf_fini(&log);
+    if (r == 0 && egress_filter_apply(&n->egress, want) < 0) r = err_set(err, -ENOMEM, "egress");
     if (r == 0) r = replace(n, wanted, err);
     if (r < 0 && n->loaded != wanted) net__state_free(wanted);
     return r;
@@ -425,12 +432,14 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
 
 int net_apply_change(struct net *n, const struct net_change *c, struct err *err) {
     if (n->whole || !n->applied || n->new_key) return -EAGAIN;
+    if (egress_filter_change(&n->egress, c) < 0) return err_set(err, -ENOMEM, "egress");
     struct net__part part;
     int r = net__state_part(&n->cfg, n->loaded, c, clock_mono_ms(), &part, err);
     if (r < 0) return r;
     struct err said = {0};
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
+    egress_filter_write_pending(&n->egress, &n->text);
     int refused = commit(n, NFT_UPDATE, &said);
     if (refused == 0) ct_flush_unserved(&n->conntrack, part.old, part.new);
     fastpath_services(&n->fastpath, part.old, part.new);
@@ -448,6 +457,18 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     }
     r = load_whole(n, n->loaded, err);
     if (r == 0) report(n, said.text);
+    return r;
+}
+
+struct egress_filter *net_egress_filter(struct net *n) {
+    return &n->egress;
+}
+
+int net_commit_egress(struct net *n, struct err *err) {
+    buf_reset(&n->text);
+    egress_filter_write_pending(&n->egress, &n->text);
+    int r = commit(n, NFT_UPDATE, err);
+    if (r < 0) n->whole = n->dirty.tables = true;
     return r;
 }
 
@@ -646,6 +667,7 @@ int net_teardown(struct net *n, struct err *err) {
     net__rules_remove(&n->text);
     int r = commit(n, NFT_REPLACE, err);
     if (r < 0) return err_wrap(err, r, "cannot remove the network rules");
+    egress_filter_clear(&n->egress);
     r = overlay_remove(&n->devices.rt, err);
     if (r == 0) r = devices_remove(&n->devices, err);
     struct net__state *nothing = net__state_new();

@@ -330,6 +330,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         explain_dependencies(w, svc, update_target(svc), depth);
         explain_lost(w, svc, depth);
     }
+    why_egress(w, svc, NULL);
     if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
     feature_each (f, why_service) f->why_service(w, svc);
@@ -428,6 +429,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
         if (t->status.state == ORLOP__TASK_STATE__PENDING && wanted)
             explain_dependencies(w, t->service, wanted, 0);
         if (rule_lives(t)) explain_lost(w, t->service, 0);
+        why_egress(w, t->service, t);
         explain_task(w, t);
     } else {
         explain_app(w, a);

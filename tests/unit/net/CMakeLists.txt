@@ -1,6 +1,6 @@
 add_library(net_test_world STATIC view.c world.c)
 target_link_libraries(net_test_world PUBLIC orlop_net orlop_attach)
-foreach(name IN ITEMS links net net_changes net_repair net_host)
+foreach(name IN ITEMS links net net_changes net_egress net_repair net_host)
   orlop_unit_test(test_${name} SOURCES test_${name}.c net_rig.c LIBS net_test_world PkgConfig::libnftables)
 endforeach()
 target_link_libraries(test_net PRIVATE orlop_agent_dns net_test_dns)
