@@ -16,11 +16,11 @@
 
 static void answer_version(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
-    (void) s;
     (void) req;
     Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
     a.version = (char *) (uintptr_t) ORLOP_VERSION;
     a.role = (char *) (uintptr_t) "scheduler";
+    a.state_version = s->state.rules;
     bus_respond_pb(stream, &a.base);
 }
 

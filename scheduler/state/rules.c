@@ -6,6 +6,7 @@
 
 #include "identities.h"
 #include "locality.h"
+#include "node_support.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "proto/model/autoscale.h"
@@ -72,6 +73,8 @@ bool rule_meets(const struct node *n, const char *constraint) {
 
 int rule_allows(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
+    int r = node_support_check(n, def, why);
+    if (r < 0) return r;
     if (!microvm_wanted(def->def) && !def->for_managers && !(p && p->n_constraints)) return 0;
     const struct constraint_node is = seen_as(n);
     if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
