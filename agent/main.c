@@ -31,6 +31,7 @@
 #include "agent/network/view.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/userns.h"
 #include "agent/requests.h"
 #include "agent/session/lease.h"
 #include "agent/session/schedulers.h"
@@ -572,6 +573,7 @@ int agent_main(int argc, char **argv) {
         log_error("agent.start", "err=\"%s\"", err.text);
         _Exit(EXIT_FAILURE); /* nothing has to be put in order */
     }
+    p->agent.core.user_namespaces = userns_is_supported(&p->agent.core.paths);
     log_info("agent.ready", "run=%s state=%s", p->agent.core.paths.run, p->agent.core.paths.state);
     uv_run(&p->loop, UV_RUN_DEFAULT);
     timer_stop(&p->hurry);

@@ -20,6 +20,7 @@ static const char *find_obstacle(const Orlop__TaskSpec *task) {
     if (s->init) return "`init`";
     if (s->privileged) return "`privileged`";
     if (s->n_devices || s->n_device_requests) return "devices";
+    if (*s->userns_mode) return "a user namespace";
     if (*s->apparmor) return "an AppArmor profile";
     if (*s->pid_mode || *s->pid_of) return "`pid`";
     if (*s->ipc_mode || *s->ipc_of) return "`ipc`";

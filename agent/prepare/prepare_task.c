@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/apparmor.h"
 #include "agent/prepare/cdi_apply.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/confine.h"
@@ -19,6 +20,7 @@
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/resources.h"
+#include "agent/prepare/userns.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -144,8 +146,13 @@ static int make_machine_root(struct prepare *p, const char *scratch, struct err 
 }
 
 static int mount_root(struct prepare *p, const struct writable *w, struct err *err) {
-    int fd = prepare_overlay((const char *const *) p->layers.v, p->layers.n, w->upper, w->work,
-                             w->scratch, err);
+    const struct prepare_layers how = {.layers = (const char *const *) p->layers.v,
+                                       .n_layers = p->layers.n,
+                                       .upper = w->upper,
+                                       .work = w->work,
+                                       .scratch = w->scratch};
+    bool file;
+    int fd = userns_mount_layers(p->out, how, &file, err);
     if (fd < 0) return err_wrap(err, fd, "root file system");
     set_root(p, fd);
     return 0;
@@ -227,9 +234,6 @@ static int make_cgroup(struct prepare *p, struct err *err) {
 static int confine(struct prepare *p, struct err *err) {
     const Orlop__Service *s = p->in->task->spec;
     Orlop__SandboxSpec *spec = &p->out->spec;
-    if (!str_empty(s->userns_mode) && !str_eq(s->userns_mode, "host"))
-        return err_say(err, -EOPNOTSUPP, "userns_mode '%s' is not supported by this node",
-                       s->userns_mode);
     int fd = -1;
     int r = confine_caps(s, &spec->capabilities, err);
     if (r == 0) r = confine_filter(p->in->task->app, s, spec->capabilities, &fd, err);
@@ -241,7 +245,8 @@ static int confine(struct prepare *p, struct err *err) {
     }
     spec->no_new_privs = confine_no_new_privs(s);
     settings_copy(s, spec);
-    spec->apparmor = s->apparmor;
+    if (!p->vm) apparmor_load_default();
+    spec->apparmor = apparmor_profile_of(p->in->task->app, s);
     spec->relayed = p->in->owner.set;
     spec->guard_proc = spec->relayed && !p->vm;
     spec->host_pid = str_eq(s->pid_mode, "host");
@@ -279,6 +284,7 @@ static const struct {
 
 static int add_tenant_limits(struct prepare *p, struct err *err) {
     Orlop__SandboxSpec *spec = &p->out->spec;
+    if (spec->user_namespace) return 0; /* its root is the tenant's own user */
     for (size_t i = 0; p->in->owner.set && i < array_len(by_user); i++) {
         struct rlimit has;
         if (prlimit(0, by_user[i].resource, NULL, &has) < 0 || has.rlim_max == RLIM_INFINITY)
@@ -424,6 +430,7 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = make_private(p, err);
     if (r == 0) r = prepare_memory_open(p->in, &p->memory, err);
     if (r == 0) r = begin_machine(p, err);
+    if (r == 0) r = userns_prepare(p->in, p->out, err);
     if (r == 0) r = make_root(p, err);
     if (r == 0) r = add_mounts(p, err);
     if (r == 0)

@@ -62,6 +62,7 @@ bool session_send_hello(struct link *l) {
     say_address(core, &inv);
     inv.microvms = (char *) (uintptr_t) core->microvms;
     inv.no_microvms = (char *) (uintptr_t) core->no_microvms;
+    inv.user_namespaces = core->user_namespaces;
     inv.limits_disk = core->limits_disk;
     static const uint8_t none[sizeof core->wireguard_key];
     if (memcmp(core->wireguard_key, none, sizeof none) != 0)

@@ -5,6 +5,7 @@
 #include "manifest.h"
 #include "proto/base/sysctl.h"
 #include "proto/model/settings.h"
+#include "proto/model/userns_mode.h"
 #include "proto/model/value.h"
 
 /* ---- uts ---- */
@@ -42,11 +43,23 @@ static void security(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
         s->seccomp_unconfined = true;
     else if (seccomp && !str_eq(seccomp, "default") && !str_eq(seccomp, "builtin"))
         s->seccomp_profile = cf_m_seccomp(m, n, seccomp);
-    else if (apparmor && !str_eq(apparmor, "unconfined"))
+    else if (apparmor && str_eq(apparmor, "unconfined"))
+        s->apparmor_unconfined = true;
+    else if (apparmor)
         s->apparmor = apparmor_profile(m, n, apparmor);
     else if (!(privileges && str_eq(privileges, "true")) && /* these are so anyway */
-             !seccomp && !apparmor && !(label && str_eq(label, "disable")))
+             !seccomp && !(label && str_eq(label, "disable")))
         cf_refuse(m->c, n, "security option \"%.100s\" is not supported", n->s);
+}
+
+static void userns_mode(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
+    const char *mode = cf_get_str(n, "userns_mode"), *conflict = userns_conflict(s);
+    if (!mode || !str_eq(mode, "auto")) return;
+    if (conflict)
+        cf_refuse(m->c, cf_get(n, "userns_mode"), "a user namespace cannot be combined with `%s`",
+                  conflict);
+    else
+        s->userns_mode = cf_m_text(m, USERNS_MODE_PRIVATE);
 }
 
 static void sysctls(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *map) {
@@ -114,6 +127,7 @@ void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     host_uts(m, s, n);
     s->host_cgroup = cgroup && str_eq(cgroup, "host");
     cf_m_devices(m, s, n);
+    userns_mode(m, s, n);
     const char *runtime = cf_get_str(n, "runtime");
     if (runtime && str_eq(runtime, "nvidia") && !s->n_device_requests)
         cf_refuse(m->c, cf_get(n, "runtime"),

@@ -652,7 +652,8 @@ static const struct cf_key service_keys[] = {
      .fallback = "/run/secrets/", DOES},
     {"security_opt", LIST, .flags = CF_UNIQUE,
      PARTLY("no-new-privileges (default true); seccomp: unconfined or a file (system calls of "
-            "other architectures are always denied); apparmor: a profile loaded on the node")},
+            "other architectures are always denied); apparmor: unconfined or a profile loaded on "
+            "the node")},
     {"stop_grace_period", DURATION, DOES},
     {"stop_signal", TEXT, DOES, .fine = value_signal},
     {"storage_opt", OPTIONS,
@@ -662,7 +663,7 @@ static const struct cf_key service_keys[] = {
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES, .fine = value_ulimit},
     {"use_api_socket", BOOL, REFUSES("mount /var/run/docker.sock instead")},
     {"user", TEXT, DOES, .fine = value_user},
-    {"userns_mode", TEXT, ONLY("user namespaces are not supported", "host")},
+    {"userns_mode", TEXT, ONLY("Orlop chooses the ID mapping", "auto", "host")},
     {"uts", TEXT, ONLY("containers cannot share a UTS namespace", "host")},
     {"volumes", .type = &t_volumes, .flags = CF_UNIQUE, .item = &i_volume, .identity = cf_id_volume,
      DOES},

@@ -239,6 +239,7 @@ static json_t *security(const Orlop__Service *s) {
         create_push(
             list, json_string(s->new_privileges ? "no-new-privileges:false" : "no-new-privileges"));
     if (s->seccomp_unconfined) create_push(list, json_string("seccomp=unconfined"));
+    if (s->apparmor_unconfined) create_push(list, json_string("apparmor=unconfined"));
     if (*s->apparmor) create_push(list, json_sprintf("apparmor=%s", s->apparmor));
     return list;
 }

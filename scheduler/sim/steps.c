@@ -46,7 +46,7 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     has.memory_bytes = n->memory_bytes;
     has.arch = arch;
     has.microvms = kvm;
-    has.limits_disk = true;
+    has.limits_disk = has.user_namespaces = true;
     has.rules = RULES_NEWEST;
     known.boot = 1;
     known.store = (ProtobufCBinaryData){sizeof store, store};

@@ -14,6 +14,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 #include "proto/model/state_version.h"
+#include "proto/model/userns_mode.h"
 #include "slots.h"
 
 const struct spec_service *rule_wanted(const struct service *svc) {
@@ -75,6 +76,10 @@ int rule_allows(const struct node *n, const struct spec_service *def, struct err
     const Orlop__Placement *p = def->def->placement;
     int r = node_support_check(n, def, why);
     if (r < 0) return r;
+    if (userns_wanted(def->def) && !n->inventory->user_namespaces &&
+        n->state->rules >= RULES_USERNS)
+        return err_say(why, -ENOSPC, "%s needs a user namespace, which node %s does not support",
+                       def->def->name, n->name);
     if (!microvm_wanted(def->def) && !def->for_managers && !(p && p->n_constraints)) return 0;
     const struct constraint_node is = seen_as(n);
     if (microvm_wanted(def->def) && str_empty(n->inventory->microvms))
