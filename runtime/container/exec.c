@@ -65,6 +65,19 @@ static int open_namespace_root(int pidfd, struct err *err) {
     return fd;
 }
 
+/* The ACL of an id-mapped overlay is never cached, but the kernel does not need it for the directory's owner. */
+static int open_pts(int root, bool cached) {
+    struct stat st;
+    (void) !faccessat(root, ".", X_OK, 0); /* caches the ACL of other file systems */
+    bool as_owner = cached && fstat(root, &st) == 0 && userns_range_of(st.st_uid);
+    if (as_owner) userns_create_files_as(st.st_uid);
+    int fd = sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
+                         RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS |
+                             (cached ? RESOLVE_CACHED : 0));
+    if (as_owner) userns_create_files_as(0);
+    return fd;
+}
+
 /* A devpts has no links and no names that its users could make, so an fd of its root is safe to
  * open ptmx by. On the way to it no symlink is followed; what is there must be a devpts, and not
  * the host's, should somebody have bound that one in. The way to a mount is in the kernel's cache: to
@@ -75,10 +88,7 @@ int container_open_devpts(int pidfd, bool hostile, struct err *err) {
     if (r < 0) return err_set(err, r, "the container's pid");
     auto_fd int root = hostile ? open_namespace_root(pidfd, err) : open_root(pidfd, pid, err);
     if (root < 0) return root;
-    (void) !faccessat(root, ".", X_OK, 0); /* now its ACL is cached, too */
-    auto_fd int fd = sys_openat2(root, "dev/pts", O_PATH | O_DIRECTORY, 0,
-                                 RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS |
-                                     (hostile ? RESOLVE_CACHED : 0));
+    auto_fd int fd = open_pts(root, hostile);
     if (fd == -EAGAIN) return err_say(err, -ENOTTY, "the container has no /dev/pts of its own");
     if (fd < 0) return err_set(err, fd, "cannot access the container's /dev/pts");
     struct statfs fs;

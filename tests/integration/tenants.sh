@@ -78,7 +78,7 @@ as_tenant acme exec -T web sh -c 'rm /dev/mqueue/*'
 : >queue
 as_tenant acme cp queue web:/dev/mqueue/ 2>/dev/null && fail "the agent has made a queue for a tenant"
 # The modes of these files are the machine's.
-expect "a tenant's /proc/meminfo" 1 "$(as_tenant acme exec -T web grep -c ' /proc/meminfo ro,' /proc/self/mountinfo)"
+expect_match "a tenant's /proc/meminfo" "not permitted" "$(as_tenant acme exec -T web chmod 444 /proc/meminfo 2>&1)"
 expect_match "its output is a relay's pipe, not the keeper's FIFO" '^pipe:' "$(as_tenant acme exec -T web readlink /proc/1/fd/1)"
 on 1 "$ORLOP_BUILD/tests/lib/ptyrun" 24 80 "$ORLOP_BUILD/cli/orlop" --context acme exec -it web \
     sh -c 'trap "stty size" WINCH; trap "exit 0" INT; stty size; while :; do sleep 0.1; done' <<'PTY' || fail "a terminal behind a relay: $?"
