@@ -9,6 +9,7 @@
 #include "cli/client/container.h"
 #include "cli/client/open.h"
 #include "cli/client/route_compat.h"
+#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "cli/operations/containers/oneoff.h"
@@ -142,6 +143,7 @@ static int apply(struct run *x, const struct strv *only) {
     q.start = true;
     void *answer;
     int r = route_compat_check(x->client, x->app, &x->arena);
+    if (!r) r = client_check_app_supported(x->client, x->app);
     if (!r)
         r = client_call_write(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
                               &orlop__app_apply_answer__descriptor, &x->arena, &answer);
@@ -198,7 +200,8 @@ static int create(struct run *x, char **ret_name) {
     take_images(x->app, x->own);
     q.app = x->own;
     q.service = x->created = oneoff_make(&x->what, x->own, &x->arena, ret_name);
-    return client_write(x->client, ORLOP__METHOD__APP_RUN, &q.base);
+    int r = client_check_app_supported(x->client, x->own);
+    return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q.base);
 }
 
 /* The scheduler still has what the container is made of. */
