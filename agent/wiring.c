@@ -54,7 +54,7 @@ static void note_disk_rate(const struct agent *a, const Orlop__SandboxEntry *e) 
     char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
     if (e->ended) disk_rates_drop(a->disk_rates, sandbox);
-    if (e->ended || !t || !t->st || !t->st->spec->device_bytes) return;
+    if (e->ended || !t || !t->st || !t->st->spec->device_bytes || in_machine(a, e->task)) return;
     cgroup_name_of(&a->core.paths, sandbox, t->st->spec, name);
     int r = disk_rates_add(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
     if (r < 0)

@@ -190,7 +190,7 @@ int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup
     return d->end < 0 ? start_thread(d) : 0;
 }
 
-/* A micro-VM that is killed leaves pages, and nobody could lift the rate of a cgroup that is removed. */
+/* Dirty pages can outlive a container, and the limit of a removed cgroup cannot be lifted. */
 void disk_rates_drop(struct disk_rates *d, const char *sandbox) {
     pthread_mutex_lock(&d->mutex);
     auto_free struct rated *r = map_del(&d->rated, sandbox);

@@ -3,6 +3,7 @@
  * syncfs waits for all dirty pages, including throttled ones. Images, volumes and restores need it for durability,
  * and the kernel syncs when an exiting container's root is unmounted. So a limit is lifted while the agent, the
  * keeper or another owner's exiting container is blocked in a sync.
+ * Micro-VMs need none of this: QEMU delays their writes before they reach the page cache.
  * Call on the event loop. The loop itself may be blocked, so a separate thread polls while any limit exists. A
  * restarted agent restores lifted limits. */
 #ifndef ORLOP_AGENT_HOST_DISK_RATES_H

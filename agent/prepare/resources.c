@@ -12,6 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
+#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 
@@ -143,7 +144,8 @@ static int keep_to(const char *cpuset, struct cgroup_limits *l, struct err *err)
 int resources_of(const Orlop__TaskSpec *task, const char *state, struct arena *a,
                  struct cgroup_limits *ret, struct err *err) {
     int r = resources_limits(task, a, ret, err);
-    if (r == 0) r = resources_share(task->device_bytes, state, a, ret, err);
+    if (r == 0 && !microvm_wanted(task->spec)) /* QEMU limits a micro-VM's rate */
+        r = resources_share(task->device_bytes, state, a, ret, err);
     if (r == 0) r = keep_to(task->cpuset, ret, err);
     if (r == 0 && tenant_of(task->app).set) resources_weigh(ret);
     ret->counts_sockets = tenant_of(task->app).set;
