@@ -20,9 +20,16 @@ static const struct cf_node *place_of(const struct cf_node *n, const char *key) 
     return at ? at : cf_get(n, "runtime");
 }
 
+static void suspend_after(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *x) {
+    s->suspend_after_ms = cf_m_ms(m, x, "suspend_after");
+    const char *error = microvm_suspend_error(s);
+    if (error) cf_refuse(m->c, cf_get(x, "suspend_after"), "%s", error);
+}
+
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     struct microvm_refusal no;
     s->isolation = cf_m_text(m, class_of(m, n));
+    suspend_after(m, s, cf_get(n, "x-orlop"));
     for (size_t at = 0; microvm_wanted(s) && microvm_refuses(s, &at, &no);)
         cf_refuse(m->c, place_of(n, no.key), "`%s` is not possible in a micro-VM: %s", no.key,
                   no.why);
