@@ -536,6 +536,8 @@ static const struct cf_key orlop_keys[] = {
      .why = "preempts lower-priority containers if no node has capacity"},
     {"prefer", LIST, DOES, .why = "soft constraints, or `service == NAME`"},
     {"avoid", LIST, DOES, .why = "the opposite of `prefer`"},
+    {"suspend_after", DURATION, DOES,
+     .why = "saves a micro-VM to disk after this idle time; a connection or `exec` resumes it"},
     {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,
      .why = "`stop`: stop when no scheduler is reachable, so that a replica never runs twice"},
 };
