@@ -8,6 +8,7 @@
 
 #include "agent/store/changes.h"
 #include "proto/base/mem.h"
+#include "proto/model/microvm.h"
 
 static void *hold(struct wanted *w, struct astore_object *o) {
     astore_hold(o);
@@ -41,8 +42,25 @@ static size_t count_addresses(const struct map *tasks) {
     return n;
 }
 
-static void add_local(struct wanted *w, const struct astore *s, const struct astore_task *t) {
-    if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return;
+static const char *copy_policy(struct wanted *w, const char *text) {
+    if (!*text) return "";
+    return strv_add(&w->policies, text) < 0 ? NULL : w->policies.v[w->policies.n - 1];
+}
+
+/* A container's own interface limits what it sends (runtime/net/attach.c). A guest could remove such a limit. */
+static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__ViewNetwork *n,
+                      const Orlop__Service *s) {
+    const struct net_egress e = {.task = l->task,
+                                 .address = l->address,
+                                 .tenant = copy_policy(w, n->egress),
+                                 .service = copy_policy(w, s ? s->egress : ""),
+                                 .send_bytes = s && microvm_wanted(s) ? n->link_bytes : 0};
+    if (!e.tenant || !e.service) return -ENOMEM;
+    return *e.tenant || *e.service || e.send_bytes ? vec_push(&w->egress, e) : 0;
+}
+
+static int add_local(struct wanted *w, const struct astore *s, const struct astore_task *t) {
+    if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return 0;
     size_t first = w->n_local, asks = SIZE_MAX; /* by the default route: prepare_task_links */
     for (size_t i = 0; i < t->spec->n_addresses; i++) {
         const Orlop__ViewNetwork *n = desired_net_network(s, t->spec->addresses[i]->network);
@@ -52,8 +70,10 @@ static void add_local(struct wanted *w, const struct astore *s, const struct ast
         snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
         w->local[w->n_local++] =
             (struct net_local){id, t->spec->addresses[i]->address, n->id, n->gateway, false};
+        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec->spec) < 0) return -ENOMEM;
     }
     if (w->n_local > first) w->local[asks == SIZE_MAX ? first : asks].asks = true;
+    return 0;
 }
 
 /* ---- published ports ---- */
@@ -110,7 +130,8 @@ int desired_net_all(struct wanted *ret, const struct astore *s, const struct por
     ret->n_networks = hold_all(ret, networks, (void **) ret->networks);
     ret->n_services = hold_all(ret, services, (void **) ret->services);
     ret->n_peers = hold_all(ret, peers, (void **) ret->peers);
-    for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);) add_local(ret, s, value);
+    for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);)
+        if (add_local(ret, s, value) < 0) return -ENOMEM;
     return note_forwarded(ret, p);
 }
 
@@ -144,7 +165,7 @@ int desired_net_changes(struct wanted *ret, const struct astore *s, const struct
     add_services(ret, s, c);
     for (size_t i = 0; i < c->tasks.n; i++) {
         const struct astore_task *t = astore_task(s, c->tasks.v[i]);
-        if (t) add_local(ret, s, t);
+        if (t && add_local(ret, s, t) < 0) return -ENOMEM;
     }
     return note_forwarded(ret, p);
 }
@@ -156,6 +177,8 @@ void desired_net_fini(struct wanted *w) {
     mem_free(w->peers);
     mem_free(w->local);
     mem_free(w->ids);
+    mem_free(w->egress.v);
+    strv_fini(&w->policies);
     mem_free(w->services_gone);
     mem_free(w->addresses);
     mem_free(w->forwarded);

@@ -6,6 +6,7 @@
 
 #include "agent/network/ports.h"
 #include "agent/store/store.h"
+#include "proto/base/vec.h"
 #include "runtime/net/net.h"
 
 struct wanted {
@@ -22,6 +23,9 @@ struct wanted {
     uint64_t *services_gone;
     uint32_t *addresses; /* of local tasks that came or went */
     size_t n_networks, n_services, n_peers, n_local, n_services_gone, n_addresses;
+
+    VEC(struct net_egress) egress;
+    struct strv policies; /* storage for the policies in EGRESS */
 
     const Orlop__Port **forwarded; /* ports of SERVICES, sorted by pointer */
     size_t n_forwarded;

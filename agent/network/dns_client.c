@@ -2,13 +2,16 @@
 #include "agent/network/dns_client.h"
 
 #include <arpa/inet.h>
+#include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/store/store.h"
 #include "proto/base/str.h"
+#include "proto/model/egress.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 
-enum { LINK_LOCAL_LEN = 16, PLACES_MAX = 8192 };
+enum { LINK_LOCAL_LEN = 16, PLACES_MAX = 8192, DNS_PORT = 53 };
 static const uint32_t link_local = 0xa9fe0000; /* 169.254.0.0 */
 
 /* A later task of its slot has another address. One that has ended has its own until it is gone: who shares its
@@ -74,15 +77,73 @@ static bool reaches_by_ipv6(const char *server) {
            (IN6_IS_ADDR_LOOPBACK(&a) || a.s6_addr[0] >> 5 == 1 /* 2000::/3 */);
 }
 
+/* --- egress policies --- */
+
+static const Orlop__ViewNetwork *network_at(const Orlop__TaskSpec *task, size_t i,
+                                            const struct map *networks) {
+    char key[16];
+    snprintf(key, sizeof key, "%" PRIu32, task->addresses[i]->network);
+    const struct astore_object *o = map_get(networks, key);
+    return o ? o->message : NULL;
+}
+
+/* All networks of a task belong to its tenant, and carry the same policy. */
+static const char *tenant_policy(const Orlop__TaskSpec *task, const struct map *networks) {
+    for (size_t i = 0; i < task->n_addresses; i++) {
+        const Orlop__ViewNetwork *n = network_at(task, i, networks);
+        if (n) return n->egress;
+    }
+    return EGRESS_NONE;
+}
+
+enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map *networks,
+                                  const struct dns_query *q) {
+    const char *tenant = tenant_policy(task, networks), *service = task->spec->egress;
+    const char *name = q->plain ? q->name : ""; /* a dot within a label would fake a subdomain */
+    if (!egress_allows_query(tenant, name) || !egress_allows_query(service, name))
+        return DNS_ACCESS_DENY;
+    return egress_lists_name(tenant, name) || egress_lists_name(service, name) ? DNS_ACCESS_HOLD
+                                                                               : DNS_ACCESS_ALLOW;
+}
+
+/* True for the task itself, and for other containers on its networks. */
+static bool is_local(const Orlop__TaskSpec *task, const struct map *networks, uint32_t server) {
+    for (size_t i = 0; i < task->n_addresses; i++) {
+        const Orlop__ViewNetwork *n = network_at(task, i, networks);
+        if (n && is_in(server, n->subnet, n->prefix_len)) return true;
+    }
+    return server >> 24 == IN_LOOPBACKNET;
+}
+
+static bool policies_allow(const Orlop__TaskSpec *task, const struct map *networks,
+                           const char *server) {
+    const char *tenant = tenant_policy(task, networks), *service = task->spec->egress;
+    struct cidr address;
+    uint32_t v4;
+    if (!*tenant && !*service) return true;
+    /* The task's own server could return any address for an allowed name. */
+    if (egress_has_names(tenant) || egress_has_names(service)) return false;
+    if (ipv4_of(server, &v4)) {
+        if (is_local(task, networks, v4)) return true;
+        address = cidr_of_ipv4(v4);
+    } else if (!cidr_parse(server, &address)) {
+        return false;
+    }
+    return egress_allows_address(tenant, &address, DNS_PORT) &&
+           egress_allows_address(service, &address, DNS_PORT);
+}
+
 size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *networks,
                           const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]) {
     const Orlop__Service *s = task->spec;
     uint32_t address;
     size_t n = 0;
-    for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++)
+    for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++) {
+        if (!policies_allow(task, networks, s->dns[i])) continue;
         if (!tenant_of(task->app).set ||
             (ipv4_of(s->dns[i], &address) ? reaches(task, networks, pools, address)
                                           : reaches_by_ipv6(s->dns[i])))
             ret[n++] = s->dns[i];
+    }
     return n;
 }

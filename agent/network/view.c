@@ -9,6 +9,7 @@
 #include "agent/dns/dns.h"
 #include "agent/network/desired.h"
 #include "agent/network/dns_client.h"
+#include "agent/network/egress.h"
 #include "agent/network/faults.h"
 #include "agent/network/ports.h"
 #include "agent/store/changes.h"
@@ -27,6 +28,7 @@ struct aview {
     void (*applied)(void *ctx, uint64_t idx);
     void *ctx;
     struct agent_dns *dns;
+    struct aegress *egress;
     struct timer retry;
     struct timer names; /* the names alone, again */
     uint64_t applied_idx;
@@ -140,7 +142,9 @@ static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
                                   .n_local = w->n_local,
                                   .own = w->own,
                                   .peers = w->peers,
-                                  .n_peers = w->n_peers};
+                                  .n_peers = w->n_peers,
+                                  .egress = w->egress.v,
+                                  .n_egress = w->egress.n};
     net_set_pools(n, &w->pools);
     return net_apply(n, &want, err);
 }
@@ -153,7 +157,9 @@ static int apply_changes(struct net *n, const struct wanted *w, struct err *err)
                                       .addresses = w->addresses,
                                       .n_addresses = w->n_addresses,
                                       .local = w->local,
-                                      .n_local = w->n_local};
+                                      .n_local = w->n_local,
+                                      .egress = w->egress.v,
+                                      .n_egress = w->egress.n};
     return net_apply_change(n, &change, err);
 }
 
@@ -199,6 +205,7 @@ static void succeeded(struct aview *v) {
         core_fatal("cannot build the network view", -ENOMEM);
     if (w.whole && v->look == LOOK_ASKED) v->look = LOOK_NEW;
     take_names(v, &w);
+    if (w.egress.n) aegress_watch(v->egress);
     uint64_t idx = w.idx;
     bool ports = w.ports;
     desired_net_fini(&w);
@@ -315,6 +322,10 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
     v->crowd_busy = true;
     net_thread_queue(v->kernel, &v->crowd_job);
     return n;
+}
+
+void aview_egress_denials(struct aview *v, Orlop__Heartbeat *h) {
+    aegress_report(v->egress, h);
 }
 
 uint64_t aview_applied_idx(const struct aview *v) {
@@ -434,6 +445,7 @@ static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
     struct aview *v = arg;
     const struct astore *s = v->core->store;
     const Orlop__TaskSpec *t = dns_client_find(astore_tasks(s), &v->askers, address);
+    if (address) ret->filter = aegress_dns_filter(v->egress); /* 0 is the host */
     if (!t) return;
     ret->app = t->app;
     ret->servers = v->servers;
@@ -454,6 +466,7 @@ int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
     char keeper[PATHS_FULL_MAX];
     paths_run(&core->paths, "names.sock", keeper);
     int e = agent_dns_new(core->loop, "/etc/resolv.conf", keeper, &v->dns, NULL);
+    if (e == 0) e = aegress_new(core, kernel, &v->egress);
     if (e < 0) return e; /* the process ends */
     agent_dns_set_tasks(v->dns, describe, v);
     *ret = v;
@@ -466,6 +479,7 @@ void aview_close(struct aview *v) {
     faults_fini(&v->faults);
     map_fini(&v->askers);
     agent_dns_close(v->dns, NULL, NULL);
+    aegress_free(v->egress);
     timer_stop(&v->retry);
     timer_stop(&v->names);
     mem_free(v);

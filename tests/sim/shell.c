@@ -335,6 +335,18 @@ size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
     return 0;
 }
 
+/* No simulated task has an egress policy. */
+struct egress_filter *net_egress_filter(struct net *n) {
+    (void) n;
+    return NULL;
+}
+
+int net_commit_egress(struct net *n, struct err *err) {
+    (void) n;
+    (void) err;
+    return 0;
+}
+
 int net_check_refused(struct net *n, uint32_t network, struct err *err) {
     (void) n;
     (void) network;
