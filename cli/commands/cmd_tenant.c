@@ -6,25 +6,31 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
+#include "proto/model/egress.h"
+#include "proto/model/state_version.h"
 #include "subcommand.h"
 #include "tenant_support.h"
 
 static const struct usage create_usage = {
     .line = "tenant create [OPTIONS] NAME",
-    .summary = "Create a tenant for untrusted users. Its apps, networks, volumes and secrets are\n"
-               "isolated. It cannot use privileges, devices, bind mounts or host namespaces.\n"
-               "Quotas cover all of its apps combined; 0 means unlimited. Add users with\n"
-               "'orlop token create --tenant NAME'. See 'orlop help tenants'.",
-    .examples = "orlop tenant create acme --cpus 4 --memory 8g --tasks 20",
+    .summary =
+        "Create a tenant. Its apps, networks, volumes and secrets are isolated, and it has no\n"
+        "privileges on the nodes. Use --untrusted if it may run malicious code.\n"
+        "Quotas cover all of its apps combined; 0 means unlimited. Add users with\n"
+        "'orlop token create --tenant NAME'. See 'orlop help tenants'.",
+    .examples = "orlop tenant create acme --cpus 4 --memory 8g --tasks 20\n"
+                "orlop tenant create sandbox --untrusted --egress pypi.org:443",
     .min = 1,
     .max = 1};
 static const struct usage update_usage = {
     .line = "tenant update [OPTIONS] NAME",
-    .summary = "Change a tenant's quotas. Running containers are kept; later changes must fit.",
+    .summary = "Change a tenant's quotas. Running containers are kept; later changes must fit.\n"
+               "A new egress policy applies immediately, also to established connections.",
     .min = 1,
     .max = 1};
 static const struct usage ls_usage = {.line = "tenant ls [OPTIONS]",
@@ -48,9 +54,37 @@ static const struct usage rm_usage = {
 
 struct wish {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate, *cpuset; /* NULL: as it is */
-    struct strv hosts;
+        *bandwidth, *disk_rate, *cpuset, *userns; /* NULL: as it is */
+    struct strv hosts, egress_rules;
+    char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
+    bool untrusted;
 };
+
+/* Requests and connections have a default for every tenant. */
+static void set_untrusted_defaults(Orlop__Tenant *t) {
+    static char isolation[] = "microvm", egress[] = "public";
+    t->untrusted = true;
+    t->isolation = isolation;
+    t->egress = egress;
+    t->cpu_millis = 2000;
+    t->memory_bytes = UINT64_C(2) << 30;
+    t->disk_bytes = UINT64_C(20) << 30;
+    t->tasks = t->volumes = t->ports = 10;
+    t->link_bytes = 10 << 20;
+    t->device_bytes = 50 << 20;
+}
+
+static int join_egress(const struct usage *u, struct wish *w) {
+    struct err err = {0};
+    for (size_t i = 0; i < w->egress_rules.n; i++) {
+        size_t len = strlen(w->egress);
+        snprintf(w->egress + len, sizeof w->egress - len, "%s%s", i ? "," : "",
+                 w->egress_rules.v[i]);
+    }
+    if (w->egress_rules.n && !*w->egress) return args_error(u, "--egress must not be empty");
+    if (str_eq(w->egress, "any")) *w->egress = 0;
+    return egress_check(w->egress, &err) < 0 ? args_error(u, "%s", err.text) : 0;
+}
 
 static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
     const struct {
@@ -61,8 +95,12 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
                   {"ports", w->ports, &t->ports},
                   {"requests", w->requests, &t->requests},
                   {"connections", w->connections, &t->connections}};
+    if (w->untrusted) set_untrusted_defaults(t);
+    if (w->egress_rules.n) t->egress = (char *) (uintptr_t) w->egress;
     if (w->isolation)
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
+    if (w->userns && !*w->userns) return args_error(u, "--userns must be auto or host");
+    if (w->userns) t->userns = (char *) (uintptr_t) w->userns;
     if (w->cpuset && !*w->cpuset) return args_error(u, "--cpuset needs a list (0-2,5) or 'all'");
     if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
@@ -113,6 +151,22 @@ static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
     return r;
 }
 
+static int check_supported(struct client *c, const struct wish *w) {
+    int r = 0;
+    if (w->untrusted || *w->egress)
+        r = client_require_state_version(c, RULES_EGRESS, "egress policies");
+    if (!r && w->userns && str_eq(w->userns, "auto"))
+        r = client_require_state_version(c, RULES_USERNS, "user namespaces");
+    return r;
+}
+
+static int report_update(struct client *c, const struct wish *w, const Orlop__Tenant *t,
+                         const struct tenant_support *offers, struct arena *a) {
+    tenant_support_warn(offers, t);
+    if (w->userns) fputs("orlop: --userns applies to each app at its next `orlop up`\n", stderr);
+    return w->isolation ? say_shared_kernel(c, t->name, a) : 0;
+}
+
 static int set(struct cli *cli, const struct usage *u, const struct wish *w, char *name,
                bool create) {
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
@@ -131,29 +185,36 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = fill(u, w, q.wanted);
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
+    if (!r) r = check_supported(c, w);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
         r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
     }
     if (!r) puts(name);
     if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
-    if (!r && !create) tenant_support_warn(&offers, q.wanted);
-    if (!r && !create && w->isolation) r = say_shared_kernel(c, name, &a);
+    if (!r && !create) r = report_update(c, w, q.wanted, &offers, &a);
     return r;
 }
 
 static bool is_empty(const struct wish *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
-           !w->cpuset && !w->hosts.n;
+           !w->cpuset && !w->hosts.n && !w->egress_rules.n && !w->userns;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
     struct wish w = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
+        {0, "untrusted", NULL, OPT_FLAG, &w.untrusted,
+         "require KVM micro-VMs; default to public egress and a limit for every quota"},
+        {0, "egress", "RULE", OPT_LIST, &w.egress_rules,
+         "allowed destination (repeatable): public, a CIDR or DNS name, each with an optional "
+         ":PORT; or none, or any"},
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
          "microvm (default if nodes support it), container or any"},
+        {0, "userns", "MODE", OPT_TEXT, &w.userns,
+         "auto: containers get user namespaces (default if all nodes support it); or host"},
         {0, "cpus", "N", OPT_TEXT, &w.cpus, "total of container CPU limits"},
         {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
          "CPUs that new containers can use on each node: 0-2,5, or all"},
@@ -174,12 +235,15 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
         {0, "host", "NAME", OPT_LIST, &w.hosts,
          "host allowed in routes (repeatable): shop.example.org, '*.example.org', or 'none'"},
         {0}};
-    int r = args_parse(cli, u, opts, false, argc, argv, &args);
+    /* Only `create` has the first option. */
+    int r = args_parse(cli, u, create ? opts : opts + 1, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (!create && is_empty(&w))
         r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
-        r = set(cli, u, &w, args.operands[0], create);
+        r = join_egress(u, &w);
+    if (!r) r = set(cli, u, &w, args.operands[0], create);
+    strv_fini(&w.egress_rules);
     strv_fini(&w.hosts);
     return r;
 }
@@ -252,7 +316,7 @@ static json_t *requests(json_t *used, const struct field_of *of) {
     return n && n < WITHOUT_LIMIT ? share(used, of, count_text) : need(json_string("no limit"));
 }
 
-static json_t *isolation(json_t *value, const struct field_of *of) {
+static json_t *text_or_any(json_t *value, const struct field_of *of) {
     (void) of;
     return need(json_string(json_string_length(value) ? json_string_value(value) : "any"));
 }
@@ -263,7 +327,7 @@ static json_t *apps(json_t *value, const struct field_of *of) {
 }
 
 static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL},
-                                      {"Isolation", "wanted.isolation", isolation, COLUMN, NULL},
+                                      {"Isolation", "wanted.isolation", text_or_any, COLUMN, NULL},
                                       {"Apps", "apps", apps, COLUMN, NULL},
                                       {"Tasks", "used.tasks", counts, COLUMN, NULL},
                                       {"CPUs", "used.cpu_millis", cpus, COLUMN, "CPUS"},
@@ -273,6 +337,7 @@ static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL
                                       {"Ports", "used.ports", counts, COLUMN, NULL},
                                       {"Requests", "used.requests", requests, COLUMN, "REQUESTS/S"},
                                       {"Images", "image_bytes", images, COLUMN, NULL},
+                                      {"Egress", "wanted.egress", text_or_any, COLUMN, NULL},
                                       {0}};
 
 static int tenant_ls(struct cli *cli, int argc, char **argv) {

@@ -26,6 +26,7 @@ static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orl
     o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
     if (!*o->no_microvms) snprintf(o->no_microvms, sizeof o->no_microvms, "%s", has->no_microvms);
     if (!has->limits_disk) add_name(o->no_disk, sizeof o->no_disk, n->name);
+    if (!has->user_namespaces) add_name(o->no_userns, sizeof o->no_userns, n->name);
     if (lacks_cpus(has, t->cpuset)) add_name(o->no_cpus, sizeof o->no_cpus, n->name);
 }
 
@@ -42,7 +43,18 @@ void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenan
     }
 }
 
-void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
+static void report_untrusted(const Orlop__Tenant *t) {
+    fprintf(stderr,
+            "orlop: %s runs only in KVM micro-VMs, with egress policy %s. Each service must set "
+            "`cpus` and `mem_limit`; `orlop tenant inspect %s` shows the quotas\n",
+            t->name, t->egress, t->name);
+}
+
+static void report_trusted(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
+    fprintf(stderr,
+            "orlop: without --untrusted, a tenant is a safeguard against mistakes, not against "
+            "malicious code%s\n",
+            *t->egress ? "" : ". It can reach your private network; --egress restricts that");
     if (!chosen && o->microvms)
         fprintf(stderr,
                 "orlop: each container of %s runs in a micro-VM; `orlop tenant update --isolation "
@@ -53,13 +65,25 @@ void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *
             "orlop: containers of %s share the kernel of their node, so a kernel exploit "
             "exposes every container there. No node runs micro-VMs%s%s",
             t->name, *o->no_microvms ? ": " : "", o->no_microvms);
+    if (!*t->userns && *o->no_userns && !str_eq(t->isolation, "microvm"))
+        fprintf(stderr,
+                "orlop: containers of %s run without user namespaces, which are not available on "
+                "%s; see `orlop help user-namespaces`\n",
+                t->name, o->no_userns);
     if (!t->disk_bytes)
         fprintf(stderr, "orlop: tenant %s has no disk quota; set one with --disk\n", t->name);
+}
+
+void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
+    if (t->untrusted)
+        report_untrusted(t);
+    else
+        report_trusted(o, t, chosen);
     tenant_support_warn(o, t);
 }
 
 void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t) {
-    if (t->disk_bytes && *o->no_disk)
+    if (t->disk_bytes && *o->no_disk && !t->untrusted)
         fprintf(stderr,
                 "orlop: %s cannot enforce disk quotas, and will reject containers of %s except "
                 "micro-VMs: the state directory must be on xfs, or on ext4 made with -O "

@@ -9,6 +9,7 @@
 struct tenant_support {
     bool microvms;         /* some node runs them with KVM */
     char no_microvms[256]; /* one node's reason for lacking them; "" if unknown */
+    char no_userns[256];   /* nodes without user namespaces, or "" */
     char no_disk[256];     /* nodes that cannot enforce disk quotas, or "" */
     char no_cpus[256];     /* nodes that lack CPUs of the cpuset, or "" */
 };

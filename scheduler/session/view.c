@@ -237,6 +237,7 @@ static void add_network(struct build *b, const struct network *n) {
     if (tenant) {
         out->connections = tenants_connections(tenant);
         out->link_bytes = tenant->link_bytes;
+        out->egress = tenant->egress;
     }
     if (map_len(&b->r->s->nodes) > 1 &&
         view_shared_routes(b->r->shared, b->r->s, n, b->r->node, &b->arena, out) < 0)

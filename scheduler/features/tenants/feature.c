@@ -14,6 +14,7 @@
 #include "scheduler/state/identities.h"
 #include "scheduler/state/rules.h"
 #include "state/tenants.h"
+#include "state/untrusted.h"
 
 static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant) {
     struct quota_use u;
@@ -120,6 +121,11 @@ static int admit_images(const struct sched *s, const Orlop__App *app, char *cons
     return tenants_pin(app, only, n_only, why);
 }
 
+static int prepare_app(const struct state *s, const Orlop__App *app, struct err *why) {
+    int r = untrusted_admit_app(s, app, why);
+    return r < 0 ? r : tenants_isolate(s, app, why);
+}
+
 static void view_task(const struct task *t, Orlop__TaskSpec *out) {
     const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
     if (!tenant) return;
@@ -142,6 +148,6 @@ const struct feature tenants_feature = {
     .fini = request_limit_fini,
     .admit_request = request_limit_admit,
     .admit_images = admit_images,
-    .prepare_app = tenants_isolate,
+    .prepare_app = prepare_app,
     .view_task = view_task,
 };

@@ -3,6 +3,7 @@
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
 #include "tenants.h"
+#include "untrusted.h"
 #include "userns.h"
 
 static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
@@ -19,9 +20,11 @@ static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct bu
 
 static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase what,
                                const void *request, struct err *why) {
-    if (what != ORLOP__ENTRY__WHAT_TENANT_SET) return 0;
-    int r = compat_admit_tenant(s, request, why);
-    return r ? r : tenant_userns_admit(s, request, why);
+    const Orlop__TenantSetRequest *set = request;
+    if (what != ORLOP__ENTRY__WHAT_TENANT_SET || !set->wanted) return 0;
+    int r = untrusted_admit_tenant(s, set->wanted, why);
+    if (!r) r = compat_admit_tenant(s, set, why);
+    return r ? r : tenant_userns_admit(s, set, why);
 }
 
 static int load_tenants(struct state *s, const Orlop__Snapshot *m, struct err *why) {

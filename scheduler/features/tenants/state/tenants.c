@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/docker_socket.h"
+#include "proto/model/egress.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "proto/model/value.h"
@@ -16,11 +17,13 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_feature.h"
+#include "untrusted.h"
 #include "userns.h"
 
 struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
     char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
+    char egress[EGRESS_POLICY_MAX];
     char *hosts[]; /* and behind them their texts */
 };
 
@@ -122,7 +125,7 @@ static int check(const Orlop__Tenant *m, struct err *why) {
                        m->cpuset);
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
-    int r = 0;
+    int r = egress_check(m->egress, why);
     for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_pattern(m->hosts[i], why);
     return r;
 }
@@ -152,12 +155,14 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     snprintf(t->name, sizeof t->name, "%s", m->name);
     snprintf(t->isolation, sizeof t->isolation, "%s", m->isolation);
     snprintf(t->cpuset, sizeof t->cpuset, "%s", m->cpuset);
+    snprintf(t->egress, sizeof t->egress, "%s", m->egress);
     t->m = *m;
     t->m.base = fresh.base;
     t->m.name = t->name;
     t->m.userns = tenant_userns_intern(m->userns);
     t->m.isolation = t->isolation;
     t->m.cpuset = t->cpuset;
+    t->m.egress = t->egress;
     t->m.hosts = t->hosts;
     r = map_set(&s->tenants, t->name, t);
     mem_free(r < 0 ? t : old);
@@ -177,6 +182,8 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
+    int e = untrusted_check(r->wanted, old, why);
+    if (e < 0) return e;
     Orlop__Tenant m = *r->wanted;
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     tenant_userns_assign(s, old, &m);
