@@ -1,15 +1,31 @@
 #!/bin/bash
-# tests/check/package.sh [FOLDER]: the Debian package of this build is made, and lintian has nothing to say. FOLDER gets it.
-set -eu
-command -v lintian >/dev/null || { echo "SKIP: lintian is missing: deploy/install-packages package"; exit 77; }
-root=$(cd "$(dirname "$0")/../.." && pwd)
+# The archive, .deb and .rpm of this build have the same files, the SBOM covers the libraries, and lintian accepts the .deb.
+set -euo pipefail
+tree=$(cd "$(dirname "$0")/../.." && pwd)
+. "$tree/tests/lib/expect.sh"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-[ -n "${1-}" ] || export DPKG_DEB_COMPRESSOR_LEVEL=0 # nobody keeps it
-DEBFULLNAME=Orlop DEBEMAIL=packages@orlop.dev "$root/deploy/package" "$work"
-# libcurl only recommends the CAs, and no registry is trusted without them.
-dpkg-deb -f "$work"/orlop_*.deb Depends | grep -qw ca-certificates || { echo "the package does not depend on ca-certificates"; exit 1; }
-# lintian sometimes leaves its databases (mldbm-elf-*) behind.
-said=$(TMPDIR=$work lintian --allow-root "$work"/orlop_*.deb 2>&1) || said="$said (exit code $?)"
-[ -z "$said" ] || { echo "$said"; exit 1; }
-[ -z "${1-}" ] || mv "$work"/orlop_*.deb "$1"
+DEBEMAIL=packages@orlop.dev "$tree/deploy/package" --fast --formats archive,deb,rpm "$work"
+cd "$work"
+sha256sum --quiet -c SHA256SUMS
+mkdir archive rpm
+tar -C archive --strip-components=1 -xf orlop-*.tar.gz
+dpkg-deb -x orlop_*.deb deb
+rpm2cpio orlop-*.rpm | (cd rpm && busybox cpio -id && cat >/dev/null)
+diff -r archive deb/usr
+diff -r archive rpm/usr
+
+for dependency in ca-certificates libnftables; do
+    expect_match "the .deb's dependencies" $dependency "$(dpkg-deb -f orlop_*.deb Depends)"
+    expect_match "the .rpm's dependencies" $dependency "$(rpm --dbpath "$work/db" -qp --requires orlop-*.rpm)"
+done
+expect "libraries that must be the host's" "" "$(find archive/lib -name 'libnft*' -o -name 'libxtables*' -o -name 'libc.so*')"
+for package in libssl3 libgnutls30 libarchive-dev libc6-dev; do # direct, indirect and static
+    expect_match "the SBOM" "^$package" "$(jq -r '.packages[].name' orlop-*.spdx.json)"
+    grep -q "^==== $package" archive/share/doc/orlop/NOTICES || fail "no notice for $package"
+done
+
+# Only these checks apply to a package that bundles its libraries and has the same files on every distribution.
+checks=(control-files md5sums scripts systemd documentation/manual files/{permissions,ownership,hierarchy/standard}
+    fields/{description,package-relations,required,recommended,unknown,version})
+TMPDIR=$work lintian --allow-root --fail-on error,warning --check-part "$(IFS=, && echo "${checks[*]}")" orlop_*.deb

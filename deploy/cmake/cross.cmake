@@ -1,0 +1,15 @@
+# Toolchain file for Debian's cross compilers: --toolchain deploy/cmake/cross.cmake -DCMAKE_SYSROOT=DIRECTORY
+# deploy/packaging/sysroot makes the directory.
+set(CMAKE_SYSTEM_NAME Linux)
+list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES CMAKE_SYSROOT)
+file(GLOB triplet RELATIVE ${CMAKE_SYSROOT}/usr/lib ${CMAKE_SYSROOT}/usr/lib/*-linux-gnu)
+string(REPLACE -linux-gnu "" CMAKE_SYSTEM_PROCESSOR ${triplet})
+set(CMAKE_C_COMPILER ${triplet}-gcc)
+# Without this, the compiler prefers its own copy of glibc, which gets no security updates, to that of the sysroot.
+set(CMAKE_EXE_LINKER_FLAGS_INIT -B${CMAKE_SYSROOT}/usr/lib/${triplet})
+set(CMAKE_CROSSCOMPILING_EMULATOR qemu-${CMAKE_SYSTEM_PROCESSOR} -L ${CMAKE_SYSROOT})
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_PACKAGE ONLY)
+set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
+set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_SYSROOT}/usr/lib/${triplet}/pkgconfig:${CMAKE_SYSROOT}/usr/share/pkgconfig)
