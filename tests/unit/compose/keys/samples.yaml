@@ -92,6 +92,9 @@ secrets: {s: {environment: VARIABLE}}
 configs: {file: {file: a.env}}
 ---
 services:
+  idle: {image: x, isolation: microvm, x-orlop: {suspend_after: 5m}}
+---
+services:
   a: {image: x, restart: always, networks: {n: {ipv4_address: 10.89.0.5}, out: }, healthcheck: {disable: true}}
   b: {image: y, configs: [c, e], secrets: [f], volumes: ["vol:/v"]}
 networks: {n: {ipam: {config: [{subnet: 10.89.0.0/24}]}, internal: true}, out: {external: {name: elsewhere}}}
