@@ -215,6 +215,7 @@ void session_send_heartbeat(struct asession *s) {
     char *crowded[NET_CROWDED_MAX];
     h.crowded = crowded;
     h.n_crowded = aview_crowded(s->view, crowded);
+    aview_egress_denials(s->view, &h);
     up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
     up.heartbeat = &h;
     h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;
