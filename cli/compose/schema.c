@@ -80,6 +80,8 @@ static const struct cf_type t_objects = {K(CF_SEQ), .canon = cf_canon_objects};
 static const struct cf_type t_named = {K(CF_MAP), .canon = cf_canon_named};
 static const struct cf_type t_command = {K(CF_NULL) | K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE,
                                          cf_canon_command, true};
+static const struct cf_type t_egress = {K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_texts,
+                                        true};
 static const struct cf_type t_test = {K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_test,
                                       false};
 static const struct cf_type t_build = {K(CF_STR) | K(CF_MAP), CF_MERGE_BUILD, cf_canon_build, true};
@@ -532,6 +534,8 @@ static const struct cf_key orlop_keys[] = {
     {"scale", OBJECT(scale_table), DOES, .why = "enables autoscaling"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
     {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
+    {"egress", .type = &t_egress, .item = &i_text, DOES,
+     .why = "allowed outbound connections: `none`, `public`, or CIDRs and DNS names with ports"},
     {"priority", INT, .max = LIMIT_PRIORITY, DOES,
      .why = "preempts lower-priority containers if no node has capacity"},
     {"prefer", LIST, DOES, .why = "soft constraints, or `service == NAME`"},

@@ -58,3 +58,6 @@ foreach(id IN ITEMS I1 I2 I6 A6 REACH BRING TENANT)
   orlop_hostile_script(${id})
 endforeach()
 set_tests_properties(hostile/TENANT PROPERTIES TIMEOUT 1200) # it emulates a processor
+
+add_test(NAME hostile/guards COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guards --check)
+set_tests_properties(hostile/guards PROPERTIES LABELS hostile)

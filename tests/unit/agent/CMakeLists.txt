@@ -19,6 +19,7 @@ orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/ag
   ${PROJECT_SOURCE_DIR}/agent/health/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
 orlop_unit_test(test_agent_kernel_limits SOURCES test_kernel_limits.c LIBS orlop_agent)
 orlop_unit_test(test_agent_asker SOURCES test_asker.c LIBS orlop_agent)
+orlop_unit_test(test_agent_dns_egress SOURCES test_dns_egress.c LIBS orlop_agent)
 orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c world.c LIBS orlop_agent)
 target_link_options(test_agent_usage PRIVATE -Wl,--wrap=cgroup_read_usage -Wl,--wrap=cgroup_read_stats
   -Wl,--wrap=cgroup_list_processes -Wl,--wrap=process_open)
