@@ -69,7 +69,7 @@ services:
     device_cgroup_rules: ["c 10:229 rwm"]
     gpus: [{capabilities: [nvidia], count: 2}, {driver: amd, device_ids: ["1"]}]
     x-orlop: {drain: 3s}
-  b: {image: x, scale: 3, cpus: 1.5, mem_limit: 10m, mem_reservation: 5m, pids_limit: 9, restart: always, networks: [n], x-orlop: {on_partition: stop}}
+  b: {image: x, scale: 3, cpus: 1.5, mem_limit: 10m, mem_reservation: 5m, pids_limit: 9, restart: always, networks: [n], x-orlop: {on_partition: stop, egress: [public]}}
   f: {image: z, networks: [n], cpu_quota: 50000, cpu_period: 20000, volumes_from: ["a:ro"],
       x-orlop: {priority: 5, prefer: [node.labels.disk == ssd], avoid: [service == b]}}
   job: {image: x, networks: [n], x-orlop: {schedule: "@daily", timezone: Asia/Tokyo, overlap: allow, deadline: 1m, timeout: 1h, keep: 7}}
