@@ -207,12 +207,12 @@ static int open_null(int dev, struct err *err) {
 }
 
 static int make_pts(struct child *c, int dev, struct err *err) {
-    if (c->devpts < 0)
-        c->devpts = terminal__make_instance(c->spec->relayed, c->process.first_id, err);
-    if (c->devpts < 0) return c->devpts;
-    auto_fd int target = mounts__plain_dir(dev, "pts", err);
-    int r = target < 0 ? target : mounts__move(c->devpts, target, err);
-    return r < 0 ? r : guard(c, c->devpts);
+    auto_fd int pts = c->devpts >= 0
+                          ? steal_fd(&c->devpts)
+                          : terminal__make_instance(c->spec->relayed, c->process.first_id, err);
+    auto_fd int target = pts < 0 ? pts : mounts__plain_dir(dev, "pts", err);
+    int r = target < 0 ? target : mounts__move(pts, target, err);
+    return r < 0 ? r : guard(c, pts);
 }
 
 /* A namespace's shared memory is its /dev/shm, too: another sandbox's, or by path of the host,
