@@ -29,9 +29,12 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <seccomp.h>
+#include <sys/xattr.h>
 
 #include "manifest.pb-c.h"
 #include "proto/base/fd.h"
@@ -40,6 +43,8 @@
 #include "proto/platform/sys.h"
 #include "runtime/container/prepare.h"
 #include "runtime/container/seccomp_eval.h"
+#include "runtime/fs/copy_tree.h"
+#include "runtime/linux/userns.h"
 
 #define MS_PRIVATE_REC ((1u << 14) | (1u << 18))
 #define CAP(name) (UINT64_C(1) << CAP_##name)
@@ -657,6 +662,33 @@ static void test_image_is_read_only_and_not_left(void **state) {
     assert_int_equal(rmdir("place"), 0); /* nothing is mounted there */
 }
 
+static void test_a_volume_gets_no_host_ids_from_a_mapped_root(void **state) {
+    struct vfs_ns_cap_data caps = {VFS_CAP_REVISION_3, {{.permitted = 1}}, USERNS_BASE};
+    struct {
+        uint32_t version;
+        struct posix_acl_xattr_entry e[5];
+    } acl = {POSIX_ACL_XATTR_VERSION,
+             {{ACL_USER_OBJ, 6, 0},
+              {ACL_USER, 4, USERNS_BASE + 33},
+              {ACL_GROUP_OBJ, 0, 0},
+              {ACL_MASK, 4, 0},
+              {ACL_OTHER, 0, 0}}};
+    (void) state;
+    need_mounts();
+    assert_int_equal(mkdir("mapped", 0755) | mkdir("volume", 0755), 0);
+    assert_int_equal(chown("mapped", USERNS_BASE, USERNS_BASE), 0);
+    make_file("mapped/f", "x");
+    assert_int_equal(setxattr("mapped/f", "security.capability", &caps, sizeof caps, 0), 0);
+    assert_int_equal(setxattr("mapped/f", "system.posix_acl_access", &acl, sizeof acl, 0), 0);
+    auto_fd int root = open("mapped", O_PATH | O_CLOEXEC);
+    assert_int_equal(copy_into_empty(root, "/", "volume", NULL), 0);
+    /* The kernel shows a capability of the host's root without an ID. */
+    assert_int_equal(getxattr("volume/f", "security.capability", &caps, sizeof caps),
+                     XATTR_CAPS_SZ_2);
+    assert_int_equal(getxattr("volume/f", "system.posix_acl_access", &acl, sizeof acl), sizeof acl);
+    assert_int_equal(acl.e[1].e_id, 33);
+}
+
 static void test_bind_of_file_and_folder(void **state) {
     (void) state;
     need_mounts();
@@ -737,6 +769,7 @@ int main(void) {
         cmocka_unit_test(test_overlay_of_many_layers_shows_the_top_one),
         cmocka_unit_test(test_overlay_missing_layer_is_named),
         cmocka_unit_test(test_image_is_read_only_and_not_left),
+        cmocka_unit_test(test_a_volume_gets_no_host_ids_from_a_mapped_root),
         cmocka_unit_test(test_bind_of_file_and_folder),
         cmocka_unit_test(test_subpath_leaves_its_volume_by_no_way),
         cmocka_unit_test(test_filesystem_of_its_own_has_its_options),

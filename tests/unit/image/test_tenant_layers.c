@@ -166,6 +166,7 @@ static void test_a_transfer_is_charged_for_layers_that_the_node_has(void **state
     im.labels = ""; /* another image with the same layer */
     buf_reset(&im.config);
     buf_reset(&im.manifest);
+    buf_reset(&im.index);
     archive_image_describe(&im, NULL);
     assert_int_equal(fetch_within(r, &im, FILE_BYTES * 3 / 2), -EDQUOT); /* only its blob fits */
     assert_int_equal(fetch_within(r, &im, FILE_BYTES * 5 / 2), 0);
