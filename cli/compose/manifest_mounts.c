@@ -24,7 +24,7 @@ static bool is_engine_socket(const char *path) {
     return slash && cf_is_word(slash + 1, names);
 }
 
-static void bind(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_node *v) {
+static void bind_mount(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_node *v) {
     const char *source = cf_get_str(v, "source"),
                *full = source ? cf_path_expand(m->c, source) : NULL;
     const struct cf_node *options = cf_get(v, "bind"),
@@ -79,7 +79,7 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
     static const struct {
         const char *type;
         void (*read)(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_node *v);
-    } kinds[] = {{"volume", volume}, {"bind", bind}, {"tmpfs", tmpfs}, {"image", image}};
+    } kinds[] = {{"volume", volume}, {"bind", bind_mount}, {"tmpfs", tmpfs}, {"image", image}};
     const char *type = cf_get_str(v, "type");
     size_t k = 0;
     while (k < array_len(kinds) && !(type && str_eq(type, kinds[k].type))) k++;
