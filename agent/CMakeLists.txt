@@ -62,3 +62,6 @@ target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c s
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
 target_sources(orlop_agent PRIVATE prepare/apparmor.c prepare/userns.c)
+
+target_sources(orlop_agent PRIVATE backup/catalog.c backup/data.c backup/jobs.c backup/repository.c backup/tags.c)
+target_link_libraries(orlop_agent PUBLIC orlop_backup PRIVATE PkgConfig::jansson PkgConfig::libcrypto)

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/backup/jobs.h"
 #include "agent/core/keeper_client.h"
 #include "agent/health/health.h"
 #include "agent/host/disk_check.h"
@@ -205,6 +206,7 @@ static void stop(struct process *p, enum core_stop how) {
     a->core.stop = how;
     log_info("agent.stop", "how=%s", how == CORE_HALTS ? "halt" : "leave");
     asnapshots_cancel(a->snapshots);
+    backup_jobs_cancel(&a->backup_jobs);
     timer_stop(&p->hurry);
     if (how == CORE_EXITS) hurry(p);
     if (how == CORE_HALTS) disk_rates_halt(a->disk_rates);
@@ -428,6 +430,7 @@ static int make_parts(struct agent *a, struct err *err) {
     struct core *c = &a->core;
     char path[PATHS_FULL_MAX];
     core_init(c, &core_ops, a);
+    backup_jobs_init(&a->backup_jobs, &c->paths);
     paths_run(&c->paths, "proxy.sock", path);
     int r = alease_new(c, &a->lease, err);
     if (r < 0) return r;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/backup/jobs.h"
 #include "agent/core/pending_call.h"
 #include "agent/core/process.h"
 #include "agent/exec/exec.h"
@@ -545,6 +546,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__ATTACH:
         attach_open(a->execs, s, body, len);
+        return;
+    case ORLOP__BACKUP_METHOD__NODE_BACKUP:
+        backup_jobs_open(&a->backup_jobs, &a->core, a->images, s, body, len);
         return;
     case ORLOP__METHOD__COPY:
         copy_open(a->execs, s, body, len);

@@ -40,7 +40,7 @@ endfunction()
 
 add_subdirectory(lib)
 add_subdirectory(unit/base)
-foreach(part IN ITEMS store tree snapshot container guest keeper net image fetch identity bus proto compose scheduler agent cli http vm)
+foreach(part IN ITEMS store tree snapshot backup container guest keeper net image fetch identity bus proto compose scheduler agent cli http vm)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${part}/CMakeLists.txt)
     add_subdirectory(unit/${part})
   endif()
