@@ -243,7 +243,7 @@ struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tu
     bus_stream_accept(stream, &ops, t);
     int r = uv_tcp_open(&t->tcp, fd);
     if (r < 0) fd_close(&fd);
-    if (r == 0) r = uv_tcp_nodelay(&t->tcp, 1);
+    if (r == 0) (void) uv_tcp_nodelay(&t->tcp, 1); /* a Unix socket has no such option */
     if (r < 0) give_up(t, r, "cannot set up the socket");
     go_on(t);
     return t;

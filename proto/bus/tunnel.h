@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Connects a TCP socket to a PORT_FORWARD stream, on both the client and the node.
+/* Connects a TCP socket to a PORT_FORWARD stream, on both the client and the node, or a builder's Unix socket to
+ * a BUILD_RUN stream.
  * The socket is read only while the stream has credit, and credit is returned once data is written. Half-close is
  * supported. A broken connection is reset at the other end after its data is delivered.
  * Runs on the event loop, owns the socket, and frees itself after OVER. Messages have up to TUNNEL_PIECE bytes; up

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Chooses the node for a build, and connects the client to it. A build has root's power on its node, so methods.def
+ * allows only administrators. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_BUILDS_H
+#define ORLOP_SCHEDULER_FEATURES_IMAGES_BUILDS_H
+
+#include "scheduler/core/sched.h"
+
+/* Chooses a node with the architecture of those that meet the constraints. A builder sees the sources and decides what
+ * the image contains, so a worker node is chosen only if no scheduler has that architecture, and only one that could
+ * run the service anyway. The choice is stable, because the node keeps the build cache. */
+void builds_choose_node(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void builds_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+
+/* The decision of builds_choose_node, without I/O. */
+struct build_candidate {
+    const char *name, *arch;
+    bool eligible; /* meets the constraints */
+    bool scheduler, connected, active;
+};
+/* Returns an index into V. -ENODEV: no eligible node; -EINVAL: their architectures differ; -EAGAIN: none is connected. */
+must_use int builds_choose(const struct build_candidate *v, size_t n, struct err *why);
+
+#endif
