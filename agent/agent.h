@@ -6,6 +6,7 @@
 
 #include "agent/core/core.h"
 #include "agent/host/docker_sockets.h"
+#include "agent/images/builds.h"
 #include "agent/prepare/microvm_node.h"
 #include "proto/base/str.h"
 
@@ -27,6 +28,7 @@ struct agent {
     struct disk_rates *disk_rates;
     struct klink *klink; /* client of the container monitor (keeper) */
     struct agent_images *image_requests;
+    struct agent_builds builds;
     struct logs *logs;
     struct log_forwards *forwards;
     struct execs *execs;

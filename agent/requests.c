@@ -27,6 +27,7 @@
 #include "agent/usage/history.h"
 #include "agent/usage/usage.h"
 #include "api.pb-c.h"
+#include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
@@ -498,11 +499,13 @@ int requests_new(struct agent *a) {
     if (r == 0) r = recall_images(a);
     if (r == 0) r = history_new(&a->core, &a->history);
     list_init(&a->port_forwards);
+    a->builds = (struct agent_builds){.core = &a->core, .bus = a->bus, .images = a->image_requests};
     return r;
 }
 
 void requests_close(struct agent *a) {
     history_close(steal_ptr(&a->history));
+    agent_builds_close(&a->builds);
     execs_close(a->execs);
     logs_close(a->logs);
     log_forwards_close(a->forwards);
@@ -540,6 +543,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__PORT_FORWARD:
         port_forward_open(&a->core, &a->port_forwards, s, body, len);
+        return;
+    case ORLOP__BUILD_METHOD__BUILD_RUN:
+        agent_builds_open(&a->builds, s);
         return;
     case ORLOP__METHOD__EXEC:
         execs_open(a->execs, s, body, len);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "builds.h"
 #include "distribute.h"
 #include "handlers.h"
 #include "image_access.h"
@@ -351,5 +352,7 @@ const struct method_binding images_methods[] = {
     {ORLOP__METHOD__IMAGE_USAGE, .handler = handle_image_usage},
     {ORLOP__METHOD__IMAGE_FETCH, .handler = image_relay_request},
     {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, .handler = distribute_request},
+    {ORLOP__BUILD_METHOD__BUILD_NODE, .handler = builds_choose_node},
+    {ORLOP__BUILD_METHOD__BUILD_RUN, .handler = builds_run},
     {0},
 };
