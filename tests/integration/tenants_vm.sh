@@ -41,8 +41,8 @@ jail=$(for pid in $(node_processes); do grep -qsx orlop-vm "/proc/$pid/comm" && 
 expect_match "its jail has a relay: QEMU can open a terminal there" '^pipe:' "$jail"
 address() { inside "$1" hostname -i | awk '{print $1}'; }
 expect "its own address" boxes "$(inside boxes wget -qO- "http://$(address boxes)/name")"
-inside boxes wget -T 2 -qO- "http://$(address machines)/name" 2>/dev/null && fail "boxes reaches machines"
-inside machines wget -T 2 -qO- "http://$(address boxes)/name" 2>/dev/null && fail "machines reaches boxes"
+expect_match "boxes does not reach machines" "Connection refused" "$(inside boxes wget -qO- "http://$(address machines)/name" 2>&1)"
+expect_match "machines does not reach boxes" "Connection refused" "$(inside machines wget -qO- "http://$(address boxes)/name" 2>&1)"
 
 # At the streams of its own process, until it ends.
 expect_code 7 of machines attach web <<<"this"
