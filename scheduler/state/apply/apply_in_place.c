@@ -133,6 +133,11 @@ static int check_running(const struct state *s, const struct task *t, const stru
         return err_say(why, -EBUSY,
                        "%s belongs to a tenant, and can be changed only while it is stopped",
                        t->service->name);
+    /* The agent changes interfaces and packet filters separately, so an interface would briefly be unfiltered. */
+    if (*def->def->egress && s->rules >= RULES_EGRESS)
+        return err_say(why, -EBUSY,
+                       "%s has an egress policy, and can be changed only while it is stopped",
+                       t->service->name);
     for (size_t i = 0; !r && i < p->app->n_networks; i++)
         if (!p->app->networks[i]->external)
             r = err_say(why, -EBUSY, "%s has a network of its own: stop it first",

@@ -155,6 +155,22 @@ static void test_a_service_policy_avoids_older_releases(void **state) {
     assert_int_equal(rule_allows(n, web, NULL), 0);
 }
 
+static void test_a_restricted_container_is_not_changed_while_it_runs(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    tenancy_shop_init(&s, "");
+    s.web.egress = "none";
+    s.web.replicas = 1;
+    s.web.n_networks = s.app.n_networks = 0;
+    assert_int_equal(tenancy_up(f, &s).code, 0);
+    struct task *t = tenancy_run_task(f, "shop", 1);
+    t->generation = t->service->generation;
+    Orlop__AppApplyRequest r = tenancy_up_of(&s);
+    r.in_place = true;
+    s.resources.cpu_limit_millis--;
+    tenancy_expect(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r), -EBUSY, "egress policy");
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, tenancy_setup, tenancy_teardown)
 
 int main(void) {
@@ -166,6 +182,7 @@ int main(void) {
         T(test_quotas_apply),
         T(test_services_are_placed_only_with_kvm),
         T(test_a_service_policy_avoids_older_releases),
+        T(test_a_restricted_container_is_not_changed_while_it_runs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
