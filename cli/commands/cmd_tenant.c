@@ -207,10 +207,9 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "untrusted", NULL, OPT_FLAG, &w.untrusted,
-         "require KVM micro-VMs; default to public egress and a limit for every quota"},
+         "require KVM micro-VMs; set public egress and all quotas"},
         {0, "egress", "RULE", OPT_LIST, &w.egress_rules,
-         "allowed destination (repeatable): public, a CIDR or DNS name, each with an optional "
-         ":PORT; or none, or any"},
+         "none, any, or (repeatable) public, CIDR or DNS name, with optional :PORT"},
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
          "microvm (default if nodes support it), container or any"},
         {0, "userns", "MODE", OPT_TEXT, &w.userns,

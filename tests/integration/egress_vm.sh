@@ -11,7 +11,7 @@ orlop dev --detach --microvm-emulation || fail "dev --microvm-emulation"
 import busybox
 expect_code 1 orlop tenant create sandbox --untrusted --cpus 0
 expect_match "an unlimited quota" "must have a --cpus limit" "$out"
-if orlop node ls --format json | grep -q '"microvms": *"kvm"'; then
+if orlop node inspect "$(orlop node ls -q)" | grep -q '"microvms": *"kvm"'; then
     expect_code 0 orlop tenant create sandbox --untrusted
 else
     expect_code 1 orlop tenant create sandbox --untrusted
