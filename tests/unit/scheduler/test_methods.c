@@ -17,9 +17,9 @@
 #include "snapshot_pack.pb-c.h"
 
 static const ProtobufCEnumDescriptor *const enums[] = {
-    &orlop__method__descriptor, &orlop__snapshot_method__descriptor,
-    &orlop__pack_method__descriptor, &orlop__images_method__descriptor,
-    &orlop__problems_method__descriptor};
+    &orlop__method__descriptor,       &orlop__snapshot_method__descriptor,
+    &orlop__pack_method__descriptor,  &orlop__images_method__descriptor,
+    &orlop__build_method__descriptor, &orlop__problems_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {
@@ -56,6 +56,9 @@ static bool takes_a_tenant(const struct method *m) {
 }
 
 static bool is_for_people(const struct method *m) {
+    /* Only the CLI speaks the protocol of builds. */
+    if (protobuf_c_enum_descriptor_get_value(&orlop__build_method__descriptor, (int) m->number))
+        return false;
     return (m->need == NEED_READ || m->need == NEED_WRITE) &&
            m->number != ORLOP__METHOD__FOR_TENANT;
 }
