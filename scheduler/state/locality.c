@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "state_feature.h"
 #include "swap_locks.h"
 #include "volname.h"
 
@@ -336,7 +337,7 @@ static int check_swapped(const struct state *s, const struct task *t, const char
 
 int locality_check_volumes(const struct task *t, struct err *why) {
     const struct state *s = t->service->app->state;
-    int r = 0;
+    int r = STATE_FEATURES_CALL(check_task_data, t, why);
     for (size_t i = 0; !r && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
