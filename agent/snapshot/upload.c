@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -21,6 +22,7 @@ enum {
     SHIP_PART_BYTES = 16 << 20,
     SHIP_ENTRY_BYTES = 256, /* of a listing, roughly */
     SHIP_LOOK_MS = 100,
+    SHIP_ABORT_MS = 20000,
     SHIP_SILENT_MS = 3600000,
 };
 
@@ -103,6 +105,13 @@ static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err 
     return r < 0 ? r : await_fetcher(s, err);
 }
 
+/* Lets the fetcher finish its request and abort an incomplete upload, whose parts the store would bill. */
+static void stop_fetcher(struct shipment *s) {
+    struct pollfd exited = {.fd = s->fetcher.control};
+    if (s->fetcher.pid && shutdown(exited.fd, SHUT_WR) == 0) (void) poll(&exited, 1, SHIP_ABORT_MS);
+    (void) helper_stop(&s->fetcher, SIGTERM);
+}
+
 int snap_upload_run(const struct snapstore *store, const struct snapstore_id *trees,
                     const Orlop__PackOrder *o, struct err *err) {
     struct shipment s = {.cancel = store->cancel, .fetcher.control = -1, .part = -1};
@@ -117,7 +126,7 @@ int snap_upload_run(const struct snapstore *store, const struct snapstore_id *tr
     if (r == 0 && s.len) r = ship_part(&s, err);
     if (r == 0) r = ship_part(&s, err);
     snapstore_cipher_fini(&cipher);
-    (void) helper_stop(&s.fetcher, SIGTERM);
+    stop_fetcher(&s);
     image__hash_fini(&s.hash);
     fd_close(&s.part);
     return r;

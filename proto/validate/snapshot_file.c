@@ -58,25 +58,39 @@ static int check_bucket(const Orlop__Bucket *b, struct err *err) {
     return 0;
 }
 
+static char *trim_blanks(char *text) {
+    size_t len = strlen(text);
+    while (len && strchr(" \t\r", text[len - 1])) text[--len] = 0;
+    return text + strspn(text, " \t");
+}
+
+static char *unquote_value(char *text) {
+    size_t len = strlen(text);
+    if (len < 2 || (*text != '"' && *text != '\'') || text[len - 1] != *text) return text;
+    text[len - 1] = 0;
+    return text + 1;
+}
+
 int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__Bucket *ret,
                       struct err *err) {
-    static const char *const keys[] = {"url=", "region=", "access_key=", "secret_key="};
+    static const char *const keys[] = {"url", "region", "access_key", "secret_key"};
     Orlop__Bucket b = ORLOP__BUCKET__INIT;
     char **const values[] = {&b.url, &b.region, &b.access_key, &b.secret_key};
     char *rest = arena_strndup(a, len ? (const char *) data : "", len);
     if (!rest) return err_set(err, -ENOMEM, "cannot read it");
     if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is not UTF-8 text");
+    if (str_starts(rest, "\xef\xbb\xbf")) rest += 3; /* a byte order mark */
     for (unsigned number = 1; rest; number++) {
-        char *line = strsep(&rest, "\n");
+        char *line = trim_blanks(strsep(&rest, "\n"));
         size_t k = 0;
-        line[strcspn(line, "\r")] = 0;
         if (!*line || *line == '#') continue;
-        while (k < array_len(keys) && !str_starts(line, keys[k])) k++;
-        if (k == array_len(keys))
+        const char *key = trim_blanks(strsep(&line, "="));
+        while (k < array_len(keys) && !str_eq(key, keys[k])) k++;
+        if (k == array_len(keys) || !line)
             return err_say(
                 err, -EINVAL,
                 "line %u must start with url=, region=, access_key= or secret_key=", number);
-        *values[k] = line + strlen(keys[k]);
+        *values[k] = unquote_value(trim_blanks(line));
     }
     int r = check_bucket(&b, err);
     if (r < 0) return r;

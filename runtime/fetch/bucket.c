@@ -2,8 +2,10 @@
 #include "runtime/fetch/bucket.h"
 
 #include <errno.h>
+#include <openssl/evp.h>
 #include <poll.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
@@ -13,7 +15,14 @@
 
 #define TAG_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789\"-_.=+/"
 
+enum {
+    UPLOAD_TRIES = 9, /* about 8 minutes: a failed upload restarts from its first byte */
+    MD5_HEADER_MAX = 48,
+    MD5_BUFFER_BYTES = 64 << 10,
+};
+
 struct upload {
+    int control; /* the agent hangs up to cancel */
     struct registry_conn line;
     const struct fetch_image *object;
     char *id; /* escaped; NULL: it has not begun */
@@ -35,13 +44,31 @@ bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
     return true;
 }
 
-/* Its code alone: the message may quote what was signed. A completion can fail with 200. */
+/* A completion can fail with 200. The message of a 403 is omitted, because it may quote the signed request. */
 static int judge_answer(const struct fetch_response *a, struct err *err) {
-    char code[64] = "";
+    char code[64] = "", detail[256] = "";
+    const char *lead = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
     bool has_code = bucket_element(a->text, "Code", code, sizeof code);
-    return err_say(err, a->status == 403 ? -EACCES : -EIO, "%s rejected the upload: %s%sHTTP %ld",
-                   a->host, code, has_code ? ", " : "", a->status);
+    if (a->status != 403 && bucket_element(a->text, "Message", detail, sizeof detail)) lead = ": ";
+    if (bucket_element(a->text, "Endpoint", detail, sizeof detail)) lead = ": use endpoint ";
+    if (str_eq(code, "AuthorizationHeaderMalformed") &&
+        bucket_element(a->text, "Region", detail, sizeof detail))
+        lead = ": use region ";
+    return err_say(err, a->status == 403 ? -EACCES : -EIO,
+                   "%s rejected the upload: %s%sHTTP %ld%s%s", a->host, code, has_code ? ", " : "",
+                   a->status, lead, detail);
+}
+
+/* S3 reports some transient errors with 200 or 400. */
+static long status_for_retry(const struct fetch_response *a) {
+    static const char *const transient[] = {"InternalError", "RequestTimeout", "ServiceUnavailable",
+                                            "SlowDown"};
+    char code[64] = "";
+    (void) bucket_element(a->text, "Code", code, sizeof code);
+    for (size_t i = 0; i < array_len(transient); i++)
+        if (str_eq(code, transient[i])) return 503;
+    return a->status;
 }
 
 /* QUERY is in the form in which it is signed: older libcurls do not bring it into that. HEX: NULL for CALL's text. */
@@ -61,11 +88,13 @@ static int ask_bucket(struct upload *u, const char *query, struct http_call call
         int r = http_do(l->http, &call, &l->answer, err);
         int code = r;
         if (r == 0) r = judge_answer(&l->answer, err);
-        int64_t pause_ms = r == 0 ? -1
-                                  : fetch_pause_ms(&l->options.patience, tries, code,
-                                                   l->answer.status, l->answer.retry_after_s);
-        if (pause_ms < 0) return r;
-        (void) poll(NULL, 0, (int) pause_ms);
+        int64_t pause_ms =
+            r == 0 ? -1
+                   : fetch_pause_ms(&l->options.patience, tries, code, status_for_retry(&l->answer),
+                                    l->answer.retry_after_s);
+        if (pause_ms < 0 ||
+            poll(&(struct pollfd){.fd = u->control, .events = POLLIN}, 1, (int) pause_ms) > 0)
+            return r;
     }
 }
 
@@ -78,18 +107,41 @@ static int begin_upload(struct upload *u, struct err *err) {
     if (!bucket_element(u->line.answer.text, "UploadId", id, sizeof id))
         return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
     u->id = http_escape(id);
+    u->line.options.patience.tries = UPLOAD_TRIES;
     buf_puts(&u->parts, "<CompleteMultipartUpload>");
     return u->id ? 0 : err_set(err, -ENOMEM, "cannot build an S3 request");
 }
 
+/* Buckets with Object Lock require it. False if MD5 is unavailable, as in FIPS mode. */
+static bool make_md5_header(int fd, uint64_t size, char ret[static MD5_HEADER_MAX]) {
+    unsigned char md5[EVP_MAX_MD_SIZE], base64[32];
+    auto_free char *data = mem_alloc(MD5_BUFFER_BYTES);
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    bool ok = data && ctx && EVP_DigestInit_ex(ctx, EVP_md5(), NULL);
+    for (uint64_t at = 0; ok && at < size;) {
+        ssize_t n = pread(fd, data, size - at < MD5_BUFFER_BYTES ? size - at : MD5_BUFFER_BYTES,
+                          (off_t) at);
+        ok = n > 0 && EVP_DigestUpdate(ctx, data, (size_t) n);
+        at += (uint64_t) n;
+    }
+    ok = ok && EVP_DigestFinal_ex(ctx, md5, NULL) && EVP_EncodeBlock(base64, md5, 16) > 0;
+    EVP_MD_CTX_free(ctx);
+    if (ok) (void) snprintf(ret, MD5_HEADER_MAX, "Content-MD5: %s", base64);
+    return ok;
+}
+
 static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct err *err) {
     char query[48];
+    char md5[MD5_HEADER_MAX];
+    const char *const headers[] = {make_md5_header(fd, b->size, md5) ? md5 : NULL, NULL};
     const char *tag = u->line.answer.etag;
     if (++u->n_parts > FETCH_PARTS_MAX)
         return err_say(err, -EFBIG, "the upload has too many parts");
     (void) snprintf(query, sizeof query, "partNumber=%u&uploadId=", u->n_parts);
-    int r = ask_bucket(u, query, (struct http_call){.method = "PUT", .body = fd, .size = b->size},
-                       b->hex, err);
+    int r = ask_bucket(
+        u, query,
+        (struct http_call){.method = "PUT", .body = fd, .size = b->size, .headers = headers},
+        b->hex, err);
     if (r < 0) return r;
     if (!*tag || tag[strspn(tag, TAG_LETTERS)])
         return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
@@ -101,8 +153,11 @@ static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct
 static int complete_upload(struct upload *u, struct err *err) {
     if (buf_puts(&u->parts, "</CompleteMultipartUpload>") < 0)
         return err_set(err, buf_error(&u->parts), "cannot build an S3 request");
-    const struct http_call call = {
-        .method = "POST", .text = u->parts.data, .size = u->parts.len, .type = "application/xml"};
+    const struct http_call call = {.method = "POST",
+                                   .text = u->parts.data,
+                                   .size = u->parts.len,
+                                   .type = "application/xml",
+                                   .padded = true};
     int r = ask_bucket(u, "uploadId=", call, NULL, err);
     if (r < 0 || strstr(u->line.answer.text, "<CompleteMultipartUploadResult")) return r;
     return err_say(err, -EBADMSG, "%s did not confirm that the upload is complete",
@@ -125,6 +180,7 @@ void bucket_serve(int control, struct registry *r) {
     struct fetch_reply a = {.kind = FETCH_FOUND};
     if (!u || registry_conn_init(&u->line, r) < 0) return;
     u->object = r->image;
+    u->control = control;
     (void) snprintf(u->line.options.host, sizeof u->line.options.host, "%s", r->image->registry);
     buf_init(&u->parts, (size_t) FETCH_PARTS_MAX * 256);
     int e = begin_upload(u, &a.err);

@@ -77,6 +77,11 @@ static void keep_text(struct fetch_response *a, const char *data, size_t n) {
     memcpy(a->text + have, data, n < room ? n : room); /* zeroed before: NUL is behind it */
 }
 
+static bool is_white_space(const char *data, size_t n) {
+    while (n && strchr(" \t\r\n", data[n - 1])) n--;
+    return !n;
+}
+
 static size_t on_body(char *data, size_t one, size_t n, void *ctx) {
     struct http *h = ctx;
     if (!h->looked) {
@@ -89,7 +94,10 @@ static size_t on_body(char *data, size_t one, size_t n, void *ctx) {
         if (r < 0) h->err.code = r;
         return r < 0 ? 0 : n * one;
     }
-    keep_text(h->answer, data, n);
+    if (h->call->padded && is_white_space(data, n))
+        h->moved_ms = clock_mono_ms();
+    else
+        keep_text(h->answer, data, n);
     h->refusal += n;
     return h->refusal > REFUSAL_MAX ? 0 : n * one; /* what it still wants to say is not needed */
 }
@@ -286,7 +294,7 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off
         h->moved_ms = now;
         return 0;
     }
-    bool works = !h->looked && h->given == h->call->size;
+    bool works = (!h->looked || h->call->padded) && h->given == h->call->size;
     if (since <= (works ? p->wait_ms : p->stall_s * 1000)) return 0;
     return err_say(&h->err, -ETIMEDOUT, "%s has stopped responding", h->answer->host);
 }

@@ -66,7 +66,8 @@ struct http_call {
     void (*sent)(void *ctx,
                  uint64_t bytes); /* optional upload progress; also called about once a second */
     uint64_t from, to;            /* inclusive byte range; 0: everything */
-    bool large; /* no small_ms deadline; the first byte must arrive within wait_ms */
+    bool large;  /* no small_ms deadline; the first byte must arrive within wait_ms */
+    bool padded; /* the server sends white space before the body for as long as it works */
     http_take take;
     void *ctx;
 };
