@@ -78,7 +78,8 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
         struct source *s = &c->sources[i];
         uint64_t before = stat_cache_load(c, s);
-        c->room_bytes += s->listed_bytes + (s->bytes > before ? s->bytes - before : 0);
+        c->room_bytes += s->listed_bytes;
+        if (!c->shelf.options.forward && s->bytes > before) c->room_bytes += s->bytes - before;
         r = scan_account(c, s, err);
     }
     return r < 0 ? r : snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);

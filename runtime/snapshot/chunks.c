@@ -235,14 +235,16 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
     }
     pthread_mutex_unlock(&c->lock);
     *ret_number = number;
+    const struct snapstore *o = &c->shelf->options;
+    if (r == 0 && o->forward) r = o->forward(o->forward_ctx, is_new ? h->data : NULL, len, err);
     if (r < 0 || !is_new) return r;
-    if (!hurry && snapstore__digest(h->data, len, &is.id) == 0) {
+    if ((!hurry || o->forward) && snapstore__digest(h->data, len, &is.id) == 0) {
         pthread_mutex_lock(&c->lock);
         c->all[number].is.id = is.id;
         c->all[number].has_id = true;
         pthread_mutex_unlock(&c->lock);
     }
-    return write_chunk(c, h, &is, hurry, err);
+    return o->forward ? 0 : write_chunk(c, h, &is, hurry, err);
 }
 
 int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {

@@ -181,3 +181,55 @@ void listing_fini(struct listing *l) {
     mem_free(l->entries);
     *l = (struct listing){0};
 }
+
+/* L->n if there is none. */
+static uint32_t find_path(const struct listing *l, const char *path) {
+    uint32_t at = 0;
+    while (*path) {
+        size_t len = strcspn(path, "/");
+        uint32_t end = l->entries[at++].end;
+        while (at < end &&
+               (strncmp(l->entries[at].name, path, len) != 0 || l->entries[at].name[len]))
+            at = l->entries[at].end;
+        if (at >= end) return l->n;
+        path += len + (path[len] == '/');
+    }
+    return at;
+}
+
+/* A hard link whose first name is outside the subtree takes its place. FIRST_NAMES maps old entries to new ones. */
+static void put_subtree(const struct listing *l, uint32_t top, const char *name,
+                        uint32_t *first_names, struct buf *b) {
+    for (uint32_t i = top; i < l->entries[top].end; i++) {
+        const struct listing_entry *e = &l->entries[i];
+        const uint32_t inode = e->head->mode ? i : (uint32_t) e->head->size;
+        const struct listing_head link = {.size = first_names[inode]};
+        const struct listing_head *h = link.size ? &link : l->entries[inode].head;
+        unsigned depth = 1;
+        for (uint32_t up = i; up != top; up = l->entries[up].parent) depth++;
+        listing_put(b, depth, i == top ? name : e->name, h);
+        if (link.size) continue;
+        buf_add(b, listing_xattrs(h), (size_t) h->xattrs_len + h->data_len);
+        first_names[inode] = i - top + 1;
+    }
+}
+
+int listing_extract(struct listing *l, const char *path, const char *name, struct err *err) {
+    const struct listing_head root = {
+        .mode = S_IFDIR | 0700, .uid = l->entries[0].head->uid, .gid = l->entries[0].head->gid};
+    const uint32_t top = find_path(l, path);
+    struct buf b;
+    if (top == l->n) return err_say(err, -ENOENT, "the snapshot does not have \"%.160s\"", path);
+    auto_free uint32_t *first_names = mem_array(l->n, sizeof *first_names);
+    if (!first_names) return err_set(err, -ENOMEM, "cannot read the list of files");
+    buf_init(&b, LISTING_MAX);
+    buf_puts(&b, LISTING_MAGIC);
+    listing_put(&b, 0, ".", &root);
+    put_subtree(l, top, name, first_names, &b);
+    listing_fini(l);
+    size_t len = b.len;
+    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot read the list of files")
+                              : listing_parse(buf_take(&b), len, l, err);
+    buf_fini(&b);
+    return r;
+}

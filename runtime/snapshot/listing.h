@@ -57,6 +57,10 @@ must_use int listing_parse(char *data, size_t len, struct listing *ret, struct e
 void listing_fini(struct listing *l);
 #define auto_listing __attribute__((cleanup(listing_fini)))
 
+/* Reduces L to a tree whose only entry, NAME, is what L has at PATH ("": its root). -ENOENT. */
+must_use int listing_extract(struct listing *l, const char *path, const char *name,
+                             struct err *err);
+
 /* The caller appends the xattrs and data. */
 void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h);
 void listing_put_xattr(struct buf *b, const char *name, const void *value, uint32_t len);

@@ -216,6 +216,9 @@ static int prepare(struct restore *t, const struct snapstore *s,
     if (r == 0)
         r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
                        : check_empty(t);
+    if (r == 0 && what->path) r = listing_extract(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
+    if (r == 0 && what->path && what->from)
+        r = listing_extract(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && t->to.bytes > t->from.bytes)
         r = snapdir_fits(&t->shelf, t->disk, t->to.bytes - t->from.bytes, t->err);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
@@ -251,7 +254,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     if (what->obey_quotas) sys_obey_quotas(true);
     if (r == 0) r = write_all(&t);
     if (what->obey_quotas) sys_obey_quotas(false);
-    if (r == 0) stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
+    if (r == 0 && !what->path) stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
     thread_pool_free(t.crew);
     chunks_free(t.chunks);
     listing_fini(&t.to);

@@ -40,6 +40,10 @@ struct snapstore {
     /* Limits the store to this many chunks plus one per 16 KiB of data, as each takes about 100 bytes of memory; 0:
      * no limit. -EDQUOT. */
     uint64_t most_small_chunks;
+    /* Set by live.c: a capture passes each chunk to FORWARD, and stores only its index entry. DATA is NULL for a
+     * chunk that is in the index already. Several threads call it. */
+    int (*forward)(void *ctx, const void *data, uint32_t len, struct err *err);
+    void *forward_ctx;
 };
 
 struct snapstore_tree {
@@ -80,11 +84,15 @@ void snapstore_capture_free(struct snapstore_capture *c); /* at any step; NULL t
 
 /* ---- Restore. Every chunk is verified against its digest. A successful restore is durable. */
 
+#define SNAPSTORE_ENTRY "entry"
+
 struct snapstore_restore {
     struct snapstore_id tree;
     /* NULL if the directory is empty. Otherwise the tree that it holds, unmodified; only the difference is written. */
     const struct snapstore_id *from;
     bool obey_quotas; /* see sys_obey_quotas */
+    /* Unless NULL, restore only this path of the tree ("": its root), under the name SNAPSTORE_ENTRY. */
+    const char *path;
 };
 
 /* Restores the tree, including its root's attributes, into FOLDER, which must not be in use. A failure or crash
