@@ -177,6 +177,9 @@ static int add_tasks(struct builder *b) {
         bool shadowed =
             !e->serving && bsearch(&e->slot, b->slots, b->n_serving, sizeof *b->slots, by_slot);
         int r = shadowed ? 0 : add_name(b, name, &all[i], 1);
+        if (r == 0 && !shadowed && !str_empty(v->cloned_from))
+            r = add_name(b, keep(b, mem_printf("%s-%s-%u", v->cloned_from, v->service, e->slot)),
+                         &all[i], 1);
         if (r == 0) r = add_owner(b, e->address, name, task);
         if (r < 0) return r;
     }
@@ -227,6 +230,11 @@ static int add_names(struct builder *b) {
         r = add_name(b, keep(b, mem_strdup(v->aliases[i])), to, n_to);
     if (r == 0) r = add_name(b, keep(b, mem_printf("tasks.%s", v->service)), serving, n);
     if (r == 0) r = add_name(b, keep(b, mem_printf("tasks.%s.%s", v->service, app)), serving, n);
+    const char *original = str_empty(v->cloned_from) ? NULL : v->cloned_from;
+    if (r == 0 && original && by_service)
+        r = add_name(b, keep(b, mem_printf("%s.%s", v->service, original)), to, n_to);
+    if (r == 0 && original)
+        r = add_name(b, keep(b, mem_printf("tasks.%s.%s", v->service, original)), serving, n);
     if (r == 0 && v->vip) r = add_owner(b, v->vip, full, NULL);
     return r == 0 ? add_tasks(b) : r;
 }

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "agent/prepare/microvm.h"
@@ -11,6 +13,7 @@
 #include "agent/prepare/volumes.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/subpath.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 
@@ -29,6 +32,8 @@ int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *er
     bool ok = place && volumes_name_ok(app);
     if (ok && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         ok = volumes_name_ok(place->volume) && tenant_same(place->volume, app);
+    else if (ok && place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
+        ok = !tenant_of(app).set && subpath_is_clean_absolute(place->path);
     else if (ok)
         ok = (place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ||
               place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ||
@@ -54,6 +59,9 @@ const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPl
                                  (unsigned long long) id);
     if (place && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/volume-%s", place->volume);
+    else if (place && place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
+        snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/bind-%016llx",
+                 (unsigned long long) str_hash(place->path, strlen(place->path)));
     else if (place)
         snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/%s-%s-%u", part_of_task(place), place->service,
                  place->slot);
@@ -94,6 +102,11 @@ bool snapdir_is_elsewhere(const char *dir) {
     bool is = volumes_made(AT_FDCWD, dir, &a, &made) < 0 || (made && made->n_options);
     arena_fini(&a);
     return is;
+}
+
+bool snapdir_contains_state(const struct paths *p, const char *path) {
+    char state[PATH_MAX];
+    return subpath_of(realpath(p->state, state) ? state : p->state, path) != NULL;
 }
 
 struct swapped {

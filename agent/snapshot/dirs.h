@@ -37,6 +37,9 @@ bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__Snap
 /* True if the volume in DIR was created manually with driver options, so that its data is elsewhere. */
 bool snapdir_is_elsewhere(const char *dir);
 
+/* True if the resolved host PATH is the state directory, or above it. */
+bool snapdir_contains_state(const struct paths *p, const char *path);
+
 /* Moves the files restored for T's slot to T, unless it has its own. [loop] */
 must_use int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err);
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* x-orlop.snapshot. */
+/* x-orlop.snapshot and x-orlop.backup. */
 #include <string.h>
 
 #include "manifest.h"
+#include "proto/base/subpath.h"
 #include "proto/model/schedule.h"
 
 enum { KEEP_DAY_MS = 24 * 3600 * 1000 };
@@ -29,26 +30,67 @@ static bool read_keep(struct cf_manifest *m, const char *text, Orlop__SnapshotPo
     return p->keep_ms >= 1000;
 }
 
-void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
-    const struct cf_node *x = cf_get(cf_get(service, "x-orlop"), "snapshot");
-    const struct cf_node *text = cf_get(x, "schedule"), *keep = cf_get(x, "keep"),
-                         *zone = cf_get(x, "timezone");
+static Orlop__SnapshotPolicy *policy_of(struct cf_manifest *m, Orlop__Service *s) {
+    if (!s->snapshot)
+        orlop__snapshot_policy__init(s->snapshot = cf_m_alloc(m, sizeof *s->snapshot));
+    return s->snapshot;
+}
+
+static bool mounts_below(const Orlop__Service *s, const char *dir) {
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && subpath_of(s->mounts[i]->source, dir))
+            return true;
+    return false;
+}
+
+static void read_binds(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *list) {
+    for (size_t i = 0; list && i < list->n; i++) {
+        const char *path = cf_path_expand(m->c, list->items[i]->s);
+        if (path && mounts_below(s, path))
+            CF_M_ADD(m, s->snapshot->binds, s->snapshot->n_binds, cf_m_text(m, path));
+        else
+            cf_issue(m->c, list->items[i], "value",
+                     "the service has no bind mount at or below host path \"%.200s\"",
+                     list->items[i]->s);
+    }
+}
+
+/* The scheduler knows the Compose files, and assumes the directory of the first. */
+static void note_project_directory(struct cf_manifest *m, Orlop__Service *s) {
+    struct compose_project *c = m->c;
+    if (!c->paths || !c->paths->n || !mounts_below(s, c->directory)) return;
+    const char *first = c->paths->items[0]->s;
+    const char *name = *first == '/' ? subpath_of(first, c->directory) : first;
+    if (!name || strchr(name, '/')) policy_of(m, s)->project_directory = cf_m_text(m, c->directory);
+}
+
+static char *read_schedule(struct cf_manifest *m, const struct cf_node *text) {
     struct schedule when;
     struct err err;
+    if (text && schedule_parse(text->s, NULL, &when, &err) < 0)
+        cf_issue(m->c, text, "value", "%s", err.text);
+    return cf_m_text(m, text ? text->s : NULL);
+}
+
+void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    const struct cf_node *own = cf_get(service, "x-orlop"), *x = cf_get(own, "snapshot");
+    const struct cf_node *text = cf_get(x, "schedule"), *keep = cf_get(x, "keep"),
+                         *zone = cf_get(x, "timezone");
+    note_project_directory(m, s);
+    if (cf_get(own, "backup") && !cf_get_bool(own, "backup")) policy_of(m, s)->no_backup = true;
     if (!x) return;
-    Orlop__SnapshotPolicy *p = s->snapshot = cf_m_alloc(m, sizeof *p);
-    orlop__snapshot_policy__init(p);
+    Orlop__SnapshotPolicy *p = policy_of(m, s);
     p->before = snapshot_hook(m, cf_get(x, "before"));
     p->after = snapshot_hook(m, cf_get(x, "after"));
     cf_m_texts(m, cf_get(x, "copies"), &p->copies, &p->n_copies);
-    if (!text && (keep || zone))
+    read_binds(m, s, cf_get(x, "binds"));
+    p->verify = read_schedule(m, cf_get(x, "verify"));
+    if (!text && (keep || (zone && !*p->verify)))
         cf_issue(m->c, keep ? keep : zone, "required", "this key requires a snapshot `schedule`");
-    if (!text) return;
-    if (schedule_parse(text->s, NULL, &when, &err) < 0)
-        cf_issue(m->c, text, "value", "%s", err.text);
-    p->schedule = cf_m_text(m, text->s);
+    if (!text && !*p->verify) return;
+    p->schedule = read_schedule(m, text);
     p->zone = cf_m_zone(m, zone);
-    if (!read_keep(m, keep ? keep->s : "7d", p))
+    if (text && !read_keep(m, keep ? keep->s : "7d", p))
         cf_issue(m->c, keep, "value",
                  "invalid retention \"%.40s\": use an age such as 7d, or a count from 1 to %d",
                  keep->s, SCHEDULE_SNAPSHOTS_MAX);

@@ -273,3 +273,10 @@ int seal_decrypt(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret,
     *ret_len = n;
     return 0;
 }
+
+int seal_decrypt_with(struct seal *s, const uint8_t *keys, size_t keys_len, const uint8_t *data,
+                      size_t len, uint8_t **ret, size_t *ret_len) {
+    struct seal other = {
+        .n = keys_len / SEAL_KEY_LEN, .keys = (void *) (uintptr_t) keys, .ctx = s->ctx};
+    return seal_decrypt(&other, data, len, ret, ret_len, NULL);
+}

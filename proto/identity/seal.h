@@ -44,4 +44,8 @@ must_use int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct er
 must_use int seal_decrypt(struct seal *s, const uint8_t *data, size_t len, uint8_t **ret,
                           size_t *ret_len, struct err *err);
 
+/* The same with the concatenated KEYS instead of those of S. */
+must_use int seal_decrypt_with(struct seal *s, const uint8_t *keys, size_t keys_len,
+                               const uint8_t *data, size_t len, uint8_t **ret, size_t *ret_len);
+
 #endif

@@ -49,13 +49,28 @@ static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPoli
     return 0;
 }
 
+static int check_binds_and_verify(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
+                                  struct err *err) {
+    struct schedule when;
+    for (size_t i = 0; i < p->n_binds; i++)
+        if (!check_is_abs_path(p->binds[i]))
+            return err_say(err, -EINVAL, "snapshot.binds must have absolute paths");
+    if (!*p->verify) return 0;
+    if (*refs->app->tenant)
+        return err_say(err, -EINVAL, "tenant %s must not have snapshot.verify", refs->app->tenant);
+    return schedule_parse(p->verify, p->zone, &when, err);
+}
+
 int check__snapshot(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {
     const Orlop__SnapshotPolicy *p = s->snapshot;
     struct schedule when;
+    if (*s->cloned_from && !check_is_app_name(s->cloned_from))
+        return err_say(err, -EINVAL, "cloned_from is not an app name");
     if (!p) return 0;
     int r = check_snapshot_hook(p->before, "snapshot.before", err);
     if (!r) r = check_snapshot_hook(p->after, "snapshot.after", err);
     if (!r) r = check_copies(refs, p, err);
+    if (!r) r = check_binds_and_verify(refs, p, err);
     if (r < 0 || !*p->schedule) return r;
     r = schedule_parse(p->schedule, p->zone, &when, err);
     if (r < 0) return r;

@@ -7,6 +7,7 @@
 #include "internal.h"
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
+#include "proto/identity/seal.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_codec.h"
@@ -46,19 +47,49 @@ static void backup_closed(void *ctx, struct bus_stream *stream, const struct err
     mem_free(b);
 }
 
-static int make(const struct state *s, struct backup *b) {
+/* Snapshot copies in object stores cannot be decrypted without these keys. */
+static int collect_keys(struct sched *s, struct arena *a, ProtobufCBinaryData *keys) {
+    size_t others_len;
+    const uint8_t *others = seal_others(s->seal, &others_len);
+    const size_t own_len = SEAL_KEY_LEN + others_len;
+    uint8_t *all = arena_alloc(a, own_len + keys->len);
+    int r = all ? seal_key(s->seal, all, NULL) : -ENOMEM;
+    if (r < 0) return r;
+    memcpy(all + SEAL_KEY_LEN, others, others_len);
+    size_t len = own_len;
+    for (size_t at = 0; at + SEAL_KEY_LEN <= keys->len;
+         at += SEAL_KEY_LEN) { /* from earlier restores */
+        if (memmem(all, own_len, keys->data + at, SEAL_KEY_LEN)) continue;
+        memcpy(all + len, keys->data + at, SEAL_KEY_LEN);
+        len += SEAL_KEY_LEN;
+    }
+    *keys = (ProtobufCBinaryData){len, all};
+    return 0;
+}
+
+static int encode_with_keys(struct sched *s, uint8_t **ret, size_t *ret_len) {
+    const ProtobufCBinaryData restored = s->state.snapshot_keys;
+    SCOPED_ARENA(a, BACKUP_MAX);
+    int r = collect_keys(s, &a, &s->state.snapshot_keys);
+    if (!r) r = state_encode(&s->state, ret, ret_len);
+    s->state.snapshot_keys = restored;
+    return r;
+}
+
+int cluster_backup_make(struct sched *s, uint8_t **ret, size_t *ret_len) {
     struct snapshot_frame frame;
     auto_free uint8_t *state = NULL;
-    size_t len;
-    int r = state_encode(s, &state, &len);
+    size_t len = 0;
+    int r = encode_with_keys(s, &state, &len);
     if (r < 0) return r;
-    b->len = sizeof head + sizeof frame + len;
-    b->data = mem_alloc(b->len);
-    if (!b->data) return -ENOMEM;
-    snapshot_frame_fill(&frame, s->applied_idx, state, len);
-    memcpy(b->data, head, sizeof head);
-    memcpy(b->data + sizeof head, &frame, sizeof frame);
-    memcpy(b->data + sizeof head + sizeof frame, state, len);
+    uint8_t *data = mem_alloc(sizeof head + sizeof frame + len);
+    if (!data) return -ENOMEM;
+    snapshot_frame_fill(&frame, s->state.applied_idx, state, len);
+    memcpy(data, head, sizeof head);
+    memcpy(data + sizeof head, &frame, sizeof frame);
+    memcpy(data + sizeof head + sizeof frame, state, len);
+    *ret = data;
+    *ret_len = sizeof head + sizeof frame + len;
     return 0;
 }
 
@@ -66,10 +97,10 @@ void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCM
     static const struct bus_stream_ops ops = {.writable = backup_pump, .closed = backup_closed};
     (void) req;
     struct backup *b = mem_zalloc(sizeof *b);
-    int r = b ? make(&s->state, b) : -ENOMEM;
+    int r = b ? cluster_backup_make(s, &b->data, &b->len) : -ENOMEM;
     if (r < 0) {
         mem_free(b);
-        bus_fail(stream, r, "out of memory");
+        bus_fail(stream, r, "cannot create the backup: %s", err_text(r));
         return;
     }
     bus_stream_accept(stream, &ops, b);

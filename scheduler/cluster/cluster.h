@@ -47,6 +47,8 @@ const char *cluster_note(const struct store_view *v, char *buf, size_t size);
 /* Transfers leadership before shutdown. Calls DONE immediately if there is no candidate. */
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx);
 
+/* The contents of a backup file, including the keys of snapshot copies. Free *RET with mem_free. */
+must_use int cluster_backup_make(struct sched *s, uint8_t **ret, size_t *ret_len);
 /* Validates the backup at P and returns the Raft snapshot inside it. */
 must_use int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret,
                                  struct err *why);

@@ -3,6 +3,8 @@
 
 static const char free_disk[] =
     "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
+static const char retake_snapshot[] = "fix the cause, and check with `orlop snapshot create APP`; "
+                                      "the next scheduled snapshot clears this";
 static const char check_replicas[] = "fix the cause, then run `orlop up`";
 
 const struct problem_def problem_defs[PROBLEM__KINDS] = {
@@ -51,4 +53,21 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_ROUTE_CERTIFICATE] = {"route.certificate_expiring", PROBLEM_WARNING,
                                    "replace the certificate's secret and run `orlop up`; with "
                                    "ACME, fix the cause and run `orlop route retry`"},
+    [PROBLEM_BACKUP_FAILED] =
+        {"backup.failed", PROBLEM_WARNING,
+         "fix the cause shown by `orlop backup status`, then run `orlop backup run`"},
+    [PROBLEM_BACKUP_OVERDUE] = {"backup.overdue", PROBLEM_WARNING,
+                                "check `orlop backup status`, then run `orlop backup run`"},
+    [PROBLEM_SNAPSHOT_FAILED] = {"snapshot.failed", PROBLEM_WARNING, retake_snapshot},
+    [PROBLEM_SNAPSHOT_OVERDUE] = {"snapshot.overdue", PROBLEM_WARNING, retake_snapshot},
+    [PROBLEM_COPY_FAILED] = {"snapshot.copy_failed", PROBLEM_WARNING,
+                             "fix the cause; the copy is retried, or run `orlop snapshot copy`"},
+    [PROBLEM_COPY_OVERDUE] = {"snapshot.copy_overdue", PROBLEM_WARNING,
+                              "check the connection to the target, or take snapshots less often"},
+    [PROBLEM_COPY_SAME_NODE] =
+        {"snapshot.copy_same_node", PROBLEM_WARNING,
+         "add another node or an object store to `copies`, or move the service"},
+    [PROBLEM_VERIFY_FAILED] =
+        {"snapshot.verify_failed", PROBLEM_WARNING,
+         "fix the cause, then run `orlop snapshot verify -p APP` or `orlop backup verify APP`"},
 };

@@ -95,10 +95,21 @@ bool locality_is_pinned(const struct task *t, char *what) {
     return locality_is_bound(t->def->def, what) || holds_address(t, what);
 }
 
-/* Where its app was applied; of one that came from elsewhere, or from an older release, where the
- * service has been. */
-static const struct node *host_of(const struct state *s, const struct service *svc) {
-    const struct node *n = svc->app->origin ? state_node(s, svc->app->origin) : NULL;
+const char *locality_bind_key(const char *app, const char *service,
+                              char buf[static LOCALITY_COPY_MAX]) {
+    snprintf(buf, LOCALITY_COPY_MAX, "/%s/%s", app, service);
+    return buf;
+}
+
+/* Where its bind mounts were moved or restored to, or else where its app was applied. For an app
+ * from a remote client or an older release, where the service has been. */
+static const struct node *host_of(const struct state *s, const struct service *svc,
+                                  const Orlop__Service *def) {
+    char key[LOCALITY_COPY_MAX];
+    const char *service = def->oneoff ? def->oneoff->service : def->name;
+    const char *name = locality_node(s, locality_bind_key(svc->app->name, service, key));
+    if (!name) name = svc->app->origin;
+    const struct node *n = name ? state_node(s, name) : NULL;
     for (struct list *it = svc->tasks.prev; !n && it != &svc->tasks; it = it->prev)
         n = list_entry(it, struct task, service_link)->node;
     return n;
@@ -124,7 +135,7 @@ const struct node *locality_home(const struct state *s, const struct service *sv
     if (spec_is_global(def)) return NULL; /* each node has its own */
     const struct node *n = locality_volume_home(s, spec, def, slot, what);
     if (n) return n;
-    return locality_is_bound(def->def, what) ? host_of(s, svc) : NULL;
+    return locality_is_bound(def->def, what) ? host_of(s, svc, def->def) : NULL;
 }
 
 /* --- homes of volumes ------------------------------------------------------------------------ */

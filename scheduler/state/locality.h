@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Data locality: the volumes, bind mounts and devices that pin a container to a node. Event loop only.
- * A named volume's home is the node where it was first used; a bind mount is on the node where its app was deployed.
+ * A named volume's home is the node where it was first used; a bind mount is on the node where its app was deployed,
+ * unless a move or restore has recorded another under locality_bind_key().
  * A pinned container waits for that node indefinitely, rather than start with empty data. Network volumes and paths
  * that every node has pin nothing. Nor do the per-node copies of a tenant's volumes, which are recorded under
  * locality_copy_key() keys for its quota.
@@ -69,6 +70,11 @@ must_use int locality_restore(struct state *s, const char *volume, const char *n
                               uint64_t size_bytes);
 const char *locality_copy_key(const char *volume, const char *node,
                               char buf[static LOCALITY_COPY_MAX]);
+const char *locality_bind_key(const char *app, const char *service,
+                              char buf[static LOCALITY_COPY_MAX]);
+static inline bool locality_is_bind_key(const char *key) {
+    return *key == '/';
+}
 void locality_forget(struct state *s, const char *volume); /* or one copy, by its key */
 void locality_forget_everywhere(struct state *s, const char *volume);
 void locality_forget_node(struct state *s, const char *node);

@@ -14,7 +14,10 @@ enum { SUMMARY_MAX = 120 };
 /* KEY is a volume's name, or that of a per-node copy (locality_copy_key). */
 static int add_volume(struct strv *list, const char *key) {
     char item[ONLY_COPY_ITEM_MAX];
-    snprintf(item, sizeof item, "volume %.*s", (int) strcspn(key, "/"), key);
+    if (locality_is_bind_key(key))
+        snprintf(item, sizeof item, "the bind mounts of %s", key + 1);
+    else
+        snprintf(item, sizeof item, "volume %.*s", (int) strcspn(key, "/"), key);
     return strv_add(list, item);
 }
 

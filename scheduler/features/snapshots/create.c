@@ -243,8 +243,8 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
     struct sched *s = c->x->sched;
     uint64_t room_bytes = 0;
     const char *node;
-    int r = (o->memory ? selection_make_with_memory : selection_make)(
-        &c->choice, o->app, o->services, o->n_services, o->slot, why);
+    int r = selection_make_with(&c->choice, o->app, o->services, o->n_services, o->slot, o->select,
+                                why);
     if (!r) r = check_turn(c, o, why);
     if (!r) r = fill_entry(c, o, why);
     if (!r) r = check_entry(&s->state, &c->entry, &room_bytes, why);

@@ -14,7 +14,7 @@ struct create_order {
     char *const *services; /* as for selection_make */
     size_t n_services;
     uint32_t slot;
-    bool memory;
+    unsigned select;  /* SELECT_* */
     const char *name; /* "": generated from the app and the time */
     uint64_t id;
     const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */

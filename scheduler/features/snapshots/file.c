@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "proto/validate/check.h"
+#include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/locality.h"
@@ -27,7 +28,7 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
     c->kind = file_kind;
     c->images = info->images;
     c->n_images = info->n_images;
-    c->snap->manifest = c->snap->schedule = arena_strdup(a, "");
+    c->snap->manifest = c->snap->schedule = c->snap->compose_files = arena_strdup(a, "");
     c->snap->n_copies = 0;
     c->snap->n_parts = 0;
     bool usable = !snap_is_lost(s, m), partial = false;
@@ -66,26 +67,32 @@ static bool packs_as(const ProtobufCMessage *m, const uint8_t *data, size_t len)
     return packed && n == len && !memcmp(packed, data, len);
 }
 
-static int unseal_head(struct arena *a, struct seal *seal, const Orlop__SnapFileHead *head,
-                       const Orlop__SnapFileContent **ret, struct err *why) {
+static int unseal_head(struct arena *a, const struct state *s, struct seal *seal,
+                       const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
+                       struct err *why) {
     auto_free uint8_t *plain = NULL;
     size_t len = 0;
+    const ProtobufCBinaryData restored = s->snapshot_keys;
     int r = seal_decrypt(seal, head->sealed.data, head->sealed.len, &plain, &len, NULL);
+    if (r == -ENOKEY)
+        r = seal_decrypt_with(seal, restored.data, restored.len, head->sealed.data,
+                              head->sealed.len, &plain, &len);
     if (r == -ENOKEY)
         return err_say(why, -EPERM, "the file is from another cluster: %s",
                        head->content ? "an administrator who trusts it can use --foreign"
-                                     : "pass a copy of that cluster's keys with --keys");
+                                     : "it is encrypted; restore that cluster's state backup, or "
+                                       "pass its keys with --keys");
     *ret = plain ? arena_unpack(a, &orlop__snap_file_content__descriptor, plain, len) : NULL;
     if (*ret && (!head->content || packs_as(&head->content->base, plain, len))) return 0;
     return err_say(why, -EPERM, "the file was changed since it was written");
 }
 
-int snap_file_open(struct arena *a, struct seal *seal, const Orlop__SnapFileHead *head,
-                   const Orlop__SnapFileContent **ret, struct err *why) {
+int snap_file_open(struct arena *a, const struct state *s, struct seal *seal, bool foreign,
+                   const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
+                   struct err *why) {
     const Orlop__SnapFileContent *c = head ? head->content : NULL;
-    int r = head && seal ? unseal_head(a, seal, head, &c, why) : 0;
+    int r = head && (!foreign || !c) ? unseal_head(a, s, seal, head, &c, why) : 0;
     if (r < 0) return r;
-    if (head && !c) return err_say(why, -EPERM, "the file is encrypted; pass its keys with --keys");
     if (!c || !str_eq(c->kind, file_kind) || snaps_check(c->snap, NULL) < 0 ||
         (c->key.len && c->key.len != SNAP_FILE_KEY_BYTES))
         return err_say(why, -EBADMSG, "the snapshot file is damaged");
@@ -127,6 +134,12 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
         return err_say(why, -ENOENT, "the file has volume %s, which app %s does not define",
                        tenant_bare(name), tenant_bare(w->app->name));
     }
+    if (snap_is_bind(p)) {
+        for (size_t i = 0; i < w->app->spec->app->n_services; i++)
+            if (binds_uses(w->app->spec->app->services[i], p->path)) return 1;
+        note_left_out(w, snap_place_name(w->app->name, p, name), ", which the app does not mount");
+        return 0;
+    }
     if (snap_is_memory(p)) { /* it would say how a container is run */
         note_left_out(w, SNAP_FILE_NO_MEMORY, "");
         return 0;
@@ -149,6 +162,9 @@ static int fit_parts(struct arrival_row *w, char **node, struct err *why) {
         int r = p ? fit_place(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
         if (r < 0) return r;
         if (r == 0) continue;
+        if (snap_is_bind(p->place) &&
+            binds_check_release(state_node(w->app->state, *node), why) < 0)
+            return -ENOTSUP;
         pb_forget_unknown(&p->base);
         if (!check_is_name(p->node, CHECK_NAME_MAX)) p->node = *node;
         p->nodes = node;

@@ -13,9 +13,10 @@
 must_use int snap_file_make(struct arena *a, const struct state *s, struct seal *seal,
                             const Orlop__Snap *m, uint8_t *key, Orlop__SnapFileHead *ret,
                             struct err *why);
-/* A NULL SEAL skips verification. -EPERM: the file is from another cluster, or was modified. */
-must_use int snap_file_open(struct arena *a, struct seal *seal, const Orlop__SnapFileHead *head,
-                            const Orlop__SnapFileContent **ret, struct err *why);
+/* FOREIGN skips the verification of an unencrypted file. -EPERM: the file is from another cluster, or was modified. */
+must_use int snap_file_open(struct arena *a, const struct state *s, struct seal *seal, bool foreign,
+                            const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
+                            struct err *why);
 /* Builds the record of C for the app of the same name in Q's tenant, and selects the node for its trees. Rejects
  * parts that the app does not define. */
 must_use int snap_file_row(struct arena *a, const struct state *s,

@@ -57,7 +57,7 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
         return;
     }
     o.n_services = service != NULL;
-    o.memory = r->memory;
+    o.select = (r->memory ? SELECT_MEMORY : 0U) | (r->binds ? SELECT_BINDS : 0U);
     create_snapshot(snapshots_of(s), &o);
 }
 
@@ -101,6 +101,33 @@ static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
     return r;
 }
 
+static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                         const Orlop__SnapRollbackRequest *r, Orlop__SwapBeginRequest *ret,
+                         struct err *why) {
+    const struct rollback_options o = {r->services, r->n_services, r->path,
+                                       r->binds ? ROLLBACK_BINDS_OVERWRITE : ROLLBACK_BINDS_LEAVE};
+    return rollback_plan_with(a, s, m, &o, ret, why);
+}
+
+void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
+                                 const ProtobufCMessage *req) {
+    const Orlop__SnapRollbackRequest *r = (const void *) req;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__SnapRollbackPlan plan = ORLOP__SNAP_ROLLBACK_PLAN__INIT;
+    struct err why = {0};
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
+    if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
+        plan.moment_unix_ms = m->moment_unix_ms;
+        rollback_describe(&a, begin.swap, &plan);
+    }
+    if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
+    if (why.code)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        bus_respond_pb(stream, &plan.base);
+}
+
 void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req) {
     const Orlop__SnapRollbackRequest *r = (const void *) req;
@@ -117,7 +144,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
         err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
     } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
         const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
-        if (m && rollback_plan(&a, &s->state, m, &begin, &why) == 0 &&
+        if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0 &&
             admit_swap(s, begin.swap, &why) == 0)
             begin.swap->id = new_swap_id();
     }

@@ -158,7 +158,7 @@ static int begin_import(struct snap_import *m, const Orlop__SnapImportRequest *q
                         struct err *why) {
     struct sched *s = m->x->sched;
     const Orlop__SnapFileContent *c = NULL;
-    int r = snap_file_open(&m->arena, foreign ? NULL : s->seal, q->head, &c, why);
+    int r = snap_file_open(&m->arena, &s->state, s->seal, foreign, q->head, &c, why);
     if (r == 0) r = snap_file_row(&m->arena, &s->state, q, c, &m->entry, &m->node, why);
     if (r < 0) return r;
     Orlop__Snap *row = m->entry.snap;

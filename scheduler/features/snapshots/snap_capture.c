@@ -9,6 +9,8 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "snapshot_pack.pb-c.h"
+#include "tree_transfer.h"
 
 enum { CAPTURE_RESPONSE_BYTES = 4 << 20 };
 
@@ -16,7 +18,7 @@ struct capture_leg {
     struct snap_capture *capture;
     struct node_call *call; /* NULL: closed */
     const char *node;
-    const Orlop__CaptureRequest *request;
+    Orlop__CaptureRequest *request;
     Orlop__CaptureNews__Step step; /* that it has told of */
 };
 
@@ -26,11 +28,17 @@ struct snap_capture {
     snap_capture_done done;
     void *ctx;
     Orlop__CaptureNews__Step awaited;
+    /* Of a streaming capture, which runs one leg at a time: */
+    const char *to;
+    uint64_t move;
+    struct tree_transfer *transfer;
+
     size_t n_legs, n_heard;
     struct capture_leg legs[];
 };
 
 void snap_capture_cancel(struct snap_capture *t) {
+    tree_transfer_cancel(t->transfer);
     for (size_t i = 0; i < t->n_legs; i++)
         if (t->legs[i].step == ORLOP__CAPTURE_NEWS__STEP__SEALED)
             node_call_detach(t->legs[i].call);
@@ -73,7 +81,9 @@ static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
                      const Orlop__CapturedTree *tree) {
     struct choice *c = leg->capture->choice;
     char name[TENANT_FULL_MAX];
-    if (tree->elsewhere)
+    if (tree->elsewhere && *place->path)
+        selection_note(c, "host path %.100s: " SNAP_BIND_UNSUPPORTED, place->path);
+    else if (tree->elsewhere)
         selection_note(c, "volume %s, which driver options store elsewhere",
                        tenant_bare(place->volume));
     if (!*tree->tree && snap_is_memory(place))
@@ -86,11 +96,12 @@ static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
     if (!p) return -ENOMEM;
     p->place = place;
     place->machine = tree->machine;
+    if (*place->path) place->file = arena_strdup(&c->arena, tree->file);
     p->tree = arena_strdup(&c->arena, tree->tree);
     p->bytes = tree->bytes;
     p->listing_bytes = tree->listing_bytes;
     p->node = arena_strdup(&c->arena, leg->node);
-    PB_LIST_ADD(&c->arena, p, nodes, p->node);
+    PB_LIST_ADD_WORD(&c->arena, p, nodes, leg->capture->to ? leg->capture->to : leg->node);
     PB_LIST_ADD(&c->arena, &c->snap, parts, p);
     c->snap.new_bytes += tree->new_bytes;
     return c->arena.exhausted ? -ENOMEM : 0;
@@ -111,13 +122,15 @@ static int take_news(struct capture_leg *leg, const Orlop__CaptureNews *m) {
     return r;
 }
 
+static int stream_next_leg(struct snap_capture *t, struct err *why);
+
 static void on_leg_response(void *ctx, struct node_call *call, const void *message) {
     struct capture_leg *leg = ctx;
     struct snap_capture *t = leg->capture;
     struct err err = {0};
     int r = take_news(leg, message);
     if (r < 0) err_set(&err, r, "invalid response from node %s", call->node);
-    if (!r && ++t->n_heard < t->n_legs) return;
+    if (!r && ++t->n_heard < t->n_legs && (!t->to || stream_next_leg(t, &err) == 0)) return;
     if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || order_all(t, &err) < 0)
         finish_capture(t, &err);
 }
@@ -144,17 +157,18 @@ static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q)
     }
 }
 
-static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
-                    struct err *why) {
-    static const struct node_call_ops ops = {.type = &orlop__capture_news__descriptor,
+static const struct node_call_ops leg_ops = {.type = &orlop__capture_news__descriptor,
                                              .decode_bytes = CAPTURE_RESPONSE_BYTES,
                                              .streaming = true,
                                              .response = on_leg_response,
                                              .done = on_leg_closed};
+
+static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
+                    struct err *why) {
     struct capture_leg *leg = &t->legs[t->n_legs++];
     *leg = (struct capture_leg){.capture = t, .node = node, .request = q};
-    int r = node_call_start(t->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base, &ops,
-                            leg, &leg->call);
+    int r = node_call_start(t->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base,
+                            &leg_ops, leg, &leg->call);
     if (r == -ENOTCONN) return err_say(why, -EAGAIN, "node %s is not connected", node);
     if (r < 0) return err_set(why, r, "cannot send a request to node %s", node);
     bus_stream_urgent(leg->call->stream);
@@ -181,6 +195,57 @@ int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
         mark_machines(&s->state, q);
         r = open_leg(t, node, q, why);
     }
+    if (r < 0)
+        snap_capture_cancel(t);
+    else
+        *ret = t;
+    return r;
+}
+
+/* ---- streaming ---- */
+
+static void on_leg_streamed(void *ctx, const struct err *err) {
+    struct capture_leg *leg = ctx;
+    struct snap_capture *t = leg->capture;
+    Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
+    struct err why = *err;
+    t->transfer = NULL;
+    o.kind = ORLOP__PACK_ORDER__KIND__REPORT;
+    o.app = leg->request->app;
+    o.move = t->move;
+    if (!why.code && node_call_start(t->sched, leg->node, ORLOP__PACK_METHOD__NODE_PACK, &o.base,
+                                     &leg_ops, leg, &leg->call) < 0)
+        err_say(&why, -EAGAIN, "cannot send a request to node %s now", leg->node);
+    if (why.code) finish_capture(t, &why);
+}
+
+static int stream_next_leg(struct snap_capture *t, struct err *why) {
+    struct capture_leg *leg = &t->legs[t->n_heard];
+    const struct tree_transfer_request o = {
+        .app = t->choice->snap.app, .node = t->to, .done = on_leg_streamed, .ctx = leg};
+    return tree_transfer_begin_live(t->sched, &o, leg->node, leg->request, t->move, &t->transfer,
+                                    why);
+}
+
+int snap_capture_stream(struct sched *s, struct choice *c, const char *to, uint64_t move,
+                        snap_capture_done done, void *ctx, struct snap_capture **ret,
+                        struct err *why) {
+    struct snap_capture *t = mem_zalloc(sizeof *t + map_len(&c->nodes) * sizeof *t->legs);
+    const char *node;
+    void *request;
+    if (!t) return err_set(why, -ENOMEM, "move");
+    *t = (struct snap_capture){.sched = s,
+                               .choice = c,
+                               .done = done,
+                               .ctx = ctx,
+                               .awaited = ORLOP__CAPTURE_NEWS__STEP__SEALED,
+                               .to = to,
+                               .move = move};
+    for (size_t i = 0; map_next(&c->nodes, &i, &node, &request);) {
+        mark_machines(&s->state, request);
+        t->legs[t->n_legs++] = (struct capture_leg){.capture = t, .node = node, .request = request};
+    }
+    int r = stream_next_leg(t, why);
     if (r < 0)
         snap_capture_cancel(t);
     else

@@ -8,6 +8,10 @@
 #include "scheduler/core/sched.h"
 #include "scheduler/features/snapshots/state/selection.h"
 
+#define SNAP_BIND_UNSUPPORTED                                                                      \
+    "it is a special file, contains Orlop's state, or is a symlink or mount point inside another " \
+    "bind mount"
+
 struct snap_capture;
 
 /* ERR->code 0: the selection's `snap` now has its parts and timestamp. */
@@ -18,6 +22,10 @@ typedef void (*snap_capture_done)(void *ctx, const struct err *err);
 must_use int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
                                 snap_capture_done done, void *ctx, struct snap_capture **ret,
                                 struct err *why);
+/* For the swap MOVE: captures C without freezing, straight into the store of node TO, which is borrowed like C. */
+must_use int snap_capture_stream(struct sched *s, struct choice *c, const char *to, uint64_t move,
+                                 snap_capture_done done, void *ctx, struct snap_capture **ret,
+                                 struct err *why);
 const char *
 snap_capture_awaits(const struct snap_capture *t); /* a node that is still in the current step */
 void snap_capture_cancel(struct snap_capture *t);  /* only before DONE, which it suppresses */

@@ -122,8 +122,8 @@ static int next_turn(struct tree_transfer *b) {
 /* Tries the next source, or reports the result and frees B. */
 static void advance_transfer(struct tree_transfer *b) {
     cancel_calls(b);
-    int r = next_turn(b);
-    if (r == 0) return;
+    int r = b->order.live ? b->failure.code : next_turn(b);
+    if (r == 0 && !b->order.live) return;
     b->o.done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
     tree_transfer_cancel(b);
 }
@@ -181,12 +181,21 @@ static int copy_order(struct tree_transfer *b, const struct tree_transfer_reques
 
 int tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
                         struct tree_transfer **ret, struct err *why) {
+    return tree_transfer_begin_live(s, o, "", NULL, 0, ret, why);
+}
+
+int tree_transfer_begin_live(struct sched *s, const struct tree_transfer_request *o,
+                             const char *source, Orlop__CaptureRequest *live, uint64_t move,
+                             struct tree_transfer **ret, struct err *why) {
     struct tree_transfer *b = mem_zalloc(sizeof *b);
     if (!b) return err_set(why, -ENOMEM, "snapshot");
     b->sched = s;
     arena_init(&b->arena, PB_LIST_BUDGET_BYTES);
+    b->source = arena_strdup(&b->arena, source);
     int r = copy_order(b, o);
-    if (r == 0) r = next_turn(b);
+    b->order.live = live;
+    b->order.move = move;
+    if (r == 0) r = live ? begin_turn(b) : next_turn(b);
     if (r < 0) err_say(why, r, "%s", b->failure.text);
     if (r == 0)
         *ret = b;

@@ -6,6 +6,7 @@
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_TREE_TRANSFER_H
 
 #include "scheduler/core/sched.h"
+#include "snapshot_api.pb-c.h"
 
 struct tree_transfer;
 
@@ -29,6 +30,10 @@ struct tree_transfer_request {
 /* Copies O. Returns 1 if the node already has all trees, or 0 if DONE will be called. */
 must_use int tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
                                  struct tree_transfer **ret, struct err *why);
+/* Instead of O's trees, streams the directories LIVE from SOURCE, for the swap MOVE. Borrows LIVE until DONE. */
+must_use int tree_transfer_begin_live(struct sched *s, const struct tree_transfer_request *o,
+                                      const char *source, Orlop__CaptureRequest *live,
+                                      uint64_t move, struct tree_transfer **ret, struct err *why);
 void tree_transfer_cancel(
     struct tree_transfer *b); /* only before DONE, which it suppresses; NULL allowed */
 

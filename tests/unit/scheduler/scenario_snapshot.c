@@ -46,9 +46,8 @@ static void take(struct scenario *sc, char **w, size_t n) {
         buf_printf(sc->out, "  refused: %s\n", why.text);
         return;
     }
-    bool memory = str_eq(w[0], "snapshot-memory");
-    if ((memory ? selection_make_with_memory : selection_make)(&c, a, &service, service != NULL,
-                                                               slot, &why) < 0)
+    unsigned flags = str_eq(w[0], "snapshot-memory") ? SELECT_MEMORY : 0;
+    if (selection_make_with(&c, a, &service, service != NULL, slot, flags, &why) < 0)
         buf_printf(sc->out, "  refused: %s\n", why.text);
     for (size_t i = 0; !why.code && map_next(&c.nodes, &i, &node, &q);)
         capture(sc, &c, arena_strdup(&c.arena, node), q);

@@ -117,6 +117,17 @@ int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err 
     return r;
 }
 
+int apply__snap_verified(struct state *s, const Orlop__SnapVerification *e) {
+    const Orlop__SnapVerification *old = snaps_verification(s, e->app);
+    const struct app *a = state_app(s, e->app);
+    Orlop__SnapVerification row = *e;
+    if (!a || a->removing) return 0;
+    row.unix_ms = s->now_ms;
+    row.succeeded_unix_ms = old ? old->succeeded_unix_ms : 0;
+    if (!*e->error) row.succeeded_unix_ms = s->now_ms;
+    return snaps__set_verification(s, &row);
+}
+
 /* --- disks that go, and come back ------------------------------------------------------------ */
 
 enum { FORMER_DISK_MAX = STATE_NAME_MAX + 34 };

@@ -8,6 +8,7 @@
 /* apply_snap.c */
 int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why);
 int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err *why);
+int apply__snap_verified(struct state *s, const Orlop__SnapVerification *e);
 int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest *r,
                            struct err *why);
 int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why);

@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "apply_snap.h"
+#include "binds.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/features/tenants/state/quota.h"
@@ -63,7 +64,7 @@ static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     if (snaps_swap_is_over(&next)) {
         for (size_t i = 0; i < next.n_fills; i++)
             if (snaps__stale(s, next.fills[i]->node) < 0) return -ENOMEM;
-        next.n_fills = next.n_services = next.n_only = next.n_notes = 0;
+        next.n_fills = next.n_services = next.n_only = next.n_notes = next.n_bind_homes = 0;
         next.manifest = next.before = none;
     }
     int r = snaps__set_swap(s, &next);
@@ -139,6 +140,7 @@ static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__Ap
     struct buf answer;
     r.app = (Orlop__App *) (uintptr_t) manifest;
     r.tenant = manifest->tenant;
+    r.files = w->compose_files;
     r.only = w->only;
     r.n_only = w->back ? 0 : w->n_only;
     r.remove_orphans = !r.n_only;
@@ -201,7 +203,7 @@ static int swapped(struct state *s, Orlop__Swap next) {
         r = next.back && *f->awaited ? await_again(s, f) : move_home(s, &next, f->place->volume);
         if (r < 0) return r;
     }
-    if (remember_copies(s, &next) < 0) return -ENOMEM;
+    if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
     start_services(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
 }

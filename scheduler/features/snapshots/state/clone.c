@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "binds.h"
 #include "clone_app.h"
 #include "info.h"
 #include "pb_list.h"
@@ -27,15 +28,16 @@ struct cloning {
     struct map volumes; /* names of those that were looked at */
     Orlop__Swap *swap;
     const char *substitute;
+    bool verification;
 };
 
-/* The node for what the original has on node WAS. All that is on cordoned or drained nodes goes to one substitute, so that
+/* The node for what the original has on node WAS. All that is on unavailable nodes goes to one substitute, so that
  * containers stay with their volumes. */
 static const char *target_node(struct cloning *c, const struct spec_service *def, const char *was) {
     if (spec_is_global(def)) return was;
     if (*c->asked->node) return c->asked->node;
     const struct node *n = state_node(c->s, was);
-    if (!n || n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return was;
+    if (n && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return was;
     void *value;
     for (size_t i = 0; !c->substitute && map_next(&c->s->nodes, &i, NULL, &value);) {
         n = value;
@@ -76,13 +78,36 @@ static int check_name_is_free(const struct cloning *c, const char *volume, struc
                    tenant_bare(volume));
 }
 
+/* Fills the volume V, which replaces a bind mount. A global service has one on each node. */
+static int clone_bind(struct cloning *c, const struct spec_service *def, const Orlop__Volume *v,
+                      struct err *why) {
+    char key[CLONE_KEY_MAX];
+    Orlop__SwapFill *f = NULL;
+    int r = check_name_is_free(c, v->name, why);
+    for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = c->snap->parts[i];
+        if (!snap_is_bind(p->place) || !str_eq(clone_bind_key(p->place->path, key), v->key))
+            continue;
+        if (f && !spec_is_global(def))
+            return err_say(why, -EINVAL, "cannot clone host path %.160s: several nodes have it",
+                           p->place->path);
+        r = add_clone_fill(c, p, def, &f, why);
+        if (r < 0 || !f) return r;
+        orlop__snap_place__init(f->place);
+        f->place->kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+        if (!(f->place->volume = arena_strdup(c->arena, v->name))) return -ENOMEM;
+    }
+    return r;
+}
+
 /* The one of KEY that DEF has in SLOT. A global service has one of that name on each node. */
 static int clone_volume(struct cloning *c, const struct spec_service *def, const char *key,
                         uint32_t slot, struct err *why) {
     char was[TEMPLATE_VOLUME_MAX], name[TEMPLATE_VOLUME_MAX];
     const Orlop__Volume *v = spec_volume(c->spec, key), *old = spec_volume(c->original, key);
-    if (!v || !old || map_get(&c->volumes, volname_of(v, def->def, slot, name))) return 0;
+    if (!v || map_get(&c->volumes, volname_of(v, def->def, slot, name))) return 0;
     if (map_set(&c->volumes, name, c) < 0) return -ENOMEM;
+    if (!old) return clone_bind(c, def, v, why);
     const size_t had = c->swap->n_fills;
     volname_of(old, def->def, slot, was);
     int r = check_name_is_free(c, name, why);
@@ -239,6 +264,21 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
     return r < 0 ? r : spec_seal(c->spec);
 }
 
+static int check_selection(const struct cloning *c, struct err *why) {
+    if (c->snap->slot)
+        return err_say(why, -EINVAL,
+                       "snapshot %s has only one replica; a clone needs whole services",
+                       c->snap->name);
+    if (c->asked->n_services > c->original->app->n_services)
+        return err_say(why, -EINVAL, "app %s does not have that many services",
+                       tenant_bare(c->snap->app));
+    for (size_t i = 0; i < c->asked->n_services; i++)
+        if (!spec_find(c->original, c->asked->services[i]))
+            return err_say(why, -ENOENT, "app %s has no service %.64s", tenant_bare(c->snap->app),
+                           c->asked->services[i]);
+    return 0;
+}
+
 static int plan_clone_of(struct cloning *c, const Orlop__App *original,
                          Orlop__SwapBeginRequest *ret, struct err *why) {
     char key[TENANT_FULL_MAX];
@@ -248,10 +288,13 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
     c->swap->kind = ORLOP__SWAP__KIND__CLONE;
     c->swap->snapshot = c->snap->name;
     c->swap->app = arena_strdup(c->arena, tenant_beside(c->snap->app, c->asked->name, key));
-    int r = clone_app(c->arena, ret->manifest, c->asked->name, c->swap, why);
-    if (!r) r = admit_clone(c, ret->manifest, why);
-    if (!r) r = spec_copy(original, c->snap->revision, &c->original);
+    const struct clone_options o = {c->asked->name, c->snap, c->asked->services,
+                                    c->asked->n_services, c->verification};
+    int r = spec_copy(original, c->snap->revision, &c->original);
     if (!r) r = spec_seal(c->original);
+    if (!r) r = check_selection(c, why);
+    if (!r) r = clone_app(c->arena, ret->manifest, &o, c->swap, why);
+    if (!r) r = admit_clone(c, ret->manifest, why);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = clone_service(c, &c->spec->services[i], why);
     spec_unref(c->spec);
@@ -264,10 +307,14 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
 int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret, struct err *why) {
     struct cloning c = {.arena = a, .s = s, .snap = m, .asked = q};
-    if (m->n_services)
-        return err_say(why, -EINVAL,
-                       "snapshot %s covers only part of app %s; a clone needs the whole app",
-                       m->name, tenant_bare(m->app));
+    return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
+}
+
+int clone_plan_verification(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                            char *name, Orlop__SwapBeginRequest *ret, struct err *why) {
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    struct cloning c = {.arena = a, .s = s, .snap = m, .asked = &q, .verification = true};
+    q.name = name;
     return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
 }
 
@@ -297,7 +344,7 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     struct choice choice;
     struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
     if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
-    int r = selection_make(&choice, app, NULL, 0, 0, why);
+    int r = selection_make_with(&choice, app, NULL, 0, 0, q->binds ? SELECT_BINDS : 0, why);
     if (!r) foresee_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
     if (!r) r = plan_clone_of(&c, app->spec->app, &unused, why);

@@ -5,9 +5,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "binds.h"
+#include "info.h"
 #include "pb_list.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/docker_socket.h"
+#include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 #include "scheduler/state/locality.h"
 
@@ -17,6 +20,8 @@ struct renaming {
     struct arena *arena;
     Orlop__App *app; /* has its new name */
     Orlop__Swap *swap;
+    const struct clone_options *options;
+    char *original; /* the app's previous name */
 };
 
 static char dropped[] = "";
@@ -27,6 +32,7 @@ static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, .
     va_start(args, fmt);
     if (c->swap->n_notes < CLONE_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
+    str_make_printable(text, "");
     PB_LIST_ADD_WORD(c->arena, c->swap, notes, text);
 }
 
@@ -35,6 +41,49 @@ static char *behind_app_name(struct renaming *c, char between, const char *rest)
     char *name = arena_alloc(c->arena, size);
     if (name) snprintf(name, size, "%s%c%s", c->app->name, between, rest);
     return name ? name : dropped;
+}
+
+/* --- bind mounts ----------------------------------------------------------------------------- */
+
+const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]) {
+    snprintf(buf, CLONE_KEY_MAX, "bind-%016llx", (unsigned long long) str_hash(path, strlen(path)));
+    return buf;
+}
+
+static char *add_bind_volume(struct renaming *c, const char *path) {
+    char key[CLONE_KEY_MAX];
+    Orlop__App *app = c->app;
+    clone_bind_key(path, key);
+    for (size_t i = 0; i < app->n_volumes; i++)
+        if (str_eq(app->volumes[i]->key, key)) return app->volumes[i]->key;
+    Orlop__Volume **all = arena_alloc(c->arena, (app->n_volumes + 1) * sizeof *all),
+                  *v = pb_list_new(c->arena, &orlop__volume__descriptor);
+    if (!all || !v || !(v->key = arena_strdup(c->arena, key))) return dropped;
+    v->name = behind_app_name(c, '_', key);
+    for (size_t i = 0; i < app->n_volumes; i++) all[i] = app->volumes[i];
+    all[app->n_volumes++] = v;
+    app->volumes = all;
+    note_change(c, "the clone uses volume %s instead of host path %s", v->name, path);
+    return v->key;
+}
+
+/* With volumes, the clone writes to no host path, and `down -v` removes all of it. */
+static void replace_binds(struct renaming *c, Orlop__Service *d) {
+    for (size_t i = 0; !microvm_wanted(d) && i < d->n_mounts; i++) {
+        Orlop__Mount *m = d->mounts[i], volume = ORLOP__MOUNT__INIT;
+        const Orlop__SnapPart *p =
+            binds_is_host_path(d, m) ? binds_find_part(c->options->snap, m->source) : NULL;
+        if (!p) continue;
+        volume.kind = ORLOP__MOUNT__KIND__VOLUME;
+        volume.source = add_bind_volume(c, p->place->path);
+        volume.subpath = *p->place->file
+                             ? p->place->file
+                             : (char *) (uintptr_t) subpath_of(m->source, p->place->path);
+        volume.target = m->target;
+        volume.read_only = m->read_only;
+        volume.nocopy = true;
+        *m = volume;
+    }
 }
 
 /* --- what is refused ------------------------------------------------------------------------- */
@@ -67,8 +116,9 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
         if (!m->read_only)
             return err_say(why, -EINVAL,
                            "%s may write to %s %.100s, and its clone would write to the same "
-                           "files: mount it read-only, or use a plain volume",
-                           d->name, is_bind ? "host path" : "volume", common);
+                           "files: mount it read-only, or %s",
+                           d->name, is_bind ? "host path" : "volume", common,
+                           is_bind ? "include it with --binds" : "use a plain volume");
         note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
     }
     return 0;
@@ -78,6 +128,10 @@ static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct er
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
+    if (c->options->verification &&
+        (d->privileged || docker_socket_wanted(d) || *d->pid_mode || *d->ipc_mode))
+        return err_say(why, -EINVAL, "%s has access to its node, so its clone cannot be isolated",
+                       d->name);
     if (shared_ns_any_container(d))
         return err_say(why, -EINVAL, "%s shares a namespace with another app's container", d->name);
     for (size_t i = 0; i < d->n_devices; i++)
@@ -134,7 +188,53 @@ static void rename_container(struct renaming *c, Orlop__Service *d) {
     note_change(c, "the container of %s is called %s", d->name, d->container_name);
 }
 
+/* Without an alias, a route's host name would lead to the original. */
+static void keep_names(struct renaming *c, Orlop__Service *d) {
+    if (!*d->cloned_from) d->cloned_from = c->original;
+    for (size_t i = 0; i < d->n_networks; i++)
+        for (size_t k = 0; k < d->n_routes; k++) add_alias(c, d->networks[i], d->routes[k]->host);
+}
+
+static int index_addresses(const Orlop__App *app, struct map *ret) {
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_networks; k++) {
+            Orlop__ServiceNetwork *n = app->services[i]->networks[k];
+            if (*n->ipv4_address && map_set(ret, n->ipv4_address, n) < 0) return -ENOMEM;
+        }
+    return 0;
+}
+
+/* The clone gets new addresses, so `extra_hosts` entries for a service's static address become aliases. */
+static int replace_extra_hosts(struct renaming *c) {
+    struct map by_address = {0};
+    int r = index_addresses(c->app, &by_address);
+    for (size_t i = 0; !r && i < c->app->n_services; i++) {
+        Orlop__Service *d = c->app->services[i];
+        size_t had = d->n_extra_hosts;
+        d->n_extra_hosts = 0;
+        for (size_t k = 0; k < had; k++) {
+            Orlop__ServiceNetwork *n = map_get(&by_address, d->extra_hosts[k]->value);
+            if (n)
+                add_alias(c, n, d->extra_hosts[k]->key);
+            else
+                d->extra_hosts[d->n_extra_hosts++] = d->extra_hosts[k];
+        }
+    }
+    map_fini(&by_address);
+    return r;
+}
+
+/* A test restore must not reach, or take capacity from, anything else. */
+static void isolate_service(Orlop__Service *d) {
+    static char no_egress[] = "none";
+    d->n_ports = 0;
+    if (d->n_networks) d->egress = no_egress;
+    if (d->choice) d->choice->priority = 0;
+}
+
 static void rename_service(struct renaming *c, Orlop__Service *d) {
+    if (c->options->verification) isolate_service(d);
+    keep_names(c, d);
     free_ports(c, d);
     drop_routes(c, d);
     if (*d->container_name) rename_container(c, d);
@@ -143,32 +243,75 @@ static void rename_service(struct renaming *c, Orlop__Service *d) {
         if (*n->ipv4_address || *n->mac_address) note_change(c, "%s gets new addresses", d->name);
         n->ipv4_address = n->mac_address = dropped;
     }
-    if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies)) {
+    if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies || *d->snapshot->verify)) {
         const Orlop__SnapshotPolicy was = *d->snapshot;
         orlop__snapshot_policy__init(d->snapshot);
         d->snapshot->before = was.before;
         d->snapshot->after = was.after;
+        d->snapshot->no_backup = was.no_backup;
         note_change(c, "%s does not inherit scheduled snapshots or their copies", d->name);
     }
 }
 
-/* A job would do once more what the original's does: send the bills, overwrite the backup. */
+static bool has_volumes(const Orlop__Service *d) {
+    for (size_t i = 0; i < d->n_mounts; i++)
+        if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME) return true;
+    return false;
+}
+
+/* 1: D is part of the clone; 0: it is left out. */
+static int admit_service(struct renaming *c, Orlop__Service *d, struct err *why) {
+    const struct clone_options *o = c->options;
+    struct err refusal = {0};
+    bool saved = snap_covers(o->snap, d->name);
+    if (o->n_services && !pb_list_has(o->services, o->n_services, d->name)) return 0;
+    if (!saved && !o->n_services) {
+        note_change(c, "%s is left out: the snapshot does not have it", d->name);
+        return 0;
+    }
+    if (d->schedule) { /* it would repeat the original's work: send the bills, overwrite the backup */
+        note_change(c, "%s is left out: it is a scheduled job", d->name);
+        return 0;
+    }
+    if (!saved && has_volumes(d))
+        return err_say(why, -ENOENT, "snapshot %s does not have the volumes of %s", o->snap->name,
+                       d->name);
+    replace_binds(c, d);
+    if (check_is_apart(c, d, &refusal) == 0) return 1;
+    return o->verification && !has_volumes(d) ? 0 : err_say(why, refusal.code, "%s", refusal.text);
+}
+
+static void drop_dependencies(Orlop__Service *d, const struct map *omitted) {
+    size_t had = d->n_depends_on;
+    d->n_depends_on = 0;
+    for (size_t i = 0; i < had; i++)
+        if (!map_get(omitted, d->depends_on[i]->service))
+            d->depends_on[d->n_depends_on++] = d->depends_on[i];
+}
+
 static int rename_services(struct renaming *c, struct err *why) {
     Orlop__App *app = c->app;
+    struct map omitted = {0};
     size_t had = app->n_services;
+    int r = replace_extra_hosts(c);
     app->n_services = 0;
-    for (size_t i = 0; i < had; i++) {
+    for (size_t i = 0; r >= 0 && i < had; i++) {
         Orlop__Service *d = app->services[i];
-        if (d->schedule) {
-            note_change(c, "%s is left out: it is a scheduled job", d->name);
-            continue;
+        r = admit_service(c, d, why);
+        if (r == 1) {
+            rename_service(c, d);
+            app->services[app->n_services++] = d;
+        } else if (r == 0) {
+            r = map_set(&omitted, d->name, d);
         }
-        int r = check_is_apart(c, d, why);
-        if (r < 0) return r;
-        rename_service(c, d);
-        app->services[app->n_services++] = d;
     }
-    return app->n_services ? 0 : err_say(why, -EINVAL, "the app has only scheduled jobs");
+    for (size_t i = 0; i < app->n_services; i++) drop_dependencies(app->services[i], &omitted);
+    map_fini(&omitted);
+    if (r < 0) return r;
+    return app->n_services
+               ? 0
+               : err_say(why, -EINVAL,
+                         "the app has only scheduled jobs, or services that cannot be cloned");
 }
 
 /* --- networks and volumes -------------------------------------------------------------------- */
@@ -194,17 +337,20 @@ static void rename_volume(struct renaming *c, Orlop__Volume *v, const char *orig
     v->external = false;
 }
 
-int clone_app(struct arena *a, Orlop__App *app, char *name, Orlop__Swap *swap, struct err *why) {
-    struct renaming c = {a, app, swap};
-    const char *original = app->name;
+int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, Orlop__Swap *swap,
+              struct err *why) {
+    struct renaming c = {a, app, swap, o, app->name};
+    const size_t n_volumes = app->n_volumes; /* without those for bind mounts */
+    char *name = o->name;
     if (!check_is_app_name(name))
         return err_say(why, -EINVAL,
                        "invalid app name \"%.80s\": use at most %d lower-case letters, digits, - "
                        "and _, starting with a letter or digit",
                        name, CHECK_NAME_MAX);
     app->name = name;
+    app->verification = o->verification;
     int r = rename_services(&c, why);
     for (size_t i = 0; i < app->n_networks; i++) rename_network(&c, app->networks[i]);
-    for (size_t i = 0; i < app->n_volumes; i++) rename_volume(&c, app->volumes[i], original);
+    for (size_t i = 0; i < n_volumes; i++) rename_volume(&c, app->volumes[i], c.original);
     return a->exhausted ? -ENOMEM : r;
 }

@@ -9,8 +9,21 @@
 
 enum { CLONE_NOTES_MAX = 32 };
 
-/* Renames APP, allocated in A, to NAME. Volumes keep their keys and lose their tenant prefix. Notes go to SWAP. */
-must_use int clone_app(struct arena *a, Orlop__App *app, char *name, Orlop__Swap *swap,
-                       struct err *why);
+struct clone_options {
+    char *name;
+    const Orlop__Snap *snap;
+    char *const *services; /* none: all that the snapshot has */
+    size_t n_services;
+    bool verification; /* cut the clone off, and omit stateless services that cannot be cloned */
+};
+
+/* Renames APP, allocated in A. Volumes keep their keys and lose their tenant prefix. Bind mounts that the snapshot
+ * has become volumes. Notes go to SWAP. */
+must_use int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o,
+                       Orlop__Swap *swap, struct err *why);
+
+enum { CLONE_KEY_MAX = 24 };
+/* The key of the volume that replaces the bind-mounted host PATH. */
+const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]);
 
 #endif

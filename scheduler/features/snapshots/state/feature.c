@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers snapshots with the state machine. */
 #include "apply_snap.h"
+#include "binds.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
@@ -15,6 +16,8 @@ static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct 
     if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
         return apply__swap_begin(s, e->swap_begin, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SWAP_STEP) return apply__swap_step(s, e->swap_step, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_VERIFIED)
+        return apply__snap_verified(s, e->snap_verified);
     return ENTRY_NOT_HANDLED;
 }
 
@@ -33,7 +36,14 @@ static void snapshot_entry_owner(const Orlop__Entry *e, const char **tenant, con
 
 static int load_snapshots(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     int r = m->snaps ? snaps_restore(s, m->snaps, why) : 0;
+    if (!r) r = snaps_restore_keys(s, m->snapshot_keys);
     return state_load_result(r, "a snapshot of an app", why);
+}
+
+static int on_app_removing(struct state *s, const char *app, bool volumes) {
+    snaps__delete_verification(s, app);
+    if (volumes) binds_forget_homes(s, app);
+    return apply__swap_without_app(s, app, volumes);
 }
 
 static int clamp_swaps(struct state *s) {
@@ -137,7 +147,7 @@ const struct state_feature snapshots_state = {
     .fini = snaps_fini,
     .clamp_times = clamp_swaps,
     .backup_restored = delete_restored_swaps,
-    .app_removing = apply__swap_without_app,
+    .app_removing = on_app_removing,
     .next_saved_app = snaps_next_manifest,
     .disk_lost = apply__snaps_lose_disk,
     .disk_found = apply__snaps_find_disk,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "pb_list.h"
+#include "proto/validate/snapshot_file.h"
 
 static char *as_field(const char *text) {
     return (char *) (uintptr_t) text;
@@ -21,13 +22,15 @@ const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
 }
 
 static const char *kind_of_place(const Orlop__SnapPlace *p) {
-    static const char *const kinds[] = {"", "volume", "files", "anonymous volumes", "memory"};
+    static const char *const kinds[] = {"",       "volume",    "files", "anonymous volumes",
+                                        "memory", "bind mount"};
     return kinds[p->kind];
 }
 
 static const char *owner_of_place(const char *app, const Orlop__SnapPlace *p,
                                   char buf[static STATE_NAME_MAX]) {
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) return tenant_bare(p->volume);
+    if (p->kind == ORLOP__SNAP_PLACE__KIND__BIND) return p->path;
     snprintf(buf, STATE_NAME_MAX, "%s-%s-%u", tenant_bare(app), p->service, p->slot);
     return buf;
 }
@@ -63,6 +66,22 @@ bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node) {
     return any;
 }
 
+bool snap_covers(const Orlop__Snap *m, const char *service) {
+    return !m->n_services || pb_list_has(m->services, m->n_services, service);
+}
+
+bool snap_has_copy(const struct state *s, const Orlop__Snap *m, const char *to) {
+    return str_starts(to, SNAP_COPY_STORE) ? pb_list_has(m->copies, m->n_copies, to)
+                                           : snap_is_on(s, m, to);
+}
+
+bool snap_was_taken_on(const Orlop__Snap *m, const char *node) {
+    for (size_t i = 0; i < m->n_parts; i++)
+        if (snaps_is_volume_data(m->parts[i]->place) && str_eq(m->parts[i]->node, node))
+            return true;
+    return false;
+}
+
 const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m) {
     size_t first = 0;
     while (first < m->n_parts && snap_part_is_omitted(s, m->parts[first])) first++;
@@ -86,9 +105,10 @@ const struct node *snap_trusted_node(const struct state *s) {
 const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
                             char buf[static TENANT_FULL_MAX]) {
     char owner[STATE_NAME_MAX];
-    bool is_volume = p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
-    snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", is_volume ? "" : "the ", kind_of_place(p),
-             is_volume ? "" : "of ", owner_of_place(app, p, owner));
+    bool of_container = *p->service != 0;
+    snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", of_container ? "the " : "", kind_of_place(p),
+             of_container ? "of " : "", owner_of_place(app, p, owner));
+    str_make_printable(buf, "");
     return buf;
 }
 
@@ -135,6 +155,21 @@ static void add_image_infos(struct arena *a, Orlop__SnapInfo *to, const Orlop__S
     }
 }
 
+/* Tenants have no `copies`. */
+static void add_copy_infos(struct arena *a, const struct state *s, Orlop__SnapInfo *to,
+                           const Orlop__Snap *m) {
+    const Orlop__App *app = snaps_manifest(s, m->manifest);
+    for (size_t i = 0; to->n_nodes > 1 && i < to->n_nodes && !a->exhausted; i++)
+        if (snap_is_on(s, m, to->nodes[i]) && !snap_was_taken_on(m, to->nodes[i]))
+            PB_LIST_ADD(a, to, node_copies, to->nodes[i]);
+    for (size_t i = 0; app && !*app->tenant && !m->imported && i < app->n_services; i++) {
+        const Orlop__SnapshotPolicy *p = app->services[i]->snapshot;
+        for (size_t k = 0; p && k < p->n_copies; k++)
+            if (snap_covers(m, app->services[i]->name) && !snap_has_copy(s, m, p->copies[k]))
+                PB_LIST_ADD_WORD(a, to, missing_copies, p->copies[k]);
+    }
+}
+
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole) {
     Orlop__SnapInfo *out = pb_list_new(a, &orlop__snap_info__descriptor);
@@ -172,6 +207,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
                           : away             ? "away"
                           : partial          ? "partial"
                                              : "whole");
+    add_copy_infos(a, s, out, m);
     if (whole) add_image_infos(a, out, m, snaps_manifest(s, m->manifest));
     return a->exhausted ? NULL : out;
 }

@@ -18,6 +18,12 @@ bool snap_part_is_omitted(const struct state *s, const Orlop__SnapPart *p);
 bool snap_is_lost(const struct state *s, const Orlop__Snap *m);
 /* NODE has all parts of M that are not omitted. */
 bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node);
+/* M covers SERVICE, if its app had such a service. */
+bool snap_covers(const Orlop__Snap *m, const char *service);
+/* The node or object store TO has all of M. */
+bool snap_has_copy(const struct state *s, const Orlop__Snap *m, const char *to);
+/* Some volume data of M was taken on NODE, so a copy there does not protect it. */
+bool snap_was_taken_on(const Orlop__Snap *m, const char *node);
 /* A node that is up and has all of those; NULL: there is none. */
 const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m);
 /* The node of a scheduler, which is trusted with everything; NULL: none is up. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "binds.h"
 #include "pb_list.h"
 #include "proto/model/shared_ns.h"
 #include "scheduler/features/snapshots/state/swaps.h"
@@ -19,6 +20,7 @@ struct moving {
     const struct state *s;
     const struct app *app;
     const struct node *to;
+    bool binds;         /* bind mounts are copied too */
     struct map volumes; /* full names of those that move */
     struct map taken;   /* target_fit.h */
     struct map mounted; /* volume -> struct tie: who has it */
@@ -150,6 +152,65 @@ static int move_volumes(struct moving *m, const struct service *svc, const Orlop
     return r;
 }
 
+/* --- bind mounts ----------------------------------------------------------------------------- */
+
+static bool writes_below(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *mount = def->mounts[i];
+        if (binds_is_host_path(def, mount) && !mount->read_only &&
+            (subpath_of(mount->source, path) || subpath_of(path, mount->source)))
+            return true;
+    }
+    return false;
+}
+
+/* Services that only read a path can each have their own copy. */
+static int take_bind_users(struct moving *m, const Orlop__Mount *mount) {
+    int r = 0;
+    for (size_t i = 0; !r && i < m->app->spec->app->n_services; i++) {
+        const Orlop__Service *def = m->app->spec->app->services[i];
+        if (mount->read_only ? writes_below(def, mount->source) : binds_reaches(def, mount->source))
+            r = take_along(m, &(struct tie){.svc = map_get(&m->app->services, def->name)});
+    }
+    return r;
+}
+
+static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct node *from,
+                     struct err *why) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    if (!from->up)
+        return err_say(why, -EHOSTDOWN,
+                       "node %s is down, and has host path %.100s; start the node first",
+                       from->name, mount->source);
+    int r = binds_check_release(from, why);
+    if (!r) r = binds_check_release(m->to, why);
+    if (!r && !mount->read_only) r = binds_check_unshared(from, m->app->name, mount->source, why);
+    if (!r) r = take_bind_users(m, mount);
+    if (r < 0) return r;
+    for (size_t i = 0; i < m->swap->n_fills; i++)
+        if (str_eq(m->swap->fills[i]->place->path, mount->source)) return 0;
+    place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
+    place.path = mount->source;
+    PB_LIST_ADD_WORD(m->arena, m->swap, notes,
+                     "bind mounts are copied to the same host paths; the old node keeps its files");
+    return add_pair(m, &place, from) ? 0 : -ENOMEM;
+}
+
+static int move_binds(struct moving *m, const struct service *svc, const Orlop__Service *def,
+                      struct err *why) {
+    const struct node *from = binds_node(svc, 1);
+    bool any = false;
+    int r = 0;
+    for (size_t i = 0; !r && from && from != m->to && i < def->n_mounts; i++) {
+        const Orlop__Mount *mount = def->mounts[i];
+        if (!binds_is_host_path(def, mount) || locality_is_everywhere(mount)) continue;
+        r = move_bind(m, mount, from, why);
+        any = true;
+    }
+    if (!r && any) binds_plan_home(m->arena, m->swap, svc->name, m->to);
+    return r;
+}
+
 /* --- containers ------------------------------------------------------------------------------ */
 
 /* One that an update is about to replace loses its own files anyway. */
@@ -204,8 +265,13 @@ static int check_may_leave(const struct moving *m, const struct spec_service *de
     char what[LOCALITY_TEXT_MAX];
     if (spec_is_global(def))
         return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
-    if (locality_is_bound(def->def, what))
+    Orlop__Service without_mounts = *def->def;
+    without_mounts.n_mounts = 0;
+    if (locality_is_bound(&without_mounts, what))
         return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
+    if (!m->binds && locality_is_bound(def->def, what))
+        return err_say(why, -EINVAL, "%s cannot move: %s stays on its node, unless you add --binds",
+                       def->def->name, what);
     if (shared_ns_any_container(def->def))
         return err_say(why, -EINVAL,
                        "%s cannot move: it shares a namespace with another app's container",
@@ -220,6 +286,7 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
     int r = check_may_leave(m, def, why);
     if (!r) r = move_volumes(m, svc, def->def, why);
+    if (!r && m->binds) r = move_binds(m, svc, def->def, why);
     if (!r && starts) r = move_containers(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
         return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
@@ -253,7 +320,7 @@ static int plan_move(struct moving *m, const struct service *svc, struct err *wh
 
 int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,
               Orlop__SwapBeginRequest *ret, struct err *why) {
-    struct moving m = {.arena = a, .s = s, .app = state_app(s, q->app)};
+    struct moving m = {.arena = a, .s = s, .app = state_app(s, q->app), .binds = q->binds};
     const struct service *svc = state_service(s, q->app, q->service);
     if (!m.app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     if (!svc || svc->oneoff || !rule_wanted(svc))

@@ -2,12 +2,15 @@
 #include "rollback.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 
+#include "binds.h"
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
+#include "rollback_internal.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -17,23 +20,22 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/volname.h"
+#include "subset.h"
 
-enum { ROLLBACK_NOTES_MAX = 16 };
+enum { ROLLBACK_NOTES_MAX = 64, ROLLBACK_TEXT_MAX = 2048 };
 
-struct rollback {
-    struct arena *arena;
-    const struct state *s;
-    const Orlop__Snap *snap;
-    const struct app *app; /* NULL: it is not there */
-    struct spec *spec;     /* the snapshot's */
-    struct map volumes;    /* name -> a fill of it */
-    uint32_t last_node;    /* the position of next_accepting_node() */
-    Orlop__Swap *swap;
-};
+void rollback__note(struct rollback *b, const char *fmt, ...) {
+    char text[ROLLBACK_TEXT_MAX] = "and more";
+    va_list args;
+    va_start(args, fmt);
+    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    str_make_printable(text, "");
+    PB_LIST_ADD_WORD(b->arena, b->swap, notes, text);
+}
 
-/* P NULL: it is only put aside. NULL: no memory. */
-static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *place,
-                                 const struct node *n, const Orlop__SnapPart *p) {
+Orlop__SwapFill *rollback__add_fill(struct rollback *b, const Orlop__SnapPlace *place,
+                                    const struct node *n, const Orlop__SnapPart *p) {
     Orlop__SwapFill *f = pb_list_new(b->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
     f->node = n->name;
@@ -47,7 +49,7 @@ static Orlop__SwapFill *add_fill(struct rollback *b, const Orlop__SnapPlace *pla
     return f;
 }
 
-static int refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     char name[TENANT_FULL_MAX];
     bool is_lost = true;
     for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
@@ -72,7 +74,7 @@ static bool is_on_each_node(const struct rollback *b, const Orlop__SnapPart *p) 
     return false;
 }
 
-static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const char *name = p->place->volume,
                *at = is_on_each_node(b, p) ? p->node : locality_node(b->s, name);
     const struct node *home = at ? state_node(b->s, at) : NULL,
@@ -81,8 +83,9 @@ static int fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err 
     if (other)
         return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
                        tenant_bare(name));
-    if (!holder || (is_on_each_node(b, p) && !(home && home->up))) return refuse_away(b, p, why);
-    Orlop__SwapFill *f = add_fill(b, p->place, home && home->up ? home : holder, p);
+    if (!holder || (is_on_each_node(b, p) && !(home && home->up)))
+        return rollback__refuse_away(b, p, why);
+    Orlop__SwapFill *f = rollback__add_fill(b, p->place, home && home->up ? home : holder, p);
     if (!f) return -ENOMEM;
     f->was_here = home && home->up;
     f->was_lost = !is_on_each_node(b, p) && locality_is_lost(b->s, name);
@@ -146,6 +149,8 @@ static const struct node *node_for_container(struct rollback *b, const Orlop__Sn
         if (is_of_container(b->swap->fills[i]->place, p->place))
             return state_node(b->s, b->swap->fills[i]->node);
     if (volume) return state_node(b->s, volume->node);
+    const struct node *with_binds = map_get(&b->bind_nodes, def->def->name);
+    if (with_binds) return with_binds;
     if (accepts(holder, def)) return holder;
     if (now && accepts(now->node, def)) return now->node;
     const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
@@ -156,18 +161,17 @@ static const struct node *node_for_container(struct rollback *b, const Orlop__Sn
 /* A container begins anew on another node anyway: the loss of its own files alone is said, and refuses nothing. */
 static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const struct spec_service *def = spec_find(b->spec, p->place->service);
-    char name[TENANT_FULL_MAX], note[TENANT_FULL_MAX + 64];
+    char name[TENANT_FULL_MAX];
     bool is_root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!def) return err_say(why, -EINVAL, "the snapshot is damaged");
     const struct node *n = node_for_container(b, p, def);
-    if (!n && !is_root) return refuse_away(b, p, why);
+    if (!n && !is_root) return rollback__refuse_away(b, p, why);
     if (!n) {
-        snprintf(note, sizeof note, "%s cannot be restored: no available node has them",
-                 snap_place_name(b->snap->app, p->place, name));
-        if (b->swap->n_notes < ROLLBACK_NOTES_MAX) PB_LIST_ADD_WORD(b->arena, b->swap, notes, note);
+        rollback__note(b, "%s cannot be restored: no available node has them",
+                       snap_place_name(b->snap->app, p->place, name));
         return 0;
     }
-    Orlop__SwapFill *f = add_fill(b, p->place, n, p);
+    Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
     if (!f) return -ENOMEM;
     if (f->place->machine != microvm_wanted(def->def))
         return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
@@ -186,7 +190,7 @@ static bool taker_has_gone(const Orlop__SnapPart *p) {
 
 /* It fits the container's own files, and no others. What loads that of a container is root there, and believes it. */
 static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
-    char name[TENANT_FULL_MAX], note[2 * TENANT_FULL_MAX];
+    char name[TENANT_FULL_MAX];
     const struct node *n = NULL;
     for (size_t i = 0; i < b->swap->n_fills; i++) {
         const Orlop__SwapFill *f = b->swap->fills[i];
@@ -196,14 +200,12 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
     bool is_there = n && snap_holder(b->s, p, NULL);
     bool gone = taker_has_gone(p);
     if (is_there && (p->place->machine || (str_eq(n->name, p->node) && !gone)))
-        return add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
-    snprintf(note, sizeof note, "%s is not restored: %s%s",
-             snap_place_name(b->snap->app, p->place, name),
-             !is_there ? "no available node has it, or its files"
-             : gone    ? "it needs the former disk of node "
-                       : "it is valid only on node ",
-             is_there ? p->node : "");
-    if (b->swap->n_notes < ROLLBACK_NOTES_MAX) PB_LIST_ADD_WORD(b->arena, b->swap, notes, note);
+        return rollback__add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
+    rollback__note(b, "%s is not restored: %s%s", snap_place_name(b->snap->app, p->place, name),
+                   !is_there ? "no available node has it, or its files"
+                   : gone    ? "it needs the former disk of node "
+                             : "it is valid only on node ",
+                   is_there ? p->node : "");
     return 0;
 }
 
@@ -220,20 +222,23 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
             f = other;
     }
     if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && !swaps_has_anonymous(t)) return 0;
-    if (!f && !(f = add_fill(b, &place, t->node, NULL))) return -ENOMEM;
+    if (!f && !(f = rollback__add_fill(b, &place, t->node, NULL))) return -ENOMEM;
     f->was_here = true;
     return 0;
 }
 
 /* --- services -------------------------------------------------------------------------------- */
 
+/* SERVICE gets the snapshot's revision and container files. */
 static bool is_of_snapshot(const struct rollback *b, const char *service) {
-    return !b->snap->n_services || pb_list_has(b->snap->services, b->snap->n_services, service);
+    return str_empty(b->options->path) && snap_covers(b->snap, service);
 }
 
 static bool shares_files(const struct rollback *b, const struct service *svc) {
     const struct spec_service *def = rule_wanted(svc);
     char name[TEMPLATE_VOLUME_MAX];
+    for (size_t i = 0; def && i < b->host_paths.n; i++)
+        if (binds_reaches(def->def, b->host_paths.v[i])) return true;
     for (size_t i = 0; def && i < def->def->n_mounts; i++) {
         const Orlop__Mount *m = def->def->mounts[i];
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), m);
@@ -282,10 +287,10 @@ static int plan_fills(struct rollback *b, struct err *why) {
     int r = 0;
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
-            r = fill_volume(b, m->parts[i], why);
+            r = rollback__fill_volume(b, m->parts[i], why);
+    if (!r) r = rollback__fill_binds(b, why);
     for (size_t i = 0; !r && i < m->n_parts; i++)
-        if (m->parts[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME &&
-            !snap_is_memory(m->parts[i]->place))
+        if (*m->parts[i]->place->service && !snap_is_memory(m->parts[i]->place))
             r = fill_container(b, m->parts[i], why);
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (snap_is_memory(m->parts[i]->place)) r = fill_memory(b, m->parts[i]);
@@ -297,25 +302,87 @@ static int plan_fills(struct rollback *b, struct err *why) {
     return r;
 }
 
+/* A migration that has run since the snapshot does not run again by itself. */
+static void note_newer_services(struct rollback *b) {
+    for (size_t i = 0; b->app && b->snap->n_services && i < b->app->spec->app->n_services; i++) {
+        const struct spec_service *now = &b->app->spec->services[i],
+                                  *then = spec_find(b->spec, now->def->name);
+        if ((then && str_eq(then->hash, now->hash)) || is_of_snapshot(b, now->def->name)) continue;
+        rollback__note(b,
+                       "%s has changed since the snapshot and is not rolled back; if it needs a "
+                       "newer schema, rerun your migrations",
+                       now->def->name);
+    }
+}
+
+static int plan_services(struct rollback *b, struct err *why) {
+    b->swap->only = b->snap->services;
+    b->swap->n_only = b->snap->n_services;
+    if (!b->app) b->swap->compose_files = b->snap->compose_files;
+    int r = admit_revision(b, why);
+    if (!r) r = plan_fills(b, why);
+    if (!r) note_newer_services(b);
+    return r;
+}
+
+static int plan_path(struct rollback *b, struct err *why) {
+    void *svc;
+    int r = rollback__fill_path(b, why);
+    for (size_t i = 0; !r && map_next(&b->app->services, &i, NULL, &svc);)
+        r = hold_service(b, svc, why);
+    b->swap->only = b->swap->services;
+    b->swap->n_only = b->swap->n_services;
+    return r;
+}
+
 int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                   Orlop__SwapBeginRequest *ret, struct err *why) {
-    struct rollback b = {.arena = a, .s = s, .snap = m, .app = leftovers_visible_app(s, m->app)};
+    return rollback_plan_with(a, s, m, &(struct rollback_options){0}, ret, why);
+}
+
+int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                       const struct rollback_options *o, Orlop__SwapBeginRequest *ret,
+                       struct err *why) {
+    Orlop__Snap selected = *m;
+    struct rollback b = {.arena = a,
+                         .s = s,
+                         .options = o,
+                         .snap = &selected,
+                         .app = leftovers_visible_app(s, m->app)};
     b.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
     ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
     if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
     b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;
     b.swap->app = m->app;
     b.swap->snapshot = m->name;
-    b.swap->only = m->services;
-    b.swap->n_only = m->n_services;
     int r = tenants_isolate(s, ret->manifest, why);
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
-    if (!r) r = admit_revision(&b, why);
-    if (!r) r = plan_fills(&b, why);
+    if (!r && o->n_services)
+        r = subset_make(a, b.spec, m, o->services, o->n_services, &selected, why);
+    if (!r) r = str_empty(o->path) ? plan_services(&b, why) : plan_path(&b, why);
+    if (!str_empty(o->path)) ret->manifest = NULL;
     spec_unref(b.spec);
     map_fini(&b.volumes);
+    map_fini(&b.bind_nodes);
+    strv_fini(&b.host_paths);
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
+}
+
+void rollback_describe(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbackPlan *ret) {
+    char name[TENANT_FULL_MAX], text[ROLLBACK_TEXT_MAX];
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (!f->was_here && !snaps_is_volume_data(f->place)) continue;
+        snprintf(text, sizeof text, "%s%s%s on node %s", f->subpath, *f->subpath ? " in " : "",
+                 snap_place_name(w->app, f->place, name), f->node);
+        str_make_printable(text, "");
+        PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
+    }
+    ret->restarts = w->services;
+    ret->n_restarts = w->n_services;
+    ret->notes = w->notes;
+    ret->n_notes = w->n_notes;
 }
 
 /* --- what has become of memories ------------------------------------------------------------- */

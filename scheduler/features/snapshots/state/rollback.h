@@ -12,6 +12,26 @@
 must_use int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            Orlop__SwapBeginRequest *ret, struct err *why);
 
+enum rollback_binds {
+    ROLLBACK_BINDS_LEAVE,
+    ROLLBACK_BINDS_CREATE, /* the swap fails if a host path has data already */
+    ROLLBACK_BINDS_OVERWRITE,
+};
+
+struct rollback_options {
+    char *const *services; /* none: all that the snapshot has */
+    size_t n_services;
+    const char *path; /* restore only this path of the one service, and no revision; may be NULL */
+    enum rollback_binds binds;
+};
+
+/* The same for a part of M, or with its bind mounts. */
+must_use int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                                const struct rollback_options *o, Orlop__SwapBeginRequest *ret,
+                                struct err *why);
+/* Lists what the planned swap W replaces and restarts. RET allocates in A, and borrows from W. */
+void rollback_describe(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbackPlan *ret);
+
 /* Reports which containers resumed from saved memory, and why others did not. The texts are in A. */
 void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop__Swap *w,
                              Orlop__SwapStatusAnswer *ret);

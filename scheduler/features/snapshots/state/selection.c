@@ -5,8 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "binds.h"
 #include "pb_list.h"
-#include "proto/model/docker_socket.h"
+#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/names.h"
@@ -23,7 +24,13 @@ void selection_note(struct choice *c, const char *fmt, ...) {
     PB_LIST_ADD_WORD(&c->arena, &c->snap, left_out, text);
 }
 
+static bool opts_out(const struct choice *c, const char *service) {
+    const struct spec_service *def = c->flags & SELECT_BACKUP ? spec_find(c->spec, service) : NULL;
+    return def && def->def->snapshot && def->def->snapshot->no_backup;
+}
+
 static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
+    if (opts_out(c, service)) return false;
     return !c->snap.n_services ||
            (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
 }
@@ -81,6 +88,33 @@ static int add_volume(struct choice *c, const struct service *svc, const struct 
     return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
 }
 
+static bool wants_bind(const struct choice *c, const struct service *svc, const Orlop__Service *def,
+                       const Orlop__Mount *m) {
+    if (svc->app->owner.set || !subpath_is_clean_absolute(m->source)) return false;
+    return binds_is_listed(def, m) ||
+           (c->flags & SELECT_BINDS && binds_is_project_data(svc->app, def, m));
+}
+
+static int add_bind(struct choice *c, const struct service *svc, const Orlop__Service *def,
+                    const Orlop__Mount *m, uint32_t slot, struct err *why) {
+    const struct node *n = wants_bind(c, svc, def, m) ? binds_node(svc, slot) : NULL;
+    if (!n) {
+        if (!(c->flags & SELECT_BACKUP && locality_is_everywhere(m) && m->read_only))
+            selection_note(c, "%s: the bind mount at %s", svc->name, m->target);
+        return 0;
+    }
+    if (!n->up) return refuse_down(n, "host path", m->source, why);
+    const Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
+    for (size_t i = 0; q && i < q->n_places; i++)
+        if (str_eq(q->places[i]->place->path, m->source)) return 0;
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
+    place.path = m->source;
+    int r = binds_check_release(n, why);
+    if (!r && !strv_has(&c->binds, m->source)) r = strv_add(&c->binds, m->source);
+    return r < 0 ? r : add_place(c, n, place, "");
+}
+
 static int add_mounts(struct choice *c, const struct service *svc, const struct spec_service *def,
                       uint32_t slot, struct err *why) {
     int r = 0;
@@ -90,11 +124,11 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
             m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(c->spec, m->source) : NULL;
         if (v)
             r = add_volume(c, svc, def, v, slot, why);
-        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !c->memory)
+        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS &&
+                 !(c->flags & (SELECT_MEMORY | SELECT_BACKUP)))
             selection_note(c, "%s: the tmpfs at %s", svc->name, m->target);
-        else if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket &&
-                 !docker_socket_is(def->def, m))
-            selection_note(c, "%s: the bind mount at %s", svc->name, m->target);
+        else if (binds_is_host_path(def->def, m))
+            r = add_bind(c, svc, def->def, m, slot, why);
         else if (*m->of_service && !is_chosen(c, m->of_service, 1))
             selection_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
     }
@@ -107,7 +141,9 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
                      struct err *why) {
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
-    const char *what = c->memory ? "the memory and the writable layer" : "the writable layer";
+    bool memory = c->flags & SELECT_MEMORY;
+    const char *what = memory ? "the memory and the writable layer" : "the writable layer";
+    if (c->flags & SELECT_BACKUP && !swaps_has_anonymous(t)) return 0;
     state_task_name(t, name);
     if (!t->node->up && swaps_has_anonymous(t))
         return refuse_down(t->node, "anonymous volumes of", name, why);
@@ -118,6 +154,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     int r = add_place(c, t->node, place, t->id);
+    if (c->flags & SELECT_BACKUP) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!str_eq(t->def->hash, def->hash)) {
         selection_note(c, "%s of %s, which is still at revision %llu", what, name,
@@ -126,7 +163,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     }
     if (r == 0) r = add_place(c, t->node, place, t->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
-    return r < 0 || !c->memory ? r : add_place(c, t->node, place, t->id);
+    return r < 0 || !memory ? r : add_place(c, t->node, place, t->id);
 }
 
 static int check_size(const struct choice *c, struct err *why) {
@@ -134,7 +171,7 @@ static int check_size(const struct choice *c, struct err *why) {
     return err_say(why, -E2BIG,
                    "a snapshot has at most %d parts, %s for each container and one for each "
                    "volume; snapshot the services separately",
-                   SNAPS_PARTS_MAX, c->memory ? "three" : "two");
+                   SNAPS_PARTS_MAX, c->flags & SELECT_MEMORY ? "three" : "two");
 }
 
 /* A job has no replicas, and the volumes of a first one. A global service has a slot for each of thousands of nodes, and
@@ -143,6 +180,7 @@ static int add_service(struct choice *c, const struct service *svc, const struct
                        struct err *why) {
     uint32_t replicas = rule_replicas(svc);
     int r = 0;
+    if (opts_out(c, svc->name)) selection_note(c, "%s, which has `backup: false`", svc->name);
     if (svc->update.good && is_chosen(c, svc->name, c->snap.slot ? c->snap.slot : 1))
         selection_note(c,
                        "the last good revision of %s (%llu): a restore deploys revision %llu, "
@@ -165,6 +203,8 @@ static bool must_stand_still(const struct choice *c, const struct task *t) {
     if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
     for (size_t i = 0; i < def->n_mounts; i++)
         if (*def->mounts[i]->of_service && is_chosen(c, def->mounts[i]->of_service, 1)) return true;
+    for (size_t i = 0; i < c->binds.n; i++)
+        if (binds_reaches(def, c->binds.v[i])) return true;
     return swaps_mounts(t->spec, def, t->slot, &c->volumes);
 }
 
@@ -198,14 +238,17 @@ static int check_app_is_quiet(const struct state *s, const char *app, struct err
     return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
 }
 
-static int choose(struct choice *c, const struct app *a, char *const *services, size_t n,
-                  uint32_t slot, struct err *why) {
+int selection_make_with(struct choice *c, const struct app *a, char *const *services, size_t n,
+                        uint32_t slot, unsigned flags, struct err *why) {
     void *svc;
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
     c->spec = spec_pin(a->spec);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
     c->snap.revision = a->spec->revision;
     c->snap.slot = slot;
+    if (a->files && !a->owner.set && a->state->rules >= RULES_PARTIAL_RESTORE)
+        c->snap.compose_files = arena_strdup(&c->arena, a->files);
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
         PB_LIST_ADD_WORD(&c->arena, &c->snap, services, services[i]);
     int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
@@ -221,17 +264,15 @@ static int choose(struct choice *c, const struct app *a, char *const *services, 
 
 int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
                    uint32_t slot, struct err *why) {
-    *c = (struct choice){.snap = ORLOP__SNAP__INIT};
-    return choose(c, a, services, n, slot, why);
+    return selection_make_with(c, a, services, n, slot, 0, why);
 }
 
-int selection_make_with_memory(struct choice *c, const struct app *a, char *const *services,
-                               size_t n, uint32_t slot, struct err *why) {
-    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .memory = true};
-    return choose(c, a, services, n, slot, why);
+int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why) {
+    return selection_make_with(c, a, NULL, 0, 0, SELECT_BINDS | SELECT_BACKUP, why);
 }
 
 void selection_fini(struct choice *c) {
+    strv_fini(&c->binds);
     map_fini(&c->services);
     map_fini(&c->nodes);
     map_fini(&c->volumes);

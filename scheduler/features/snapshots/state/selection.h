@@ -4,10 +4,17 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
 
+#include "proto/base/str.h"
 #include "scheduler/state/state.h"
 #include "snapshot_api.pb-c.h"
 
 enum { SELECTION_NOTES_MAX = 32 };
+
+enum {
+    SELECT_MEMORY = 1, /* also each container's memory */
+    SELECT_BINDS = 2,  /* also the writable bind mounts below the project directory */
+    SELECT_BACKUP = 4, /* no container files, and no services with `backup: false` */
+};
 
 struct choice {
     struct arena arena;
@@ -19,15 +26,17 @@ struct choice {
     struct map volumes;  /* full names */
     struct map tasks;    /* IDs of the tasks to freeze */
     bool unfrozen;       /* capture without freezing */
-    bool memory;         /* also capture each container's memory */
+    struct strv binds;   /* host paths */
+    unsigned flags;      /* SELECT_* */
 };
 
 /* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call selection_fini even after a failure. */
 must_use int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
                             uint32_t slot, struct err *why);
-must_use int selection_make_with_memory(struct choice *c, const struct app *a,
-                                        char *const *services, size_t n, uint32_t slot,
-                                        struct err *why);
+must_use int selection_make_with(struct choice *c, const struct app *a, char *const *services,
+                                 size_t n, uint32_t slot, unsigned flags, struct err *why);
+/* Selects the volumes and bind mounts of A. The notes list only data that is not covered. */
+must_use int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why);
 void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
 void selection_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);

@@ -7,13 +7,14 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/subpath.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 
 /* A row's bytes are its packed size; a manifest's include snaps_bytes_of_items(). */
 struct snaps {
-    struct map manifests, snaps; /* rows.h */
-    struct map stale;            /* names of nodes */
+    struct map manifests, snaps, verifications; /* rows.h */
+    struct map stale;                           /* names of nodes */
 };
 
 static const struct snaps no_snaps;
@@ -38,6 +39,10 @@ const Orlop__Snap *snaps_next(const struct state *s, size_t *pos) {
 
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
     return rows_next(&tables_of(s)->manifests, pos);
+}
+
+const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app) {
+    return map_get(&tables_of(s)->verifications, app);
 }
 
 static void count_use(struct snaps_uses *u, const char *of, const char *app,
@@ -123,6 +128,11 @@ static bool is_app_name(const char *app) {
 
 /* Of APP's tenant, too. */
 static bool is_place(const Orlop__SnapPlace *p, const char *app) {
+    if (p && p->kind == ORLOP__SNAP_PLACE__KIND__BIND)
+        return !tenant_of(app).set && !*p->volume && !*p->service &&
+               subpath_is_clean_absolute(p->path) &&
+               (!*p->file || (subpath_is_clean(p->file) && !strchr(p->file, '/')));
+    if (p && (*p->path || *p->file)) return false;
     if (p && p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return *p->volume && !*p->service && tenant_same(p->volume, app);
     return p && p->kind > ORLOP__SNAP_PLACE__KIND__VOLUME &&
@@ -286,11 +296,24 @@ void snaps__delete_swap(struct state *s, const char *app) {
     drop_swap(s, map_del(&s->swaps, app));
 }
 
+int snaps__set_verification(struct state *s, const Orlop__SnapVerification *m) {
+    void *old;
+    int r = make_tables(s);
+    if (!r) r = put_row(&s->snaps->verifications, m->app, &m->base, 0, &old);
+    if (!r) row_free(old);
+    return r;
+}
+
+void snaps__delete_verification(struct state *s, const char *app) {
+    if (s->snaps) row_free(map_del(&s->snaps->verifications, app));
+}
+
 /* --- the whole state ------------------------------------------------------------------------- */
 
 int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     const char *digest;
     void *row;
+    out->snapshot_keys = s->snapshot_keys;
     if (!s->snaps) return 0;
     Orlop__SnapState *m = out->snaps = arena_alloc(a, sizeof *m);
     if (!m) return -ENOMEM;
@@ -298,7 +321,8 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     m->snaps = rows_list(a, &s->snaps->snaps, &m->n_snaps);
     m->swaps = rows_list(a, &s->swaps, &m->n_swaps);
     m->manifests = arena_alloc(a, (map_len(&s->snaps->manifests) + 1) * sizeof *m->manifests);
-    if (!m->snaps || !m->swaps || !m->manifests) return -ENOMEM;
+    m->verifications = rows_list(a, &s->snaps->verifications, &m->n_verifications);
+    if (!m->snaps || !m->swaps || !m->manifests || !m->verifications) return -ENOMEM;
     for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
         Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = arena_alloc(a, sizeof *one);
         if (!one) return -ENOMEM;
@@ -333,16 +357,28 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
         if (!r) r = check_named(s, m->swaps[i]->before, false, why);
         if (!r) r = snaps__set_swap(s, m->swaps[i]);
     }
+    for (size_t i = 0; !r && i < m->n_verifications; i++)
+        r = snaps__set_verification(s, m->verifications[i]);
     return r;
+}
+
+int snaps_restore_keys(struct state *s, ProtobufCBinaryData keys) {
+    if (!keys.len) return 0;
+    if (!(keys.data = mem_dup(keys.data, keys.len))) return -ENOMEM;
+    s->snapshot_keys = keys;
+    return 0;
 }
 
 void snaps_fini(struct state *s) {
     struct snaps *t = steal_ptr(&s->snaps);
+    mem_free(s->snapshot_keys.data);
+    s->snapshot_keys = (ProtobufCBinaryData){0};
     if (!t) return;
     rows_fini(&t->manifests, row_free);
     rows_fini(&t->snaps, row_free);
     rows_fini(&s->swaps, row_free);
     map_fini(&s->locked_volumes);
     map_fini(&t->stale);
+    rows_fini(&t->verifications, row_free);
     mem_free(t);
 }

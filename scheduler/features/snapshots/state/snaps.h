@@ -28,6 +28,9 @@ const Orlop__App *snaps_manifest(const struct state *s, const char *digest);
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos);
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
 
+/* The latest test restore of APP, or NULL. */
+const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app);
+
 /* Usage by the tenant of OF, by all tenants, and in total. */
 struct snaps_use {
     size_t snaps, swaps, state_bytes;
@@ -43,9 +46,9 @@ size_t snaps_bytes_of_items(const Orlop__App *manifest);
 size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
 uint64_t snaps_file_bytes(const Orlop__Snap *m); /* includes directory listings */
 
-/* P is a named or anonymous volume. A container can start without its own files or its memory. */
+/* P is a volume or a bind mount. A container can start without its own files or its memory. */
 static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
-    return p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME ||
+    return p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME || p->kind == ORLOP__SNAP_PLACE__KIND__BIND ||
            p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
 }
 
@@ -68,6 +71,8 @@ must_use int snaps__set(struct state *s, const Orlop__Snap *m);
 must_use int snaps__delete(struct state *s, const char *name);
 must_use int snaps__set_swap(struct state *s, const Orlop__Swap *m); /* and the services' `held` */
 void snaps__delete_swap(struct state *s, const char *app);
+must_use int snaps__set_verification(struct state *s, const Orlop__SnapVerification *m);
+void snaps__delete_verification(struct state *s, const char *app);
 must_use int snaps__stale(struct state *s, const char *node);
 /* Stores APP without `external` data. A row must refer to it before any other row is set or deleted. */
 must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
@@ -76,6 +81,7 @@ must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
 /* For Raft snapshots. */
 must_use int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 must_use int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why);
+must_use int snaps_restore_keys(struct state *s, ProtobufCBinaryData keys);
 void snaps_fini(struct state *s);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "binds.h"
 #include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
@@ -30,15 +31,23 @@ const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
     return t && !t->forget ? t : NULL;
 }
 
+static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct map *filled) {
+    for (size_t i = 0; !t->service->app->owner.set && i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (snap_is_bind(p) && binds_reaches(t->def->def, p->path)) return true;
+    }
+    return swaps_mounts(t->spec, t->def->def, t->slot, filled);
+}
+
 /* A one-off cannot be stopped and started again: it is waited for while the others still run. */
-static int check_ended(const struct service *svc, const struct map *filled, struct err *why) {
+static int check_ended(const Orlop__Swap *w, const struct service *svc, const struct map *filled,
+                       struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (t->node && !t->node->up) continue; /* one that has files to swap is waited for itself */
-        if (svc->held
-                ? t->holds || !rule_final(t)
-                : svc->oneoff && t->holds && swaps_mounts(t->spec, t->def->def, t->slot, filled))
+        if (svc->held ? t->holds || !rule_final(t)
+                      : svc->oneoff && t->holds && uses_filled(w, t, filled))
             return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
     }
     return 0;
@@ -115,7 +124,7 @@ int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_m
     for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (!starts)
-            r = check_ended(svc, &filled, why);
+            r = check_ended(w, svc, &filled, why);
         else if (is_started_by(w, svc->name))
             r = check_arrived(w, svc, now_ms, why);
     }

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Restores a bind mount, or one path in a volume or bind mount. The steps and guarantees are those of restore.h. */
+#ifndef ORLOP_AGENT_SNAPSHOT_RESTORE_PATH_H
+#define ORLOP_AGENT_SNAPSHOT_RESTORE_PATH_H
+
+#include "agent/snapshot/restore.h"
+
+static inline bool restore_is_path(const Orlop__SwapFill *f) {
+    return f->place->kind == ORLOP__SNAP_PLACE__KIND__BIND || *f->subpath;
+}
+
+must_use int restore_path_stage(const struct restore_dir *f, const struct snapstore *store,
+                                struct err *err);
+must_use int restore_path_swap(const struct restore_dir *f, struct err *err);
+must_use int restore_path_undo(const struct restore_dir *f, struct err *err);
+/* Deletes the work directories that the swap in SWAP_DIR has beside bind mounts. */
+must_use int restore_path_clean(const char *swap_dir);
+
+#endif

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/sources.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/subpath.h"
+#include "proto/model/microvm.h"
+#include "proto/platform/sys.h"
+
+static int add_directory(struct snap_sources *s, size_t place, const char *path, const char *only,
+                         struct err *err) {
+    int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
+    s->places[s->n] = place;
+    s->v[s->n++] = (struct snapstore_source){fd, only};
+    return 0;
+}
+
+static int open_volume(struct snap_sources *s, const struct paths *paths, size_t i,
+                       struct err *err) {
+    char dir[SNAPDIR_PATH_MAX], path[SNAPDIR_PATH_MAX + 8];
+    Orlop__CapturedTree *result = s->results[i];
+    result->elsewhere =
+        snapdir_is_elsewhere(snapdir_volume(paths, s->request->places[i]->place->volume, dir));
+    snprintf(path, sizeof path, "%s/disk", dir);
+    result->machine = access(path, F_OK) == 0;
+    snprintf(path, sizeof path, "%s%s", dir, result->machine ? "" : "/_data");
+    if (result->elsewhere || access(path, F_OK) < 0) return 0;
+    return add_directory(s, i, path, result->machine ? "disk" : NULL, err);
+}
+
+static int open_source(struct snap_sources *s, const struct core *core, size_t i, struct err *err) {
+    const Orlop__CapturePlace *p = s->request->places[i];
+    char buf[SNAPDIR_PATH_MAX];
+    int r = snapdir_check(p->place, s->request->app, err);
+    if (r < 0 || p->place->kind == ORLOP__SNAP_PLACE__KIND__BIND) return r;
+    if (p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        return open_volume(s, &core->paths, i, err);
+    const struct task *t = rec_task(&core->rec, p->task);
+    if (!t || !t->st)
+        return err_say(err, -EBUSY, "a container of %s is starting: try again", p->place->service);
+    s->results[i]->machine = microvm_wanted(t->st->spec->spec);
+    const char *root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL;
+    const char *path = snapdir_of_slot(core, s->request->app, p->place, root, buf);
+    return path ? add_directory(s, i, path, NULL, err) : 0;
+}
+
+int snap_sources_open(struct snap_sources *s, struct arena *a, const struct core *core,
+                      const Orlop__CaptureRequest *q, struct err *err) {
+    const size_t n = q->n_places + 1;
+    int r = 0;
+    *s = (struct snap_sources){.request = q,
+                               .results = core_must(arena_alloc(a, n * sizeof *s->results)),
+                               .v = core_must(arena_alloc(a, n * sizeof *s->v)),
+                               .trees = core_must(arena_alloc(a, n * sizeof *s->trees)),
+                               .places = core_must(arena_alloc(a, n * sizeof *s->places))};
+    for (size_t i = 0; r == 0 && i < q->n_places; i++) {
+        Orlop__CapturedTree *result = s->results[i] = core_must(arena_alloc(a, sizeof *result));
+        orlop__captured_tree__init(result);
+        /* Other threads fill these, and cannot use the arena. */
+        result->tree = core_must(arena_alloc(a, SNAPSTORE_HEX_MAX));
+        result->file = core_must(arena_alloc(a, NAME_MAX + 1));
+        r = open_source(s, core, i, err);
+    }
+    return r;
+}
+
+/* ---- bind mounts ---- */
+
+static const char *outermost_bind(const Orlop__CaptureRequest *q, const char *path) {
+    for (size_t i = 0; i < q->n_places; i++)
+        if (subpath_of(path, q->places[i]->place->path)) path = q->places[i]->place->path;
+    return path;
+}
+
+/* A capture of OUTER follows no symlinks, and stays on one mount. */
+static bool is_captured_with(const char *outer, const char *path) {
+    auto_fd int dir = open(outer, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int fd = dir < 0 ? -errno
+                             : sys_openat2(dir, subpath_of(path, outer), O_PATH | O_CLOEXEC, 0,
+                                           RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+    return fd >= 0 || fd == -ENOENT;
+}
+
+static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i, struct err *err) {
+    const char *path = s->request->places[i]->place->path,
+               *outer = outermost_bind(s->request, path);
+    Orlop__CapturedTree *result = s->results[i];
+    char real[PATH_MAX];
+    struct stat st;
+    if (!str_eq(outer, path)) {
+        result->elsewhere = !is_captured_with(outer, path);
+        return 0;
+    }
+    if (!realpath(path, real) || stat(real, &st) < 0)
+        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", path);
+    result->elsewhere =
+        (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) || snapdir_contains_state(paths, real);
+    if (result->elsewhere) return 0;
+    if (S_ISDIR(st.st_mode)) return add_directory(s, i, real, NULL, err);
+    char *name = strrchr(real, '/') + 1;
+    snprintf(result->file, NAME_MAX + 1, "%s", name);
+    *name = 0;
+    return add_directory(s, i, real, result->file, err);
+}
+
+int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, struct err *err) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < s->request->n_places; i++)
+        if (s->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
+            r = open_bind(s, paths, i, err);
+    return r;
+}
+
+/* ---- results ---- */
+
+void snap_sources_report_tree(const struct snapstore_tree *tree, Orlop__CapturedTree *ret) {
+    snapstore_id_hex(&tree->id, ret->tree);
+    ret->bytes = tree->bytes;
+    ret->new_bytes = tree->new_bytes;
+    ret->listing_bytes = tree->listing_bytes;
+}
+
+void snap_sources_report(const struct snap_sources *s) {
+    for (size_t i = 0; i < s->n; i++)
+        snap_sources_report_tree(&s->trees[i], s->results[s->places[i]]);
+}
+
+void snap_sources_close(struct snap_sources *s) {
+    while (s->n) fd_close(&s->v[--s->n].folder);
+}

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "binds.h"
+
+#include <errno.h>
+
+#include "pb_list.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
+#include "swaps.h"
+
+bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
+    return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
+}
+
+bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m) {
+    for (size_t i = 0; def->snapshot && i < def->snapshot->n_binds; i++)
+        if (subpath_of(m->source, def->snapshot->binds[i])) return true;
+    return false;
+}
+
+bool binds_is_project_data(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
+    const char *dir = def->snapshot ? def->snapshot->project_directory : "";
+    size_t len = strlen(dir);
+    if (!len && a->files) {
+        const char *next_file = strstr(a->files, ",/");
+        dir = a->files;
+        len = next_file ? (size_t) (next_file - dir) : strlen(dir);
+        while (len && dir[len] != '/') len--;
+    }
+    /* A project in "/" would include the whole host. */
+    return !m->read_only && len > 1 && strncmp(m->source, dir, len) == 0 &&
+           (!m->source[len] || m->source[len] == '/');
+}
+
+bool binds_uses(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (binds_is_host_path(def, def->mounts[i]) && subpath_of(def->mounts[i]->source, path))
+            return true;
+    return false;
+}
+
+bool binds_reaches(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        if (binds_is_host_path(def, m) && !m->read_only && subpath_of(path, m->source)) return true;
+    }
+    return binds_uses(def, path);
+}
+
+const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path) {
+    for (size_t i = 0; i < snap->n_parts; i++)
+        if (subpath_of(path, snap->parts[i]->place->path)) return snap->parts[i];
+    return NULL;
+}
+
+const struct node *binds_node(const struct service *svc, uint32_t slot) {
+    char what[LOCALITY_TEXT_MAX];
+    const struct task *t = swaps_placed(svc, slot);
+    const struct spec_service *def = rule_wanted(svc);
+    if (t) return t->node;
+    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
+}
+
+int binds_check_unshared(const struct node *n, const char *app, const char *path, struct err *why) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->holds && !str_eq(t->service->app->name, app) && binds_uses(t->def->def, path))
+            return err_say(why, -EBUSY, "app %s also uses host path %.120s; stop that app first",
+                           tenant_bare(t->service->app->name), path);
+    }
+    return 0;
+}
+
+int binds_check_release(const struct node *n, struct err *why) {
+    if (n->state->rules >= RULES_PARTIAL_RESTORE && n->inventory->rules >= RULES_PARTIAL_RESTORE)
+        return 0;
+    return err_say(why, -ENOTSUP,
+                   "to save or restore a bind mount or a single path, upgrade all schedulers and "
+                   "node %s",
+                   n->name);
+}
+
+void binds_plan_home(struct arena *a, Orlop__Swap *w, const char *service, const struct node *n) {
+    char key[LOCALITY_COPY_MAX];
+    const char *previous = locality_node(n->state, locality_bind_key(w->app, service, key));
+    const struct app *app = state_app(n->state, w->app);
+    if (!previous && app && app->origin && str_eq(app->origin, n->name)) return;
+    Orlop__BindHome *home = pb_list_new(a, &orlop__bind_home__descriptor);
+    if (!home) return;
+    home->service = arena_strdup(a, service);
+    home->node = n->name;
+    if (previous) home->previous = arena_strdup(a, previous);
+    PB_LIST_ADD(a, w, bind_homes, home);
+}
+
+int binds_apply_homes(struct state *s, const Orlop__Swap *w) {
+    char key[LOCALITY_COPY_MAX];
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_bind_homes; i++) {
+        const Orlop__BindHome *home = w->bind_homes[i];
+        const char *node = w->back ? home->previous : home->node;
+        locality_forget(s, locality_bind_key(w->app, home->service, key));
+        if (state_node(s, node)) r = locality_remember(s, key, node, 0);
+    }
+    return r;
+}
+
+void binds_forget_homes(struct state *s, const char *app) {
+    char prefix[LOCALITY_COPY_MAX];
+    const char *key;
+    locality_bind_key(app, "", prefix);
+    for (size_t i = 0; !tenant_of(app).set && map_next(&s->homes, &i, &key, NULL);)
+        if (str_starts(key, prefix)) locality_forget(s, key);
+}

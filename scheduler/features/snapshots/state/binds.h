@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Decides which bind mounts belong to an app's data, and records the node that has them. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_BINDS_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_BINDS_H
+
+#include "proto/base/subpath.h"
+#include "scheduler/state/state.h"
+
+static inline bool snap_is_bind(const Orlop__SnapPlace *p) {
+    return p->kind == ORLOP__SNAP_PLACE__KIND__BIND;
+}
+
+/* M mounts a host path other than a container engine's socket. */
+bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m);
+/* x-orlop.snapshot.binds includes M. */
+bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m);
+/* M is writable, and at or below A's project directory. */
+bool binds_is_project_data(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m);
+/* DEF mounts the host path PATH, or something below it. */
+bool binds_uses(const Orlop__Service *def, const char *path);
+/* The same, or DEF can write to PATH through a directory above it. */
+bool binds_reaches(const Orlop__Service *def, const char *path);
+/* The first part of SNAP that has the host path PATH, or NULL. */
+const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path);
+/* The node that has the bind mounts of SVC's replica SLOT; NULL: unknown. */
+const struct node *binds_node(const struct service *svc, uint32_t slot);
+
+/* -EBUSY if a container on N that does not belong to APP uses PATH. */
+must_use int binds_check_unshared(const struct node *n, const char *app, const char *path,
+                                  struct err *why);
+/* -ENOTSUP if N or a scheduler is too old for bind mounts and single paths in snapshots. */
+must_use int binds_check_release(const struct node *n, struct err *why);
+
+/* Plans that SERVICE finds its bind mounts on N after the swap W. Allocates in A. */
+void binds_plan_home(struct arena *a, Orlop__Swap *w, const char *service, const struct node *n);
+/* For apply: records the homes that W has planned, or reverts them if W is being undone. */
+must_use int binds_apply_homes(struct state *s, const Orlop__Swap *w);
+void binds_forget_homes(struct state *s, const char *app);
+
+#endif

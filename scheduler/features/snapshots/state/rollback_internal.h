@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The state of one rollback plan, shared by rollback.c and rollback_paths.c. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_ROLLBACK_INTERNAL_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_ROLLBACK_INTERNAL_H
+
+#include "proto/base/str.h"
+#include "rollback.h"
+
+struct rollback {
+    struct arena *arena;
+    const struct state *s;
+    const struct rollback_options *options;
+    const Orlop__Snap *snap; /* with only the selected services */
+    const struct app *app;   /* NULL: it is not there */
+    struct spec *spec;       /* the snapshot's */
+    struct map volumes;      /* name -> a fill of it */
+    struct map bind_nodes;   /* service -> the node that gets its bind mounts */
+    struct strv host_paths;  /* that are replaced */
+    uint32_t last_node;      /* the position of next_accepting_node() */
+    Orlop__Swap *swap;
+};
+
+/* P NULL: PLACE is only set aside. NULL: out of memory. */
+Orlop__SwapFill *rollback__add_fill(struct rollback *b, const Orlop__SnapPlace *place,
+                                    const struct node *n, const Orlop__SnapPart *p);
+must_use int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why);
+/* Explains why no node can supply P. */
+must_use int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p,
+                                   struct err *why);
+void rollback__note(struct rollback *b, const char *fmt, ...) printf_like(2, 3);
+
+/* Adds fills for the bind mounts, and notes for those that stay. Volumes must be planned first. */
+must_use int rollback__fill_binds(struct rollback *b, struct err *why);
+/* Adds the fills for options->path. */
+must_use int rollback__fill_path(struct rollback *b, struct err *why);
+
+#endif

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Finds the parts of a snapshot that belong to some of its services. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SUBSET_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SUBSET_H
+
+#include "scheduler/features/snapshots/state/snaps.h"
+
+/* MOUNT of DEF, which is a service of P, mounts VOLUME in some replica. */
+bool subset_mounts_volume(const struct spec *p, const struct spec_service *def,
+                          const Orlop__Mount *mount, const char *volume);
+/* PLACE has a volume, a bind mount or container files of DEF. */
+bool subset_has_place(const struct spec *p, const struct spec_service *def,
+                      const Orlop__SnapPlace *place);
+/* Makes RET a view of M with only the N SERVICES. P is M's revision. RET borrows from M, and allocates in A. */
+must_use int subset_make(struct arena *a, const struct spec *p, const Orlop__Snap *m,
+                         char *const *services, size_t n, Orlop__Snap *ret, struct err *why);
+
+#endif
