@@ -371,6 +371,7 @@ static void add_on_network(struct build *b, const struct service *svc, const str
         out->aliases = sn->aliases;
         out->n_aliases = sn->n_aliases;
         out->no_service_name = sn->no_service_name;
+        out->cloned_from = def->def->cloned_from;
     }
     out->links = def ? def->def->external_links : NULL;
     out->n_links = def ? def->def->n_external_links : 0;
