@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The steps for a backup's last restic snapshot, which holds catalog.age and images/HEX.tar. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "agent/backup/step.h"
+#include "agent/backup/tags.h"
+#include "proto/base/fd.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/identity/age.h"
+#include "proto/model/backup.h"
+#include "runtime/snapshot/listing.h"
+
+#define CATALOG_FILE "catalog.age"
+#define CATALOG_IMAGES "images"
+
+enum { CATALOG_PATH_MAX = 512, IMAGE_COPY_BYTES = 1 << 20 };
+
+/* The unencrypted catalog, which the scheduler on this node creates and deletes. */
+static int shared_catalog_path(struct backup_step *s, char ret[static CATALOG_PATH_MAX]) {
+    const char *name = s->request->catalog_file;
+    snprintf(ret, CATALOG_PATH_MAX, "%s/" BACKUP_DIR "/%s", s->paths->run, name);
+    return listing_is_name(name) ? 0 : err_say(&s->err, -EINVAL, "invalid catalog file name");
+}
+
+static int image_archive_path(struct backup_step *s, const char *digest,
+                              char ret[static CATALOG_PATH_MAX]) {
+    char hex[IMAGE_HEX_MAX] = "";
+    int r = image_digest_parse(digest, hex, &s->err);
+    snprintf(ret, CATALOG_PATH_MAX, CATALOG_IMAGES "/%s.tar", hex);
+    return r;
+}
+
+/* ---- writing ---- */
+
+static int write_ciphertext(void *ctx, const uint8_t *data, size_t len) {
+    return fd_write_all(*(int *) ctx, data, len);
+}
+
+static int encrypt_catalog(struct backup_step *s, const char *path) {
+    const struct age_keys keys = {.passphrase = s->request->repository->passphrase};
+    auto_free char *data = NULL;
+    struct age *age = NULL;
+    size_t len = 0;
+    auto_fd int fd = openat(s->dir, CATALOG_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int r = fd < 0 ? -errno : fd_read_file(AT_FDCWD, path, BACKUP_CATALOG_MAX, &data, &len);
+    if (r == 0) r = age_begin(&keys, write_ciphertext, &fd, &age, NULL);
+    if (r == 0) r = age_add(age, (const uint8_t *) data, len);
+    if (r == 0) r = age_end(age);
+    age_free(age);
+    return r < 0 ? err_set(&s->err, r, "cannot write the backup's catalog") : 0;
+}
+
+static int write_image(struct backup_step *s, struct image_export *from, const char *path) {
+    /* The name is a digest, so a constant time safely lets restic skip a file that it already has. */
+    static const struct timespec epoch[2];
+    auto_free void *data = mem_alloc(IMAGE_COPY_BYTES);
+    auto_fd int fd = openat(s->dir, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int r = fd < 0 ? -errno : data ? 0 : -ENOMEM;
+    for (ssize_t n; r == 0 && (n = image_export_read(from, data, IMAGE_COPY_BYTES, &s->err));) {
+        if (n < 0 || backup_check_space(s, IMAGE_COPY_BYTES) < 0) return s->err.code;
+        r = *s->restic.cancel ? -ECANCELED : fd_write_all(fd, data, (size_t) n);
+    }
+    if (r == 0 && futimens(fd, epoch) < 0) r = -errno;
+    return r < 0 ? err_set(&s->err, r, "cannot export an image") : 0;
+}
+
+int backup_step_commit(struct backup_step *s) {
+    const Orlop__NodeBackupRequest *q = s->request;
+    char path[CATALOG_PATH_MAX];
+    auto_free char *tags = backup_tags_format(q->info, NULL);
+    int r = tags ? fd_mkdirs(s->dir, CATALOG_IMAGES, 0700) : -ENOMEM;
+    if (r < 0) return err_set(&s->err, r, "cannot write the backup's catalog");
+    r = shared_catalog_path(s, path);
+    if (r == 0) r = encrypt_catalog(s, path);
+    for (size_t i = 0; r == 0 && i < q->n_images; i++) {
+        struct image_export *image = NULL;
+        r = image_archive_path(s, q->images[i], path);
+        if (r == 0) r = image_export_open(s->images, q->images[i], 0, &image, &s->err);
+        if (r == 0) r = write_image(s, image, path);
+        image_export_close(image);
+    }
+    const struct restic_command command = {
+        .args = RESTIC_ARGS("backup", "--quiet", "--json", "--ignore-inode", "--host", "cluster",
+                            "--tag", tags, CATALOG_FILE, CATALOG_IMAGES),
+        .directory = s->path};
+    return r < 0 ? r : backup_restic_save(s, command);
+}
+
+/* ---- reading ---- */
+
+/* Leaves only the requested backup in the response. */
+static int select_backup(struct backup_step *s) {
+    Orlop__NodeBackupResponse *m = &s->response;
+    uint64_t number = s->request->info->number;
+    if (!m->n_backups) return err_say(&s->err, -ENOENT, "the repository has no backups");
+    for (size_t i = m->n_backups; i-- > 0;) {
+        if (number && m->backups[i]->number != number) continue;
+        m->restic_id = m->backups[i]->restic_id;
+        m->backups += i;
+        m->n_backups = 1;
+        return 0;
+    }
+    return err_say(&s->err, -ENOENT, "there is no backup %" PRIu64 "; see 'orlop backup ls'",
+                   number);
+}
+
+int backup_step_read(struct backup_step *s) {
+    const struct age_keys keys = {.passphrase = s->request->repository->passphrase};
+    char path[CATALOG_PATH_MAX];
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    int r = shared_catalog_path(s, path);
+    if (r == 0) r = backup_step_list(s);
+    if (r == 0) r = select_backup(s);
+    if (r == 0)
+        r = backup_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache",
+                                         s->response.restic_id, CATALOG_FILE));
+    if (r < 0) return r;
+    r = age_open((const uint8_t *) buf_str(&s->output), s->output.len, &keys, &data, &len, &s->err);
+    if (r < 0) return err_wrap(&s->err, -EBADMSG, "cannot decrypt the backup's catalog");
+    auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
+    r = fd < 0 ? -errno : fd_write_all(fd, data, len);
+    return r < 0 ? err_set(&s->err, r, "cannot write %s", path) : 0;
+}
+
+static int load_image(struct backup_step *s, const char *digest) {
+    char path[CATALOG_PATH_MAX];
+    struct image_info info = {0};
+    struct stat st;
+    int r = image_archive_path(s, digest, path);
+    if (r < 0) return r;
+    if (fstatat(s->dir, path, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+        return err_say(&s->err, -EBADMSG, "the backup is damaged: it lacks image %s", digest);
+    auto_fd int fd = openat(s->dir, path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return err_set(&s->err, -errno, "cannot open a downloaded image");
+    r = image_import_digest(s->images, fd, digest, &(struct image_arrival){0}, &info, &s->err);
+    image_info_fini(&info);
+    return r;
+}
+
+static int download_images(struct backup_step *s, const struct strv *digests) {
+    const char *const *fixed = RESTIC_ARGS("restore", "--quiet", "--no-lock", "--target", s->path,
+                                           s->request->info->restic_id);
+    char path[CATALOG_PATH_MAX];
+    auto_strv struct strv args = {0};
+    int r = 0;
+    for (; r == 0 && *fixed; fixed++) r = strv_add(&args, *fixed);
+    for (size_t i = 0; r == 0 && i < digests->n; i++) {
+        r = image_archive_path(s, digests->v[i], path);
+        if (r == 0) r = strv_add(&args, "--include");
+        if (r == 0) r = strv_add(&args, path);
+    }
+    if (r < 0) return err_set(&s->err, r, "cannot list the images to download");
+    return backup_restic(s, (const char *const *) args.v);
+}
+
+int backup_step_load_images(struct backup_step *s) {
+    const Orlop__NodeBackupRequest *q = s->request;
+    char found[IMAGE_DIGEST_MAX];
+    auto_strv struct strv missing = {0};
+    for (size_t i = 0; i < q->n_images; i++)
+        if (image_resolve(s->images, q->images[i], found, NULL) < 0 &&
+            strv_add(&missing, q->images[i]) < 0)
+            return err_set(&s->err, -ENOMEM, "cannot list the images to download");
+    int r = missing.n ? download_images(s, &missing) : 0;
+    for (size_t i = 0; r == 0 && i < missing.n; i++) r = load_image(s, missing.v[i]);
+    for (size_t i = 0; r == 0 && i < q->n_image_names; i++)
+        r = image_tag(s->images, q->image_names[i]->value, q->image_names[i]->key, false, &s->err);
+    return r;
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/backup/tags.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/model/backup.h"
+#include "proto/model/zone.h"
+
+enum { TAGS_MAX_BYTES = 100 << 10 }; /* they are one argument */
+
+char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
+    if (app) return mem_printf(BACKUP_TAG ",backup=%" PRIu64 ",app=%s", info->number, app);
+    struct buf b;
+    buf_init(&b, TAGS_MAX_BYTES);
+    buf_printf(&b, BACKUP_TAG ",backup=%" PRIu64 ",catalog,time=%" PRId64 ",bytes=%" PRIu64 "%s",
+               info->number, info->time_unix_ms, info->bytes, info->complete ? "" : ",incomplete");
+    for (size_t i = 0; i < info->n_uses; i++) buf_printf(&b, ",uses=%" PRIu64, info->uses[i]);
+    char *text = buf_take(&b);
+    buf_fini(&b);
+    return text;
+}
+
+static bool parse_number_tag(const char *tag, const char *key, uint64_t max, uint64_t *ret) {
+    return str_starts(tag, key) && str_to_u64(tag + strlen(key), max, ret) == 0;
+}
+
+static void index_snapshot(struct arena *a, const json_t *snapshot, struct backup_index *index) {
+    const json_t *tags = json_object_get(snapshot, "tags");
+    const char *id = json_string_value(json_object_get(snapshot, "id"));
+    Orlop__BackupInfo *m = arena_alloc(a, sizeof *m);
+    bool ours = false, catalog = false;
+    if (!m || !id || strlen(id) != IMAGE_HEX_LEN || !image_is_hex(id, IMAGE_HEX_LEN)) return;
+    orlop__backup_info__init(m);
+    m->complete = true;
+    m->restic_id = arena_strdup(a, id);
+    m->uses = arena_alloc(a, (json_array_size(tags) + 1) * sizeof *m->uses);
+    for (size_t i = 0; m->uses && i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+        uint64_t n;
+        if (!tag) continue;
+        ours |= str_eq(tag, BACKUP_TAG);
+        catalog |= str_eq(tag, "catalog");
+        m->complete &= !str_eq(tag, "incomplete");
+        if (parse_number_tag(tag, "backup=", UINT32_MAX, &n)) m->number = n;
+        if (parse_number_tag(tag, "uses=", UINT32_MAX, &n)) m->uses[m->n_uses++] = n;
+        if (parse_number_tag(tag, "bytes=", INT64_MAX, &n)) m->bytes = n;
+        if (parse_number_tag(tag, "time=", ZONE_LAST_S * 1000, &n)) m->time_unix_ms = (int64_t) n;
+    }
+    if (ours && m->number && catalog) index->catalogs[index->n_catalogs++] = m;
+    if (ours && m->number && !catalog) index->data[index->n_data++] = m;
+}
+
+static int by_backup_number(const void *a, const void *b) {
+    const Orlop__BackupInfo *x = *(Orlop__BackupInfo *const *) a,
+                            *y = *(Orlop__BackupInfo *const *) b;
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+int backup_index_parse(struct arena *a, const char *json, struct backup_index *ret,
+                       struct err *err) {
+    json_auto_t *list = json_loads(json, JSON_DECODE_ANY, NULL);
+    if (!json_is_array(list) && !json_is_null(list))
+        return err_say(err, -EBADMSG, "cannot parse restic's list of snapshots");
+    size_t n = json_array_size(list), size = (n + 1) * sizeof(Orlop__BackupInfo *);
+    *ret = (struct backup_index){.catalogs = arena_alloc(a, size), .data = arena_alloc(a, size)};
+    for (size_t i = 0; !a->exhausted && i < n; i++) index_snapshot(a, json_array_get(list, i), ret);
+    if (a->exhausted) return err_set(err, -ENOMEM, "cannot list the backups");
+    qsort(ret->catalogs, ret->n_catalogs, sizeof(Orlop__BackupInfo *), by_backup_number);
+    qsort(ret->data, ret->n_data, sizeof(Orlop__BackupInfo *), by_backup_number);
+    return 0;
+}
+
+static bool is_data_used(const struct backup_index *index, const bool *keep, uint64_t number) {
+    for (size_t i = 0; i < index->n_catalogs; i++) {
+        const Orlop__BackupInfo *m = index->catalogs[i];
+        if (keep[i] && m->number == number) return true;
+        for (size_t k = 0; keep[i] && k < m->n_uses; k++)
+            if (m->uses[k] == number) return true;
+    }
+    return false;
+}
+
+int backup_index_expired(const struct backup_index *index, const Orlop__BackupRetention *policy,
+                         uint64_t newest, struct strv *catalogs, struct strv *data,
+                         struct err *err) {
+    size_t n = index->n_catalogs;
+    if (!n || index->catalogs[n - 1]->number != newest ||
+        (n > 1 && index->catalogs[n - 2]->number == newest))
+        return err_say(err, -ESTALE, "another cluster seems to write to the same repository");
+    auto_free bool *keep = mem_array(n, sizeof *keep);
+    int r = keep ? 0 : -ENOMEM;
+    if (keep) backup_retention_apply(policy, index->catalogs, n, keep);
+    for (size_t i = 0; r == 0 && i < n; i++)
+        if (!keep[i]) r = strv_add(catalogs, index->catalogs[i]->restic_id);
+    for (size_t i = 0; r == 0 && i < index->n_data && index->data[i]->number < newest; i++)
+        if (!is_data_used(index, keep, index->data[i]->number))
+            r = strv_add(data, index->data[i]->restic_id);
+    return r < 0 ? err_set(err, r, "cannot list the expired backups") : 0;
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The pure parts of backups: credentials, retention, tags and restic's messages. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "agent/backup/tags.h"
+#include "proto/base/mem.h"
+#include "proto/model/backup.h"
+#include "runtime/backup/restic.h"
+
+#define DAY_MS INT64_C(86400000)
+#define KEYS "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hidden\n"
+
+static int check(struct arena *a, const char *url, const char *credentials,
+                 Orlop__BackupRepository *m, struct err *err) {
+    orlop__backup_repository__init(m);
+    m->url = arena_strdup(a, url);
+    m->passphrase = arena_strdup(a, "a passphrase");
+    int r = backup_parse_credentials(a, credentials, m, err);
+    return r < 0 ? r : check_backup_repository(m, err);
+}
+
+static void test_repository_errors_quote_no_secret(void **state) {
+    static const char *const cases[][3] = {
+        {"s3:host/b", "", "the repository needs AWS_ACCESS_KEY_ID"},
+        {"s3:host/b", "AWS_ACCESS_KEY_ID=hidden", "the repository needs AWS_SECRET"},
+        {"s3:host/b", "AWS_ACCESS_KEY_ID=", "the value of"},
+        {"s3:host/b", "AWS_ACCESS_KEY_ID=hidden`", "the value of"},
+        {"s3:host/b", KEYS KEYS, "AWS_ACCESS_KEY_ID is set twice"},
+        {"s3:host/b", KEYS "LD_PRELOAD=hidden", "credential number 3"},
+        {"s3:host/b", "hidden==", "credential number 1"},
+        {"s3:host/b", "\nhidden", "line 2 is not"},
+        {"/mnt", KEYS, "credential number 1"},
+        {"relative", "", "the repository must be"},
+        {"rclone:x", "", "the repository must be"},
+        {"/a\nb", "", "the repository must be"},
+    };
+    Orlop__BackupRepository m;
+    struct err err;
+    char url[BACKUP_URL_MAX];
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        assert_int_equal(check(&a, cases[i][0], cases[i][1], &m, &err), -EINVAL);
+        assert_true(str_starts(err.text, cases[i][2]));
+        assert_null(strstr(err.text, "hidden"));
+    }
+    assert_int_equal(
+        check(&a, "s3:host/b",
+              "# keys\r\nexport AWS_ACCESS_KEY_ID = \"a=b\" \r\n\r\nAWS_SECRET_ACCESS_KEY='$x#'",
+              &m, &err),
+        0);
+    assert_string_equal(m.credentials[0]->value, "a=b");
+    assert_string_equal(m.credentials[1]->value, "$x#");
+    assert_string_equal(backup_redact_url("rest:https://me:p@ss@host/x", url),
+                        "rest:https://***@host/x");
+}
+
+static void test_random_credentials_are_rejected_or_single_lines(void **state) {
+    static const char *const words[] = {"\nB2_ACCOUNT_ID=",
+                                        "\nB2_ACCOUNT_KEY=",
+                                        "x",
+                                        "y",
+                                        "=",
+                                        "'",
+                                        "\"",
+                                        " ",
+                                        "\r",
+                                        "\n",
+                                        "#",
+                                        "export ",
+                                        "\xff"};
+    unsigned seed = 1, accepted = 0;
+    (void) state;
+    for (int round = 0; round < 50000; round++) {
+        Orlop__BackupRepository m;
+        struct buf text;
+        SCOPED_ARENA(a, 1 << 20);
+        buf_init(&text, 1024);
+        for (int n = rand_r(&seed) % 9; n > 0; n--)
+            buf_puts(&text, words[(size_t) rand_r(&seed) % array_len(words)]);
+        int r = check(&a, "b2:b", buf_str(&text), &m, NULL);
+        buf_fini(&text);
+        assert_true(r == -EINVAL || (r == 0 && m.n_credentials == 2));
+        for (size_t i = 0; r == 0 && i < 2; i++)
+            assert_null(strpbrk(m.credentials[i]->value, "\r\n\xff"));
+        accepted += r == 0;
+    }
+    assert_true(accepted > 0);
+}
+
+static void test_retention_keeps_the_last_complete_backup(void **state) {
+    enum { N = 40 };
+    Orlop__BackupInfo infos[N], *list[N];
+    bool keep[N];
+    unsigned seed = 2;
+    (void) state;
+    for (int round = 0; round < 2000; round++) {
+        const Orlop__BackupRetention policy = {.last = (uint32_t) round % 3,
+                                               .daily = (uint32_t) round % 4};
+        size_t last_complete = N - 1, kept = 0;
+        for (size_t i = 0; i < N; i++) {
+            infos[i] = (Orlop__BackupInfo){.complete = rand_r(&seed) % 9 == 0};
+            infos[i].time_unix_ms = rand_r(&seed) % 99999 * DAY_MS; /* a clock that jumps */
+            list[i] = &infos[i];
+            if (infos[i].complete) last_complete = i;
+        }
+        backup_retention_apply(&policy, list, N, keep);
+        for (size_t i = 0; i < N; i++) kept += keep[i];
+        assert_true(keep[last_complete] && keep[N - 1] && kept <= 10);
+    }
+    /* One a day from Thursday, 1 January 1970. */
+    for (int64_t i = 0; i < N; i++)
+        infos[i] = (Orlop__BackupInfo){.complete = true, .time_unix_ms = i * DAY_MS};
+    backup_retention_apply(
+        &(Orlop__BackupRetention){.last = 1, .daily = 3, .weekly = 4, .monthly = 2}, list, N, keep);
+    for (size_t i = 0; i < N; i++)
+        assert_int_equal(keep[i], i >= 37 || i == 31 || i == 30 || i == 24);
+}
+
+static void test_expiry_keeps_used_and_foreign_snapshots(void **state) {
+    static const char *const tags[] = {"'orlop','backup=1','app=a'",
+                                       "'orlop','backup=1','catalog'", /* only the data is used */
+                                       "'orlop','backup=2','app=a'",   /* interrupted */
+                                       "'orlop','backup=3','catalog'",
+                                       "'orlop','backup=3','app=a'", /* the last complete one */
+                                       "'orlop','backup=4','catalog','incomplete','uses=1'",
+                                       "'backup=2'",
+                                       "'orlop','backup=x',7",
+                                       "'orlop','backup=5','app=a'"};
+    const Orlop__BackupRetention policy = {.last = 1};
+    auto_strv struct strv catalogs = {0}, data = {0};
+    struct backup_index index;
+    struct buf json;
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    buf_init(&json, 1 << 16);
+    buf_puts(&json, "[null,{'id':'--prune','tags':['orlop','backup=2']}");
+    for (size_t i = array_len(tags); i-- > 0;)
+        buf_printf(&json, ",{'id':'%064zu','tags':[%s]}", i, tags[i]);
+    for (char *c = json.data; (c = strchr(c, '\''));) *c = '"';
+    assert_int_equal(backup_index_parse(&a, json.data, &index, NULL), -EBADMSG);
+    buf_putc(&json, ']');
+    assert_int_equal(backup_index_parse(&a, json.data, &index, NULL), 0);
+    assert_int_equal(backup_index_expired(&index, &policy, 3, &catalogs, &data, NULL), -ESTALE);
+    assert_int_equal(backup_index_expired(&index, &policy, 4, &catalogs, &data, NULL), 0);
+    assert_true(catalogs.n == 1 && str_ends(catalogs.v[0], "1"));
+    assert_true(data.n == 1 && str_ends(data.v[0], "2"));
+    buf_fini(&json);
+}
+
+static void test_restic_messages_become_one_printable_line(void **state) {
+    struct err err;
+    (void) state;
+    assert_int_equal(restic_explain("retrying\nFatal: no \033[1mluck\nmore", &err), -EIO);
+    assert_string_equal(err.text, "restic: no ?[1mluck");
+    assert_int_equal(restic_explain("Fatal: wrong password or no key found\n", &err),
+                     -EKEYREJECTED);
+    assert_int_equal(restic_explain("", &err), -EIO);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_repository_errors_quote_no_secret),
+        cmocka_unit_test(test_random_credentials_are_rejected_or_single_lines),
+        cmocka_unit_test(test_retention_keeps_the_last_complete_backup),
+        cmocka_unit_test(test_expiry_keeps_used_and_foreign_snapshots),
+        cmocka_unit_test(test_restic_messages_become_one_printable_line),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
