@@ -59,7 +59,8 @@ target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapsho
   snapshot/gc.c)
 target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
   snapshot/memory_vm.c)
-target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c)
+target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c
+  snapshot/live.c snapshot/restore_path.c snapshot/sources.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
 target_sources(orlop_agent PRIVATE prepare/apparmor.c prepare/userns.c)
 

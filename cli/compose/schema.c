@@ -498,6 +498,10 @@ static const struct cf_key snapshot_keys[] = {
          "retention, as an age or a count (default `7d`); applied after each scheduled snapshot"},
     {"copies", LIST, .identity = cf_id_text, DOES,
      .why = "where to copy snapshots: node names, or `s3:SECRET`"},
+    {"binds", LIST, .identity = cf_id_text, .flags = CF_HOSTPATH, DOES,
+     .why = "host paths whose bind mounts all snapshots and backups include"},
+    {"verify", TEXT, .flags = CF_KEEP, DOES,
+     .why = "schedule of test restores of the app's newest backup, or else snapshot"},
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 
@@ -533,6 +537,8 @@ static const struct cf_key orlop_keys[] = {
      .why = "how many successful runs to keep, and as many failed runs (default 3)"},
     {"scale", OBJECT(scale_table), DOES, .why = "enables autoscaling"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
+    {"backup", BOOL, .flags = CF_KEEP, DOES,
+     .why = "`false` excludes the service's data from cluster backups"},
     {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
     {"egress", .type = &t_egress, .item = &i_text, DOES,
      .why = "allowed outbound connections: `none`, `public`, or CIDRs and DNS names with ports"},
