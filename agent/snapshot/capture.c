@@ -13,16 +13,15 @@
 #include "agent/snapshot/dirs.h"
 #include "agent/snapshot/memory.h"
 #include "agent/snapshot/quiesce.h"
+#include "agent/snapshot/sources.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
-#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
 enum { CAPTURE_LOOK_MS = 1, CAPTURE_NOTES_MAX = 16 };
-enum { CAPTURE_TENANT_MEMORY = 256 << 20 }; /* ours, outside its cgroup: about 800,000 files */
 
 enum capture_step {
     CAPTURE_WARMS,
@@ -38,20 +37,20 @@ enum capture_step {
     CAPTURE_OVER,
 };
 
-struct capture_sources {
-    struct snapstore_source *v; /* of the places that have a folder, in their order */
+struct memory_sources {
+    struct snapstore_source *v;
     struct snapstore_tree *trees;
     size_t n;
-    struct snapstore_capture *taking;
 };
 
+/* Zeroed, except for the memory of a running container. */
 struct capture_place {
-    const struct snapstore_tree *tree; /* NULL: it has no folder */
-    const char *memory;                /* the path of its folder, if that is ours */
+    const struct snapstore_tree *tree;
+    const char *memory; /* the path of its temporary directory */
     int folder;
 };
 
-/* Of CAPTURE_TENANT_MEMORY, by all captures of one tenant. */
+/* Of SNAP_TENANT_MEMORY, by all captures of one tenant. */
 struct capture_spent {
     _Atomic uint64_t bytes;
     unsigned users;
@@ -78,23 +77,26 @@ struct capture {
     /* The job's, while there is one. */
     enum capture_step job;
     atomic_bool cancel;
-    struct capture_sources files, memories;
+    struct snap_sources files;
+    struct snapstore_capture *taking; /* of the files */
+    struct memory_sources memories;
     uint64_t room_bytes; /* that both need in the store */
     struct err err;
 };
 
 /* ---- in the pool ---- */
 
-static int begin_taking(struct capture *c, struct capture_sources *s) {
+static int begin_taking(struct capture *c, const struct snapstore_source *sources, size_t n,
+                        struct snapstore_capture **ret) {
     char path[SNAPDIR_PATH_MAX];
     struct snapstore store =
         snapdir_store(&c->part->core->paths, c->request->app, &c->cancel, path);
     /* Twice: what is written meanwhile is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
-    if (c->owner.set) store.most_memory_bytes = CAPTURE_TENANT_MEMORY;
+    if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
     store.memory_bytes = &c->spent->bytes;
-    int r = snapstore_begin(&store, s->v, s->n, &s->taking, &c->err);
-    if (r == 0) c->room_bytes += snapstore_estimate(s->taking);
+    int r = snapstore_begin(&store, sources, n, ret, &c->err);
+    if (r == 0) c->room_bytes += snapstore_estimate(*ret);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
@@ -104,28 +106,29 @@ static int begin_taking(struct capture *c, struct capture_sources *s) {
 }
 
 static int take_memories(struct capture *c) {
-    struct capture_sources *s = &c->memories;
-    int r = begin_taking(c, s);
-    if (r == 0) r = snapstore_settle(s->taking, &c->err);
-    if (r == 0) r = snapstore_seal(s->taking, s->trees, &c->err);
-    snapstore_capture_free(steal_ptr(&s->taking));
+    struct snapstore_capture *taking = NULL;
+    int r = begin_taking(c, c->memories.v, c->memories.n, &taking);
+    if (r == 0) r = snapstore_settle(taking, &c->err);
+    if (r == 0) r = snapstore_seal(taking, c->memories.trees, &c->err);
+    snapstore_capture_free(taking);
     return r;
 }
 
 static void run_capture_job(void *ctx) {
     struct capture *c = ctx;
-    struct capture_sources *s = &c->files;
-    int r = 0;
-    if (!s->n) return;
-    if (c->job == CAPTURE_WARMS) r = begin_taking(c, s);
+    struct snap_sources *s = &c->files;
+    int r =
+        c->job == CAPTURE_WARMS ? snap_sources_open_binds(s, &c->part->core->paths, &c->err) : 0;
+    if (r < 0 || !s->n) return;
+    if (c->job == CAPTURE_WARMS) r = begin_taking(c, s->v, s->n, &c->taking);
     if (r == 0 && !c->request->at_rest &&
         (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
-        r = snapstore_warm(s->taking, &c->err);
-    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(s->taking, &c->err);
-    if (c->job == CAPTURE_SEALS) r = snapstore_seal(s->taking, s->trees, &c->err);
+        r = snapstore_warm(c->taking, &c->err);
+    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
+    if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, s->trees, &c->err);
     if (r == 0 && c->job == CAPTURE_SEALS && c->memories.n) r = take_memories(c);
     c->err.code = r;
-    if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&s->taking));
+    if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&c->taking));
 }
 
 static void capture_job_done(void *ctx);
@@ -141,14 +144,14 @@ static void queue_capture_job(struct capture *c, enum capture_step step) {
 
 /* It is over: what is left goes, as far as nobody has it. */
 static void clear_up_capture(struct capture *c) {
-    if (!c->working && c->files.taking) queue_capture_job(c, CAPTURE_OVER);
+    if (!c->working && c->taking) queue_capture_job(c, CAPTURE_OVER);
     if (c->working || c->stream) return;
     for (size_t i = 0; i < c->sealed.n_trees; i++)
         if (c->places[i].memory)
             memory_remove_dir(c->part->core, c->request->app, c->places[i].memory);
     list_del(&c->link);
     timer_stop(&c->timer);
-    for (size_t i = 0; i < c->files.n; i++) fd_close(&c->files.v[i].folder);
+    snap_sources_close(&c->files);
     for (size_t i = 0; i < c->memories.n; i++) fd_close(&c->memories.v[i].folder);
     if (!--c->spent->users) mem_free(c->spent);
     arena_fini(&c->arena);
@@ -289,17 +292,10 @@ static void freeze_all(void *ctx) {
 }
 
 static void answer_sealed(struct capture *c) {
-    char hex[SNAPSTORE_HEX_MAX];
     if (c->working || c->awaited) return;
-    for (size_t i = 0; i < c->sealed.n_trees; i++) {
-        const struct snapstore_tree *tree = c->places[i].tree;
-        if (!tree) continue;
-        c->sealed.trees[i]->tree =
-            core_must(arena_strdup(&c->arena, snapstore_id_hex(&tree->id, hex)));
-        c->sealed.trees[i]->bytes = tree->bytes;
-        c->sealed.trees[i]->new_bytes = tree->new_bytes;
-        c->sealed.trees[i]->listing_bytes = tree->listing_bytes;
-    }
+    snap_sources_report(&c->files);
+    for (size_t i = 0; i < c->sealed.n_trees; i++)
+        if (c->places[i].tree) snap_sources_report_tree(c->places[i].tree, c->sealed.trees[i]);
     log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app,
              c->files.n + c->memories.n, c->sealed.still_us);
     c->step = CAPTURE_OVER;
@@ -382,26 +378,8 @@ static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *e
 
 /* ---- the beginning ---- */
 
-/* BUF, or NULL where there is none. */
-static const char *find_volume_folder(const struct capture *c, const char *volume,
-                                      Orlop__CapturedTree *ret, char buf[static SNAPDIR_PATH_MAX]) {
-    char dir[SNAPDIR_PATH_MAX];
-    ret->elsewhere = snapdir_is_elsewhere(snapdir_volume(&c->part->core->paths, volume, dir));
-    snprintf(buf, SNAPDIR_PATH_MAX, "%.*s/disk", SNAPDIR_PATH_MAX - 8, dir);
-    ret->machine = access(buf, F_OK) == 0;
-    snprintf(buf, SNAPDIR_PATH_MAX, "%.*s%s", SNAPDIR_PATH_MAX - 8, dir,
-             ret->machine ? "" : "/_data");
-    return ret->elsewhere || access(buf, F_OK) < 0 ? NULL : buf;
-}
-
-static void add_source(struct capture_sources *s, struct capture_place *p, int fd,
-                       const char *only) {
-    p->folder = fd;
-    p->tree = &s->trees[s->n];
-    s->v[s->n++] = (struct snapstore_source){fd, only};
-}
-
-static int open_memory(struct capture *c, size_t i, const struct task *t, struct err *err) {
+static int open_memory(struct capture *c, size_t i, struct err *err) {
+    const struct task *t = rec_task(&c->part->core->rec, c->request->places[i]->task);
     char path[SNAPDIR_PATH_MAX];
     if (t->state != TASK_RUNNING) return 0;
     if (!c->files.n)
@@ -410,34 +388,9 @@ static int open_memory(struct capture *c, size_t i, const struct task *t, struct
     if (r == 0) r = memory_make_dir(&c->part->core->paths, path, err);
     if (r < 0) return r;
     c->places[i].memory = core_must(arena_strdup(&c->arena, path));
-    add_source(&c->memories, &c->places[i], r, NULL);
-    return 0;
-}
-
-static int open_place(struct capture *c, size_t i, struct err *err) {
-    const Orlop__CapturePlace *p = c->request->places[i];
-    char buf[SNAPDIR_PATH_MAX];
-    Orlop__CapturedTree *tree = c->sealed.trees[c->sealed.n_trees++] =
-        core_must(arena_alloc(&c->arena, sizeof *tree));
-    orlop__captured_tree__init(tree);
-    int r = snapdir_check(p->place, c->request->app, err);
-    if (r < 0) return r;
-    bool is_volume = p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
-    const struct task *t = rec_task(&c->part->core->rec, p->task);
-    if (!is_volume && (!t || !t->st))
-        return err_say(err, -EBUSY, "a container of %s is starting: try again", p->place->service);
-    if (!is_volume) tree->machine = microvm_wanted(t->st->spec->spec);
-    if (p->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return open_memory(c, i, t, err);
-    const char *path =
-        is_volume
-            ? find_volume_folder(c, p->place->volume, tree, buf)
-            : snapdir_of_slot(
-                  c->part->core, c->request->app, p->place,
-                  p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL, buf);
-    if (!path) return 0;
-    int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
-    add_source(&c->files, &c->places[i], fd, is_volume && tree->machine ? "disk" : NULL);
+    c->places[i].folder = r;
+    c->places[i].tree = &c->memories.trees[c->memories.n];
+    c->memories.v[c->memories.n++].folder = r;
     return 0;
 }
 
@@ -450,16 +403,17 @@ static int open_places(struct capture *c, struct err *err) {
     c->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
     orlop__capture_news__init(&c->sealed);
     c->sealed.step = ORLOP__CAPTURE_NEWS__STEP__SEALED;
-    c->sealed.trees = capture_array(c, n, sizeof *c->sealed.trees);
     c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
     c->stills = capture_array(c, c->request->n_tasks, sizeof *c->stills);
     c->places = capture_array(c, n, sizeof *c->places);
-    c->files.v = capture_array(c, n, sizeof *c->files.v);
-    c->files.trees = capture_array(c, n, sizeof *c->files.trees);
     c->memories.v = capture_array(c, n, sizeof *c->memories.v);
     c->memories.trees = capture_array(c, n, sizeof *c->memories.trees);
-    int r = 0;
-    for (size_t i = 0; r == 0 && i < n; i++) r = open_place(c, i, err);
+    int r = snap_sources_open(&c->files, &c->arena, c->part->core, c->request, err);
+    c->sealed.trees = c->files.results;
+    c->sealed.n_trees = n;
+    for (size_t i = 0; r == 0 && i < n; i++)
+        if (c->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY)
+            r = open_memory(c, i, err);
     return r;
 }
 

@@ -9,7 +9,9 @@
 
 #include "agent/core/pending_call.h"
 #include "agent/snapshot/dirs.h"
+#include "agent/snapshot/restore_path.h"
 #include "agent/snapshot/swap.h"
+#include "agent/snapshot/transfer.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -69,7 +71,8 @@ static void run_trees_sweep(void *ctx) {
     struct trees_sweep *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     for (size_t i = 0; i < j->swaps.n; i++) {
-        int r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
+        int r = restore_path_clean(j->swaps.v[i]);
+        if (r == 0) r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
         if (r < 0) err_set(&j->err, r, "cannot remove %s", j->swaps.v[i]);
     }
     DIR *d = opendir(paths_state(&j->part->core->paths, SNAPDIR_STORES, path));
@@ -117,7 +120,7 @@ static void choose_swaps(struct trees_sweep *j) {
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         uint64_t id = strtoull(e->d_name, NULL, 16);
         if (!id || is_named_swap(j->request, id)) continue;
-        if (swap_is_running(j->part, id))
+        if (swap_is_running(j->part, id) || snap_transfer_has_move(j->part, id))
             err_say(&j->err, -EBUSY, "a restore is still in progress");
         else if (strv_add(&j->swaps, snapdir_swap(p, id, NULL, path)) < 0)
             core_fatal("cannot allocate a job", -ENOMEM);

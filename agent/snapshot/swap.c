@@ -5,9 +5,10 @@
 #include <unistd.h>
 
 #include "agent/core/pending_call.h"
-#include "agent/snapshot/restore.h"
+#include "agent/snapshot/restore_path.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/subpath.h"
 #include "proto/model/tenant.h"
 #include "snapshot_api.pb-c.h"
 
@@ -26,19 +27,24 @@ static void free_swap_job(struct swap_job *j) {
     mem_free(j);
 }
 
+static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore_dir *f,
+                         const struct snapstore *store, struct err *err) {
+    bool is_path = restore_is_path(f->what);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
+        return is_path ? restore_path_stage(f, store, err) : restore_dir_stage(f, store, err);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
+        return is_path ? restore_path_swap(f, err) : restore_dir_swap(f, err);
+    return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
+}
+
 static void run_swap_job(void *ctx) {
     struct swap_job *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
         snapdir_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
-    Orlop__NodeSwapRequest__Step step = j->request->step;
     int r = 0;
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
-        r = step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
-                ? restore_dir_stage(&j->fills[i], &store, &j->err)
-            : step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP
-                ? restore_dir_swap(&j->fills[i], &j->err)
-                : restore_dir_undo(&j->fills[i], &j->err);
+        r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
     j->err.code = r;
 }
 
@@ -112,6 +118,8 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct res
     const Orlop__NodeSwapRequest *q = j->request;
     char buf[SNAPDIR_PATH_MAX];
     int r = snapdir_check(what->place, q->app, err);
+    if (r == 0 && *what->subpath && (*what->place->service || !subpath_is_clean(what->subpath)))
+        r = err_say(err, -EINVAL, "invalid path to restore");
     if (r == 0 && q->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
         r = check_is_free(j, what->place, err);
     if (r < 0) return r;

@@ -10,6 +10,7 @@
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/dirs.h"
 #include "agent/snapshot/internal.h"
+#include "agent/snapshot/live.h"
 #include "agent/snapshot/stream_pipe.h"
 #include "agent/snapshot/upload.h"
 #include "images.pb-c.h"
@@ -19,6 +20,7 @@
 #include "proto/model/fair_share.h"
 #include "proto/model/tenant.h"
 #include "runtime/snapshot/cipher.h"
+#include "runtime/snapshot/live.h"
 
 enum { PACK_DIAL_MS = 3000 };
 
@@ -29,6 +31,7 @@ struct pack_job {
     struct arena arena;
     const Orlop__PackOrder *order;
     struct snapstore_id *trees;
+    struct snap_sources sources; /* of a live sender */
     uint64_t lacking_bytes;
     struct bus_stream *asked; /* NULL: closed, or the conduit's */
     struct stream_pipe *conduit;
@@ -40,6 +43,7 @@ struct pack_job {
 static void release_job(struct pack_job *j) {
     if (--j->users) return;
     fair_share_release(&j->slot);
+    snap_sources_close(&j->sources);
     arena_fini(&j->arena);
     mem_free(j);
 }
@@ -52,6 +56,10 @@ static void hang_up_source(struct pack_job *j) {
 
 /* ---- the bytes ---- */
 
+static bool is_sender(const Orlop__PackOrder *o) {
+    return o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER;
+}
+
 static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *cancel,
                     struct err *err) {
     struct pack_job *j = ctx;
@@ -62,11 +70,15 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
                                   o->dialogue, o->most_bytes, o->most_listing_bytes};
     struct snapstore_cipher cipher = {0};
     if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return snap_upload_run(&store, j->trees, o, err);
+    if (o->live)
+        return is_sender(o)
+                   ? snap_live_send(&j->part->core->paths, o->move, &j->sources, pipe, cancel, err)
+                   : snapstore_receive_live(&store, &pipe, o->live->n_places, &j->lacking_bytes,
+                                            err);
     int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;
     if (r == 0)
-        r = o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER
-                ? snapstore_send(&store, &pack, err)
-                : snapstore_receive(&store, &pack, &j->lacking_bytes, err);
+        r = is_sender(o) ? snapstore_send(&store, &pack, err)
+                         : snapstore_receive(&store, &pack, &j->lacking_bytes, err);
     snapstore_cipher_fini(&cipher);
     return r;
 }
@@ -193,7 +205,8 @@ static int fetch_pack(struct pack_job *j, struct agent_images *images, struct er
 static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struct err *err) {
     const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
     bool ok = o && o->kind >= ORLOP__PACK_ORDER__KIND__SEND &&
-              o->kind <= ORLOP__PACK_ORDER__KIND__SHIP && volumes_name_ok(o->app) &&
+              o->kind <= ORLOP__PACK_ORDER__KIND__REPORT &&
+              (!o->live || (o->move && str_eq(o->live->app, o->app))) && volumes_name_ok(o->app) &&
               (!o->n_most_bytes || o->n_most_bytes == o->n_trees) &&
               (!o->key.len || (o->key.len == SNAPSTORE_KEY_BYTES && !o->dialogue)) &&
               (o->kind != ORLOP__PACK_ORDER__KIND__SHIP || (o->key.len && o->bucket));
@@ -210,9 +223,27 @@ static int admit_job(const struct asnapshots *p, const char *app, struct err *er
     return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
 }
 
+bool snap_transfer_has_move(const struct asnapshots *p, uint64_t move) {
+    list_each (it, &p->packs) {
+        const struct pack_job *j = list_entry(it, struct pack_job, slot.node);
+        if (j->conduit && j->order->move == move) return true;
+    }
+    return false;
+}
+
+static int open_live_sources(struct pack_job *j, struct err *err) {
+    if (snap_transfer_has_move(j->part, j->order->move))
+        return err_say(err, -EBUSY, "the previous transfer is still in progress");
+    return snap_sources_open(&j->sources, &j->arena, j->part->core, j->order->live, err);
+}
+
 static int begin_job(struct pack_job *j, struct agent_images *images, struct bus_stream *s,
                      struct err *err) {
     bool offers = j->order->kind == ORLOP__PACK_ORDER__KIND__OFFER;
+    if (j->order->kind == ORLOP__PACK_ORDER__KIND__REPORT)
+        return snap_live_report(&j->part->core->paths, j->order->move, s, err);
+    int r = j->order->live && is_sender(j->order) ? open_live_sources(j, err) : 0;
+    if (r < 0) return r;
     fair_share_take(&j->part->packs, &j->slot, j->order->app);
     if (!offers && j->order->kind != ORLOP__PACK_ORDER__KIND__FETCH) {
         begin_conduit(j, s);

@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -83,6 +84,7 @@ static const char *task_of_fill(const struct precopy *m, const Orlop__SwapFill *
                                 struct err *why) {
     const struct state *s = &m->x->sched->state;
     const Orlop__SnapPlace *p = f->place;
+    if (p->kind == ORLOP__SNAP_PLACE__KIND__BIND) return "";
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
         const struct app *other = volname_user(s, p->volume, state_app(s, m->swap->app));
         if (!other) return "";
@@ -108,6 +110,7 @@ static int choose_source(struct precopy *m, const Orlop__SwapFill *f, struct err
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
     p->place = f->place;
+    p->place->file = (char *) (uintptr_t) ""; /* the last round's was in its arena */
     p->task = arena_strdup(&c->arena, task);
     PB_LIST_ADD(&c->arena, q, places, p);
     if (c->arena.exhausted) sched_die("out of memory");
@@ -120,12 +123,13 @@ static void take_trees(struct precopy *m) {
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
         Orlop__SwapFill *to = m->swap->fills[i + 1];
-        to->tree = none;
+        to->tree = to->place->file = none;
         to->n_from = 0;
         for (size_t k = 0; k < m->choice.snap.n_parts; k++) {
             const Orlop__SnapPart *p = m->choice.snap.parts[k];
             if (p->place != from->place) continue;
             to->place->machine = p->place->machine;
+            to->place->file = p->place->file;
             to->tree = p->tree;
             to->bytes = p->bytes;
             to->from = p->nodes;
@@ -136,7 +140,8 @@ static void take_trees(struct precopy *m) {
 }
 
 static void note_failure(struct precopy *m, const struct err *err) {
-    bool passes = err->code == -EAGAIN || err->code == -EBUSY || err->code == -ESHUTDOWN;
+    bool passes = err->code == -EAGAIN || err->code == -EBUSY || err->code == -ESHUTDOWN ||
+                  err->code == -ECONNRESET || err->code == -ECANCELED || err->code == -ENOTCONN;
     m->said = *err;
     m->tries = passes ? m->tries + 1 : PRECOPY_TRIES;
     m->not_before_ms = clock_mono_ms() + MOVER_AGAIN_MS;
@@ -144,12 +149,23 @@ static void note_failure(struct precopy *m, const struct err *err) {
 
 static void on_round_taken(void *ctx, const struct err *err) {
     struct precopy *m = ctx;
+    struct err why = *err;
     m->taking = NULL;
-    if (err->code)
-        note_failure(m, err);
+    if (!why.code && m->choice.snap.n_left_out)
+        err_say(&why, -EINVAL, "cannot move %s", m->choice.snap.left_out[0]);
+    if (why.code)
+        note_failure(m, &why);
     else
         take_trees(m);
     wake_swapper(m);
+}
+
+static bool nodes_can_stream(const struct precopy *m) {
+    const char *name;
+    for (size_t i = 0; map_next(&m->held, &i, &name, NULL);)
+        if (state_node(&m->x->sched->state, name)->inventory->rules < RULES_PARTIAL_RESTORE)
+            return false;
+    return true;
 }
 
 static void begin_round(struct precopy *m) {
@@ -163,7 +179,10 @@ static void begin_round(struct precopy *m) {
     m->said = (struct err){0};
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
         r = choose_source(m, m->swap->fills[i], &why);
-    if (!r)
+    if (!r && nodes_can_stream(m))
+        r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
+                                on_round_taken, m, &m->taking, &why);
+    else if (!r)
         r = snap_capture_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_taken, m, &m->taking,
                                &why);
     if (r < 0) note_failure(m, &why);
