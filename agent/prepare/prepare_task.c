@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -47,6 +48,7 @@ struct prepare {
     const struct cdi_edits *edits; /* of devices by name */
     struct cgroup_device *devices; /* beyond the default ones */
     size_t n_devices;
+    struct helper namespaces;
     struct microvm *vm; /* NULL: a container */
     int memory;         /* the folder that it goes on from; -1: it starts anew */
 };
@@ -430,7 +432,7 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = make_private(p, err);
     if (r == 0) r = prepare_memory_open(p->in, &p->memory, err);
     if (r == 0) r = begin_machine(p, err);
-    if (r == 0) r = userns_prepare(p->in, p->out, err);
+    if (r == 0) r = userns_begin(p->in, &p->namespaces, p->out, err);
     if (r == 0) r = make_root(p, err);
     if (r == 0) r = add_mounts(p, err);
     if (r == 0)
@@ -442,6 +444,7 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = add_limits(p, err);
     if (r == 0) r = add_links(p, err);
     if (r == 0) r = set_log(p, err);
+    if (r == 0) r = userns_finish(&p->namespaces, p->out, err);
     if (r == 0 && p->vm) r = microvm_finish(p->vm, err);
     if (r == 0 && !p->vm && p->memory >= 0) add_memory(p);
     return r;
@@ -463,6 +466,7 @@ static int end(struct prepare *p, int r, struct prepared **ret) {
     image_config_fini(&p->image);
     strv_fini(&p->layers);
     fd_close(&p->memory);
+    (void) helper_stop(&p->namespaces, SIGKILL);
     if (r < 0)
         prepared_free(p->out);
     else

@@ -24,7 +24,13 @@ static int open_shared(const struct prepare_input *in, uint32_t *ret_first) {
     return proc < 0 ? proc : userns_open(proc, ret_first);
 }
 
-int userns_prepare(const struct prepare_input *in, struct prepared *out, struct err *err) {
+static int32_t add_fd(struct prepared *out, int fd) {
+    out->fds[out->n_fds] = fd;
+    return (int32_t) out->n_fds++;
+}
+
+int userns_begin(const struct prepare_input *in, struct helper *h, struct prepared *out,
+                 struct err *err) {
     if (!userns_wanted(in->task->spec)) return 0;
     if (in->task->id_range >= USERNS_RANGES - 1)
         return err_say(err, -ERANGE, "the tenant's range of user IDs is invalid");
@@ -36,18 +42,25 @@ int userns_prepare(const struct prepare_input *in, struct prepared *out, struct 
         return err_set(err, shared, "cannot open another container's user namespace");
     Orlop__SandboxNamespaces *ns = arena_alloc(&out->arena, sizeof *ns);
     if (!ns) return err_set(err, -ENOMEM, "cannot create a user namespace");
-    int r = namespaces_create(first, shared, out->fds + out->n_fds, err);
-    if (r < 0) return r;
-    const int32_t at = (int32_t) out->n_fds;
-    out->n_fds += NAMESPACES;
+    int user = namespaces_begin(h, first, shared, err);
+    if (user < 0) return user;
     orlop__sandbox_namespaces__init(ns);
-    ns->fd_user = at + NAMESPACE_USER;
-    ns->fd_network = at + NAMESPACE_NETWORK;
-    ns->fd_ipc = at + NAMESPACE_IPC;
-    ns->fd_uts = at + NAMESPACE_UTS;
+    ns->fd_user = add_fd(out, user);
     out->spec.namespaces = ns;
     out->spec.user_namespace = true;
     out->spec.id_map_first = first;
+    return 0;
+}
+
+int userns_finish(const struct helper *h, struct prepared *out, struct err *err) {
+    Orlop__SandboxNamespaces *ns = out->spec.namespaces;
+    int fds[NAMESPACES];
+    if (!ns) return 0;
+    int r = namespaces_finish(h, fds, err);
+    if (r < 0) return r;
+    ns->fd_network = add_fd(out, fds[NAMESPACE_NETWORK]);
+    ns->fd_ipc = add_fd(out, fds[NAMESPACE_IPC]);
+    ns->fd_uts = add_fd(out, fds[NAMESPACE_UTS]);
     return 0;
 }
 

@@ -5,13 +5,17 @@
 #define ORLOP_AGENT_PREPARE_USERNS_H
 
 #include "agent/prepare/prepared.h"
+#include "proto/platform/helper.h"
 #include "runtime/container/prepare.h"
 
 /* For the node's inventory. Logs the reason if it is false. */
 bool userns_is_supported(const struct paths *p);
 
-/* Adds the namespaces to OUT, if the service asks for them. */
-must_use int userns_prepare(const struct prepare_input *in, struct prepared *out, struct err *err);
+/* Adds the user namespace to OUT, if the service asks for one. H creates the other namespaces while the caller
+ * prepares the rest, and userns_finish adds them. The caller stops H in any case. */
+must_use int userns_begin(const struct prepare_input *in, struct helper *h, struct prepared *out,
+                          struct err *err);
+must_use int userns_finish(const struct helper *h, struct prepared *out, struct err *err);
 /* prepare_layers(), id-mapped for OUT's user namespace if it has one. */
 must_use int userns_mount_layers(const struct prepared *out, struct prepare_layers how,
                                  bool *ret_file, struct err *err);

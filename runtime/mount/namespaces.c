@@ -14,83 +14,86 @@
 #include <unistd.h>
 
 #include "proto/base/fd.h"
-#include "proto/platform/helper.h"
 #include "proto/platform/sys.h"
 #include "runtime/linux/userns.h"
 
-struct step {
-    uint32_t first; /* becomes the effective user and group; 0: no change */
-    int flags;      /* for unshare(2), or for setns(2) if a descriptor comes along */
-};
+/* Each response is an errno, or 0 with a namespace. Returns whether the helper can continue. */
+static bool respond(int control, int result, const char *path) {
+    auto_fd int fd = result < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    int code = fd < 0 ? -errno : 0;
+    return helper_send(control, &code, sizeof code, fd) == 0 && code == 0;
+}
 
 int namespaces_serve(int control) {
-    struct step s;
+    uint32_t first;
+    char maps_written;
     int shared;
-    while (helper_recv(control, &s, sizeof s, &shared) > 0) {
-        /* The kernel charges the namespace's signals, inotify instances and message queues to its owner. */
-        if (s.first) userns_act_as(s.first);
-        int r = (shared >= 0 ? setns(shared, s.flags) : unshare(s.flags)) < 0 ? -errno : 0;
-        if (helper_send(control, &r, sizeof r, -1) < 0) return 1;
-    }
-    return 0;
+    if (helper_recv(control, &first, sizeof first, &shared) <= 0) return 2;
+    /* The kernel charges the namespace's signals, inotify instances and message queues to its owner. */
+    userns_act_as(first);
+    int entered = shared >= 0 ? setns(shared, CLONE_NEWUSER) : unshare(CLONE_NEWUSER);
+    bool ok = respond(control, entered, "/proc/self/ns/user") &&
+              read(control, &maps_written, 1) == 1 &&
+              respond(control, unshare(CLONE_NEWNET), "/proc/self/ns/net") &&
+              respond(control, unshare(CLONE_NEWIPC), "/proc/self/ns/ipc") &&
+              respond(control, unshare(CLONE_NEWUTS), "/proc/self/ns/uts");
+    return !ok;
 }
 
-static int call(const struct helper *h, struct step s, int shared) {
-    auto_fd int none = -1;
-    int result = 0, r = helper_send(h->control, &s, sizeof s, shared < 0 ? -1 : shared);
-    if (r == 0) r = helper_recv(h->control, &result, sizeof result, &none);
-    return r > 0 ? result : r < 0 ? r : -EIO;
+static int receive(const struct helper *h) {
+    int code = 0, fd, r = helper_recv(h->control, &code, sizeof code, &fd);
+    if (fd >= 0) return fd;
+    return r < 0 ? r : code < 0 ? code : -EIO;
 }
 
-static int write_maps(int proc, uint32_t first) {
-    char map[40];
+static int write_maps(pid_t pid, uint32_t first) {
+    char path[32], map[40];
+    snprintf(path, sizeof path, "/proc/%d", (int) pid);
+    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (proc < 0) return -errno;
     snprintf(map, sizeof map, "0 %u %d", first, USERNS_IDS);
     int r = fd_write_file(proc, "uid_map", map);
     return r < 0 ? r : fd_write_file(proc, "gid_map", map);
 }
 
-static int run_steps(const struct helper *h, uint32_t first, int shared, int *fds, size_t n) {
-    static const char *const links[NAMESPACES] = {"ns/user", "ns/net", "ns/ipc", "ns/uts"};
-    const struct step others = {.flags = CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS};
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%d", (int) h->pid);
-    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int r = proc < 0 ? -errno : call(h, (struct step){first, CLONE_NEWUSER}, shared);
-    if (r == 0 && shared < 0) r = write_maps(proc, first);
-    if (r == 0 && n > 1) r = call(h, others, -1);
-    for (size_t i = 0; r == 0 && i < n; i++)
-        if ((fds[i] = openat(proc, links[i], O_RDONLY | O_CLOEXEC)) < 0) r = -errno;
-    return r;
-}
-
-/* The first N kinds of namespace. */
-static int create(uint32_t first, int shared, int *fds, size_t n, struct err *err) {
-    struct helper h;
-    for (size_t i = 0; i < n; i++) fds[i] = -1;
-    int r = helper_start(&h, (const char *const[]){"orlop-mount", "namespaces", NULL}, -1, err);
+static int create_user(struct helper *h, uint32_t first, int shared, struct err *err) {
+    int r = helper_start(h, (const char *const[]){"orlop-mount", "namespaces", NULL}, -1, err);
     if (r < 0) return r;
-    r = run_steps(&h, first, shared, fds, n);
-    (void) helper_stop(&h, SIGKILL);
-    for (size_t i = 0; r < 0 && i < n; i++) fd_close(&fds[i]);
-    if (r == -ENOSPC)
-        return err_say(err, r,
+    r = helper_send(h->control, &first, sizeof first, shared);
+    auto_fd int user = r < 0 ? r : receive(h);
+    if (user == -ENOSPC)
+        return err_say(err, user,
                        "cannot create a user namespace: raise the sysctl user.max_user_namespaces");
-    return r < 0 ? err_set(err, r, "cannot create a user namespace") : 0;
+    r = user >= 0 && shared < 0 ? write_maps(h->pid, first) : user;
+    return r < 0 ? err_set(err, r, "cannot create a user namespace") : steal_fd(&user);
 }
 
-int namespaces_create(uint32_t first, int shared, int ret[static NAMESPACES], struct err *err) {
-    return create(first, shared, ret, NAMESPACES, err);
+int namespaces_begin(struct helper *h, uint32_t first, int shared, struct err *err) {
+    int user = create_user(h, first, shared, err);
+    if (user >= 0 && helper_send(h->control, "", 1, -1) < 0)
+        (void) kill(h->pid, SIGKILL); /* namespaces_finish then fails */
+    return user;
+}
+
+int namespaces_finish(const struct helper *h, int ret[static NAMESPACES], struct err *err) {
+    for (size_t i = 0; i < NAMESPACES; i++) {
+        if ((ret[i] = receive(h)) >= 0) continue;
+        for (size_t k = 0; k < i; k++) fd_close(&ret[k]);
+        return err_set(err, ret[i], "cannot create the container's namespaces");
+    }
+    return 0;
 }
 
 int namespaces_probe(const char *directory, struct err *err) {
     struct utsname u;
-    auto_fd int user = -1;
+    struct helper h;
     if (uname(&u) < 0 || strverscmp(u.release, "5.19") < 0)
         return err_say(err, -EOPNOTSUPP, "id-mapped overlay layers need Linux 5.19 or later");
-    int r = create(USERNS_BASE, -1, &user, 1, err);
-    if (r < 0) return r;
+    auto_fd int user = create_user(&h, USERNS_BASE, -1, err);
+    (void) helper_stop(&h, SIGKILL);
+    if (user < 0) return user;
     auto_fd int clone = sys_open_tree(AT_FDCWD, directory, OPEN_TREE_CLONE);
     if (clone < 0) return err_set(err, clone, "cannot clone the mount of %s", directory);
-    r = userns_map_mount(clone, user, err);
+    int r = userns_map_mount(clone, user, err);
     return r < 0 ? err_wrap(err, r, "%s", directory) : 0;
 }
