@@ -28,9 +28,11 @@ on 1 sh -c 'echo $$ >"$1" && exec "$2" hear 5433' - "$test_dir/listener.1" "$att
 wait_until 30 grep -q hears "$test_dir/first" || fail "nobody hears on the first machine"
 on 1 ip address add 192.0.2.101/24 dev eth0
 
-# Alice has something to lose; Mallory wants it.
+# Alice has something to lose; Mallory wants it. A user namespace would hide the failure of other guards, so Mallory has one only
+# with ORLOP_HOSTILE_USERNS=auto.
+declare -A userns=([alice]=auto [mallory]=${ORLOP_HOSTILE_USERNS:-host})
 for t in alice mallory; do
-    on 1 orlop tenant create $t --isolation any --requests 0 >/dev/null || fail "tenant create $t"
+    on 1 orlop tenant create $t --isolation any --userns "${userns[$t]}" --requests 0 >/dev/null || fail "tenant create $t"
     for role in admin viewer; do
         token=$(on 1 orlop token create --tenant $t --role $role 2>/dev/null) || fail "token for $t"
         on 1 orlop context create $t-$role --host "$(address 1)" --token "$token" >/dev/null || fail "context of $t"
@@ -141,7 +143,8 @@ for by in box machine; do
     row "$by: another machine's program, on a port that is published" "ask_machine: it leads to who publishes it" "192.0.2.1:5433 hears" \
         eval "{ mallory exec -T $by attack reach 192.0.2.1:5433; cat \"\$test_dir/first\"; } | xargs"
     row "$by: link-local addresses, as of clouds' metadata" "inside: link-local addresses" "" mallory exec -T $by attack reach $link_local:80
-    row "$by: devices, by nodes of its own" "the cgroup's list of devices" "" mallory exec -T $by attack devices
+    if [ "$by ${userns[mallory]}" = "box auto" ]; then devices="no node can be made"; else devices=; fi
+    row "$by: devices, by nodes of its own" "the cgroup's list of devices" "$devices" mallory exec -T $by attack devices
     row "$by: out by way of cgroups" "read-only, a namespace, seccomp" "" mallory exec -T $by attack cgroup
 done
 heard_before=$(wc -l <"$test_dir/metadata")

@@ -381,8 +381,21 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
     }
 }
 
+static void test_a_tenant_gets_only_shared_credentials(void **state) {
+    static const struct fetch_login login;
+    char host[] = "Shared.lan:5000", *hosts[] = {host};
+    const struct fetch_settings s = {.shared = {.v = hosts, .n = 1}};
+    struct fetch_endpoint e[] = {{.host = "shared.lan:5000", .login = &login},
+                                 {.host = "shared.lan", .login = &login}};
+    (void) state;
+    fetch_withhold_credentials(&s, e, 2);
+    assert_true(e[0].login && !e[0].withheld);
+    assert_true(!e[1].login && e[1].withheld);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_tenant_gets_only_shared_credentials),
         cmocka_unit_test(test_challenges),
         cmocka_unit_test(test_realm_that_is_too_long_is_none),
         cmocka_unit_test(test_endpoints),
