@@ -50,6 +50,11 @@ static const struct exposition_column of_webhooks[] = {
     {"orlop_webhook_waiting", "gauge", "Events in the queue.", .at = M_WAITING},
     {0}};
 
+static const struct exposition_column of_backups[] = {
+    {"orlop_backup_last_success_timestamp_seconds", "gauge",
+     "When the last complete backup started; 0 if there is none.", .at = 0},
+    {0}};
+
 static const struct exposition_column of_nodes[] = {
     {"orlop_node_up", "gauge", "Whether the node is up.", .at = M_UP},
     {"orlop_node_schedulable", "gauge", "Whether it is neither cordoned nor draining.",
@@ -172,6 +177,7 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_MEMBERS] = {.columns = of_members, .n_values = M__MEMBER},
     [METRICS_OF_SCHEDULER] = {.columns = of_scheduler, .n_values = M__SCHEDULER},
     [METRICS_OF_WEBHOOKS] = {.columns = of_webhooks, .n_values = M__WEBHOOK},
+    [METRICS_OF_BACKUPS] = {.columns = of_backups, .n_values = 1},
     [METRICS_OF_SEVERITIES] = {.columns = of_severities, .n_values = 1},
     [METRICS_OF_PROBLEMS] = {.columns = of_problems, .n_values = 1},
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},

@@ -11,6 +11,7 @@
 #include "runtime/linux/self_usage.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/fanout/gather.h"
+#include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -88,6 +89,12 @@ static void add_webhooks(struct gather *g) {
         v[M_DROPPED] = (int64_t) info.dropped;
         v[M_WAITING] = info.waiting;
     }
+}
+
+static void add_backups(struct gather *g) {
+    const Orlop__BackupState *m = backups_get(&g->sched->state);
+    int64_t *v = m ? ADD_ROW(g, METRICS_OF_BACKUPS, NULL) : NULL;
+    if (v) *v = m->record->success_unix_ms / 1000;
 }
 
 static void add_problems(struct gather *g, const char *tenant) {
@@ -274,6 +281,7 @@ static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
     if (!*q->node) add_problems(g, q->tenant);
     if (!s->ready) return;
     if (of_all) add_webhooks(g);
+    if (of_all) add_backups(g);
     if (!*q->node) add_services(g);
     if (*q->node && (value = state_node(&s->state, q->node))) take_node(g, value);
     for (size_t i = 0; !*q->node && map_next(&s->state.nodes, &i, NULL, &value);) {

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "fetch.h"
+
+#include <inttypes.h>
+#include <sys/random.h>
+
+#include "api.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/snapshots/state/snaps_quota.h"
+#include "scheduler/session/agents.h"
+#include "state/restore_plan.h"
+
+/* --- downloading ----------------------------------------------------------------------------- */
+
+static const struct node *node_if_up(const struct state *s, const char *name) {
+    const struct node *n = name ? state_node(s, name) : NULL;
+    return n && n->up ? n : NULL;
+}
+
+/* The restore whose node names apply to the catalog, or NULL. */
+static const Orlop__BackupRecovery *recovery_for(const struct fetch_op *x) {
+    const Orlop__BackupState *state = backups_get(&x->op.sched->state);
+    const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
+    return m && x->app->backup <= m->backup ? m : NULL;
+}
+
+static const struct node *destination_of(const struct fetch_op *x, const char *original) {
+    const struct sched *s = x->op.sched;
+    const Orlop__BackupRecovery *m = recovery_for(x);
+    const char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, original) : NULL;
+    const struct node *n = node_if_up(&s->state, x->node ? x->node : mapped ? mapped : original);
+    return n || x->node ? n : node_if_up(&s->state, agents_own_node(s->agents));
+}
+
+static int make_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
+    const struct state *s = &x->op.sched->state;
+    char key[TENANT_FULL_MAX];
+    orlop__entry_snap_add__init(ret);
+    ret->snap = &x->snap;
+    ret->manifest = x->app->manifest;
+    int r = snaps_check(&x->snap, &x->op.err);
+    if (!r && snaps_find(s, tenant_beside(x->snap.app, x->snap.name, key)))
+        r = err_say(&x->op.err, -EEXIST, "snapshot %s already exists", x->snap.name);
+    return r < 0 ? r : snaps_quota_check(s, ret, NULL, &x->op.err);
+}
+
+static int snapshot_logged(struct backup_op *op) {
+    struct fetch_op *x = container_of(op, struct fetch_op, op);
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m =
+        snaps_find(&op->sched->state, tenant_beside(x->snap.app, x->snap.name, key));
+    op_release(op);
+    if (m && m->id == x->snap.id) return x->next(op);
+    return err_say(&op->err, -EBUSY, "snapshot %s could not be recorded; retry", x->snap.name);
+}
+
+static int download_next(struct backup_op *op) {
+    struct fetch_op *x = container_of(op, struct fetch_op, op);
+    Orlop__EntrySnapAdd entry;
+    char size[BACKUP_SIZE_MAX];
+    uint64_t bytes = 0;
+    if (x->n_downloaded == x->app->n_uploads) {
+        int r = make_entry(x, &entry);
+        return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, snapshot_logged);
+    }
+    Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];
+    const struct node *n = destination_of(x, u->node);
+    if (!n)
+        return err_say(&op->err, -EHOSTDOWN, "node %.64s is unknown or down",
+                       x->node ? x->node : u->node);
+    for (size_t i = 0; i < u->n_parts; i++) {
+        bytes += u->parts[i]->bytes;
+        if (!restore_plan_add_part(&op->arena, x->app, u->parts[i], n, &x->snap))
+            op_progress(op, "%s: skipping a per-node copy of %s, because %s already gets one",
+                        x->snap.app, u->node, n->name);
+    }
+    int r = make_entry(x, &entry);
+    if (!r) r = op_hold(op, n->name, x->snap.app);
+    if (r < 0) return r;
+    op->request.app = x->snap.app;
+    op->request.upload = u;
+    op_progress(op, "%s: downloading %s to %s", x->snap.app, backup_size(bytes, size), n->name);
+    return op_call(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD), download_next);
+}
+
+int fetch_app(struct fetch_op *x, char *name, op_step *next) {
+    if (!x->app || !x->app->n_uploads)
+        return err_say(&x->op.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
+                       x->op.info.number);
+    const Orlop__BackupRecovery *m = recovery_for(x);
+    if (m) restore_plan_rename(&x->op.arena, m->nodes, m->n_nodes, x->app->manifest);
+    x->snap = *x->app->snap;
+    x->snap.name = name;
+    x->snap.imported = true;
+    x->snap.n_parts = x->n_downloaded = 0;
+    x->next = next;
+    if (getrandom(&x->snap.id, sizeof x->snap.id, 0) < 0)
+        return err_set(&x->op.err, -errno, "cannot generate an ID");
+    return op_delay(&x->op, 0, download_next);
+}
+
+/* --- BACKUP_FETCH ---------------------------------------------------------------------------- */
+
+struct fetch_request {
+    struct fetch_op fetch;
+    void (*done)(void *ctx, const struct err *err);
+    void *ctx;
+};
+
+static int report_snapshot(struct backup_op *op) {
+    Orlop__BackupProgress m = ORLOP__BACKUP_PROGRESS__INIT;
+    m.snapshot = container_of(op, struct fetch_op, op)->snap.name;
+    if (op->client) bus_respond_pb(op->client, &m.base);
+    return OP_DONE;
+}
+
+static int fetch_requested(struct backup_op *op) {
+    const Orlop__BackupFetchRequest *q = op->input;
+    char *name = *q->name ? q->name
+                          : backup_text(&op->arena, "%s-backup-%" PRIu64, tenant_bare(q->app),
+                                        op->info.number);
+    return fetch_app(container_of(op, struct fetch_op, op), name, report_snapshot);
+}
+
+static void request_image(struct backup_op *op, const char *digest) {
+    if (pb_list_has(op->catalog->images, op->catalog->n_images, digest))
+        PB_LIST_ADD_WORD(&op->arena, &op->request, images, digest);
+}
+
+static int fetch_images(struct backup_op *op) {
+    struct fetch_op *x = container_of(op, struct fetch_op, op);
+    const Orlop__BackupFetchRequest *q = op->input;
+    x->app = backup_catalog_app(op->catalog, q->app);
+    x->node = *q->node ? q->node : NULL;
+    if (!x->app || !x->app->n_uploads) return fetch_requested(op);
+    if (x->app->backup != op->info.number)
+        op_progress(op, "%s: its data is older, from backup %" PRIu64, q->app, x->app->backup);
+    for (size_t i = 0; i < x->app->manifest->n_services; i++) {
+        const Orlop__Service *def = x->app->manifest->services[i];
+        request_image(op, def->image_digest);
+        for (size_t k = 0; k < def->n_mounts; k++) request_image(op, def->mounts[k]->image_digest);
+    }
+    return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), fetch_requested);
+}
+
+static int start_fetch(struct backup_op *op) {
+    const Orlop__BackupFetchRequest *q = op->input;
+    int r = op_use_repository(op, NULL);
+    return r < 0 ? r : op_read_catalog(op, q->backup, fetch_images);
+}
+
+static void finish_fetch(struct backup_op *op) {
+    const struct fetch_request *x = container_of(op, struct fetch_request, fetch.op);
+    if (x->done) x->done(x->ctx, &op->err);
+}
+
+static const struct op_kind fetch_kind = {OP_READS, sizeof(struct fetch_request), start_fetch,
+                                          finish_fetch};
+
+void api__backup_fetch(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    op_start(s, &fetch_kind, stream, req, NULL);
+}
+
+int backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
+                       void (*done)(void *ctx, const struct err *err), void *ctx, struct err *why) {
+    struct err err = {0};
+    struct backup_op *op = op_start(s, &fetch_kind, NULL, &q->base, &err);
+    if (!op) return err_say(why, err.code, "%s", err.text);
+    struct fetch_request *x = container_of(op, struct fetch_request, fetch.op);
+    x->done = done;
+    x->ctx = ctx;
+    return 0;
+}
+
+/* --- BACKUP_LIST ----------------------------------------------------------------------------- */
+
+static int report_list(struct backup_op *op) {
+    Orlop__BackupList m = ORLOP__BACKUP_LIST__INIT;
+    m.backups = op->response->backups;
+    m.n_backups = op->response->n_backups;
+    bus_respond_pb(op->client, &m.base);
+    return OP_DONE;
+}
+
+static int start_list(struct backup_op *op) {
+    int r = op_use_repository(op, ((Orlop__BackupListRequest *) op->input)->repository);
+    return r < 0 ? r : op_call(op, NULL, NODE_STEP(LIST), report_list);
+}
+
+void api__backup_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_READS, sizeof(struct backup_op), start_list, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Downloads one app of a backup into an ordinary snapshot. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_BACKUPS_FETCH_H
+#define ORLOP_SCHEDULER_FEATURES_BACKUPS_FETCH_H
+
+#include "operation.h"
+
+/* Q is copied, and its app is "<tenant>@<app>". If this succeeds, DONE is called once, later. */
+must_use int backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
+                                void (*done)(void *ctx, const struct err *err), void *ctx,
+                                struct err *why);
+
+/* The start of an operation that uses fetch_app. */
+struct fetch_op {
+    struct backup_op op;
+    const Orlop__BackupApp *app; /* of op.catalog */
+    const char *node;            /* the destination; NULL: the original node or its replacement */
+    Orlop__Snap snap;
+    size_t n_downloaded;
+    op_step *next;
+};
+
+/* An action (operation.h) that creates the snapshot NAME from `app`. */
+must_use int fetch_app(struct fetch_op *x, char *name, op_step *next);
+
+#endif

@@ -1,0 +1,306 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Restores a whole cluster:
+ *
+ *   read the catalog -> plan -> load the images -> replace the state
+ *     -> for each app: fetch a snapshot -> roll back to it -> delete it -> let the app start
+ *
+ * From the second line on, the replicated state decides each step, so any leader can continue. An app
+ * that fails keeps waiting, and does not hold up the others. */
+#include <inttypes.h>
+#include <sys/random.h>
+
+#include "api.h"
+#include "fetch.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/features/snapshots/state/rollback.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/rules.h"
+#include "state/restore_plan.h"
+
+enum { RECOVERY_POLL_MS = 100, RECOVERY_RELEASE_MS = 5000, RECOVERY_RETRY_MS = 600000 };
+
+struct recovery {
+    struct fetch_op fetch;
+    struct restore_plan plan;
+    uint64_t incarnation; /* the lowest that the restored state can have */
+    size_t n_visited;     /* of the catalog's apps */
+    char *snapshot;       /* of the current app */
+    uint64_t swap_id;     /* of its rollback; 0: none was proposed */
+    Orlop__RequestId request_id;
+    uint8_t client_id[16];
+    struct err failure; /* the first one */
+};
+
+static op_step restore_next_app, restore_app;
+
+static struct recovery *recovery_of(struct backup_op *op) {
+    return container_of(op, struct recovery, fetch.op);
+}
+
+/* --- apps ------------------------------------------------------------------------------------ */
+
+/* A user's rollback counts too: it is the way out if this backup of the app is damaged. */
+static bool has_data_in_place(const struct state *s, const char *app) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    return w && w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back && !w->n_only &&
+           (w->phase == ORLOP__SWAP__PHASE__STARTING || w->phase == ORLOP__SWAP__PHASE__DONE);
+}
+
+static Orlop__RequestId *next_request_id(struct recovery *x) {
+    x->request_id.number++;
+    return &x->request_id;
+}
+
+/* A swap starts its services. Anonymous volumes reach a container only when it starts. */
+static void leave_stopped(const struct state *s, Orlop__Swap *w) {
+    size_t kept = 0;
+    for (size_t i = 0; i < w->n_services; i++) {
+        const struct service *svc = state_service(s, w->app, w->services[i]);
+        bool stopped =
+            svc && (svc->job.stopped || (svc->n_resting && svc->n_resting >= rule_replicas(svc)));
+        for (size_t k = 0; stopped && k < w->n_fills; k++)
+            stopped = !str_eq(w->fills[k]->place->service, svc->name);
+        if (!stopped) w->services[kept++] = w->services[i];
+    }
+    w->n_services = kept;
+}
+
+static int begin_rollback(struct backup_op *op, const Orlop__Snap *snap) {
+    struct recovery *x = recovery_of(op);
+    const struct state *s = &op->sched->state;
+    const Orlop__BackupRestoreRequest *q = op->input;
+    const Orlop__BackupState *state = backups_get(s);
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    bool overwrite = q->force || (state && state->recovery->overwrite);
+    const struct rollback_options options = {.binds = overwrite ? ROLLBACK_BINDS_OVERWRITE
+                                                                : ROLLBACK_BINDS_CREATE};
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    int r = rollback_plan_with(&a, s, snap, &options, &begin, &op->err);
+    if (r < 0) return r;
+    begin.request = next_request_id(x);
+    begin.manifest = NULL; /* the restored state has the app, in the same or a newer revision */
+    begin.swap->id = x->swap_id =
+        str_hash(x->client_id, sizeof x->client_id) + begin.request->number;
+    leave_stopped(s, begin.swap);
+    r = apply__may_swap(s, &begin, &op->err);
+    if (r < 0) return r;
+    op_progress(op, "%s: writing its files", snap->app);
+    return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, restore_app);
+}
+
+static int release_app(struct backup_op *op) {
+    Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
+    change.restored_app = recovery_of(op)->fetch.app->status->app;
+    op_progress(op, "%s: restored", change.restored_app);
+    return op_change(op, &change, restore_next_app);
+}
+
+static int remove_fetched(struct backup_op *op, const Orlop__Snap *snap) {
+    Orlop__SnapRemoveRequest remove = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    struct tenant_id owner = tenant_of(snap->app);
+    remove.request = next_request_id(recovery_of(op));
+    remove.tenant = owner.name;
+    remove.name = snap->name;
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &remove, release_app);
+}
+
+static int restore_app(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    const struct state *s = &op->sched->state;
+    const char *app = x->fetch.app->status->app;
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!backups_is_restoring(s, app)) return restore_next_app(op);
+    if (has_data_in_place(s, app)) return snap ? remove_fetched(op, snap) : release_app(op);
+    if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
+        return op_delay(op, RECOVERY_POLL_MS, restore_app);
+    if (x->swap_id)
+        return err_say(&op->err, -EIO, "%s",
+                       w && w->id == x->swap_id ? w->text : "its rollback did not start");
+    return snap ? begin_rollback(op, snap) : fetch_app(&x->fetch, x->snapshot, restore_app);
+}
+
+static int app_not_restored(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    const char *app = x->fetch.app->status->app;
+    op_release(op);
+    op_progress(op, "%s: failed: %s", app, op->err.text);
+    if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", app, op->err.text);
+    return restore_next_app(op);
+}
+
+static int restore_next_app(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    sched_plan_all(op->sched); /* starts the app that was just released */
+    if (x->n_visited == op->catalog->n_apps) {
+        op->on_error = NULL;
+        op->err = x->failure;
+        return op->err.code ? op->err.code : OP_DONE;
+    }
+    x->fetch.app = op->catalog->apps[x->n_visited++];
+    x->snapshot = backup_text(&op->arena, "%s-restore-%" PRIu64,
+                              tenant_bare(x->fetch.app->status->app), op->info.number);
+    x->swap_id = 0;
+    op->on_error = app_not_restored;
+    return op_delay(op, 0, restore_app);
+}
+
+static int restore_apps(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    if (!state || op->sched->state.inc < x->incarnation)
+        return err_say(&op->err, -EBADMSG,
+                       "the backup's state cannot be used; nothing was changed");
+    op->repository->node_password =
+        arena_strdup(&op->arena, state->settings->repository->node_password);
+    op->repository->node_key_id =
+        arena_strdup(&op->arena, state->settings->repository->node_key_id);
+    orlop__request_id__init(&x->request_id);
+    x->request_id.client = (ProtobufCBinaryData){sizeof x->client_id, x->client_id};
+    if (getrandom(x->client_id, sizeof x->client_id, 0) < 0)
+        return err_set(&op->err, -errno, "cannot generate an ID");
+    return restore_next_app(op);
+}
+
+/* --- the state ------------------------------------------------------------------------------- */
+
+static int make_plan(struct backup_op *op) {
+    struct restore_plan *p = &recovery_of(op)->plan;
+    Orlop__BackupRestoreRequest *q = op->input;
+    ProtobufCBinaryData saved;
+    q->repository = op->repository;
+    *p = (struct restore_plan){.arena = &op->arena,
+                               .present = &op->sched->state,
+                               .request = q,
+                               .catalog = op->catalog,
+                               .image_node = agents_own_node(op->sched->agents)};
+    if (!p->image_node)
+        return err_say(&op->err, -EHOSTDOWN, "the agent on the leader is not connected");
+    int r = cluster_backup_open(op->catalog->state.data, op->catalog->state.len, &saved, &op->err);
+    return r < 0 ? r : restore_plan_make(p, saved, &op->err);
+}
+
+/* Plans again, because the cluster may have changed while the images were loading. */
+static int replace_state(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
+    int r = make_plan(op);
+    if (r < 0) return r;
+    e.snapshot = x->plan.packed;
+    x->incarnation = op->sched->state.inc + 1;
+    op->detached = true;
+    op->restores++;
+    op_progress(op, "restoring the cluster state");
+    return op_propose(op, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_apps);
+}
+
+static int load_images(struct backup_op *op) {
+    const Orlop__BackupCatalog *c = op->catalog;
+    int r = make_plan(op);
+    if (r < 0) return r;
+    const Orlop__Snapshot *state = recovery_of(op)->plan.state;
+    for (size_t i = 0; i < state->n_images; i++) {
+        Orlop__KeyValue *name = pb_list_new(&op->arena, &orlop__key_value__descriptor);
+        if (!name || !pb_list_has(c->images, c->n_images, state->images[i]->digest)) continue;
+        name->key = state->images[i]->name;
+        name->value = state->images[i]->digest;
+        PB_LIST_ADD(&op->arena, &op->request, image_names, name);
+    }
+    op->request.images = c->images;
+    op->request.n_images = c->n_images;
+    if (c->n_images) op_progress(op, "loading images");
+    return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
+}
+
+/* --- requests -------------------------------------------------------------------------------- */
+
+/* The restore that Q repeats, or NULL. It may have finished after its client was interrupted. */
+static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
+                                                     const Orlop__BackupRestoreRequest *q) {
+    const Orlop__BackupState *state = backups_get(&s->state);
+    const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
+    if (!m || (q->backup && q->backup != m->backup) ||
+        (q->repository && !str_eq(q->repository->url, state->settings->repository->url)))
+        return NULL;
+    return m->n_apps || (state->settings->paused && !q->force) ? m : NULL;
+}
+
+static int start_restore(struct backup_op *op) {
+    const Orlop__BackupRestoreRequest *q = op->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    int r = op_use_repository(op, q->repository);
+    if (r < 0) return r;
+    if (m ? !m->n_apps : q->resume) return OP_DONE;
+    op->detached = m != NULL;
+    return m ? op_read_catalog(op, m->backup, restore_apps)
+             : op_read_catalog(op, q->backup, load_images);
+}
+
+static void finish_restore(struct backup_op *op) {
+    struct backups_leader *leader = backups_leader(op->sched);
+    if (!op->detached) return;
+    leader->restore_error = op->err;
+    leader->restored_ms = clock_mono_ms();
+    if (op->err.code) log_warn("backup.restore", "error=\"%s\"", op->err.text);
+}
+
+void api__backup_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_RESTORES, sizeof(struct recovery), start_restore,
+                                        finish_restore};
+    const Orlop__BackupRestoreRequest *q = (const void *) req;
+    struct backup_op *op = op_find(s, OP_RESTORES);
+    if (stream && op && op->detached && repeated_restore(s, q)) {
+        ((Orlop__BackupRestoreRequest *) op->input)->force |= q->force;
+        op_attach(op, stream);
+    } else {
+        op_start(s, &kind, stream, req, NULL);
+    }
+}
+
+void backup_recovery_tick(struct sched *s) {
+    Orlop__BackupRestoreRequest again = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
+    again.resume = true;
+    const Orlop__BackupRecovery *m = repeated_restore(s, &again);
+    const struct backups_leader *leader = backups_leader(s);
+    for (size_t i = 0; m && i < m->n_apps; i++) {
+        int64_t delay_ms =
+            has_data_in_place(&s->state, m->apps[i]) ? RECOVERY_RELEASE_MS : RECOVERY_RETRY_MS;
+        if (leader->restore_error.code && clock_mono_ms() - leader->restored_ms < delay_ms)
+            continue;
+        api__backup_restore(s, NULL, &again.base);
+        return;
+    }
+}
+
+static int report_plan(struct backup_op *op) {
+    int r = make_plan(op);
+    if (r < 0) return r;
+    bus_respond_pb(op->client, &recovery_of(op)->plan.plan.base);
+    return OP_DONE;
+}
+
+static int start_plan(struct backup_op *op) {
+    const Orlop__BackupRestoreRequest *q = op->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    Orlop__BackupPlan plan = ORLOP__BACKUP_PLAN__INIT;
+    int r = op_use_repository(op, q->repository);
+    if (r < 0) return r;
+    if (!m) return op_read_catalog(op, q->backup, report_plan);
+    plan.backup = m->backup;
+    plan.resumes = true;
+    for (size_t i = 0; i < m->n_apps; i++)
+        PB_LIST_ADD(&op->arena, &plan, steps,
+                    backup_text(&op->arena, "%s: restore its data", m->apps[i]));
+    bus_respond_pb(op->client, &plan.base);
+    return OP_DONE;
+}
+
+void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_READS, sizeof(struct recovery), start_plan, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}

@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Takes one backup:
+ *
+ *   log the attempt -> [remove stale locks] -> for each app: capture, upload from each node
+ *     -> collect images -> upload the catalog -> log the success -> expire -> log the end
+ *
+ * If an app or image fails, the others are still saved, and the backup is marked incomplete. The
+ * catalog then refers to that app's data in the previous backup. */
+#include <inttypes.h>
+
+#include "api.h"
+#include "operation.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/snapshots/snap_capture.h"
+
+enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000 };
+
+struct backup_run {
+    struct backup_op op;
+    Orlop__BackupRecord *record;
+    Orlop__BackupCatalog catalog;
+    Orlop__BackupInfo info;
+    Orlop__BackupRecord found; /* only its notes */
+    struct map visited;        /* names of apps, and digests of images */
+    struct err failure;        /* the first one */
+    uint64_t added_bytes;
+    bool needs_previous, has_previous;
+
+    /* The current app or image */
+    Orlop__BackupApp *app;
+    struct choice choice;
+    bool chosen;
+    size_t n_known_notes, n_uploaded;
+    struct snap_capture *capture;
+    char *digest, *image;
+    unsigned tries;
+
+    /* The removal of stale locks */
+    struct strv nodes;
+    size_t n_unlocked;
+    op_step *after_unlock;
+};
+
+static op_step save_next, capture_app, collect_image, expire_backups;
+
+static struct backup_run *run_of(struct backup_op *op) {
+    return container_of(op, struct backup_run, op);
+}
+
+static int log_record(struct backup_op *op, op_step *next) {
+    Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
+    change.record = run_of(op)->record;
+    return op_change(op, &change, next);
+}
+
+/* Only its own host can tell that a lock is stale. A node's failure shows up in the later steps. */
+static int unlock_next(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    if (x->n_unlocked == x->nodes.n) return x->after_unlock(op);
+    op->on_error = unlock_next;
+    return op_call(op, x->nodes.v[x->n_unlocked++], NODE_STEP(CHECK), unlock_next);
+}
+
+static int unlock_then(struct backup_op *op, op_step *next) {
+    struct backup_run *x = run_of(op);
+    x->after_unlock = next;
+    x->n_unlocked = 0;
+    op_progress(op, "removing stale locks");
+    int r = op_list_nodes(op, &x->nodes);
+    return r < 0 ? r : unlock_next(op);
+}
+
+/* --- the end --------------------------------------------------------------------------------- */
+
+static int report_result(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    char all[BACKUP_SIZE_MAX], added[BACKUP_SIZE_MAX];
+    if (x->failure.code) return err_say(&op->err, -EIO, "%s", x->failure.text);
+    op_progress(op, "backup %" PRIu64 " is complete: %s of app data; %s added before compression",
+                x->info.number, backup_size(x->info.bytes, all),
+                backup_size(x->added_bytes, added));
+    return OP_DONE;
+}
+
+static int log_result(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    op->on_error = NULL;
+    x->record->error = backup_text(&op->arena, "%s", x->failure.text);
+    if (!x->failure.code) x->record->failures = 0;
+    return log_record(op, report_result);
+}
+
+static int backup_failed(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    err_say(&x->failure, -EIO, "backup %" PRIu64 " failed: %s", x->info.number, op->err.text);
+    return log_result(op);
+}
+
+static int expiry_failed(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    if (op->err.code == -ENOLCK && x->after_unlock != expire_backups)
+        return unlock_then(op, expire_backups);
+    if (!x->failure.code)
+        err_say(&x->failure, -EIO,
+                "backup %" PRIu64 " is complete, but expired ones were not deleted: %s",
+                x->info.number, op->err.text);
+    return log_result(op);
+}
+
+static int expire_backups(struct backup_op *op) {
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    /* Readers take no lock, so that read-only credentials suffice for a restore. */
+    if (op_find(op->sched, OP_READS)) return op_delay(op, RUN_BUSY_MS, expire_backups);
+    if (state) op->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
+    op->on_error = expiry_failed;
+    op_progress(op, "deleting expired backups");
+    return op_call(op, NULL, NODE_STEP(EXPIRE), log_result);
+}
+
+static int catalog_saved(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    Orlop__BackupRecord *m = x->record;
+    x->added_bytes += op->response->bytes;
+    m->notes = x->found.notes;
+    m->n_notes = x->found.n_notes;
+    m->n_apps = 0;
+    for (size_t i = 0; i < x->catalog.n_apps; i++)
+        PB_LIST_ADD(&op->arena, m, apps, x->catalog.apps[i]->status);
+    if (x->info.complete) {
+        m->success = x->info.number;
+        m->success_unix_ms = x->info.time_unix_ms;
+        m->duration_ms = sched_now_ms(op->sched) - x->info.time_unix_ms;
+        m->error = backup_text(&op->arena, "the deletion of expired backups was interrupted");
+        m->failures = 1;
+    }
+    return log_record(op, expire_backups);
+}
+
+static void reuse_previous_data(struct backup_run *x, Orlop__BackupApp *app) {
+    const Orlop__BackupApp *old =
+        x->op.catalog ? backup_catalog_app(x->op.catalog, app->status->app) : NULL;
+    if (!old || !old->n_uploads) return;
+    old->status->error = app->status->error;
+    *app = *old;
+    for (size_t i = 0; i < x->info.n_uses; i++)
+        if (x->info.uses[i] == app->backup) return;
+    x->info.uses[x->info.n_uses++] = app->backup;
+}
+
+static int save_catalog(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    Orlop__BackupCatalog *c = &x->catalog;
+    Orlop__BackupStatus omitted = ORLOP__BACKUP_STATUS__INIT;
+    size_t kept = 0;
+    x->info.complete = !x->failure.code;
+    x->info.uses = arena_alloc(&op->arena, (c->n_apps + 1) * sizeof *x->info.uses);
+    if (!x->info.uses) return -ENOMEM;
+    for (size_t i = 0; i < c->n_apps; i++) {
+        const struct app *a = state_app(&op->sched->state, c->apps[i]->status->app);
+        if (!a || a->removing) continue;
+        if (!c->apps[i]->n_uploads) reuse_previous_data(x, c->apps[i]);
+        x->info.bytes += c->apps[i]->status->bytes;
+        c->apps[kept++] = c->apps[i];
+    }
+    c->n_apps = kept;
+    coverage_list_omitted(&op->arena, &op->sched->state, &x->found, &omitted);
+    c->not_covered = omitted.not_covered;
+    c->n_not_covered = omitted.n_not_covered;
+    op_progress(op, "uploading the cluster state and images");
+    return op_write_catalog(op, c, catalog_saved);
+}
+
+/* --- apps and images ------------------------------------------------------------------------- */
+
+static bool should_retry(struct backup_run *x) {
+    return (x->op.err.code == -EBUSY || x->op.err.code == -EAGAIN) && ++x->tries < RUN_BUSY_TRIES;
+}
+
+static void note_failure(struct backup_run *x, const char *what) {
+    op_progress(&x->op, "%s: failed: %s", what, x->op.err.text);
+    if (!x->failure.code)
+        err_say(&x->failure, -EIO, "backup %" PRIu64 " is incomplete: %s: %s", x->info.number, what,
+                x->op.err.text);
+}
+
+static void drop_capture(struct backup_run *x) {
+    if (x->capture) snap_capture_cancel(steal_ptr(&x->capture));
+    if (x->chosen) selection_fini(&x->choice);
+    x->chosen = false;
+    x->n_uploaded = 0;
+    op_release(&x->op);
+}
+
+static int app_failed(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    Orlop__BackupAppStatus *status = x->app->status;
+    drop_capture(x);
+    orlop__backup_app__init(x->app);
+    x->app->status = status;
+    status->bytes = 0;
+    if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, capture_app);
+    status->error = backup_text(&op->arena, "%s", op->err.text);
+    note_failure(x, status->app);
+    x->needs_previous = true;
+    PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
+    return op_delay(op, 0, save_next);
+}
+
+static int upload_next(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    char size[BACKUP_SIZE_MAX];
+    uint64_t bytes = 0;
+    if (x->n_uploaded) {
+        x->app->uploads[x->n_uploaded - 1]->restic_id = op->response->restic_id;
+        x->added_bytes += op->response->bytes;
+    }
+    if (x->n_uploaded == x->app->n_uploads) {
+        x->app->status->time_unix_ms = x->choice.snap.moment_unix_ms;
+        if (x->app->n_uploads) PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
+        return op_delay(op, 0, save_next);
+    }
+    const Orlop__BackupUpload *u = op->request.upload = x->app->uploads[x->n_uploaded++];
+    for (size_t i = 0; i < u->n_parts; i++) bytes += u->parts[i]->bytes;
+    x->app->status->bytes += bytes;
+    op->request.app = x->app->status->app;
+    op->info = x->info;
+    op_progress(op, "%s: backing up %s from %s", op->request.app, backup_size(bytes, size),
+                u->node);
+    return op_call(op, u->node, NODE_STEP(UPLOAD), upload_next);
+}
+
+/* A capture lists the parts of each node together. */
+static int group_parts(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    struct arena *a = &op->arena;
+    Orlop__Snap *snap = x->app->snap = arena_copy(a, &x->choice.snap.base);
+    Orlop__BackupUpload *u = NULL;
+    x->app->manifest = arena_copy(a, &x->choice.spec->app->base);
+    x->app->backup = x->info.number;
+    if (!snap) return err_say(&op->err, -ENOMEM, "cannot copy the snapshot's description");
+    for (size_t i = 0; i < snap->n_parts; i++) {
+        if (!u || !str_eq(u->node, snap->parts[i]->node)) {
+            if (!(u = pb_list_new(a, &orlop__backup_upload__descriptor))) return -ENOMEM;
+            u->node = snap->parts[i]->node;
+            PB_LIST_ADD(a, x->app, uploads, u);
+        }
+        PB_LIST_ADD(a, u, names, backup_part_name(a, u, snap->parts[i]->place));
+        PB_LIST_ADD(a, u, parts, snap->parts[i]);
+    }
+    snap->n_parts = 0;
+    for (size_t i = x->n_known_notes; i < snap->n_left_out; i++)
+        PB_LIST_ADD(a, &x->found, notes, backup_text(a, "%s: %s", snap->app, snap->left_out[i]));
+    op_progress(op, "%s: paused for %u ms", snap->app, (snap->still_us + 999) / 1000);
+    return upload_next(op);
+}
+
+static void on_app_captured(void *ctx, const struct err *err) {
+    run_of(ctx)->capture = NULL;
+    op_resume(ctx, err);
+}
+
+/* The capture is not logged as a snapshot, so it uses no quota, and is deleted after the upload. */
+static int capture_app(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    const char *name = x->app->status->app, *node;
+    const struct app *a = state_app(&op->sched->state, name);
+    if (!a || !coverage_has_app(a)) return op_delay(op, 0, save_next);
+    op->on_error = app_failed;
+    if (backups_is_restoring(a->state, name))
+        return err_say(&op->err, -ENODATA, "its data has not been restored yet");
+    x->chosen = true;
+    int r = selection_make_for_backup(&x->choice, a, &op->err);
+    if (r < 0) return r;
+    if (!x->choice.n_places) return op_delay(op, 0, save_next);
+    x->n_known_notes = x->choice.snap.n_left_out;
+    op_progress(op, "%s: taking a snapshot", name);
+    for (size_t i = 0; !r && map_next(&x->choice.nodes, &i, &node, NULL);)
+        r = op_hold(op, node, name);
+    if (!r)
+        r = snap_capture_begin(op->sched, &x->choice, UINT64_MAX, on_app_captured, op, &x->capture,
+                               &op->err);
+    return r < 0 ? r : op_await(op, group_parts);
+}
+
+static int image_failed(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, collect_image);
+    note_failure(x, x->image);
+    PB_LIST_ADD(&op->arena, &x->found, notes, x->image);
+    return op_delay(op, 0, save_next);
+}
+
+static int image_collected(struct backup_op *op) {
+    PB_LIST_ADD(&op->arena, &run_of(op)->catalog, images, run_of(op)->digest);
+    return save_next(op);
+}
+
+static int collect_image(struct backup_op *op) {
+    op->on_error = image_failed;
+    return op_collect_image(op, run_of(op)->digest, image_collected);
+}
+
+/* Returns a copy of the first key of CANDIDATES that was not returned before, or NULL. */
+static char *visit_next(struct backup_run *x, const struct map *candidates) {
+    const char *key;
+    for (size_t i = 0; map_next(candidates, &i, &key, NULL);) {
+        if (map_get(&x->visited, key)) continue;
+        x->op.arena.exhausted |= map_set(&x->visited, key, x) < 0;
+        return arena_strdup(&x->op.arena, key);
+    }
+    return NULL;
+}
+
+static bool select_next_image(struct backup_run *x) {
+    struct map images = {0};
+    void *app;
+    for (size_t i = 0; map_next(&x->op.sched->state.apps, &i, NULL, &app);)
+        x->op.arena.exhausted |= coverage_has_app(app) && coverage_add_images(app, &images) < 0;
+    x->digest = visit_next(x, &images);
+    if (x->digest)
+        x->image = backup_text(&x->op.arena, "image %s", (char *) map_get(&images, x->digest));
+    map_fini(&images);
+    return x->digest;
+}
+
+/* A catalog that lacks an app which the previous one has would let that app's last copy expire. */
+static int previous_unreadable(struct backup_op *op) {
+    return op->err.code == -ENOENT ? save_next(op) : backup_failed(op);
+}
+
+/* Reads the live state each time, so that the saved state has no app or image that was not visited. */
+static int save_next(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    char *name = visit_next(x, &op->sched->state.apps);
+    drop_capture(x);
+    op->on_error = backup_failed;
+    x->tries = 0;
+    if (name) {
+        x->app = pb_list_new(&op->arena, &orlop__backup_app__descriptor);
+        if (!x->app ||
+            !(x->app->status = pb_list_new(&op->arena, &orlop__backup_app_status__descriptor)))
+            return -ENOMEM;
+        x->app->status->app = name;
+        return capture_app(op);
+    }
+    if (select_next_image(x)) return collect_image(op);
+    if (!x->needs_previous || x->has_previous) return save_catalog(op);
+    x->has_previous = true;
+    op->on_error = previous_unreadable;
+    return op_read_catalog(op, 0, save_next);
+}
+
+/* --- the start ------------------------------------------------------------------------------- */
+
+static int attempt_logged(struct backup_op *op) {
+    return run_of(op)->record->failures > 1 ? unlock_then(op, save_next) : save_next(op);
+}
+
+/* The attempt counts as failed until it has succeeded, so that a crash cannot hide it. */
+static int start_run(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    if (!state || !op->repository)
+        return err_say(&op->err, -ENOENT, "backups are not configured; see 'orlop help backup'");
+    if (state->settings->paused)
+        return err_say(
+            &op->err, -EBUSY,
+            "backups are paused since the restore; resume them with 'orlop backup setup'");
+    if (!(x->record = arena_copy(&op->arena, &state->record->base))) return -ENOMEM;
+    orlop__backup_catalog__init(&x->catalog);
+    orlop__backup_info__init(&x->info);
+    x->catalog.format = BACKUP_CATALOG_FORMAT;
+    x->catalog.info = &x->info;
+    x->info.number = ++x->record->attempt;
+    x->info.time_unix_ms = x->record->attempt_unix_ms = sched_now_ms(op->sched);
+    if (!x->record->failures++)
+        x->record->error =
+            backup_text(&op->arena, "backup %" PRIu64 " was interrupted", x->info.number);
+    return log_record(op, attempt_logged);
+}
+
+static void finish_run(struct backup_op *op) {
+    struct backup_run *x = run_of(op);
+    if (op->err.code)
+        log_warn("backup.failed", "backup=%" PRIu64 " error=\"%s\"", x->info.number, op->err.text);
+    else
+        log_info("backup.done", "backup=%" PRIu64 " bytes=%" PRIu64, x->info.number, x->info.bytes);
+    drop_capture(x);
+    map_fini(&x->visited);
+    strv_fini(&x->nodes);
+}
+
+void api__backup_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_BACKS_UP, sizeof(struct backup_run), start_run,
+                                        finish_run};
+    op_start(s, &kind, stream, req, NULL);
+}
+
+const char *backup_last_error(const struct sched *s) {
+    const Orlop__BackupState *state = backups_get(&s->state);
+    struct backup_op *op = op_find(s, OP_BACKS_UP);
+    if (!state) return NULL;
+    bool running = op && run_of(op)->info.number == state->record->attempt;
+    return state->record->failures > running ? state->record->error : NULL;
+}

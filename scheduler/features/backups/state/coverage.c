@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "coverage.h"
+
+#include <errno.h>
+#include <stdarg.h>
+
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/selection.h"
+#include "scheduler/state/volname.h"
+
+enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
+
+char *backup_text(struct arena *a, const char *fmt, ...) {
+    char text[BACKUP_TEXT_MAX];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    str_make_printable(text, "");
+    return arena_strdup(a, text);
+}
+
+const char *backup_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
+    static const char units[] = "KMGTPE";
+    const char *unit = units;
+    for (; bytes >> 20; bytes >>= 10) unit++;
+    snprintf(buf, BACKUP_SIZE_MAX, "%.1f %ciB", (double) bytes / 1024, *unit);
+    return buf;
+}
+
+char *backup_part_name(struct arena *a, const Orlop__BackupUpload *u,
+                       const Orlop__SnapPlace *place) {
+    char *name = *place->volume ? backup_text(a, "volume-%.200s", tenant_bare(place->volume))
+                 : *place->path ? backup_text(a, "bind%.200s", place->path)
+                                : backup_text(a, "anonymous-%s-%u", place->service, place->slot);
+    for (char *c = name; c && *c; c++)
+        if (*c == '/' || *c == '~') *c = '-';
+    bool taken = name && pb_list_has(u->names, u->n_names, name);
+    return taken ? backup_text(a, "%s~%zu", name, u->n_names) : name;
+}
+
+Orlop__BackupApp *backup_catalog_app(const Orlop__BackupCatalog *c, const char *app) {
+    for (size_t i = 0; i < c->n_apps; i++)
+        if (str_eq(c->apps[i]->status->app, app)) return c->apps[i];
+    return NULL;
+}
+
+static void list_omitted_of(struct arena *a, const struct app *app, Orlop__BackupStatus *out) {
+    struct choice c;
+    struct err why = {0};
+    if (selection_make_for_backup(&c, app, &why) < 0)
+        PB_LIST_ADD(a, out, not_covered, backup_text(a, "%s: %s", app->name, why.text));
+    for (size_t i = 0; i < c.snap.n_left_out; i++)
+        PB_LIST_ADD(a, out, not_covered, backup_text(a, "%s: %s", app->name, c.snap.left_out[i]));
+    selection_fini(&c);
+}
+
+void coverage_list_omitted(struct arena *a, const struct state *s,
+                           const Orlop__BackupRecord *record, Orlop__BackupStatus *out) {
+    const char *volume;
+    void *app;
+    for (size_t i = 0;
+         out->n_not_covered < COVERAGE_LINES_MAX && map_next(&s->apps, &i, NULL, &app);)
+        if (coverage_has_app(app)) list_omitted_of(a, app, out);
+    for (size_t i = 0;
+         out->n_not_covered < COVERAGE_LINES_MAX && map_next(&s->homes, &i, &volume, NULL);)
+        if (!strchr(volume, '/') && !volname_user(s, volume, NULL))
+            PB_LIST_ADD(a, out, not_covered,
+                        backup_text(a, "volume %s, which no app uses", volume));
+    for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
+        PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
+    if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
+}
+
+/* The name's digest is not compared, because a newer build may have taken the name. */
+static int add_if_local(const struct state *s, char *image, const char *digest,
+                        struct map *images) {
+    auto_free char *name = NULL;
+    char hex[IMAGE_HEX_MAX];
+    if (!*digest) return 0;
+    int r = image_name_parse(image, &name, hex, NULL);
+    if (r == -ENOMEM) return r;
+    const Orlop__ImageName *m = r < 0 ? NULL : images_find(s, name);
+    bool local =
+        m ? m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE : r < 0 || image_name_is_digest(image);
+    return local ? map_set(images, digest, image) : 0;
+}
+
+static int add_images_of(const struct service *svc, const struct spec *spec, struct map *images) {
+    const struct spec_service *found = spec ? spec_find(spec, svc->name) : NULL;
+    if (!found) return 0;
+    const Orlop__Service *def = found->def;
+    int r = add_if_local(svc->app->state, def->image, def->image_digest, images);
+    for (size_t i = 0; !r && i < def->n_mounts; i++)
+        r = add_if_local(svc->app->state, def->mounts[i]->source, def->mounts[i]->image_digest,
+                         images);
+    return r;
+}
+
+int coverage_add_images(const struct app *app, struct map *images) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&app->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        r = add_images_of(svc, app->spec, images);
+        if (!r) r = add_images_of(svc, svc->update.good, images);
+    }
+    return r;
+}

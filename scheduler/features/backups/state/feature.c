@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Stores the BackupState, and registers it with the state machine. */
+#include <sys/param.h>
+
+#include "backups.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/state_feature.h"
+
+struct backups {
+    struct arena arena;
+    Orlop__BackupState *m;
+};
+
+const Orlop__BackupState *backups_get(const struct state *s) {
+    return s->backups ? s->backups->m : NULL;
+}
+
+int64_t backups_app_time(const struct state *s, const char *app) {
+    const Orlop__BackupState *m = backups_get(s);
+    for (size_t i = 0; m && i < m->record->n_apps; i++)
+        if (str_eq(m->record->apps[i]->app, app)) return m->record->apps[i]->time_unix_ms;
+    return 0;
+}
+
+bool backups_is_restoring(const struct state *s, const char *app) {
+    const Orlop__BackupState *m = backups_get(s);
+    return m && m->recovery && pb_list_has(m->recovery->apps, m->recovery->n_apps, app);
+}
+
+static void free_backups(struct state *s) {
+    if (s->backups) arena_fini(&s->backups->arena);
+    mem_free(steal_ptr(&s->backups));
+}
+
+/* M may borrow from the message that it replaces. */
+static int store_backups(struct state *s, const Orlop__BackupState *m, struct err *why) {
+    if (!m->record || !m->settings || !m->settings->repository || !m->settings->retention)
+        return err_say(why, -EINVAL, "backups are not configured");
+    struct backups *b = mem_alloc(sizeof *b);
+    if (!b) return -ENOMEM;
+    arena_init(&b->arena, SIZE_MAX / 2); /* M was decoded within a budget */
+    b->m = arena_copy(&b->arena, &m->base);
+    free_backups(s);
+    s->backups = b;
+    return b->m ? 0 : -ENOMEM;
+}
+
+/* The volumes of a removed app stay marked as lost. */
+static int stop_restoring(struct state *s, const char *app, bool volumes) {
+    (void) volumes;
+    if (!backups_is_restoring(s, app)) return 0;
+    Orlop__BackupRecovery *m = s->backups->m->recovery;
+    size_t kept = 0;
+    for (size_t i = 0; i < m->n_apps; i++)
+        if (!str_eq(m->apps[i], app)) m->apps[kept++] = m->apps[i];
+    m->n_apps = kept;
+    return 0;
+}
+
+static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                               struct err *why) {
+    (void) response;
+    if (e->what_case != ORLOP__ENTRY__WHAT_BACKUP || s->rules < RULES_BACKUPS)
+        return ENTRY_NOT_HANDLED;
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    const Orlop__BackupChange *c = arena_unpack(&a, &orlop__backup_change__descriptor,
+                                                e->backup->change.data, e->backup->change.len);
+    if (!c) return arena_error(&a, "the backup entry", why);
+    if (*c->restored_app) return stop_restoring(s, c->restored_app, false);
+    if (c->disable) {
+        free_backups(s);
+        return 0;
+    }
+    Orlop__BackupState next = ORLOP__BACKUP_STATE__INIT;
+    if (s->backups) next = *s->backups->m;
+    if (c->settings) next.settings = c->settings;
+    if (c->record) next.record = c->record;
+    return store_backups(s, &next, why);
+}
+
+static int save_backups(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    if (!s->backups) return 0;
+    out->backups.data = arena_alloc(a, protobuf_c_message_get_packed_size(&s->backups->m->base));
+    if (!out->backups.data) return -ENOMEM;
+    out->backups.len = protobuf_c_message_pack(&s->backups->m->base, out->backups.data);
+    return 0;
+}
+
+static int load_backups(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    if (!m->backups.len) return 0;
+    SCOPED_ARENA(a, (size_t) 4 * PB_LIST_BUDGET_BYTES);
+    const Orlop__BackupState *stored =
+        arena_unpack(&a, &orlop__backup_state__descriptor, m->backups.data, m->backups.len);
+    int r = stored ? store_backups(s, stored, why) : arena_error(&a, "the backup settings", why);
+    return state_load_result(r, "the backup configuration", why);
+}
+
+static int clamp_backup_times(struct state *s) {
+    const Orlop__BackupState *m = backups_get(s);
+    if (!m) return 0;
+    m->settings->since_unix_ms = MIN(m->settings->since_unix_ms, s->now_ms);
+    m->record->attempt_unix_ms = MIN(m->record->attempt_unix_ms, s->now_ms);
+    m->record->success_unix_ms = MIN(m->record->success_unix_ms, s->now_ms);
+    return 0;
+}
+
+/* A restored copy of a cluster must not expire the original's backups, or reuse their numbers. */
+static int pause_backups(struct state *s, struct replaced_state *old) {
+    (void) old;
+    if (s->backups) s->backups->m->settings->paused = true;
+    return 0;
+}
+
+static int check_data_is_restored(const struct task *t, struct err *why) {
+    const struct app *a = t->service->app;
+    if (!backups_is_restoring(a->state, a->name)) return 0;
+    return err_say(why, -ENODATA, "waits for its data from the backup; see `orlop backup status`");
+}
+
+const struct state_feature backups_state = {
+    .apply = apply_backups_entry,
+    .save = save_backups,
+    .load = load_backups,
+    .fini = free_backups,
+    .clamp_times = clamp_backup_times,
+    .backup_restored = pause_backups,
+    .app_removing = stop_restoring,
+    .check_task_data = check_data_is_restored,
+};

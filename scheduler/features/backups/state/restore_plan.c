@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "restore_plan.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "coverage.h"
+#include "proto/base/mem.h"
+#include "proto/model/constraint.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/only_copy.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
+#include "scheduler/state/state_codec.h"
+
+#define ADD_LINE(p, list, ...)                                                                     \
+    PB_LIST_ADD((p)->arena, &(p)->plan, list, backup_text((p)->arena, __VA_ARGS__))
+
+char *restore_plan_lookup(Orlop__KeyValue *const *pairs, size_t n, const char *key) {
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(pairs[i]->key, key)) return pairs[i]->value;
+    return NULL;
+}
+
+static ProtobufCBinaryData pack_in(struct arena *a, const ProtobufCMessage *m) {
+    uint8_t *data = arena_alloc(a, protobuf_c_message_get_packed_size(m) + 1);
+    return (ProtobufCBinaryData){data ? protobuf_c_message_pack(m, data) : 0, data};
+}
+
+/* --- nodes ----------------------------------------------------------------------------------- */
+
+static bool can_take_data(const struct node *n) {
+    return n && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
+}
+
+static char *add_mapping(struct restore_plan *p, char *old, const char *name) {
+    Orlop__KeyValue *m = pb_list_new(p->arena, &orlop__key_value__descriptor);
+    if (!m || !(m->value = arena_strdup(p->arena, name))) return old;
+    m->key = old;
+    PB_LIST_ADD(p->arena, &p->plan, nodes, m);
+    return m->value;
+}
+
+/* The usable node that replaces the fewest old ones; NULL if there is none. */
+static const struct node *least_mapped(const struct restore_plan *p) {
+    const struct node *best = NULL;
+    size_t fewest = SIZE_MAX;
+    void *value;
+    for (size_t i = 0; fewest && map_next(&p->present->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        size_t count = 0;
+        for (size_t k = 0; k < p->plan.n_nodes; k++)
+            count += str_eq(p->plan.nodes[k]->value, n->name);
+        if (!can_take_data(n) || count >= fewest) continue;
+        best = n;
+        fewest = count;
+    }
+    return best;
+}
+
+/* Chooses a replacement on first use. */
+static char *new_node_name(struct restore_plan *p, char *old) {
+    char *name = restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, old);
+    const struct node *n = name ? NULL : least_mapped(p);
+    return name ? name : add_mapping(p, old, n ? n->name : old);
+}
+
+static Orlop__SnapshotNode *saved_node(const Orlop__Snapshot *m, const char *name) {
+    for (size_t i = 0; i < m->n_nodes; i++)
+        if (str_eq(m->nodes[i]->name, name)) return m->nodes[i];
+    return NULL;
+}
+
+static int map_named_nodes(struct restore_plan *p, struct err *why) {
+    if (!least_mapped(p)) return err_say(why, -EHOSTDOWN, "no node is up and active");
+    for (size_t i = 0; i < p->request->n_nodes; i++) {
+        const Orlop__KeyValue *m = p->request->nodes[i];
+        if (!saved_node(p->state, m->key))
+            return err_say(why, -EINVAL, "the backup has no node %.64s", m->key);
+        if (restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, m->key))
+            return err_say(why, -EINVAL, "node %.64s is mapped twice", m->key);
+        if (!can_take_data(state_node(p->present, m->value)))
+            return err_say(why, -EINVAL, "this cluster has no active node %.64s", m->value);
+        add_mapping(p, m->key, m->value);
+    }
+    for (size_t i = 0; i < p->state->n_nodes; i++) {
+        char *name = p->state->nodes[i]->name;
+        if (can_take_data(state_node(p->present, name)) &&
+            !restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, name))
+            add_mapping(p, name, name);
+    }
+    return 0;
+}
+
+static void inherit_labels(struct arena *a, Orlop__SnapshotNode *to,
+                           const Orlop__SnapshotNode *from) {
+    Orlop__SnapshotNode merged = ORLOP__SNAPSHOT_NODE__INIT;
+    for (size_t i = 0; i < to->n_labels; i++) PB_LIST_ADD(a, &merged, labels, to->labels[i]);
+    for (size_t i = 0; i < from->n_labels && merged.n_labels < STATE_LABELS_MAX; i++)
+        if (!restore_plan_lookup(to->labels, to->n_labels, from->labels[i]->key))
+            PB_LIST_ADD(a, &merged, labels, from->labels[i]);
+    to->labels = merged.labels;
+    to->n_labels = merged.n_labels;
+}
+
+static int replace_nodes(struct restore_plan *p) {
+    Orlop__Snapshot *m = p->state;
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    if (state_encode(p->present, &data, &len) < 0) return -ENOMEM;
+    const Orlop__Snapshot *present =
+        arena_unpack(p->arena, &orlop__snapshot__descriptor, data, len);
+    if (!present) return -ENOMEM;
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        Orlop__SnapshotNode *to = saved_node(present, new_node_name(p, m->nodes[i]->name));
+        if (to) inherit_labels(p->arena, to, m->nodes[i]);
+    }
+    m->nodes = present->nodes;
+    m->n_nodes = present->n_nodes;
+    m->next_node = present->next_node;
+    m->members = present->members;
+    m->n_members = present->n_members;
+    m->next_member = present->next_member;
+    if (present->n_cas && m->n_cas && !str_eq(present->cas[0]->cert, m->cas[0]->cert))
+        ADD_LINE(p, warnings,
+                 "this cluster keeps its own CA: users and API clients need new tokens");
+    return 0;
+}
+
+/* A != constraint stays: after two nodes have merged, it could exclude the node with the data. */
+static bool rename_constraint(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
+                              char **text) {
+    struct constraint c;
+    if (constraint_parse(*text, &c, NULL) < 0 || c.differs ||
+        (!str_eq(c.key, "node.hostname") && !str_eq(c.key, "node.id")))
+        return false;
+    const char *name = restore_plan_lookup(nodes, n, c.value);
+    char *renamed = name && !str_eq(name, c.value) ? backup_text(a, "node.id == %s", name) : NULL;
+    if (renamed) *text = renamed;
+    return renamed;
+}
+
+size_t restore_plan_rename(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
+                           Orlop__App *app) {
+    size_t changed = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Placement *placement = app->services[i]->placement;
+        for (size_t k = 0; placement && k < placement->n_constraints; k++)
+            changed += rename_constraint(a, nodes, n, &placement->constraints[k]);
+    }
+    return changed;
+}
+
+/* --- data ------------------------------------------------------------------------------------ */
+
+static bool is_global_service(const Orlop__App *app, const char *service) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, service))
+            return spec_is_global(&(struct spec_service){.def = app->services[i]});
+    return false;
+}
+
+bool restore_plan_add_part(struct arena *a, const Orlop__BackupApp *app,
+                           const Orlop__SnapPart *part, const struct node *node,
+                           Orlop__Snap *snap) {
+    Orlop__SnapPart *copy = arena_copy(a, &part->base);
+    if (!copy || !(copy->node = arena_strdup(a, node->name))) return false;
+    Orlop__SnapPlace *place = copy->place;
+    copy->nodes = &copy->node;
+    copy->n_nodes = 1;
+    if (is_global_service(app->manifest, place->service)) place->slot = node->number;
+    for (size_t i = 0; i < snap->n_parts; i++) {
+        const Orlop__SnapPlace *other = snap->parts[i]->place;
+        if (str_eq(snap->parts[i]->node, node->name) && str_eq(other->volume, place->volume) &&
+            str_eq(other->path, place->path) && str_eq(other->service, place->service) &&
+            other->slot == place->slot)
+            return false;
+    }
+    PB_LIST_ADD(a, snap, parts, copy);
+    return true;
+}
+
+static void plan_upload(struct restore_plan *p, const Orlop__BackupApp *app,
+                        const Orlop__BackupUpload *u, Orlop__Snap *placed) {
+    char size[BACKUP_SIZE_MAX];
+    const struct node *node = state_node(p->present, new_node_name(p, u->node));
+    for (size_t i = 0; node && i < u->n_parts; i++) {
+        const Orlop__SnapPlace *place = u->parts[i]->place;
+        const char *kind = *place->volume ? "volume"
+                           : *place->path ? "host path"
+                                          : "anonymous volumes of";
+        const char *name = *place->volume ? tenant_bare(place->volume)
+                           : *place->path ? place->path
+                                          : place->service;
+        if (restore_plan_add_part(p->arena, app, u->parts[i], node, placed))
+            ADD_LINE(p, steps, "%s: restore %s %s (%s) on %s", app->status->app, kind, name,
+                     backup_size(u->parts[i]->bytes, size), node->name);
+        else
+            ADD_LINE(p, warnings,
+                     "%s: %s %s of node %s is not restored, because %s gets another node's copy",
+                     app->status->app, kind, name, u->node, node->name);
+    }
+}
+
+static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
+    Orlop__Snap placed = ORLOP__SNAP__INIT;
+    for (size_t i = 0; i < app->n_uploads; i++) plan_upload(p, app, app->uploads[i], &placed);
+    if (!app->n_uploads)
+        ADD_LINE(p, warnings, "%s will not start, because its data could not be backed up: %s",
+                 app->status->app, app->status->error);
+    else if (app->backup != p->catalog->info->number)
+        ADD_LINE(p, warnings, "%s: its data is older, from backup %" PRIu64 ": %s",
+                 app->status->app, app->backup, app->status->error);
+}
+
+/* --- the state ------------------------------------------------------------------------------- */
+
+static void rewrite_apps(struct restore_plan *p) {
+    Orlop__Snapshot *m = p->state;
+    size_t kept = 0;
+    for (size_t i = 0; i < m->n_apps; i++) {
+        Orlop__SnapshotApp *app = m->apps[i];
+        if (*app->origin) app->origin = new_node_name(p, app->origin);
+        for (size_t k = 0; k < app->n_history; k++)
+            restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app->history[k]);
+        if (app->spec && restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app->spec))
+            ADD_LINE(p, warnings,
+                     "%s: its placement constraints will name the new nodes; update its Compose "
+                     "file too",
+                     app->spec->name);
+    }
+    for (size_t i = 0; i < m->n_services; i++)
+        if (!m->services[i]->oneoff && !m->services[i]->removed)
+            m->services[kept++] = m->services[i];
+    m->n_services = kept;
+    m->n_tasks = m->n_facts = m->n_clients = m->n_resting = m->n_volumes_gone = 0;
+    m->snaps = NULL;
+}
+
+static void rewrite_locations(struct restore_plan *p) {
+    Orlop__Snapshot *m = p->state;
+    Orlop__Routing *routing = m->routing ? m->routing->routing : NULL;
+    size_t kept = 0;
+    for (size_t i = 0; i < m->n_homes; i++) {
+        Orlop__SnapshotHome *home = m->homes[i];
+        home->node = new_node_name(p, home->node);
+        home->lost = !strchr(home->volume, '/');
+        if (home->lost || locality_is_bind_key(home->volume)) m->homes[kept++] = home;
+    }
+    m->n_homes = kept;
+    for (size_t i = 0; i < m->n_images; i++)
+        m->images[i]->node = arena_strdup(p->arena, p->image_node);
+    if (!routing) return;
+    kept = 0;
+    for (size_t i = 0; i < routing->n_nodes; i++) {
+        char *name = new_node_name(p, routing->nodes[i]);
+        if (pb_list_has(routing->nodes, kept, name)) continue;
+        routing->nodes[kept++] = name;
+        ADD_LINE(p, steps, "serve routes on %s; point your DNS records to it", name);
+    }
+    routing->n_nodes = kept;
+}
+
+static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
+    const Orlop__BackupCatalog *c = p->catalog;
+    Orlop__BackupRecovery recovery = ORLOP__BACKUP_RECOVERY__INIT;
+    Orlop__BackupState *m = arena_unpack(p->arena, &orlop__backup_state__descriptor,
+                                         p->state->backups.data, p->state->backups.len);
+    if (!m || !m->record || !m->settings || !m->settings->repository)
+        return err_say(why, -EBADMSG, "the backup's state is damaged");
+    /* The repository may have been copied to another address. Its keys are the same. */
+    m->settings->repository->url = p->request->repository->url;
+    m->settings->repository->credentials = p->request->repository->credentials;
+    m->settings->repository->n_credentials = p->request->repository->n_credentials;
+    m->record->failures = 0;
+    m->record->n_apps = 0;
+    if (c->info->complete) m->record->success = c->info->number;
+    if (c->info->complete) m->record->success_unix_ms = c->info->time_unix_ms;
+    for (size_t i = 0; i < c->n_apps; i++) {
+        PB_LIST_ADD(p->arena, m->record, apps, c->apps[i]->status);
+        PB_LIST_ADD(p->arena, &recovery, apps, c->apps[i]->status->app);
+    }
+    recovery.backup = c->info->number;
+    recovery.nodes = p->plan.nodes;
+    recovery.n_nodes = p->plan.n_nodes;
+    recovery.overwrite = p->request->force;
+    m->recovery = &recovery;
+    p->state->backups = pack_in(p->arena, &m->base);
+    m->recovery = NULL;
+    return 0;
+}
+
+/* --- checks ---------------------------------------------------------------------------------- */
+
+static void warn_if_unplaceable(struct restore_plan *p, const struct app *a,
+                                const struct spec_service *def) {
+    char what[LOCALITY_TEXT_MAX];
+    const struct node *home =
+        spec_is_global(def) ? NULL : locality_volume_home(a->state, a->spec, def, 1, what);
+    void *n;
+    for (size_t i = 0; map_next(&a->state->nodes, &i, NULL, &n);)
+        if ((!home || n == home) && rule_allows(n, def, NULL) == 0) return;
+    ADD_LINE(p, warnings, "%s: %s will wait, because its placement constraints exclude %s", a->name,
+             def->def->name, home ? home->name : "every node");
+}
+
+static int check_new_state(struct restore_plan *p, struct err *why) {
+    auto_free struct state *s = mem_zalloc(sizeof *s);
+    void *value;
+    if (!s) return -ENOMEM;
+    state_init(s);
+    int r = state_decode_as_of(s, p->present->applied_idx, p->packed.data, p->packed.len, why);
+    if (!r && !p->request->force) r = only_copy_check_restore(p->present, s, why);
+    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        for (size_t k = 0; k < a->spec->app->n_services; k++)
+            warn_if_unplaceable(p, a, &a->spec->services[k]);
+    }
+    state_fini(s);
+    return r;
+}
+
+static int check_target(const struct restore_plan *p, struct err *why) {
+    if (p->state->rules > p->present->rules)
+        return err_say(why, -ENOTSUP,
+                       "the backup is from a newer version of Orlop; upgrade all schedulers first");
+    if (!p->request->force && (map_len(&p->present->apps) || map_len(&p->present->homes)))
+        return err_say(why, -EEXIST,
+                       "this cluster has apps or volumes, which the restore would replace; use "
+                       "--force to proceed, or `orlop backup fetch` for a single app");
+    return 0;
+}
+
+int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct err *why) {
+    const Orlop__BackupCatalog *c = p->catalog;
+    orlop__backup_plan__init(&p->plan);
+    p->plan.backup = c->info->number;
+    p->plan.time_unix_ms = c->info->time_unix_ms;
+    p->state = arena_unpack(p->arena, &orlop__snapshot__descriptor, saved.data, saved.len);
+    if (!p->state) return arena_error(p->arena, "the backup's state", why);
+    int r = check_target(p, why);
+    if (!r) r = map_named_nodes(p, why);
+    if (r < 0) return r;
+    ADD_LINE(p, steps, "replace the cluster state (apps: %zu, tenants: %zu, images: %zu)",
+             p->state->n_apps, p->state->n_tenants, c->n_images);
+    if (p->request->force)
+        ADD_LINE(p, warnings,
+                 "this cluster's apps and snapshots are removed, and the volumes and host paths "
+                 "above are overwritten");
+    for (size_t i = 0; i < c->n_apps; i++)
+        plan_app_data(p, c->apps[i]); /* first, to spread the data */
+    r = replace_nodes(p);
+    rewrite_apps(p);
+    rewrite_locations(p);
+    for (size_t i = 0; i < c->n_not_covered; i++)
+        ADD_LINE(p, warnings, "not in the backup: %s", c->not_covered[i]);
+    if (!r && !p->arena->exhausted) r = rewrite_backup_state(p, why);
+    if (!r && !p->arena->exhausted) p->packed = pack_in(p->arena, &p->state->base);
+    if (!r && !p->arena->exhausted) r = check_new_state(p, why);
+    return r == -ENOMEM || p->arena->exhausted ? err_set(why, -ENOMEM, "cannot plan the restore")
+                                               : r;
+}
