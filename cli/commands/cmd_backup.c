@@ -1,119 +1,279 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <errno.h>
+/* `orlop backup`: configures, takes and lists the backups of a cluster. */
+#include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/core/args.h"
-#include "cli/core/atomic_file.h"
-#include "cli/output/prompt.h"
+#include "cli/commands/backup_commands.h"
+#include "cli/commands/backup_request.h"
 #include "cli/output/render.h"
-#include "proto/base/fd.h"
-#include "proto/base/str.h"
-#include "proto/identity/age.h"
+#include "cli/output/rows.h"
+#include "proto/base/mem.h"
+#include "proto/model/backup.h"
+#include "proto/model/zone.h"
 
-static const struct usage usage = {
-    .line = "backup [OPTIONS] FILE",
-    .summary = "Save the cluster state to FILE (- for stdout): apps and their revisions,\n"
-               "secrets, networks, nodes, tenants and the CA key. Images and volume data are not\n"
-               "included. The file is unencrypted by default, and anyone who can read it can\n"
-               "become an administrator. See 'orlop help backup'.",
-    .examples = "orlop backup --encrypt state.backup",
+static const struct usage setup_usage = {
+    .line = "backup setup [OPTIONS] [REPOSITORY]",
+    .summary = "Schedule backups of the whole cluster to a restic repository, which is created\n"
+               "if needed and tested at once. REPOSITORY is s3:URL, b2:BUCKET, sftp:HOST:PATH,\n"
+               "rest:URL or an absolute path. Omitted settings keep their values. A running\n"
+               "backup is cancelled. See 'orlop help backup'.",
+    .examples = "orlop backup setup --credentials-file s3.env s3:https://s3.example.com/backups\n"
+                "orlop backup setup --schedule @hourly --keep-last 24",
+    .max = 1};
+static const struct usage run_usage = {
+    .line = "backup run",
+    .summary = "Back up the cluster now, then delete expired backups. Ctrl-C cancels the backup."};
+static const struct usage status_usage = {
+    .line = "backup status [OPTIONS]",
+    .summary = "Show the backup settings, the last result, and the data that is not covered."};
+static const struct usage ls_usage = {
+    .line = "backup ls [OPTIONS] [REPOSITORY]",
+    .summary = "List the backups in REPOSITORY or in the cluster's repository, the oldest first.",
+    .max = 1};
+static const struct usage fetch_usage = {
+    .line = "backup fetch [OPTIONS] APP",
+    .summary = "Download an app's data from a backup into a snapshot, and print its name. The\n"
+               "app is unchanged until you roll back to that snapshot.",
+    .examples = "orlop backup fetch --from 41 shop",
     .min = 1,
     .max = 1};
+static const struct usage disable_usage = {
+    .line = "backup disable",
+    .summary = "Stop making backups, and forget the passphrase and the credentials. The\n"
+               "repository is unchanged."};
 
-struct output {
-    int fd;
-    struct age *age; /* NULL: as it is */
-    uint64_t size;
-};
+static const Orlop__Empty no_request = ORLOP__EMPTY__INIT;
 
-static int write_out(void *ctx, const uint8_t *data, size_t len) {
-    struct output *o = ctx;
-    o->size += len;
-    return fd_write_all(o->fd, data, len);
-}
+/* --- status ---------------------------------------------------------------------------------- */
 
-static int write_part(void *ctx, const uint8_t *data, size_t len) {
-    struct output *o = ctx;
-    return o->age ? age_add(o->age, data, len) : write_out(o, data, len);
-}
-
-static int write_all(struct client *c, const struct age_keys *who, struct output *o,
-                     struct err *err) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    int r = who ? age_begin(who, write_out, o, &o->age, err) : 0;
-    if (!r) r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, write_part, o, err);
-    if (!r && o->age && (r = age_end(o->age)) < 0)
-        (void) err_set(err, r, "cannot encrypt the backup");
-    age_free(o->age);
+static int get_status(struct client *c, struct arena *a, const Orlop__BackupStatus **ret) {
+    void *answer = NULL;
+    int r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_STATUS, &no_request.base,
+                        &orlop__backup_status__descriptor, a, &answer);
+    *ret = answer;
     return r;
 }
 
-/* WHO: whom it is encrypted for; NULL: it is not. */
-static int backup(struct cli *cli, const char *path, const struct age_keys *who) {
-    struct client *c = NULL;
-    struct err err = {0};
-    struct atomic_file f = {.fd = STDOUT_FILENO};
-    char size[RENDER_BYTES_MAX];
-    bool to_output = str_eq(path, "-");
-    if (to_output && isatty(STDOUT_FILENO))
-        return args_error(&usage, "cannot write a backup to a terminal; use a file or a pipe");
-    int code = client_open(cli, &c);
-    if (code) return code;
-    int r = to_output ? 0 : atomic_file_open(&f, path, 0600, &err);
-    struct output o = {.fd = f.fd};
-    if (r == 0) {
-        client_catch_interrupt(c); /* ^C leaves no part of a file */
-        r = write_all(c, who, &o, &err);
-        if (!to_output) r = atomic_file_end(&f, r, &err);
+static void print_lines(const char *heading, char *const *lines, size_t n) {
+    if (n) printf("\n%s:\n", heading);
+    for (size_t i = 0; i < n; i++) printf("  %s\n", render_printable(lines[i]));
+}
+
+static void print_apps(const Orlop__BackupStatus *m) {
+    static const char *const head[] = {"APP", "BACKED UP", "SIZE", "ERROR"};
+    char age[RENDER_AGE_MAX], size[RENDER_BYTES_MAX];
+    struct table_out t;
+    table_begin(&t, head, array_len(head));
+    for (size_t i = 0; i < m->n_apps; i++) {
+        const Orlop__BackupAppStatus *app = m->apps[i];
+        table_cell(&t, "%s", app->app);
+        table_cell(&t, "%s", app->time_unix_ms ? render_age(app->time_unix_ms, age) : "never");
+        table_cell(&t, "%s", render_bytes(app->bytes, size));
+        table_cell(&t, "%s", app->error);
     }
-    bool interrupted = client_interrupted(c);
-    client_close(c);
-    if (interrupted) return EXIT_INTERRUPTED;
-    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    fprintf(to_output ? stderr : stdout, "%s: %s%s\n", path, render_bytes(o.size, size),
-            who ? "" : ", not encrypted");
-    return EXIT_OK;
+    putchar('\n');
+    table_print(&t);
 }
 
-struct choice {
-    bool ask;
-    const char *file;
-    struct strv keys;
-};
-
-static int choose(const struct choice *choice, struct age_keys *ret, char **ret_passphrase) {
-    struct err err = {0};
-    bool words = choice->ask || choice->file;
-    if (words && choice->keys.n)
-        return args_error(&usage, "cannot combine --recipient with a passphrase");
-    for (size_t i = 0; i < choice->keys.n; i++)
-        if (age_add_public(ret, choice->keys.v[i], &err) < 0)
-            return cli_fail(EXIT_USAGE, "%s", err.text);
-    int r = words ? prompt_passphrase(choice->file, true, ret_passphrase) : 0;
-    ret->passphrase = *ret_passphrase;
-    return r;
+static void print_status(const Orlop__BackupStatus *m) {
+    const Orlop__BackupRetention *keep = m->retention;
+    char age[RENDER_AGE_MAX], time[ZONE_TEXT_MAX];
+    if (!keep) {
+        puts("Backups are not configured. See 'orlop help backup'.");
+        return;
+    }
+    printf("Repository:   %s\n", render_printable(m->repository));
+    printf("Schedule:     %s (UTC)\n", render_printable(m->schedule));
+    printf("Retention:    last %u, daily %u, weekly %u, monthly %u\n", keep->last, keep->daily,
+           keep->weekly, keep->monthly);
+    if (m->last_backup)
+        printf("Last success: backup %" PRIu64 ", %s\n", m->last_backup,
+               render_age(m->last_success_unix_ms, age));
+    else
+        puts("Last success: none; 'orlop backup run' starts a backup now");
+    printf("Next backup:  %s\n",
+           m->paused ? "paused since the restore; 'orlop backup setup' resumes"
+                     : zone_format(&(struct zone){0}, m->next_unix_ms / 1000, time));
+    if (*m->running) printf("Running:      %s\n", render_printable(m->running));
+    if (*m->error) printf("Error:        %s\n", render_printable(m->error));
+    if (m->n_apps) print_apps(m);
+    print_lines("Waiting for their data", m->restoring, m->n_restoring);
+    print_lines("Not covered", m->not_covered, m->n_not_covered);
 }
 
-int cmd_backup(struct cli *cli, int argc, char **argv) {
-    struct choice choice = {0};
+static int backup_status(struct cli *cli, int argc, char **argv) {
+    const char *format = NULL;
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    const Orlop__BackupStatus *status;
+    bool json = false;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = args_parse(cli, &status_usage, opts, false, argc, argv, &args);
+    if (!r) r = args_format(&status_usage, format, &json);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = get_status(c, &a, &status);
+    if (r) return args_exit(r);
+    if (json) return render_json(render_json_of(&status->base));
+    print_status(status);
+    return 0;
+}
+
+/* --- setup ----------------------------------------------------------------------------------- */
+
+#define KEEP_UNSET UINT32_MAX
+
+static void complete_retention(Orlop__BackupRetention *m, const Orlop__BackupRetention *current) {
+    const Orlop__BackupRetention old = current ? *current : backup_retention_default();
+    if (m->last == KEEP_UNSET) m->last = old.last;
+    if (m->daily == KEEP_UNSET) m->daily = old.daily;
+    if (m->weekly == KEEP_UNSET) m->weekly = old.weekly;
+    if (m->monthly == KEEP_UNSET) m->monthly = old.monthly;
+}
+
+static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool force,
+                      struct arena *a) {
+    Orlop__BackupSetupRequest q = ORLOP__BACKUP_SETUP_REQUEST__INIT;
+    auto_client struct client *c = NULL;
+    const Orlop__BackupStatus *status;
+    q.settings = settings;
+    q.force = force;
+    int r = client_open(cli, &c);
+    if (!r) r = get_status(c, a, &status);
+    if (r) return r;
+    complete_retention(settings->retention, status->retention);
+    r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
+    if (!r) r = get_status(c, a, &status);
+    if (r) return r;
+    print_status(status);
+    if (settings->repository)
+        puts("\nKeep the address, the credentials and the passphrase outside this cluster.");
+    return 0;
+}
+
+static int backup_setup(struct cli *cli, int argc, char **argv) {
+    Orlop__BackupSettings settings = ORLOP__BACKUP_SETTINGS__INIT;
+    Orlop__BackupRetention keep = ORLOP__BACKUP_RETENTION__INIT;
+    struct repository_options repository = {.confirm = true};
+    const char *schedule = "";
+    bool force = false;
+    keep.last = keep.daily = keep.weekly = keep.monthly = KEEP_UNSET;
     const struct opt opts[] = {
-        {0, "encrypt", NULL, OPT_FLAG, &choice.ask, "encrypt, prompting for a passphrase"},
-        {0, "passphrase-file", "FILE", OPT_TEXT, &choice.file,
-         "encrypt with the passphrase on this file's first line (- for stdin)"},
-        {0, "recipient", "KEY", OPT_LIST, &choice.keys,
-         "encrypt to an age public key, age1... (repeatable)"},
+        REPOSITORY_OPTIONS(&repository),
+        {0, "schedule", "CRON", OPT_TEXT, &schedule,
+         "when to back up, in UTC (default: 0 3 * * *)"},
+        {0, "keep-last", "N", OPT_NUMBER, &keep.last, "keep the last N backups (default: 3)"},
+        {0, "keep-daily", "N", OPT_NUMBER, &keep.daily, "keep N daily backups (default: 7)"},
+        {0, "keep-weekly", "N", OPT_NUMBER, &keep.weekly, "keep N weekly backups (default: 4)"},
+        {0, "keep-monthly", "N", OPT_NUMBER, &keep.monthly, "keep N monthly backups (default: 6)"},
+        {0, "force", NULL, OPT_FLAG, &force, "use a repository that already has backups"},
         {0}};
     auto_args struct args args = {0};
-    struct age_keys who = {0};
-    char *passphrase = NULL;
-    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    int r = args_parse(cli, &setup_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = choose(&choice, &who, &passphrase);
-    if (!r) r = backup(cli, args.operands[0], who.passphrase || who.n_keys ? &who : NULL);
-    prompt_free_secret(passphrase);
-    strv_fini(&choice.keys);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    settings.schedule = need(arena_strdup(&a, schedule));
+    settings.retention = &keep;
+    r = backup_read_repository(&setup_usage, &repository, args.operands[0], &a,
+                               &settings.repository);
+    return r ? r : send_setup(cli, &settings, force, &a);
+}
+
+/* --- the other subcommands ------------------------------------------------------------------- */
+
+static int send_without_options(struct cli *cli, const struct usage *u, uint32_t method, int argc,
+                                char **argv) {
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    int r = args_parse(cli, u, NULL, false, argc, argv, &args);
+    if (!r) r = client_open(cli, &c);
+    return r ? args_exit(r) : backup_request(c, method, &no_request.base, NULL);
+}
+
+static int backup_run(struct cli *cli, int argc, char **argv) {
+    return send_without_options(cli, &run_usage, ORLOP__BACKUP_METHOD__BACKUP_RUN, argc, argv);
+}
+
+static int backup_disable(struct cli *cli, int argc, char **argv) {
+    return send_without_options(cli, &disable_usage, ORLOP__BACKUP_METHOD__BACKUP_DISABLE, argc,
+                                argv);
+}
+
+static int backup_ls(struct cli *cli, int argc, char **argv) {
+    static const struct field fields[] = {{"Number", "number", NULL, COLUMN, NULL},
+                                          {"CreatedAt", "time_unix_ms", rows_time, COLUMN, NULL},
+                                          {"Size", "bytes", rows_bytes, COLUMN, NULL},
+                                          {"Complete", "complete", rows_yes, COLUMN, NULL},
+                                          {0}};
+    Orlop__BackupListRequest q = ORLOP__BACKUP_LIST_REQUEST__INIT;
+    struct repository_options repository = {0};
+    struct rows rows = {.usage = &ls_usage, .fields = fields};
+    bool quiet = false;
+    const struct opt opts[] = {REPOSITORY_OPTIONS(&repository),
+                               ROWS_FORMAT(&rows.format),
+                               {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only the numbers"},
+                               {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    void *answer;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
+    if (!r) r = rows_check(&ls_usage, rows.format);
+    if (!r) r = backup_read_repository(&ls_usage, &repository, args.operands[0], &a, &q.repository);
+    if (!r) r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q.base,
+                        &orlop__backup_list__descriptor, &a, &answer);
+    if (r) return args_exit(r);
+    const Orlop__BackupList *list = answer;
+    rows.only = quiet ? "Number" : NULL;
+    return rows_print(&rows,
+                      render_json_list(list->n_backups, (ProtobufCMessage *const *) list->backups));
+}
+
+static int backup_fetch_command(struct cli *cli, int argc, char **argv) {
+    Orlop__BackupFetchRequest q = ORLOP__BACKUP_FETCH_REQUEST__INIT;
+    const char *name = "", *node = "";
+    uint32_t number = 0;
+    const struct opt opts[] = {
+        {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to read (default: the newest)"},
+        {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: APP-backup-NUMBER)"},
+        {0, "node", "NODE", OPT_TEXT, &node, "store it on NODE (default: where the data was)"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    auto_free char *snapshot = NULL;
+    int r = args_parse(cli, &fetch_usage, opts, false, argc, argv, &args);
+    if (!r) r = client_open(cli, &c);
+    if (r) return args_exit(r);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    q.app = args.operands[0];
+    q.backup = number;
+    q.name = need(arena_strdup(&a, name));
+    q.node = need(arena_strdup(&a, node));
+    r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_FETCH, &q.base, &snapshot);
+    if (!r && snapshot) puts(render_printable(snapshot));
     return r;
+}
+
+static const struct cli_command backup_verbs[] = {
+    {"setup", "schedule backups to a repository", backup_setup},
+    {"run", "back up the cluster now", backup_run},
+    {"status", "show the last result and what is not covered", backup_status},
+    {"ls", "list the backups", backup_ls},
+    {"restore", "restore a whole cluster", backup_restore},
+    {"fetch", "download one app's data into a snapshot", backup_fetch_command},
+    {"disable", "stop making backups", backup_disable},
+    {"state", "save only the cluster state to a file", backup_state},
+    {0}};
+
+/* `orlop backup FILE` is older than the subcommands, and means `orlop backup state FILE`. */
+int cmd_backup(struct cli *cli, int argc, char **argv) {
+    bool is_group = argc < 2 || str_eq(argv[1], "--help") || str_eq(argv[1], "-h");
+    for (const struct cli_command *v = backup_verbs; !is_group && v->name; v++)
+        is_group = str_eq(v->name, argv[1]);
+    return is_group || cli->reader ? cli_group(cli, argc, argv, backup_verbs)
+                                   : backup_state(cli, argc, argv);
 }

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/client/open.h"
+#include "cli/commands/backup_commands.h"
+#include "cli/commands/backup_request.h"
+#include "cli/commands/subcommand.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/model/zone.h"
+
+static const struct usage restore_usage = {
+    .line = "backup restore [OPTIONS] [REPOSITORY]",
+    .summary = "Restore a whole cluster onto this cluster's nodes: its state, images, volumes\n"
+               "and bind mounts. The plan is shown first. Each app starts once its data is in\n"
+               "place. After an interruption, run the same command again.",
+    .examples = "orlop backup restore --dry-run /mnt/backups\n"
+                "orlop backup restore --from 41 --node db1=new2 /mnt/backups",
+    .max = 1,
+    .dry_run = true};
+
+static void print_plan(const Orlop__BackupPlan *m) {
+    char time[ZONE_TEXT_MAX], age[RENDER_AGE_MAX];
+    if (m->resumes)
+        printf("The restore of backup %" PRIu64 " has already %s\n", m->backup,
+               m->n_steps ? "started. Remaining steps:" : "finished.");
+    else
+        printf("Plan for backup %" PRIu64 " of %s (%s):\n", m->backup,
+               zone_format(&(struct zone){0}, m->time_unix_ms / 1000, time),
+               render_age(m->time_unix_ms, age));
+    for (size_t i = 0; i < m->n_nodes; i++)
+        printf("  node %s -> %s\n", render_printable(m->nodes[i]->key),
+               render_printable(m->nodes[i]->value));
+    for (size_t i = 0; i < m->n_steps; i++) printf("  %s\n", render_printable(m->steps[i]));
+    for (size_t i = 0; i < m->n_warnings; i++)
+        printf("warning: %s\n", render_printable(m->warnings[i]));
+    fflush(stdout);
+}
+
+static int confirm_plan(void) {
+    auto_free char *line = NULL;
+    int r = prompt_line("Continue? [y/N] ", false, "--yes", &line);
+    if (r || *line == 'y' || *line == 'Y') return r;
+    return cli_fail(EXIT_FAILED, "nothing was changed");
+}
+
+static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, bool yes,
+                            struct arena *a) {
+    auto_client struct client *c = NULL;
+    void *answer;
+    int r = client_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q->base,
+                        &orlop__backup_plan__descriptor, a, &answer);
+    if (r) return r;
+    const Orlop__BackupPlan *plan = answer;
+    print_plan(plan);
+    if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
+    if (!yes && !plan->resumes && (r = confirm_plan())) return r;
+    q->backup = plan->backup;
+    q->resume = plan->resumes;
+    r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
+    if (!r)
+        puts("The data is restored; 'orlop app ls' shows the apps as they start.\n"
+             "Backups are paused. Once the old cluster is gone, resume with 'orlop backup setup'.");
+    return r;
+}
+
+int backup_restore(struct cli *cli, int argc, char **argv) {
+    Orlop__BackupRestoreRequest q = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
+    struct repository_options repository = {0};
+    auto_strv struct strv nodes = {0};
+    uint32_t number = 0;
+    bool force = false, yes = false;
+    const struct opt opts[] = {
+        REPOSITORY_OPTIONS(&repository),
+        {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to restore (default: the newest)"},
+        {0, "node", "OLD=NEW", OPT_LIST, &nodes,
+         "put the data of node OLD on node NEW (repeatable)"},
+        {0, "force", NULL, OPT_FLAG, &force,
+         "replace existing apps, volumes and bind-mounted host paths"},
+        {'y', "yes", NULL, OPT_FLAG, &yes, "do not ask for confirmation"},
+        {0}};
+    auto_args struct args args = {0};
+    int r = args_parse(cli, &restore_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    q.backup = number;
+    q.force = force;
+    q.nodes = subcommand_pairs(&nodes, &a);
+    q.n_nodes = nodes.n;
+    for (size_t i = 0; i < q.n_nodes; i++)
+        if (!*q.nodes[i]->key || !*q.nodes[i]->value)
+            return args_error(&restore_usage, "--node needs OLD=NEW");
+    r = backup_read_repository(&restore_usage, &repository, args.operands[0], &a, &q.repository);
+    return r ? r : plan_and_restore(cli, &q, yes, &a);
+}
