@@ -71,8 +71,8 @@ const struct cli_command cli_commands[] = {
     {"tenant", "manage tenants and their quotas", cmd_tenant},
     {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
     {"webhook", "send events to a URL", cmd_webhook},
-    {"backup", "save the cluster's state to a file, without volumes", cmd_backup},
-    {"restore", "restore the cluster's state from a backup", cmd_restore},
+    {"backup", "back up and restore the cluster, with its data", cmd_backup},
+    {"restore", "restore the cluster's state from a file", cmd_restore},
     {"recover", "recover from a permanent loss of quorum", cmd_recover},
     {"sim", "simulate placement and node failures", cmd_sim},
 

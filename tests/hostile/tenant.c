@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "backup.pb-c.h"
 #include "cli/client/client.h"
 #include "cli/client/context.h"
 #include "http.pb-c.h"
@@ -265,6 +266,15 @@ static const struct row {
     ROW_OF(PACK_METHOD, SNAPSHOT_ADOPT, snap_import_request),
     ROW_OF(PACK_METHOD, SNAPSHOT_COPY, snap_copy_request),
     ROW_OF(PACK_METHOD, NODE_PACK, pack_order),
+    ROW_OF(BACKUP_METHOD, BACKUP_SETUP, backup_setup_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_DISABLE, empty),
+    ROW_OF(BACKUP_METHOD, BACKUP_RUN, empty),
+    ROW_OF(BACKUP_METHOD, BACKUP_STATUS, empty),
+    ROW_OF(BACKUP_METHOD, BACKUP_LIST, backup_list_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_FETCH, backup_fetch_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_PLAN, backup_restore_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_RESTORE, backup_restore_request),
+    ROW_OF(BACKUP_METHOD, NODE_BACKUP, node_backup_request),
 };
 
 static const struct row *row_of(uint32_t method) {
@@ -332,5 +342,6 @@ int main(int argc, char **argv) {
            try_all(&orlop__images_method__descriptor, argc, argv) ||
            try_all(&orlop__problems_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
-           try_all(&orlop__pack_method__descriptor, argc, argv);
+           try_all(&orlop__pack_method__descriptor, argc, argv) ||
+           try_all(&orlop__backup_method__descriptor, argc, argv);
 }
