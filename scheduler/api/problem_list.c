@@ -26,11 +26,12 @@ static const Orlop__ServiceStatus *service_fact(struct describe *d, const struct
 }
 
 struct app_facts problem_list_facts(struct describe *d) {
-    return (struct app_facts){service_fact, describe_trouble, task_report_crash_loop, d};
+    return (struct app_facts){service_fact, describe_trouble, task_report_crash_loop, d, NULL};
 }
 
 static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
-    const struct app_facts facts = problem_list_facts(d);
+    struct app_facts facts = problem_list_facts(d);
+    facts.sched = s;
     d->sched = NULL;
     d->without_values = true;
     d->search_steps = 0; /* the result must not depend on the apps before this one */

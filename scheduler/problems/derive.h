@@ -51,6 +51,7 @@ struct scheduler_facts {
 };
 
 struct describe;
+struct sched;
 
 /* What `ps` and `up` report, so that the problem list cannot contradict them. NULL: out of memory. */
 struct app_facts {
@@ -58,6 +59,7 @@ struct app_facts {
     void (*trouble)(struct describe *d, const struct task *t, struct err *ret);
     bool (*crash_loops)(const struct task *t, int64_t now_ms);
     struct describe *ctx;
+    const struct sched *sched; /* for the in-memory data of features; may be NULL */
 };
 
 void problems_derive_schedulers(const struct problem_sink *to, const struct scheduler_facts *facts);

@@ -132,7 +132,7 @@ static int check_service(const struct subject *x) {
 
 /* The exit of a container from `docker run` or `orlop run` is a result for its caller. */
 bool problems_is_monitored(const struct service *svc) {
-    if (svc->oneoff || !rule_wanted(svc)) return false;
+    if (svc->oneoff || !rule_wanted(svc) || svc->app->spec->app->verification) return false;
     return !svc->app->spec->app->ports_at_run || rule_has_ports(svc);
 }
 

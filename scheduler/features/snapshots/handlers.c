@@ -6,6 +6,7 @@
 #include "api.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/write.h"
+#include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/create.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/clone.h"
@@ -16,6 +17,7 @@
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/state/names.h"
+#include "verify.h"
 
 /* The same for a request that is repeated, and never 0. */
 static uint64_t id_of_request(const Orlop__RequestId *id) {
@@ -197,6 +199,24 @@ void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCM
 void api__service_move(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ServiceMoveRequest *r = (const void *) req;
     begin_clone_or_move(s, stream, req, r->request, r->app);
+}
+
+void api__snapshot_verify(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SnapVerifyRequest *r = (const void *) req;
+    struct verify_order o = {.app = r->app, .timeout_s = r->timeout_s, .stream = stream};
+    struct err why = {0};
+    if (!r->backup) {
+        const Orlop__Snap *m = *r->snapshot ? find_snapshot(&s->state, r->app, r->snapshot, &why)
+                                            : verify_newest(&s->state, r->app, NULL);
+        if (m) o.app = m->app;
+        if (m) o.snapshot = m->name;
+        if (!m && !why.code)
+            err_say(&why, -ENOENT, "app %.64s has no snapshot", tenant_bare(r->app));
+    } else if (!backups_get(&s->state)) {
+        err_say(&why, -ENOENT, "backups are not set up; see `orlop backup setup`");
+    }
+    if (why.code || verify_begin(snapshots_of(s), &o, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
 }
 
 void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

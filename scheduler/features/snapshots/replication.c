@@ -34,6 +34,7 @@ struct snap_copy {
     struct bus_stream *client;
     bool asked; /* by a client, who hears of a failure */
     int64_t began_ms, not_before_ms, pause_ms;
+    struct err failure; /* of the last attempt */
 };
 
 static const struct bus_stream_ops nobody_listens = {0};
@@ -47,8 +48,11 @@ static bool is_to_store(const char *to) {
     return str_starts(to, SNAP_COPY_STORE);
 }
 
-static bool has_copy(const struct state *s, const Orlop__Snap *m, const char *to) {
-    return is_to_store(to) ? pb_list_has(m->copies, m->n_copies, to) : snap_is_on(s, m, to);
+const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to) {
+    char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
+    const struct snap_copy *c =
+        map_get(&x->copies, copy_name(tenant_beside(m->app, m->name, key), to, name));
+    return c && c->failure.code ? c->failure.text : NULL;
 }
 
 /* NULL: it is gone. */
@@ -79,7 +83,7 @@ static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
 static void end_copy(struct snap_copy *c, const struct err *why) {
     struct sched *s = c->x->sched;
     const Orlop__Snap *m = row_of_copy(c);
-    bool made = m && has_copy(&s->state, m, c->to);
+    bool made = m && snap_has_copy(&s->state, m, c->to);
     if (*c->node) snap_gc_release(c->x, c->node, c->key, !made || is_to_store(c->to));
     *c->node = 0;
     strv_fini(&c->trees);
@@ -93,6 +97,7 @@ static void end_copy(struct snap_copy *c, const struct err *why) {
         return;
     }
     tell_copy_failed(c, m, why);
+    c->failure = *why;
     c->pause_ms = backoff_next(c->pause_ms, COPY_AGAIN_MS, COPY_AGAIN_MAX_MS);
     c->not_before_ms = clock_mono_ms() + c->pause_ms;
 }
@@ -129,16 +134,29 @@ static void on_shipped(void *ctx, const struct node_call *call, const struct err
     if (why.code || note_copy(c, &why) < 0) end_copy(c, &why);
 }
 
-static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct arena *a,
-                       Orlop__Bucket *ret, struct err *why) {
-    const char *name = c->to + strlen(SNAP_COPY_STORE);
-    const struct stored_content *secret = secret_store_find(&c->x->sched->state, "", false, name);
-    char url[1024];
+static int read_bucket(const struct state *s, const char *to, struct arena *a, Orlop__Bucket *ret,
+                       struct err *why) {
+    const char *name = to + strlen(SNAP_COPY_STORE);
+    const struct stored_content *secret = secret_store_find(s, "", false, name);
     if (!secret)
         return err_say(why, -ENOENT, "no such secret: %s; create it with `orlop secret create`",
                        name);
     int r = snap_bucket_parse(a, secret->m->data.data, secret->m->data.len, ret, why);
-    if (r < 0) return err_wrap(why, r, "secret %s", name);
+    return r < 0 ? err_wrap(why, r, "secret %s", name) : 0;
+}
+
+int replication_check_target(const struct state *s, const char *to, struct err *why) {
+    Orlop__Bucket bucket;
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    if (is_to_store(to)) return read_bucket(s, to, &a, &bucket, why);
+    return state_node(s, to) ? 0 : err_say(why, -ENOENT, "no such node: %s", to);
+}
+
+static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct arena *a,
+                       Orlop__Bucket *ret, struct err *why) {
+    char url[1024];
+    int r = read_bucket(&c->x->sched->state, c->to, a, ret, why);
+    if (r < 0) return r;
     const struct tenant_id tenant = tenant_of(m->app);
     snprintf(url, sizeof url, "%s/%s%s%s.%016llx.snapshot", ret->url, tenant.name,
              tenant.set ? "/" : "", m->name, (unsigned long long) m->id);
@@ -245,7 +263,8 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
     struct err why = {0};
     copy_name(tenant_beside(m->app, m->name, key), to, name);
     struct snap_copy *c = map_get(&x->copies, name);
-    if (stream && has_copy(&x->sched->state, m, to) && import_answer(x->sched, stream, key, m->id))
+    if (stream && snap_has_copy(&x->sched->state, m, to) &&
+        import_answer(x->sched, stream, key, m->id))
         return;
     if (c && *c->node) {
         if (stream) bus_fail(stream, -EBUSY, "snapshot %s is already being copied there", m->name);
@@ -259,7 +278,8 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
                             .client = stream,
                             .asked = stream != NULL,
                             .began_ms = clock_mono_ms(),
-                            .pause_ms = c->pause_ms};
+                            .pause_ms = c->pause_ms,
+                            .failure = c->failure};
     snprintf(c->key, sizeof c->key, "%s", key);
     snprintf(c->to, sizeof c->to, "%s", to);
     if (stream) bus_stream_accept(stream, &ops, c);
@@ -280,7 +300,7 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
         if (m->n_services && !pb_list_has(m->services, m->n_services, app->services[i]->name))
             continue;
         for (size_t k = 0; k < p->n_copies && begun < room; k++) {
-            if (has_copy(&x->sched->state, m, p->copies[k])) continue;
+            if (snap_has_copy(&x->sched->state, m, p->copies[k])) continue;
             const struct snap_copy *c = map_get(
                 &x->copies, copy_name(tenant_beside(m->app, m->name, key), p->copies[k], name));
             if (c && (*c->node || clock_mono_ms() < c->not_before_ms)) continue;

@@ -15,6 +15,10 @@ enum { REPLICATION_AT_ONCE = 2, REPLICATION_TURN_MS = 600000, REPLICATION_LATER_
 /* TO: see snap_copy_is_target. STREAM gets a SnapInfo, and may cancel. */
 void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
                        struct bus_stream *stream);
+/* Why the latest automatic copy of M to TO has failed; NULL: none has. */
+const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to);
+/* Fails if the node or secret that TO names is missing or malformed. */
+must_use int replication_check_target(const struct state *s, const char *to, struct err *why);
 void replication_tick(struct snapshots *x,
                       int64_t mono_ms);    /* on the leader, once node states are known */
 void replication_end(struct snapshots *x); /* on losing leadership */

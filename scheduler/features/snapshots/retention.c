@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/schedule.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/snapshots/state/info.h"
 
 /* The app no longer has OLD's schedule, and SCHEDULE has replaced it for all of OLD's services. Otherwise
  * OLD is kept: it may be the last snapshot of a service that the new series does not cover. */
@@ -61,6 +61,16 @@ static void expire_by_age(const Orlop__Snap *const *series, size_t n,
     }
 }
 
+static void keep_last_copy(const struct state *s, const Orlop__Snap *const *series, size_t n,
+                           const char *to, Orlop__EntrySnapAdd *e) {
+    while (n && (!snap_has_copy(s, series[n - 1], to) || snap_was_taken_on(series[n - 1], to))) n--;
+    if (!n) return;
+    size_t kept = 0;
+    for (size_t i = 0; i < e->n_expired_ids; i++)
+        if (e->expired_ids[i] != series[n - 1]->id) e->expired_ids[kept++] = e->expired_ids[i];
+    e->n_expired_ids = kept;
+}
+
 int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy, int64_t elapsed_ms,
                      struct arena *a, Orlop__EntrySnapAdd *e) {
     auto_free const Orlop__Snap **series =
@@ -76,5 +86,9 @@ int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy,
     for (size_t i = 0; i < surplus; i++) e->expired_ids[i] = series[i]->id;
     e->n_expired_ids = surplus;
     if (policy->keep_ms) expire_by_age(series + surplus, n - surplus, policy, elapsed_ms, e);
+    for (size_t i = 0; i < e->manifest->n_services; i++) {
+        const Orlop__SnapshotPolicy *p = e->manifest->services[i]->snapshot;
+        for (size_t k = 0; p && k < p->n_copies; k++) keep_last_copy(s, series, n, p->copies[k], e);
+    }
     return 0;
 }

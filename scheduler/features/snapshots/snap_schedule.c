@@ -19,9 +19,32 @@ struct series {
     int64_t checked_s;    /* when next_s was computed */
     uint64_t last_id;     /* of the snapshot that was taken last */
     int64_t last_seen_ms; /* when this leader first saw that one; monotonic */
+    struct err failure;   /* the latest since last_id */
     unsigned tries;
     bool seen; /* by this tick */
 };
+
+enum { SERIES_KEY_MAX = TENANT_FULL_MAX + SCHEDULE_TEXT_MAX + 2 };
+
+static struct series *find_series(const struct snapshots *x, const char *app, const char *schedule,
+                                  char key[static SERIES_KEY_MAX]) {
+    snprintf(key, SERIES_KEY_MAX, "%s %s", app, schedule);
+    return map_get(&x->tried, key);
+}
+
+void snap_schedule_failed(struct snapshots *x, const char *app, const char *schedule,
+                          const struct err *why) {
+    char key[SERIES_KEY_MAX];
+    struct series *e = find_series(x, app, schedule, key);
+    if (e) e->failure = *why;
+}
+
+const char *snap_schedule_failure(const struct snapshots *x, const char *app, const char *schedule,
+                                  const Orlop__Snap *last) {
+    char key[SERIES_KEY_MAX];
+    const struct series *e = find_series(x, app, schedule, key);
+    return e && e->failure.code && e->last_id == (last ? last->id : 0) ? e->failure.text : NULL;
+}
 
 static const char *schedule_of(const Orlop__Service *def) {
     return def->snapshot ? def->snapshot->schedule : "";
@@ -70,6 +93,7 @@ static void look_at_series(struct snapshots *x, const struct app *a,
     const Orlop__Snap *last = last_of_series(&x->sched->state, a->name, policy->schedule);
     uint64_t last_id = last ? last->id : 0;
     if (!e->last_seen_ms || e->last_id != last_id) e->last_seen_ms = clock_mono_ms();
+    if (e->last_id != last_id) e->failure = (struct err){0};
     e->last_id = last_id;
     int64_t moment_s = schedule_last(&when, covered_until_s(a, last, now_s), now_s);
     e->checked_s = now_s;
@@ -97,12 +121,11 @@ static void look_if_due(struct snapshots *x, const struct app *a,
 }
 
 static void look_at_schedules(struct snapshots *x, const struct app *a) {
-    char key[TENANT_FULL_MAX + SCHEDULE_TEXT_MAX + 2];
+    char key[SERIES_KEY_MAX];
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
         if (!*schedule_of(def)) continue;
-        snprintf(key, sizeof key, "%s %s", a->name, schedule_of(def));
-        struct series *e = map_get(&x->tried, key);
+        struct series *e = find_series(x, a->name, schedule_of(def), key);
         if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
             sched_die("out of memory");
         if (!e->seen) look_if_due(x, a, def->snapshot, e, key);

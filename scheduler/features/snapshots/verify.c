@@ -1,0 +1,357 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "verify.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/model/schedule.h"
+#include "proto/model/state_version.h"
+#include "scheduler/api/describe.h"
+#include "scheduler/features/backups/fetch.h"
+#include "scheduler/features/backups/state/backups.h"
+#include "scheduler/features/jobs/state/cron.h"
+#include "scheduler/state/rules.h"
+#include "state/clone.h"
+#include "state/info.h"
+#include "state/pb_list.h"
+#include "state/swaps.h"
+
+#define VERIFY_PREFIX "orlop-verify-"
+enum {
+    VERIFY_NAME_LEN = sizeof VERIFY_PREFIX - 1 + 16,
+    VERIFY_RETRY_MS = 60000,
+    VERIFY_REMOVAL_MS = 60000
+};
+
+enum verify_step { VERIFY_FETCHING, VERIFY_RUNNING, VERIFY_REMOVING };
+
+struct verification {
+    struct snapshots *x;
+    struct arena arena;
+    char app[TENANT_FULL_MAX];
+    char clone[TENANT_FULL_MAX]; /* also the name of a snapshot fetched from a backup */
+    bool of_backup;
+    enum verify_step step;
+    bool pending; /* a callback will come */
+    uint8_t client[16];
+    uint64_t lead;
+    uint32_t timeout_s;
+    int64_t deadline_ms; /* monotonic; 0: the containers have not started */
+    struct bus_stream *stream;
+    Orlop__SnapVerifyAnswer answer;
+    struct err err;
+};
+
+static void fill_random(void *data, size_t len) {
+    ensure(getrandom(data, len, 0) == (ssize_t) len); /* so few bytes never come short */
+}
+
+static Orlop__RequestId new_request_id(uint8_t client[static 16]) {
+    Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
+    fill_random(client, 16);
+    id.client = (ProtobufCBinaryData){16, client};
+    id.number = 1;
+    return id;
+}
+
+static bool is_temporary(const Orlop__Snap *m) {
+    return m->imported && str_starts(m->name, VERIFY_PREFIX) && strlen(m->name) == VERIFY_NAME_LEN;
+}
+
+const Orlop__Snap *verify_newest(const struct state *s, const char *app, const char *service) {
+    const Orlop__Snap *m, *newest = NULL;
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (str_eq(m->app, app) && !m->slot && !is_temporary(m) &&
+            (!service || snap_covers(m, service)) &&
+            (!newest || m->moment_unix_ms >= newest->moment_unix_ms))
+            newest = m;
+    return newest;
+}
+
+/* --- the steps ------------------------------------------------------------------------------- */
+
+static void on_verify_fetched(void *ctx, const struct err *err) {
+    struct verification *v = ctx;
+    v->pending = false;
+    if (!v->err.code) v->err = *err;
+}
+
+static void on_verify_applied(void *ctx, int status, uint64_t idx) {
+    struct verification *v = ctx;
+    (void) idx;
+    v->pending = false;
+    if (status >= 0) return;
+    v->x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+    if (!v->err.code) err_say(&v->err, -EAGAIN, "the scheduler cannot accept changes now");
+}
+
+static void propose_for(struct verification *v, Orlop__Entry__WhatCase what, void *body) {
+    v->pending = true;
+    int r = sched_propose_one(v->x->sched, what, body, on_verify_applied, v);
+    if (r < 0) on_verify_applied(v, r, 0);
+}
+
+/* The clone has the services of the original, in their order, except for those that are left out. */
+static void list_left_out(struct verification *v, const Orlop__App *original,
+                          const Orlop__App *clone) {
+    for (size_t i = 0, k = 0; i < original->n_services; i++) {
+        if (k < clone->n_services && str_eq(clone->services[k]->name, original->services[i]->name))
+            k++;
+        else
+            PB_LIST_ADD_WORD(&v->arena, &v->answer, skipped, original->services[i]->name);
+    }
+}
+
+static void start_clone(struct verification *v) {
+    const struct state *s = &v->x->sched->state;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__RequestId id = new_request_id(v->client);
+    char key[TENANT_FULL_MAX];
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    const Orlop__Snap *m =
+        snaps_find(s, v->of_backup ? v->clone : tenant_beside(v->app, v->answer.snapshot, key));
+    if (!m) {
+        err_say(&v->err, -ENOENT, "there is no snapshot to verify");
+        return;
+    }
+    if (clone_plan_verification(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
+                                &v->err) < 0)
+        return;
+    list_left_out(v, snaps_manifest(s, m->manifest), begin.manifest);
+    begin.request = &id;
+    fill_random(&begin.swap->id, sizeof begin.swap->id);
+    begin.swap->id |= 1;
+    v->step = VERIFY_RUNNING;
+    propose_for(v, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin);
+}
+
+static void check_services(struct verification *v, const struct app *a) {
+    bool late = clock_mono_ms() > v->deadline_ms;
+    struct describe d;
+    void *value;
+    describe_init(&d, v->x->sched);
+    for (size_t i = 0; !v->err.code && map_next(&a->services, &i, NULL, &value);) {
+        const Orlop__ServiceStatus *st = describe_service(&d, value, false);
+        const struct task *t = swaps_placed(value, 1);
+        bool unhealthy = t && t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
+        if (st && (unhealthy || (st->failed && !st->blocked) || (late && !st->settled)))
+            err_say(&v->err, -EIO, "%s did not become healthy: %s", st->service, st->detail);
+    }
+    arena_fini(&d.arena);
+    if (late && !v->err.code)
+        err_say(&v->err, -EIO, "the app did not become healthy within %u s", v->timeout_s);
+}
+
+static void list_results(struct verification *v, const struct app *a) {
+    const char *name;
+    void *svc;
+    for (size_t i = 0; map_next(&a->services, &i, &name, &svc);) {
+        const struct list *tasks = &((const struct service *) svc)->tasks;
+        if (list_empty(tasks))
+            PB_LIST_ADD_WORD(&v->arena, &v->answer, skipped, name);
+        else if (list_entry(tasks->prev, struct task, service_link)->status.health ==
+                 ORLOP__HEALTH__HEALTH_HEALTHY)
+            PB_LIST_ADD_WORD(&v->arena, &v->answer, healthy, name);
+        else
+            PB_LIST_ADD_WORD(&v->arena, &v->answer, unchecked, name);
+    }
+    if (!v->answer.n_healthy && !v->answer.n_unchecked)
+        err_say(&v->err, -EIO, "no service has run");
+}
+
+/* True: the clone has run. A failure is left in V->err. */
+static bool watch_clone(struct verification *v) {
+    const struct state *s = &v->x->sched->state;
+    const Orlop__Swap *w = snaps_swap(s, v->clone);
+    const struct app *a = state_app(s, v->clone);
+    const struct client *refused = state_client(s, v->client);
+    if (!w || w->back || w->phase == ORLOP__SWAP__PHASE__FAILED) {
+        err_say(&v->err, -EIO, "cannot create the clone: %s",
+                w         ? w->text
+                : refused ? refused->err.text
+                          : "unknown error");
+        return false;
+    }
+    if (w->phase < ORLOP__SWAP__PHASE__STARTING) return false;
+    if (!v->deadline_ms)
+        v->deadline_ms = clock_mono_ms() + v->timeout_s * INT64_C(1000) + SWAPS_PROVEN_MS;
+    if (!a || a->removing)
+        err_say(&v->err, -ECANCELED, "the clone was removed");
+    else if (w->phase == ORLOP__SWAP__PHASE__DONE)
+        list_results(v, a);
+    else
+        check_services(v, a);
+    return w->phase == ORLOP__SWAP__PHASE__DONE;
+}
+
+/* An interruption says nothing about the data. */
+static void record_result(struct verification *v) {
+    Orlop__SnapVerification e = ORLOP__SNAP_VERIFICATION__INIT;
+    v->step = VERIFY_REMOVING;
+    v->deadline_ms = clock_mono_ms() + VERIFY_REMOVAL_MS;
+    str_make_printable(v->err.text, "");
+    log_info("snapshot.verify", "app=%s snapshot=%s error=\"%s\"", v->app, v->answer.snapshot,
+             v->err.text);
+    if (v->err.code == -ECANCELED || v->err.code == -EAGAIN || v->err.code == -EBUSY) {
+        if (v->err.code != -ECANCELED) v->x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+        return;
+    }
+    e.app = v->app;
+    e.snapshot = v->answer.snapshot;
+    if (v->err.code) e.error = v->err.text;
+    propose_for(v, ORLOP__ENTRY__WHAT_SNAP_VERIFIED, &e);
+}
+
+static void end_verification(struct verification *v) {
+    static const struct bus_stream_ops detached = {0};
+    if (v->stream) bus_stream_accept(v->stream, &detached, NULL);
+    if (v->stream && v->err.code)
+        bus_fail(v->stream, v->err.code, "%s", v->err.text);
+    else if (v->stream)
+        bus_respond_pb(v->stream, &v->answer.base);
+    map_del(&v->x->verifications, v->app);
+    arena_fini(&v->arena);
+    mem_free(v);
+}
+
+static void advance_verification(struct verification *v) {
+    const struct sched *s = v->x->sched;
+    if (v->pending) return;
+    if (!s->ready || s->started_idx + s->restores != v->lead) {
+        if (v->step != VERIFY_REMOVING) err_say(&v->err, -EAGAIN, "the leader has changed; retry");
+        end_verification(v);
+    } else if (v->step == VERIFY_REMOVING) {
+        bool gone = !state_app(&s->state, v->clone) && !snaps_find(&s->state, v->clone);
+        if (gone || clock_mono_ms() > v->deadline_ms) end_verification(v);
+    } else if (!v->err.code && v->step == VERIFY_FETCHING) {
+        start_clone(v);
+    } else if (v->err.code || watch_clone(v)) {
+        record_result(v);
+    }
+}
+
+static void on_verify_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct verification *v = ctx;
+    (void) stream;
+    (void) err;
+    v->stream = NULL;
+    if (!v->err.code) err_say(&v->err, -ECANCELED, "cancelled by the client");
+}
+
+int verify_begin(struct snapshots *x, const struct verify_order *o, struct err *why) {
+    static const struct bus_stream_ops ops = {.closed = on_verify_closed};
+    Orlop__BackupFetchRequest fetch = ORLOP__BACKUP_FETCH_REQUEST__INIT;
+    char name[VERIFY_NAME_LEN + 1], full[TENANT_FULL_MAX];
+    unsigned long long random;
+    if (x->sched->state.rules < RULES_PARTIAL_RESTORE)
+        return err_say(why, -ENOTSUP, "verification requires all schedulers to be upgraded");
+    if (map_get(&x->verifications, o->app))
+        return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
+    struct verification *v = mem_alloc(sizeof *v);
+    if (!v) return err_set(why, -ENOMEM, "verify");
+    *v = (struct verification){.x = x,
+                               .of_backup = !o->snapshot,
+                               .lead = x->sched->started_idx + x->sched->restores,
+                               .timeout_s = o->timeout_s ? o->timeout_s : VERIFY_TIMEOUT_S,
+                               .stream = o->stream,
+                               .answer = ORLOP__SNAP_VERIFY_ANSWER__INIT};
+    arena_init(&v->arena, PB_LIST_BUDGET_BYTES);
+    fill_random(&random, sizeof random);
+    snprintf(name, sizeof name, VERIFY_PREFIX "%016llx", random);
+    snprintf(v->app, sizeof v->app, "%s", o->app);
+    snprintf(v->clone, sizeof v->clone, "%s", tenant_beside(v->app, name, full));
+    if (o->snapshot) v->answer.snapshot = arena_strdup(&v->arena, o->snapshot);
+    if (!v->answer.snapshot || map_set(&x->verifications, v->app, v) < 0)
+        sched_die("out of memory");
+    if (o->stream) bus_stream_accept(o->stream, &ops, v);
+    fetch.app = v->app;
+    fetch.name = name;
+    v->pending =
+        v->of_backup && backup_fetch_start(x->sched, &fetch, on_verify_fetched, v, &v->err) == 0;
+    advance_verification(v);
+    return 0;
+}
+
+/* --- cleanup and schedules ------------------------------------------------------------------- */
+
+static bool is_under_test(const struct snapshots *x, const char *name) {
+    void *value;
+    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) {
+        const struct verification *v = value;
+        if (v->step != VERIFY_REMOVING && str_eq(tenant_bare(v->clone), name)) return true;
+    }
+    return false;
+}
+
+/* A proposal that fails is repeated by the next tick, here and below. */
+static void remove_clone(struct sched *s, const struct app *a) {
+    Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    uint8_t client[16];
+    Orlop__RequestId id = new_request_id(client);
+    if (swaps_check_removal(&s->state, a->name, NULL) < 0) return;
+    q.request = &id;
+    q.app = a->name;
+    q.volumes = q.leave_networks = true;
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_APP_REMOVE, &q, NULL, NULL);
+}
+
+static void remove_fetched(struct sched *s, const Orlop__Snap *m) {
+    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    struct tenant_id tenant = tenant_of(m->app);
+    uint8_t client[16];
+    Orlop__RequestId id = new_request_id(client);
+    q.request = &id;
+    q.tenant = tenant.name;
+    q.name = m->name;
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &q, NULL, NULL);
+}
+
+static bool is_verify_due(const struct app *a, const Orlop__SnapshotPolicy *p, int64_t now_s) {
+    struct schedule when;
+    if (!p || !*p->verify || schedule_parse(p->verify, p->zone, &when, NULL) < 0) return false;
+    const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
+    int64_t since_s = (last ? last->unix_ms : a->updated_ms) / 1000;
+    return since_s > now_s + CRON_CORRECTION_S || schedule_next(&when, since_s) <= now_s;
+}
+
+/* One at a time, because each runs a second copy of an app. */
+static void start_if_due(struct snapshots *x, const struct app *a) {
+    if (map_len(&x->verifications) || clock_mono_ms() < x->verify_after_ms) return;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        if (!is_verify_due(a, def->snapshot, sched_now_ms(x->sched) / 1000)) continue;
+        const Orlop__Snap *m = verify_newest(a->state, a->name, def->name);
+        struct verify_order o = {.app = a->name, .snapshot = m ? m->name : ""};
+        if (backups_app_time(a->state, a->name) && !def->snapshot->no_backup) o.snapshot = NULL;
+        if (verify_begin(x, &o, NULL) < 0) x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+        return;
+    }
+}
+
+void verify_tick(struct snapshots *x, bool may_plan) {
+    const struct state *s = &x->sched->state;
+    const Orlop__Snap *m;
+    void *value;
+    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) advance_verification(value);
+    if (!may_plan) return;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->removing) continue;
+        if (a->spec->app->verification && !is_under_test(x, tenant_bare(a->name)))
+            remove_clone(x->sched, a);
+        else if (a->spec->takes_snapshots && !a->owner.set)
+            start_if_due(x, a);
+    }
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (is_temporary(m) && !is_under_test(x, m->name)) remove_fetched(x->sched, m);
+}
+
+void verify_fini(struct snapshots *x) {
+    void *v;
+    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &v);) end_verification(v);
+    map_fini(&x->verifications);
+}
