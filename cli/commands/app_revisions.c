@@ -27,10 +27,12 @@ static const struct usage rollback_usage = {
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
                "differs in more than replica counts. With SERVICEs, roll back only those. Volume\n"
-               "data is unchanged unless --snapshot is given.",
+               "data is unchanged unless --snapshot or --backup is given.",
     .examples = "orlop app rollback shop\n"
                 "orlop app rollback shop api --to 3\n"
-                "orlop app rollback shop --snapshot before-upgrade",
+                "orlop app rollback shop --snapshot before-upgrade\n"
+                "orlop app rollback shop db --backup latest\n"
+                "orlop app rollback shop web --snapshot nightly --path /uploads/logo.png",
     .max = -1};
 
 /* REVISION 0: the newest. 0 or an exit code. */
@@ -152,17 +154,22 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
                     names->n ? names->operands[0] : "anything");
 }
 
-/* The first of NAMES is the app's, unless the app at hand has a service that is called so. */
-static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
+static bool is_service_here(struct cli *cli, struct client *c, const char *service,
                             struct arena *a) {
     struct compose_project *p = NULL;
-    if (!names->n || !app_changes_fetch(c, names->operands[0], 0, a)) return false;
     bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
     const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
     const Orlop__App *here = own ? app_changes_fetch(c, own, 0, a) : NULL;
-    return !here || !revisions_service(here, names->operands[0]);
+    return here && revisions_service(here, service);
+}
+
+/* The first of NAMES is the app's, unless the current app has a service of that name. */
+static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
+                            struct arena *a) {
+    return names->n && app_changes_fetch(c, names->operands[0], 0, a) &&
+           !is_service_here(cli, c, names->operands[0], a);
 }
 
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
@@ -225,6 +232,25 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     return r;
 }
 
+/* The app may have been removed. If an app and a service have the same name, it means the app, unless -p is given. */
+static int to_data(struct cli *cli, const struct args *args, struct app_snapshot *how) {
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    bool restores = how->snapshot || how->backup;
+    int r = client_open(cli, &c);
+    if (r) return r;
+    how->services = args->operands;
+    how->n_services = (size_t) args->n;
+    if (args->n && (!restores || !is_service_here(cli, c, args->operands[0], &a) ||
+                    (!cli->project.name && app_changes_fetch(c, args->operands[0], 0, &a)))) {
+        how->app = *how->services++;
+        how->n_services--;
+    }
+    if (how->path && how->n_services != 1)
+        return args_error(&rollback_usage, "--path needs exactly one SERVICE");
+    return app_snapshot_rollback(cli, c, how);
+}
+
 int app_rollback(struct cli *cli, int argc, char **argv) {
     struct app_snapshot how = {0};
     uint32_t to = 0;
@@ -233,6 +259,12 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         {0, "to", "REVISION", OPT_NUMBER, &to, "revision to roll back to"},
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
          "restore this snapshot's revision and data, replacing the current data"},
+        {0, "backup", "NUMBER", OPT_TEXT, &how.backup,
+         "the same from a cluster backup, or from the 'latest'"},
+        {0, "path", "PATH", OPT_TEXT, &how.path, "restore only this file or directory of SERVICE"},
+        {0, "binds", NULL, OPT_FLAG, &how.binds, "also overwrite bind-mounted host paths"},
+        {0, "dry-run", NULL, OPT_FLAG, &how.dry_run,
+         "only list the data that would be overwritten"},
         {0, "undo", NULL, OPT_FLAG, &how.undo,
          "if the restored app failed to start: bring back the previous data"},
         {0, "accept", NULL, OPT_FLAG, &how.accept,
@@ -243,18 +275,19 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    int with_files = (how.snapshot != NULL) + how.undo + how.accept;
-    how.app = args.operands[0];
-    if (!with_files)
-        r = to_revision(cli, args, to, how.detach, how.timeout_s);
-    else if (with_files > 1 || to)
-        r = args_error(&rollback_usage,
-                       "--to, --snapshot, --undo and --accept are mutually exclusive");
-    else if (args.n > 1)
-        r = args_error(&rollback_usage, "cannot restore individual services from a snapshot");
-    else if ((how.snapshot && !*how.snapshot) || (how.app && !*how.app))
-        r = args_error(&rollback_usage, "a name must not be empty");
-    else
-        r = app_snapshot_rollback(cli, &how);
-    return r;
+    int sources = (how.snapshot != NULL) + (how.backup != NULL),
+        with_files = sources + how.undo + how.accept;
+    if (!sources && (how.path || how.binds || how.dry_run))
+        return args_error(&rollback_usage,
+                          "--path, --binds and --dry-run need --snapshot or --backup");
+    if (!with_files) return to_revision(cli, args, to, how.detach, how.timeout_s);
+    if (with_files > 1 || to)
+        return args_error(&rollback_usage,
+                          "--to, --snapshot, --backup, --undo and --accept are mutually exclusive");
+    if (!sources && args.n > 1)
+        return args_error(&rollback_usage, "--undo and --accept apply to the whole app");
+    if ((how.snapshot && !*how.snapshot) || (how.path && !*how.path) ||
+        (args.n && !*args.operands[0]))
+        return args_error(&rollback_usage, "a name must not be empty");
+    return to_data(cli, &args, &how);
 }

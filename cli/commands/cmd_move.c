@@ -19,9 +19,10 @@ static const struct usage move_usage = {
 int cmd_move(struct cli *cli, int argc, char **argv) {
     Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
     uint32_t timeout_s = 0;
-    bool detach = false;
+    bool binds = false, detach = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
+        {0, "binds", NULL, OPT_FLAG, &binds, "copy its bind mounts to the same paths on NODE"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
         {0}};
@@ -36,6 +37,7 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (r) return r;
     q.app = app;
+    q.binds = binds;
     r = client_write(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base);
     if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
     return r;

@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_files.h"
+#include "snapshot_verify.h"
 #include "subcommand.h"
 
 static const struct usage create_usage = {
@@ -48,10 +49,12 @@ static void tell_of_snapshot(const Orlop__SnapInfo *m) {
 static int snapshot_create(struct cli *cli, int argc, char **argv) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
     const char *name = NULL;
-    bool memory = false;
+    bool memory = false, binds = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: the app name and the time)"},
+        {0, "binds", NULL, OPT_FLAG, &binds,
+         "include writable bind mounts below the project directory"},
         {0, "memory", NULL, OPT_FLAG, &memory,
          "include memory, so that processes resume after a rollback"},
         {0}};
@@ -68,6 +71,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     q.memory = memory;
+    q.binds = binds;
     if (app) q.app = app;
     if (name) q.name = need(arena_strdup(&a, name));
     r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
@@ -85,6 +89,21 @@ static json_t *show_memory(json_t *has, const struct field_of *of) {
     return json_string(json_is_true(has) ? "yes" : "no");
 }
 
+static json_t *show_copies(json_t *stores, const struct field_of *of) {
+    json_t *const missing = json_object_get(of->row, "missing_copies");
+    json_t *const lists[] = {json_object_get(of->row, "node_copies"), stores, missing};
+    struct buf text;
+    buf_init(&text, 4096);
+    for (size_t i = 0; i < array_len(lists); i++)
+        for (size_t k = 0; k < json_array_size(lists[i]); k++)
+            buf_printf(&text, "%s%s%s", text.len ? ", " : "",
+                       json_string_value(json_array_get(lists[i], k)),
+                       lists[i] == missing ? " (missing)" : "");
+    json_t *shown = json_string(text.len ? buf_str(&text) : "none");
+    buf_fini(&text);
+    return shown;
+}
+
 static const struct field snapshot_fields[] = {
     {"Name", "name", NULL, COLUMN, NULL},
     {"App", "app", NULL, COLUMN, NULL},
@@ -97,6 +116,7 @@ static const struct field snapshot_fields[] = {
     {"Memory", "memory", show_memory, COLUMN, NULL},
     {"Schedule", "schedule", NULL, COLUMN_NONE, NULL},
     {"State", "state", NULL, COLUMN, NULL},
+    {"Copies", "copies", show_copies, COLUMN, NULL},
     {0}};
 
 static int snapshot_ls(struct cli *cli, int argc, char **argv) {
@@ -144,6 +164,7 @@ static const struct cli_command verbs[] = {
     {"export", "export a snapshot to a file", snapshot_export},
     {"import", "import a snapshot from a file", snapshot_import},
     {"copy", "copy a snapshot to another node or to S3", snapshot_copy},
+    {"verify", "test that a snapshot restores", snapshot_verify},
     {0}};
 
 int cmd_snapshot(struct cli *cli, int argc, char **argv) {
