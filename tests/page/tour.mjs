@@ -159,6 +159,16 @@ async function markupStaysText() {
   expectComplaints(/status of 404/); // a question about it may have been on its way
 }
 
+async function backups() {
+  orlop("snapshot create --name before-upgrade shop");
+  await go(page, "backups");
+  await see(page, "This cluster has no backups");
+  await see(page.getByRole("row", { name: /before-upgrade/ }), "complete");
+  await examine(page, "backups");
+  await go(page, "volumes");
+  await see(page.getByRole("row", { name: /shop_data/ }), /^[\d.]+ (B|KiB)$/);
+}
+
 async function lists() {
   orlop("secret create password", "hunter2");
   for (const [place, text] of [
@@ -248,6 +258,7 @@ try {
   await terminalAndLogs();
   await markupStaysText();
   await lists();
+  await backups();
   await manyContainers();
   await drain();
   await viewer();

@@ -15,11 +15,13 @@ interface Methods {
   "app-life": [M.AppLifeRequest, M.AppLifeAnswer];
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
+  "backup-status": [M.Empty, M.BackupStatus];
   "content-list": [M.ContentListRequest, M.ContentListAnswer];
   "image-list": [M.Empty, M.ImageListAnswer];
   "job-run": [M.JobRunRequest, M.JobRunAnswer];
   "node-mode": [M.NodeModeRequest, M.WriteAnswer];
   "route-list": [M.RouteListRequest, M.RouteListAnswer];
+  "snapshot-list": [M.SnapListRequest, M.SnapListAnswer];
   "task-inspect": [M.TaskInspectRequest, M.TaskInspectAnswer];
   "tenant-list": [M.TenantListRequest, M.TenantListAnswer];
   "usage-history": [M.UsageHistoryRequest, M.UsageHistoryAnswer];

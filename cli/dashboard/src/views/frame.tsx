@@ -11,6 +11,7 @@ import { Actions } from "../parts/action";
 import { Empty, Failure } from "../parts/basics";
 import { App } from "./app";
 import { Apps } from "./apps";
+import { Backups } from "./backups";
 import { OneContainer } from "./container";
 import { Containers } from "./containers";
 import { Deploy, dropProject, forgetDraft } from "./deploy";
@@ -22,7 +23,14 @@ import { Images, Secrets, Volumes } from "./resources";
 import { isOffered, Sidebar } from "./sidebar";
 
 const PLAIN = new Map(
-  Object.entries({ events: Events, images: Images, volumes: Volumes, secrets: Secrets, deploy: Deploy }),
+  Object.entries({
+    events: Events,
+    images: Images,
+    volumes: Volumes,
+    backups: Backups,
+    secrets: Secrets,
+    deploy: Deploy,
+  }),
 );
 const AGES_MS = 20_000; // "5 min ago" goes on when nothing else happens
 

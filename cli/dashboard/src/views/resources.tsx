@@ -3,11 +3,13 @@
 
 import type { ContentInfo, ImageInfo, VolumeInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
+import { seesNodes } from "../link/session";
 import { ago, bytes } from "../model/format";
 import { Failure, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
 const EVERY_MS = 10_000;
+const SIZES_EVERY_MS = 300_000; // nodes walk every file for these
 
 const USE: Column<{ in_use: boolean }> = {
   name: "Status",
@@ -46,6 +48,18 @@ const VOLUMES: Column<VolumeInfo>[] = [
   { name: "Node", look: "wider", text: (v) => v.node || "this node" },
   CREATED,
 ];
+type SizedVolume = VolumeInfo & { measured?: number };
+const SIZED_VOLUMES: Column<SizedVolume>[] = [
+  ...VOLUMES.slice(0, -1),
+  {
+    name: "Size",
+    width: 7,
+    look: "right",
+    text: (v) => (v.measured === undefined ? "unknown" : bytes(v.measured)),
+    order: (v) => v.measured ?? -1,
+  },
+  CREATED,
+];
 const SECRETS: Column<ContentInfo>[] = [
   { name: "Name", text: (c) => c.name },
   { name: "Kind", width: 6, text: (c) => c.kind },
@@ -78,15 +92,21 @@ export function Images() {
   return <Store title="Images" error={error} rows={answer?.images} columns={IMAGES} keyOf={(i) => i.digest} />;
 }
 
+const volumeKey = (v: VolumeInfo) => `${v.node}/${v.name}`;
+
+/** Nodes measure neither a tenant's volumes nor those with driver options, which have no path. */
 export function Volumes() {
   const { answer, error } = useAnswer("volume-list", {}, EVERY_MS);
+  const sized = useAnswer("volume-list", { sizes: seesNodes() }, SIZES_EVERY_MS).answer;
+  const sizes = new Map(sized?.volumes.filter((v) => v.path).map((v) => [volumeKey(v), v.size_bytes]));
+  const rows = answer?.volumes.map((v): SizedVolume => ({ ...v, measured: sizes.get(volumeKey(v)) }));
   return (
     <Store
       title="Volumes"
       error={error}
-      rows={answer?.volumes}
-      columns={VOLUMES}
-      keyOf={(v) => `${v.node}/${v.name}`}
+      rows={rows}
+      columns={seesNodes() ? SIZED_VOLUMES : VOLUMES}
+      keyOf={volumeKey}
     />
   );
 }

@@ -19,6 +19,7 @@ const PLACES: [IconName, string][] = [
   ["events", "Events"],
   ["images", "Images"],
   ["volumes", "Volumes"],
+  ["backups", "Backups"],
   ["secrets", "Secrets"],
   ["deploy", "Deploy"],
   ["manual", "Manual"],
