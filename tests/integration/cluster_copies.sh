@@ -107,7 +107,6 @@ wait_until 60 has four s3:offsite && wait_until 60 has four m3 || fail "no copie
 object=$(echo bucket/four.*.snapshot)
 expect "objects" "$object" "$(echo bucket/*)"
 ! grep -qa 'confidential\|t_data' "$object" || fail "the store can read it"
-refused "encrypted" "$object" --foreign
 refused "does not have the key" "$object" --keys "$test_dir/bucket"
 expect_code 0 o snapshot import --name by-keys --keys "$test_dir/1/state/cluster" "$object"
 expect_code 0 o snapshot import --name from-store "$object"

@@ -88,7 +88,9 @@ print(sum("trusted.orlop.tenant" in os.listxattr(f) for f in glob.glob("images/b
 acme app rollback --accept >/dev/null 2>&1 # or it has run long enough already
 expect_code 0 acme down -t 0
 
-echo "a move under writes"
+echo "a move under writes, from a disk without room for a snapshot"
+disk 1 fallocate -l "$(($(disk 1 df -m --output=avail . | tail -n 1) - 120))M" filler || fail "fallocate"
+expect_match "no room" "the disk is too full" "$(orlop snapshot create 2>&1)"
 tally_start
 expect_code 0 orlop node cordon m1
 expect_code 0 orlop move tally m2
@@ -100,6 +102,7 @@ expect "its files" "original $id $sum" "$(orlop exec -T tally cat /own /etc/mach
 expect "what had done its work" ran "$(orlop exec -T tally cat /data/once)"
 expect "both have its image" "" "$(orlop why tally | grep alone)"
 expect_code 0 orlop node activate m1
+disk 1 rm filler
 
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
