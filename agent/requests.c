@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/backup/jobs.h"
 #include "agent/core/pending_call.h"
@@ -71,6 +72,9 @@ static void run(void *ctx) {
         snprintf(path, sizeof path, "%s/%s/_data", q->dir, q->list[i].name);
         fs_diff_scan(path, &found);
         q->list[i].bytes = found.bytes;
+        struct stat disk; /* of a micro-VM */
+        snprintf(path, sizeof path, "%s/%s/disk", q->dir, q->list[i].name);
+        if (lstat(path, &disk) == 0) q->list[i].bytes += (uint64_t) disk.st_blocks * 512;
     }
 }
 

@@ -119,10 +119,10 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
     if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
     why_printf(w,
-               "%s: waiting for that node. If its disk is lost, `orlop app rollback "
+               "%s: waiting for that node. If its disk is lost, `orlop app rollback %s "
                "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
                "--force %s` starts with an empty volume",
-               name, t->node->name);
+               name, t->service->name, t->node->name);
 }
 
 static void explain_suspended(struct why *w, const struct task *t, const char *name) {

@@ -254,6 +254,8 @@ static const struct row {
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_LIST, snap_list_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_REMOVE, snap_remove_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_ROLLBACK, snap_rollback_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_ROLLBACK_PLAN, snap_rollback_request),
+    ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_VERIFY, snap_verify_request),
     ROW_OF(SNAPSHOT_METHOD, SWAP_STATUS, swap_status_request),
     ROW_OF(SNAPSHOT_METHOD, APP_CLONE, app_clone_request),
     ROW_OF(SNAPSHOT_METHOD, SERVICE_MOVE, service_move_request),
