@@ -54,7 +54,7 @@ static const struct usage rm_usage = {
 
 struct wish {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate, *cpuset, *userns; /* NULL: as it is */
+        *bandwidth, *disk_rate, *cpuset, *app, *userns; /* NULL: as it is */
     struct strv hosts, egress_rules;
     char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
     bool untrusted;
@@ -101,6 +101,8 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
         t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
     if (w->userns && !*w->userns) return args_error(u, "--userns must be auto or host");
     if (w->userns) t->userns = (char *) (uintptr_t) w->userns;
+    if (w->app && !*w->app) return args_error(u, "--app needs a name or '*'");
+    if (w->app) t->app = (char *) (uintptr_t) (str_eq(w->app, "*") ? "" : w->app);
     if (w->cpuset && !*w->cpuset) return args_error(u, "--cpuset needs a list (0-2,5) or 'all'");
     if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
@@ -152,8 +154,8 @@ static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
 }
 
 static int check_supported(struct client *c, const struct wish *w) {
-    int r = 0;
-    if (w->untrusted || *w->egress)
+    int r = w->app ? client_require_state_version(c, RULES_LEADER_ADMITS, "--app") : 0;
+    if (!r && (w->untrusted || *w->egress))
         r = client_require_state_version(c, RULES_EGRESS, "egress policies");
     if (!r && w->userns && str_eq(w->userns, "auto"))
         r = client_require_state_version(c, RULES_USERNS, "user namespaces");
@@ -199,7 +201,7 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
 static bool is_empty(const struct wish *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
-           !w->cpuset && !w->hosts.n && !w->egress_rules.n && !w->userns;
+           !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
@@ -214,6 +216,7 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
          "microvm (default if nodes support it), container or any"},
         {0, "userns", "MODE", OPT_TEXT, &w.userns,
          "auto: containers get user namespaces (default if all nodes support it); or host"},
+        {0, "app", "NAME", OPT_TEXT, &w.app, "the only app that it can deploy, or '*' for any"},
         {0, "cpus", "N", OPT_TEXT, &w.cpus, "total of container CPU limits"},
         {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
          "CPUs that new containers can use on each node: 0-2,5, or all"},

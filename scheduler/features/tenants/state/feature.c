@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers tenants with the state machine. */
+#include <errno.h>
+
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
 #include "tenants.h"
@@ -22,6 +24,9 @@ static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase wha
                                const void *request, struct err *why) {
     const Orlop__TenantSetRequest *set = request;
     if (what != ORLOP__ENTRY__WHAT_TENANT_SET || !set->wanted) return 0;
+    if (*set->wanted->app && s->rules < RULES_LEADER_ADMITS)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler supports --app yet: upgrade them all first");
     int r = untrusted_admit_tenant(s, set->wanted, why);
     if (!r) r = compat_admit_tenant(s, set, why);
     return r ? r : tenant_userns_admit(s, set, why);

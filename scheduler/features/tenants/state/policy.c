@@ -159,9 +159,16 @@ static int complete_spec(const struct state *s, struct spec *p) {
     return e ? e : quota_disk_limit(s, p);
 }
 
+static int admit_app(const struct state *s, const Orlop__App *app, struct err *why) {
+    const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
+    if (t && *t->app && !str_eq(t->app, app->name))
+        return err_say(why, -EPERM, "tenant %s can only deploy the app %s", t->name, t->app);
+    return admit_subnets(s, app, why);
+}
+
 const struct state_policy state_policy = {
     .admit_request = admit_request,
-    .admit_app = admit_subnets,
+    .admit_app = admit_app,
     .check_quota = quota_check,
     .check_oneoff = quota_check_run,
     .check_isolation = check_isolations,

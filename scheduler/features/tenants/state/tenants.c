@@ -23,7 +23,7 @@
 struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
     char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
-    char egress[EGRESS_POLICY_MAX];
+    char egress[EGRESS_POLICY_MAX], app[CHECK_NAME_MAX + 1];
     char *hosts[]; /* and behind them their texts */
 };
 
@@ -119,6 +119,8 @@ static int check(const Orlop__Tenant *m, struct err *why) {
     if (*m->isolation && !str_eq(m->isolation, "container") && !str_eq(m->isolation, "microvm"))
         return err_say(why, -EINVAL, "isolation \"%.40s\" is not microvm, container or any",
                        m->isolation);
+    if (*m->app && !check_is_app_name(m->app))
+        return err_say(why, -EINVAL, "invalid app name \"%.80s\"", m->app);
     if (*m->cpuset &&
         (strlen(m->cpuset) >= VALUE_CPUSET_MAX || !value_cpuset_is_within(m->cpuset, m->cpuset)))
         return err_say(why, -EINVAL, "invalid cpuset \"%.40s\": use a list such as 0-2,5, or all",
@@ -155,6 +157,7 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     snprintf(t->name, sizeof t->name, "%s", m->name);
     snprintf(t->isolation, sizeof t->isolation, "%s", m->isolation);
     snprintf(t->cpuset, sizeof t->cpuset, "%s", m->cpuset);
+    snprintf(t->app, sizeof t->app, "%s", m->app);
     snprintf(t->egress, sizeof t->egress, "%s", m->egress);
     t->m = *m;
     t->m.base = fresh.base;
@@ -162,6 +165,7 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     t->m.userns = tenant_userns_intern(m->userns);
     t->m.isolation = t->isolation;
     t->m.cpuset = t->cpuset;
+    t->m.app = t->app;
     t->m.egress = t->egress;
     t->m.hosts = t->hosts;
     r = map_set(&s->tenants, t->name, t);
