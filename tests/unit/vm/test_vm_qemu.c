@@ -20,6 +20,7 @@ static char *words(bool emulated) {
     const struct vmm_ends ends = {.control = 4, .monitor = 5, .console = 6, .memory = -1};
     struct strv all = {0};
     o.cpus = 1;
+    o.disk_rate_bytes = 4096;
     o.memory_bytes = 256 << 20;
     o.emulated = emulated;
     o.disks = disks;
@@ -83,12 +84,21 @@ static void test_an_unrequested_stop_is_a_failure(void **state) {
     assert_int_equal(event(&m, "STOP", &err), 0);
 }
 
+/* tests/integration/vm_disks.sh measures the effect. */
+static void test_disks_share_one_rate_limit(void **state) {
+    (void) state;
+    auto_free char *text = words(false);
+    assert_non_null(
+        strstr(text, ".group=disks,throttling.bps-read=4096,throttling.bps-write=4096,"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_emulated_machine_has_a_timer_to_measure_by),
         cmocka_unit_test(test_with_kvm_a_machine_has_next_to_nothing),
         cmocka_unit_test(test_kvm_guest_has_an_rtc_and_no_nested_virtualization),
         cmocka_unit_test(test_an_unrequested_stop_is_a_failure),
+        cmocka_unit_test(test_disks_share_one_rate_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
