@@ -2,13 +2,8 @@
 # A privileged micro-VM with read-only bind mounts: root of the guest gains nothing on the node, and cannot change the
 # sources. Also `doctor --microvm` without a kernel, and the reservation of a large guest.
 # shellcheck disable=SC2016 # the guest's shell expands those
-ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-5}
-# shellcheck source=tests/lib/node.sh
-. "$(dirname "$0")/../lib/node.sh"
-[ -x /usr/bin/qemu-system-x86_64 ] || { echo "SKIP: there is no qemu-system-x86_64"; exit 77; }
-ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || { echo "SKIP: there is no kernel for guests"; exit 77; }
-export ORLOP_MICROVM_KERNEL COMPOSE_PROJECT_NAME=t
-cd "$test_dir" || exit 1
+# shellcheck source=tests/lib/microvm_node.sh
+. "$(dirname "$0")/../lib/microvm_node.sh"
 
 ORLOP_MICROVM_KERNEL=/nowhere/vmlinuz expect_code 1 orlop doctor --microvm
 expect_match "doctor" '^lacks +microvm .*/nowhere/vmlinuz' "$out"
@@ -26,8 +21,6 @@ refused() { # KEYS MESSAGE
     orlop down >/dev/null 2>&1
 }
 vm() { orlop exec -T vm sh -c "$1"; }
-expect_code 0 orlop dev --detach --microvm-emulation
-import busybox
 
 refused 'volumes: ["./app.conf:/a"]' 'cannot write to a bind mount'
 refused 'volumes: ["./fifo:/a:ro"]' 'fifo into the micro-VM: it is not a regular file or a directory'
@@ -42,7 +35,7 @@ expect_code 1 vm 'mount -o remount,rw /site; touch /site/new'
 
 vm 'touch /tmp/running; exec sleep inf' >/dev/null 2>&1 &
 wait_until 60 vm 'test -e /tmp/running' || fail "exec"
-confinement() { for pid in $(node_processes); do grep -E '^(CapPrm|NoNewPrivs|Seccomp):' "/proc/$pid/status"; done | sort -u | xargs; }
+confinement() { for pid in $(pids_of orlop-vm) $(pids_of qemu); do grep -E '^(CapPrm|NoNewPrivs|Seccomp):' "/proc/$pid/status"; done | sort -u | xargs; }
 expect "the jail's processes" "CapPrm: 0000000000000000 NoNewPrivs: 1 Seccomp: 2" "$(confinement 2>/dev/null)"
 for list in $(node_cgroups -name devices.list); do # cgroup v1
     [ -z "$(cat "${list%/*}/cgroup.procs")" ] || expect "the jail's device rules" "" "$(grep '^a' "$list")"

@@ -135,6 +135,26 @@ step_tenant() {
     expect_match "a new tenant gets micro-VMs" '^kvm-clock$' "$out"
 }
 
+step_suspend() {
+    cat >idle.yaml <<'YAML'
+name: idle
+services:
+  a:
+    image: busybox
+    isolation: microvm
+    mem_limit: 160m
+    init: true
+    command: httpd -f -h /etc
+    ports: ["8081:80"]
+    x-orlop: {suspend_after: 1s}
+YAML
+    ok orlop -f idle.yaml up --wait
+    is_suspended() { ! pgrep ^qemu; }
+    wait_until 60 is_suspended || fail "not suspended: $(orlop -f idle.yaml why)"
+    expect "a request resumes it" idle-a-1 "$(curl -fsS http://127.0.0.1:8081/hostname)"
+    ok orlop -f idle.yaml down
+}
+
 step_stop() { ok orlop dev --stop; }
 
 step_doctor() {
@@ -165,10 +185,10 @@ step_other_node() {
     from=$(node_of_vm)
     [ "$from" = node1 ] && to=node2 || to=node1
     ok orlop move vm $to
+    ok orlop node drain "$from" # otherwise the rollback returns there
     ok orlop app rollback --snapshot m
     expect_match "rollback" 'resumed from saved memory' "$out"
     expect "its node and memory" "$to kept" "$(node_of_vm) $(vm 1 'cat /dev/shm/x')"
-    ok orlop dev --stop
 }
 
 "step_$1" "${@:2}"
