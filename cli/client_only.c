@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Takes the place of cli/node and cli/build with ORLOP_CLIENT_ONLY: their commands are refused, and this host has no
  * migrations, build cache or test cluster. */
-#include "cli/build/build.h"
 #include "cli/core/args.h"
 #include "cli/core/local_node.h"
+#include "cli/operations/build/local.h"
 
 #define UNAVAILABLE "not available in this client-only build of Orlop"
 #define USE_NODE "run the command on a Linux host with the full installation"
@@ -21,23 +21,25 @@ static int refuse(struct cli *cli, const char *command, int argc, char **argv) {
         return refuse(cli, #name, argc, argv);                                                     \
     }
 
-NODE_COMMAND(build)
 NODE_COMMAND(dev)
 NODE_COMMAND(doctor)
 NODE_COMMAND(init)
 NODE_COMMAND(join)
 NODE_COMMAND(migrate)
 
-int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,
-                  const struct build_options *o) {
-    (void) cli;
-    (void) c;
-    (void) p;
-    (void) o;
-    return cli_fail(EXIT_FAILED,
-                    "cannot build the image of %s: builds are " UNAVAILABLE
-                    "; push the image to a registry and use --no-build, or " USE_NODE,
-                    service);
+bool build_local_possible(void) {
+    return false;
+}
+
+int build_local(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
+                bool print_digest) {
+    (void) cli, (void) c, (void) what, (void) quiet, (void) print_digest;
+    return cli_fail(EXIT_FAILED, "Buildah is " UNAVAILABLE "; " USE_NODE);
+}
+
+int build_helper_main(struct cli *cli, int argc, char **argv) {
+    (void) cli, (void) argc, (void) argv;
+    return -1;
 }
 
 int local_node_exec(const char *program, char *const argv[]) {

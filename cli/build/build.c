@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "build.h"
+#include "cli/operations/build/local.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,9 +16,11 @@
 #include "build_internal.h"
 #include "build_net.h"
 #include "build_sandbox.h"
+#include "builder.h"
 #include "cli/images/files.h"
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
+#include "cli/operations/build/spec.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
@@ -208,7 +210,13 @@ int build__add_image(struct build *b, const char *name) {
     if (image_name_parse(name, &full, hex, &err) < 0)
         return cli_fail(EXIT_MANIFEST, "%s: %s", b->what->image, err.text);
     const Orlop__ImageInfo *m = NULL;
-    int r = b->what->pull ? 0 : find_image(b, full, hex, &m);
+    int r = 0;
+    if (b->peer) {
+        r = b->peer->fetch_image(b->peer->ctx, name, &b->arena, &m);
+        if (!r) r = list_images(b);
+    } else if (!b->what->pull) {
+        r = find_image(b, full, hex, &m);
+    }
     if (r) return r;
     if (!m) {
         const struct image_pull pull = {.name = name, .quiet = b->quiet};
@@ -293,18 +301,6 @@ static int put_inlined(struct build *b, const struct dockerfile *d, struct err *
     return r;
 }
 
-/* Where the Dockerfile is: mem_free. Docker looks for one in small letters, too. */
-static char *dockerfile_path(const struct compose_build *w) {
-    const char *name = w->dockerfile ? w->dockerfile : "Dockerfile";
-    char *path =
-        *name == '/' ? need(mem_strdup(name)) : need(mem_printf("%s/%s", w->context, name));
-    char *small = need(mem_printf("%s/dockerfile", w->context));
-    bool take_small =
-        str_eq(name, "Dockerfile") && access(path, F_OK) < 0 && access(small, F_OK) == 0;
-    mem_free(take_small ? path : small);
-    return take_small ? small : path;
-}
-
 static int translate(struct build *b, const char *path, struct dockerfile *ret, struct err *err) {
     auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
@@ -327,7 +323,7 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
 /* -ECANCELED: the reason has been printed. */
 static int write_dockerfile(struct build *b, struct strv *ret_bases, struct err *err) {
     struct dockerfile d = {0};
-    auto_free char *path = dockerfile_path(b->what);
+    auto_free char *path = build_dockerfile_path(b->what);
     int r = build__open_views(b, path, err);
     if (r == 0) r = translate(b, path, &d, err);
     if (r < 0) return r;
@@ -374,7 +370,7 @@ static int take_out(struct build *b, const struct strv *names) {
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
     if (build_result_finish(&b->base, b->images, out, names, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    return image_import_run(b->client, out, NULL, b->says);
+    return image_import_quietly(b->client, out, NULL, b->ret_digest);
 }
 
 /* The cache builds on layers of images that were removed: it is of no use any more. */
@@ -405,8 +401,10 @@ static int run(struct build *b, const struct strv *names) {
     int r = list_images(b);
     if (r) return r;
     if (open_place(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
-        build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0 ||
-        (r = write_dockerfile(b, &bases, &err)) < 0)
+        build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
+    if (!r && (r = write_dockerfile(b, &bases, &err)) < 0)
         r = r == -ECANCELED ? EXIT_FAILED
                             : cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (!r) r = give_images(b, &bases);
@@ -415,14 +413,15 @@ static int run(struct build *b, const struct strv *names) {
     return r ? r : take_out(b, names);
 }
 
-static int build_image(struct cli *cli, struct client *c, const struct compose_build *what,
-                       bool quiet, enum import_print says) {
+int build__image(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
+                 const struct build_peer *peer, char ret_digest[static IMPORT_DIGEST_MAX]) {
     static struct build b; /* not for the stack */
     b = (struct build){.cli = cli,
                        .client = c,
                        .what = what,
                        .quiet = quiet,
-                       .says = says,
+                       .peer = peer,
+                       .ret_digest = ret_digest,
                        .lock = -1,
                        .piped = -1};
     if (program_in_path("buildah", b.program) < 0)
@@ -430,14 +429,13 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
                         "%s is built by Buildah, which is not installed: install the packages "
                         "buildah, crun and slirp4netns",
                         what->image);
-    if (geteuid() != 0) return cli_fail(EXIT_NOT_PERMITTED, "building images needs root");
     int r = cli_paths(cli);
     if (r) return r;
     make_names(&b);
     arena_init(&b.arena, CLIENT_ARENA_MAX);
     struct strv names = {0};
     r = full_names(&b, &names);
-    if (!r && !quiet) fprintf(stderr, "%s: building\n", what->image);
+    if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run(&b, &names);
     build_base_close(&b.base);
     struct strv *const lists[] = {&b.named,   &b.given, &b.digests, &b.ignored,
@@ -448,68 +446,26 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
     if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* else the next build does */
     fd_close(&b.lock);
     fd_close(&b.piped);
+    return r;
+}
+
+bool build_local_possible(void) {
+    return geteuid() == 0;
+}
+
+int build_local(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
+                bool print_digest) {
+    static char digest[IMPORT_DIGEST_MAX];
+    int r = build__image(cli, c, what, quiet, NULL, digest);
+    if (!r && print_digest) puts(digest);
     if (!r && !quiet) fprintf(stderr, "%s: built\n", what->image);
     return r;
 }
 
-/* ---- of a Compose file ---- */
-
-/* What `--build-arg` says goes before the file. */
-static char **merge_args(char **file, const struct strv *more, struct arena *a) {
-    size_t n = 0, m = 0;
-    while (file && file[n]) n++;
-    char **all = need(arena_alloc(a, (n + (more ? more->n : 0) + 1) * sizeof *all));
-    for (size_t i = 0; i < n; i++) {
-        size_t len = strcspn(file[i], "="), k = 0;
-        while (more && k < more->n &&
-               !(strncmp(more->v[k], file[i], len) == 0 && strchr("=", more->v[k][len])))
-            k++;
-        if (!more || k == more->n) all[m++] = file[i];
-    }
-    for (size_t i = 0; more && i < more->n; i++) {
-        bool whole = strchr(more->v[i], '=') != NULL;
-        const char *value = whole ? "" : getenv(more->v[i]);
-        auto_free char *text =
-            need(mem_printf("%s%s%s", more->v[i], whole ? "" : "=", value ? value : ""));
-        if (value) all[m++] = need(arena_strdup(a, text));
-    }
-    return all;
-}
-
-static int build_one(struct cli *cli, struct client *c, const struct compose_build *b,
-                     const struct build_options *o, enum import_print says) {
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    struct compose_build one = *b;
-    one.no_cache |= o->no_cache;
-    one.pull |= o->pull;
-    one.args = merge_args(b->args, o->args, &a);
-    return build_image(cli, c, &one, o->quiet, says);
-}
-
-/* "service:X" means that X's image is built first. */
-static int build_needed(struct cli *cli, struct client *c, struct compose_project *p,
-                        const struct compose_build *b, const struct build_options *o) {
-    int r = 0;
-    for (size_t i = 0; !r && b->services && b->services[i]; i++)
-        r = build_service(cli, c, p, b->services[i], o);
-    return r;
-}
-
-int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,
-                  const struct build_options *o) {
-    const struct compose_build *b;
-    if (strv_has(o->done, service)) return 0;
-    ensure(strv_add(o->done, service) ==
-           0); /* before it is: two that need each other come to an end */
-    int r = compose_build_of(p, service, &b);
-    compose_print_issues(p, stderr);
-    if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
-    r = build_needed(cli, c, p, b, o);
-    if (r) return r;
-    return build_one(cli, c, b, o, IMPORT_PRINT_NOTHING);
-}
-
-int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
-               const struct build_options *o) {
-    return build_one(cli, c, b, o, IMPORT_PRINT_DIGEST);
+int build_helper_main(struct cli *cli, int argc, char **argv) {
+    if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_FLAG))
+        return build_sandbox_main(argc - 2, argv + 2);
+    if (argc > 2 && str_eq(argv[1], STEP_FLAG)) return step_main(argc - 2, argv + 2);
+    if (argc == 4 && str_eq(argv[1], "--as-builder")) return builder_main(cli, argv[2], argv[3]);
+    return -1;
 }

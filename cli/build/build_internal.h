@@ -4,18 +4,27 @@
 #define ORLOP_CLI_BUILD_BUILD_INTERNAL_H
 
 #include "base.h"
-#include "build.h"
 #include "buildah.h"
 #include "cli/images/image_import.h"
+#include "cli/operations/build/local.h"
 #include "dockerfile.h"
 #include "proto/platform/program.h"
+
+/* What a builder for a remote client (builder.h) supplies. The callbacks return an exit code, and print any error. */
+struct build_peer {
+    int (*fetch_contexts)(void *ctx); /* called while the build cache is locked against removal */
+    /* Makes sure that the base image NAME is in this node's store. */
+    int (*fetch_image)(void *ctx, const char *name, struct arena *a, const Orlop__ImageInfo **ret);
+    void *ctx;
+};
 
 struct build {
     struct cli *cli;
     struct client *client;
     const struct compose_build *what; /* the `build` section */
     bool quiet;
-    enum import_print says; /* what the final import prints */
+    const struct build_peer *peer; /* NULL: the user is on this node */
+    char *ret_digest;
     char program[PROGRAM_PATH_MAX];
     char store[PATHS_FULL_MAX]; /* STATE/build */
     char dir[PATHS_FULL_MAX];   /* this build's directory */
@@ -37,6 +46,11 @@ struct build {
     char *seen;          /* path of the filtered context */
     bool open_source;    /* an image can influence an ADD source */
 };
+
+/* Returns an exit code, and prints any error. PEER may be NULL. */
+must_use int build__image(struct cli *cli, struct client *c, const struct compose_build *what,
+                          bool quiet, const struct build_peer *peer,
+                          char ret_digest[static IMPORT_DIGEST_MAX]);
 
 /* These two return an exit code, and print any error. */
 must_use int build__add_image(struct build *b, const char *name); /* makes FROM NAME resolve */

@@ -33,7 +33,8 @@ static int add_folder(struct build *b, const char *name, const struct view *v, c
 /* The context, and what `additional_contexts` has of folders: they may have a .dockerignore, too. */
 int build__open_views(struct build *b, const char *dockerfile, struct err *err) {
     char **contexts = b->what->contexts;
-    int r = ignore_read(b->what->context, dockerfile, &b->ignored, err);
+    /* A remote client has filtered the context already. */
+    int r = b->peer ? 0 : ignore_read(b->what->context, dockerfile, &b->ignored, err);
     const struct view whole = context_of(b);
     if (r == 0) r = add_folder(b, DOCKERFILE_CONTEXT, &whole, &b->seen, err);
     b->places.context = b->seen;
@@ -173,5 +174,5 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .is_dir = is_dir,
                                    .show = show_part,
                                    .ctx = b};
-    (void) compose_builds_for("", &ret->architecture);
+    ret->architecture = compose_host_arch();
 }

@@ -26,35 +26,18 @@ struct head {
 
 /* ---- outside ---- */
 
-static struct taken {
-    struct taken *next;
-    char *path, *data;
-    size_t size;
-} * taken;
-
-static int take(const char *path, const struct taken **ret) {
-    for (*ret = taken; *ret; *ret = (*ret)->next)
-        if (str_eq((*ret)->path, path)) return 0;
-    struct taken one = {.next = taken};
-    int r = fd_read_file(AT_FDCWD, path, PIPED_SECRET_MAX, &one.data, &one.size);
-    if (r < 0) return r;
-    one.path = need(mem_strdup(path));
-    *ret = taken = need(mem_alloc(sizeof one));
-    *taken = one;
-    return 0;
-}
-
 int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAME + 1]) {
     unsigned char random[PIPED_SECRET_NAME / 2];
-    const struct taken *one;
-    int r = take(path, &one);
+    const char *data;
+    size_t size;
+    int r = files_read_secret(path, &data, &size);
     if (r < 0) return r;
     ensure(getrandom(random, sizeof random, 0) == (ssize_t) sizeof random);
     for (size_t i = 0; i < sizeof random; i++) snprintf(ret + 2 * i, 3, "%02x", random[i]);
-    struct head h = {.size = one->size};
+    struct head h = {.size = size};
     memcpy(h.name, ret, PIPED_SECRET_NAME);
     r = fd_write_all(all, &h, sizeof h);
-    return r < 0 ? r : fd_write_all(all, one->data, one->size);
+    return r < 0 ? r : fd_write_all(all, data, size);
 }
 
 /* ---- in the room ---- */

@@ -14,6 +14,7 @@
 #include "cli/core/project.h"
 #include "cli/operations/containers/oneoff.h"
 #include "cli/operations/up/app_images.h"
+#include "cli/operations/up/client_binds.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/output/console.h"
 #include "cli/output/render.h"
@@ -341,6 +342,14 @@ static int read_env_files(struct run *x) {
     return r < 0 ? EXIT_MANIFEST : 0;
 }
 
+/* The container has a manifest of its own, to which --volume may have added. */
+static int send_own_binds(struct run *x) {
+    struct app_images how = x->images;
+    how.project = x->changed;
+    int r = client_binds_check(&how, x->own);
+    return r ? r : client_binds_send(&how, x->own, &x->arena);
+}
+
 static int run(struct cli *cli, struct run *x) {
     const struct strv all = {0};
     char *name = NULL;
@@ -353,6 +362,7 @@ static int run(struct cli *cli, struct run *x) {
     x->images.project = x->project;
     x->images.only = &all;
     if (!r) r = app_images_provide(&x->images, x->app, &x->arena);
+    if (!r) r = send_own_binds(x);
     if (!r) r = start_others(x);
     if (!r) r = create(x, &name);
     arena_init(&x->status_arena, CLIENT_ARENA_MAX);

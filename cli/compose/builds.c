@@ -108,7 +108,7 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
                 "uid, gid and mode are ignored: set them with `RUN --mount` in the Dockerfile");
 }
 
-static const char *architecture(void) {
+const char *compose_host_arch(void) {
     static struct utsname u;
     ensure(uname(&u) == 0);
     return str_eq(u.machine, "x86_64")    ? "amd64"
@@ -116,28 +116,58 @@ static const char *architecture(void) {
                                           : u.machine;
 }
 
-bool compose_builds_for(const char *platform, const char **ret_own) {
-    const char *own = *ret_own = architecture();
-    size_t len = strlen(own);
-    return str_starts(platform, "linux/") && strncmp(platform + 6, own, len) == 0 &&
-           strchr("/", platform[6 + len]);
+const char *compose_arch_of(const char *platform) {
+    static const char *const names[][2] = {
+        {"amd64", "amd64"}, {"x86_64", "amd64"}, {"arm64", "arm64"}, {"aarch64", "arm64"}};
+    const char *s = str_starts(platform, "linux/") ? platform + strlen("linux/") : platform;
+    for (size_t i = 0; !strchr(s, ',') && i < array_len(names); i++)
+        if (str_starts(s, names[i][0]) && strcspn(s, "/") == strlen(names[i][0]))
+            return names[i][1];
+    return NULL;
+}
+
+/* As in Docker, an HTTP URL without ".git" would be an archive. */
+bool compose_is_git_url(const char *context) {
+    static const char *const prefixes[] = {"git://", "ssh://", "file://", "git@", "github.com/"};
+    for (size_t i = 0; i < array_len(prefixes); i++)
+        if (str_starts(context, prefixes[i])) return true;
+    return (str_starts(context, "https://") || str_starts(context, "http://")) &&
+           str_starts(context + strcspn(context, "#") - strlen(".git"), ".git");
+}
+
+static const char *arch_at(struct compose_project *c, const struct cf_node *platform) {
+    const char *arch = compose_arch_of(platform->s);
+    if (!arch && !str_eq(platform->s, "linux"))
+        cf_refuse(c, platform, "an image for %.60s cannot be built: use linux/amd64 or linux/arm64",
+                  platform->s);
+    return arch;
+}
+
+/* The service's `platform` chooses among several `platforms`. */
+static const char *target_arch(struct compose_project *c, const struct cf_node *service,
+                               const struct cf_node *build) {
+    const struct cf_node *platform = cf_get(service, "platform"), *all = cf_get(build, "platforms");
+    const char *arch = NULL;
+    if (platform && !str_empty(platform->s)) return arch_at(c, platform);
+    for (uint32_t i = 0; all && i < all->n; i++) {
+        const char *next = arch_at(c, all->items[i]);
+        if (arch && next && !str_eq(arch, next))
+            cf_refuse(
+                c, all->items[i],
+                "an image is built for one architecture: choose it with the service's `platform`");
+        arch = next;
+    }
+    return arch;
 }
 
 /* Those that the rows cannot tell. */
 static void refuse_values(struct compose_project *c, const struct cf_node *n) {
-    const struct cf_node *context = cf_get(n, "context"), *platforms = cf_get(n, "platforms"),
-                         *rights = cf_get(n, "entitlements");
-    if (context && context->unit != CF_UNIT_PATH)
-        cf_refuse(
-            c, context,
-            "`context: %.200s` is not supported: clone the repository, and give its directory",
-            context->s);
-    for (uint32_t i = 0; platforms && i < platforms->n; i++) {
-        const char *p = platforms->items[i]->s, *own;
-        if (compose_builds_for(p, &own)) continue;
-        cf_refuse(c, platforms->items[i],
-                  "an image for %.60s cannot be built here: this machine is linux/%s", p, own);
-    }
+    const struct cf_node *context = cf_get(n, "context"), *rights = cf_get(n, "entitlements");
+    if (context && context->unit != CF_UNIT_PATH && !compose_is_git_url(context->s))
+        cf_refuse(c, context,
+                  "`context: %.200s` is not supported: use a directory or a Git URL; an HTTP URL "
+                  "must end in .git",
+                  context->s);
     for (uint32_t i = 0; rights && i < rights->n; i++)
         if (!str_eq(rights->items[i]->s, "network.host"))
             cf_refuse(c, rights->items[i], "`%.60s` is not supported: only network.host is",
@@ -151,6 +181,8 @@ static struct compose_build *convert(struct compose_project *c, const char *serv
     b->service = service;
     b->image = cf_image_name(c, service, s);
     b->context = value_of(c, cf_get(n, "context"));
+    b->arch = target_arch(c, s, n);
+    b->constraints = texts(c, cf_get(cf_get(cf_get(s, "deploy"), "placement"), "constraints"));
     b->dockerfile = cf_get_str(n, "dockerfile");
     b->dockerfile_inline = cf_get_str(n, "dockerfile_inline");
     b->target = cf_get_str(n, "target");

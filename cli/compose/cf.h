@@ -61,6 +61,7 @@ struct cf_node {
     bool fixed : 1;        /* CF_MAP: keys are the specification's; x-* are extensions */
     bool open : 1;         /* still being parsed */
     bool bad : 1;          /* already reported; later stages skip it */
+    bool was_relative : 1; /* a path, before it was made absolute */
     uint32_t file;         /* number in the project's files */
     uint32_t line, column; /* of the key for a mapping's value, of the item in a list; 1-based */
     uint32_t n, cap;       /* entries or items */
@@ -122,8 +123,9 @@ struct compose_project {
     size_t n_issues, n_dropped, n_errors, n_printed;
     struct cf_step steps[CF_STEPS];
     size_t n_steps;
-    char path[CF_PATH];          /* cf_path() writes it */
-    const struct cf_node *whole; /* finished model, for looking up issue paths */
+    char path[CF_PATH];             /* cf_path() writes it */
+    struct cf_node *relative_binds; /* service -> target -> source; NULL: none */
+    const struct cf_node *whole;    /* finished model, for looking up issue paths */
 
     size_t pending_len;
     char *pending;                              /* heap: the secret being read */

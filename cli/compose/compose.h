@@ -103,6 +103,10 @@ must_use int compose_inactive(const struct compose_project *p, struct strv *ret)
 /* Lists the services with network priorities, whose network order is significant. -ENOMEM. */
 must_use int compose_ranked(const struct compose_project *p, struct strv *ret);
 bool compose_has_volume(const struct compose_project *p, const char *key);
+/* After compose_to_manifest: the source of SERVICE's bind mount at TARGET, if the file gives it relative to the project
+ * or to the home directory; otherwise NULL. */
+const char *compose_relative_bind(const struct compose_project *p, const char *service,
+                                  const char *target);
 /* `attach`: whether SERVICE's logs belong to those that `up --follow` shows. */
 bool compose_is_attached(const struct compose_project *p, const char *service);
 /* A service's `build` section. Lists are NULL-terminated, or NULL if empty. Paths are absolute. */
@@ -111,7 +115,9 @@ struct compose_build_secret {
 };
 struct compose_build {
     const char *service, *image; /* image: the resulting name */
-    const char *context;
+    const char *context;         /* a directory or a Git URL */
+    const char *arch;            /* NULL: that of the nodes that meet the constraints */
+    char **constraints;
     const char *dockerfile,
         *dockerfile_inline;       /* one of them; the first may be relative to the context */
     const char *target, *network; /* NULL: not given */
@@ -125,8 +131,10 @@ struct compose_build {
     struct compose_build_secret *secrets;
     size_t n_secrets;
 };
-/* Whether this host can build for PLATFORM ("linux/arm64/v8"). *ret_own is its architecture. */
-bool compose_builds_for(const char *platform, const char **ret_own);
+const char *compose_host_arch(void);
+/* "amd64" or "arm64" for a PLATFORM such as "linux/arm64/v8" or "x86_64"; NULL for any other. */
+const char *compose_arch_of(const char *platform);
+bool compose_is_git_url(const char *context);
 /* The project owns *ret. -ENOENT: SERVICE has no `build`; -EINVAL: see the issues. */
 must_use int compose_build_of(struct compose_project *p, const char *service,
                               const struct compose_build **ret);

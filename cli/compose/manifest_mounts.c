@@ -75,6 +75,25 @@ static void image(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_no
     mount->subpath = cf_m_text(m, cf_get_str(cf_get(v, "image"), "subpath"));
 }
 
+static void note_relative_bind(struct compose_project *c, const char *service,
+                               const struct cf_node *v) {
+    struct cf_node *source = cf_get(v, "source");
+    const char *target = cf_get_str(v, "target");
+    if (!source || !target || !source->was_relative) return;
+    size_t n = strlen(c->directory);
+    if (str_starts(source->s, c->directory) && strchr("/", source->s[n]))
+        source = cf_new_str(c, cf_printf(c, ".%s", source->s + n), source);
+    if (!c->relative_binds) c->relative_binds = cf_new(c, CF_MAP, v);
+    if (!cf_get(c->relative_binds, service))
+        cf_put(c, c->relative_binds, cf_strdup(c, service), cf_new(c, CF_MAP, v));
+    cf_put(c, cf_get(c->relative_binds, service), target, source);
+}
+
+const char *compose_relative_bind(const struct compose_project *p, const char *service,
+                                  const char *target) {
+    return cf_get_str(cf_get(p->relative_binds, service), target);
+}
+
 static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *v) {
     static const struct {
         const char *type;
@@ -96,6 +115,7 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
     Orlop__Mount *mount = new_mount(m, s, v, cf_get_str(v, "target"));
     mount->read_only = cf_get_bool(v, "read_only");
     kinds[k].read(m, mount, v);
+    if (mount->kind == ORLOP__MOUNT__KIND__BIND) note_relative_bind(m->c, s->name, v);
 }
 
 /* One option of "/run:size=64m,mode=1777". */

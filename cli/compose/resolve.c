@@ -87,6 +87,13 @@ static void resolve_devices(struct compose_project *c, const struct cf_node *vol
     }
 }
 
+/* `run --volume ./x` arrives as "WORKING-DIRECTORY/./x". */
+static bool is_relative(struct compose_project *c, const struct cf_node *path) {
+    const char *s = path->s;
+    return *s != '/' || ((strstr(s, "/./") || strstr(s, "/../") || str_ends(s, "/.")) &&
+                         str_eq(cf_file(c, path->file)->path, COMPOSE_MORE));
+}
+
 /* Host paths become absolute; one that has no absolute form (~user, a drive) stays. */
 static void resolve_paths(struct compose_project *c, struct cf_node *n) {
     for (uint32_t i = 0; n->kind == CF_MAP && i < n->n; i++) resolve_paths(c, n->entries[i].value);
@@ -94,6 +101,7 @@ static void resolve_paths(struct compose_project *c, struct cf_node *n) {
     if (n->kind != CF_STR || n->unit != CF_UNIT_PATH || (cf_is_unknown(c, n) && *n->s == '$'))
         return;
     const char *full = cf_path_expand(c, n->s);
+    if (is_relative(c, n)) n->was_relative = true;
     if (full) n->s = full;
 }
 

@@ -7,8 +7,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "cli/core/cli.h"
 #include "proto/base/fd.h"
+#include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 
@@ -44,6 +47,25 @@ int files_read_text(const char *path, size_t max, char **ret) {
         for (char *p = text; (p = strchr(p, '\r')) != NULL;) *p = '\n';
     *ret = text;
     return 0;
+}
+
+int files_read_secret(const char *path, const char **ret, size_t *ret_len) {
+    enum { SECRET_MAX = 1 << 20 };
+    static struct map known;
+    struct secret {
+        char *data;
+        size_t len;
+    } *s = map_get(&known, path);
+    struct stat st;
+    if (!s) {
+        s = need(mem_zalloc(sizeof *s));
+        ensure(map_set(&known, path, s) == 0);
+    }
+    if (stat(path, &st) == 0 && S_ISREG(st.st_mode)) mem_free(steal_ptr(&s->data));
+    int r = s->data ? 0 : fd_read_file(AT_FDCWD, path, SECRET_MAX, &s->data, &s->len);
+    *ret = s->data;
+    *ret_len = s->len;
+    return r;
 }
 
 void files_sha256(const void *data, size_t n, char ret[static FILES_HEX]) {

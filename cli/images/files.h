@@ -16,6 +16,10 @@ must_use int files_put(const char *dir, const void *data, size_t n, struct err *
 /* Reads a text file (mem_free), converting UTF-16 and accepting CR line endings. -ENOENT, -EFBIG. */
 must_use int files_read_text(const char *path, size_t max, char **ret);
 
+/* Reads a build secret of at most 1 MiB. *RET is valid until PATH is read again. A pipe is read only once, and later
+ * builds of this process get the same content. */
+must_use int files_read_secret(const char *path, const char **ret, size_t *ret_len);
+
 void files_sha256(const void *data, size_t n, char ret[static FILES_HEX]);
 
 #endif

@@ -34,6 +34,7 @@ struct import {
     size_t n_pending;
     uint64_t sent, size; /* size 0: unknown */
     int64_t shown_at;
+    char *ret_digest; /* may be NULL */
     struct buf answer;
     struct err err;
 };
@@ -198,6 +199,7 @@ static int say_result(struct import *m, enum import_print says) {
         arena_unpack(&a, &orlop__image_info__descriptor, buf_str(&m->answer), m->answer.len);
     char size[RENDER_BYTES_MAX];
     if (info) image_make_printable(info);
+    if (info && m->ret_digest) snprintf(m->ret_digest, IMPORT_DIGEST_MAX, "%s", info->digest);
     if (info && says == IMPORT_PRINT_DIGEST)
         puts(info->digest);
     else if (info && says == IMPORT_PRINT_LOADED)
@@ -241,12 +243,14 @@ static int await_node(struct client *c) {
     return r == -EINTR ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
-int image_import_run(struct client *c, char *source, char *name, enum import_print says) {
+static int import(struct client *c, char *source, char *name, enum import_print says,
+                  char *ret_digest) {
     static struct import m; /* not for the stack */
     memset(&m, 0, sizeof m);
     m.source = source;
     m.name = name;
     m.client = c;
+    m.ret_digest = ret_digest;
     m.fd = -1;
     m.show = says == IMPORT_PRINT_ALL && isatty(STDERR_FILENO);
     buf_init(&m.answer, ANSWER_MAX);
@@ -260,4 +264,34 @@ int image_import_run(struct client *c, char *source, char *name, enum import_pri
     if (!r) r = say_result(&m, says);
     buf_fini(&m.answer);
     return r;
+}
+
+int image_import_run(struct client *c, char *source, char *name, enum import_print says) {
+    return import(c, source, name, says, NULL);
+}
+
+int image_import_quietly(struct client *c, char *source, char *name,
+                         char ret_digest[static IMPORT_DIGEST_MAX]) {
+    return import(c, source, name, IMPORT_PRINT_NOTHING, ret_digest);
+}
+
+int image_await_name(struct client *c, char *name, const char *digest) {
+    enum { TIMEOUT_MS = 30000, POLL_INTERVAL_MS = 50 };
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = name;
+    for (int64_t deadline = clock_mono_ms() + TIMEOUT_MS; clock_mono_ms() < deadline;) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        struct err err = {0};
+        void *response;
+        int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
+                           &a, &response, &err);
+        if (r < 0 && r != -ENOENT)
+            return cli_fail(cli_exit_of(r), "image '%s': %s", name, err.text);
+        if (r == 0 && str_eq(((const Orlop__ImageInfo *) response)->digest, digest)) return 0;
+        if (client_wait(c, POLL_INTERVAL_MS) < 0) return EXIT_INTERRUPTED;
+    }
+    return cli_fail(EXIT_FAILED,
+                    "the name %s does not refer to the new image %s: another command has changed "
+                    "it, or the leader has changed; retry",
+                    name, digest);
 }

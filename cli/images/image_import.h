@@ -15,5 +15,13 @@ enum import_print {
 /* SOURCE is a tar file, a directory or "-". NAME NULL keeps the archive's. Returns an exit code; errors are always
  * printed. */
 must_use int image_import_run(struct client *c, char *source, char *name, enum import_print says);
+/* The same, but prints only errors. */
+enum { IMPORT_DIGEST_MAX = 72 };
+must_use int image_import_quietly(struct client *c, char *source, char *name,
+                                  char ret_digest[static IMPORT_DIGEST_MAX]);
+
+/* Waits until NAME resolves to DIGEST: the scheduler records a name after it responds to an import or a tag, and until
+ * then the name can mean another node's older image. Returns an exit code. */
+must_use int image_await_name(struct client *c, char *name, const char *digest);
 
 #endif

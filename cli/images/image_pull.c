@@ -153,6 +153,7 @@ static int transfer(struct client *c, struct pull *p, Orlop__RegistryLogin *logi
     Orlop__ImagePushRequest push = ORLOP__IMAGE_PUSH_REQUEST__INIT;
     push.name = pull.name = need(arena_strdup(p->arena, p->what->name));
     push.login = pull.login = login;
+    if (p->what->node) pull.node = need(arena_strdup(p->arena, p->what->node));
     pull.all_platforms = p->what->all_platforms;
     pull.platform = need(arena_strdup(p->arena, p->what->platform ? p->what->platform : ""));
     return p->what->push

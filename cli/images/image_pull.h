@@ -15,6 +15,7 @@ Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char
 struct image_pull {
     const char *name, *platform; /* "": the node's platform */
     const char *authfile;        /* preferred credentials file, or NULL */
+    const char *node;            /* that pulls; NULL: the scheduler chooses */
     bool all_platforms;
     bool quiet;
     bool push; /* push instead of pull */

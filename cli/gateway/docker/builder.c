@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/build/build.h"
 #include "cli/core/cli.h"
 #include "cli/docker/build.h"
 #include "cli/images/files.h"

@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/build/build.h"
 #include "cli/client/dry_run.h"
 #include "cli/images/image_pull.h"
+#include "cli/operations/build/build_service.h"
+#include "client_binds.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 
@@ -203,7 +204,8 @@ static int provide_service(struct provider *p, Orlop__Service *s) {
 int app_images_provide(const struct app_images *how, Orlop__App *app, struct arena *a) {
     struct provider p = {.how = how, .app = app, .arena = a};
     struct err err = {0};
-    int r = 0;
+    int r = client_binds_check(how, app);
+    if (r) return r;
     if (registry_auths_open(&p.auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     for (size_t i = 0; !r && i < app->n_services; i++)
         if (!how->only->n || strv_has(how->only, app->services[i]->name))
@@ -211,5 +213,6 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
     registry_auths_close(&p.auths);
     strv_fini(&p.built);
     strv_fini(&p.asked);
-    return r ? r : p.missing;
+    if (!r) r = p.missing;
+    return r ? r : client_binds_send(how, app, a);
 }

@@ -6,6 +6,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/project.h"
+#include "proto/model/bind_image.h"
 
 static const Orlop__Service *find(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
@@ -21,7 +22,10 @@ static void take_images(Orlop__App *app, const Orlop__App *runs) {
         if (!was) continue;
         if (str_eq(s->image, was->image)) s->image_digest = was->image_digest;
         for (size_t k = 0; k < s->n_mounts && k < was->n_mounts; k++)
-            if (str_eq(s->mounts[k]->source, was->mounts[k]->source))
+            if (str_starts(was->mounts[k]->source, BIND_IMAGE_PREFIX) &&
+                str_eq(s->mounts[k]->target, was->mounts[k]->target))
+                s->mounts[k] = was->mounts[k];
+            else if (str_eq(s->mounts[k]->source, was->mounts[k]->source))
                 s->mounts[k]->image_digest = was->mounts[k]->image_digest;
     }
 }

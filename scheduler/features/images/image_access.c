@@ -6,6 +6,7 @@
 #include "leader.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/bind_image.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/tenants/state/tenants.h"
 
@@ -49,10 +50,17 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
     return g;
 }
 
+static bool is_bind_image(const struct state *s, const char *digest) {
+    const Orlop__ImageName *m;
+    for (size_t i = 0; (m = images_next(s, &i));)
+        if (str_starts(m->name, BIND_IMAGE_PREFIX) && str_eq(m->digest, digest)) return true;
+    return false;
+}
+
 void image_access_grant(struct sched *s, const char *tenant, const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t && *digest ? make(s, t) : NULL;
-    if (!g || strv_has(&g->digests, digest)) return;
+    if (!g || strv_has(&g->digests, digest) || is_bind_image(&s->state, digest)) return;
     if (g->digests.n < IMAGE_ACCESS_MAX) {
         (void) !strv_add(&g->digests, digest); /* without memory it is asked for again */
         return;
@@ -80,7 +88,8 @@ static int add_files(const struct state *s, struct map *ret) {
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(s, &i));)
-        if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE) r = map_set(ret, m->digest, m->digest);
+        if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && !str_starts(m->name, BIND_IMAGE_PREFIX))
+            r = map_set(ret, m->digest, m->digest);
     return r;
 }
 

@@ -15,7 +15,6 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/build/build_dir.h"
 #include "cli/build/build_net.h"
 #include "cli/build/buildah.h"
 #include "cli/build/mount_source.h"
@@ -23,6 +22,7 @@
 #include "cli/build/step_seccomp.h"
 #include "cli/build/view.h"
 #include "cli/images/files.h"
+#include "cli/operations/build/build_dir.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"

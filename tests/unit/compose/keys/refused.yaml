@@ -29,7 +29,7 @@ services: {a: {image: x, gpus: [{driver: other}, {capabilities: [tpu]}]}}
 ---
 services: {a: {image: x, deploy: {resources: {reservations: {devices: [{driver: other, capabilities: [gpu]}, {capabilities: [tpu]}]}}}}}
 ---
-services: {a: {build: {context: "https://example.org/x.git"}}}
+services: {a: {build: {context: "https://example.org/x.tar"}}}
 ---
 services: {a: {build: {context: ., entitlements: [security.insecure]}}}
 ---

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Builds images from Dockerfiles with Buildah and imports them into this node's store. STATE/build holds Buildah's
- * cache and a directory per running build. Buildah neither pulls nor copies base images, and exports only new
- * layers. Single-threaded. */
-#ifndef ORLOP_CLI_BUILD_BUILD_H
-#define ORLOP_CLI_BUILD_BUILD_H
-
-#include <stdbool.h>
+/* Builds the images of Compose services. Root on a node runs Buildah directly (local.h); every other client
+ * builds on the cluster (remote.h). */
+#ifndef ORLOP_CLI_OPERATIONS_BUILD_BUILD_SERVICE_H
+#define ORLOP_CLI_OPERATIONS_BUILD_BUILD_SERVICE_H
 
 #include "cli/client/client.h"
 #include "cli/compose/compose.h"

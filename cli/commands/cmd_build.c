@@ -3,14 +3,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "build.h"
-#include "build_dir.h"
-#include "build_sandbox.h"
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
-#include "step.h"
+#include "cli/operations/build/build_dir.h"
+#include "cli/operations/build/local.h"
 
 static const struct opt others[] = {
     {0, "push", NULL, OPT_REFUSED, NULL, "use 'orlop push IMAGE'"},
@@ -26,7 +24,8 @@ static const struct opt others[] = {
 static const struct usage usage = {
     .line = "build [OPTIONS] [SERVICE...|DIR]",
     .summary = "Build the images of the services that have a `build` section. With DIR, build\n"
-               "its Dockerfile, like 'docker build'. Builds run on this machine, using Buildah.\n"
+               "its Dockerfile, like 'docker build'. DIR can also be a Git URL. Builds run on a\n"
+               "node, using Buildah; only changed files are sent to it. On that node,\n"
                "'orlop image prune --builds' removes the build cache.",
     .examples = "orlop build            # the services of ./compose.yaml\n"
                 "orlop build -t site .  # ./Dockerfile",
@@ -89,9 +88,8 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
 }
 
 int cmd_build(struct cli *cli, int argc, char **argv) {
-    if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_FLAG))
-        return build_sandbox_main(argc - 2, argv + 2);
-    if (argc > 2 && str_eq(argv[1], STEP_FLAG)) return step_main(argc - 2, argv + 2);
+    int helper = build_helper_main(cli, argc, argv);
+    if (helper >= 0) return helper;
     auto_strv struct strv values = {0}, done = {0};
     struct build_options o = {.args = &values, .done = &done};
     struct build_dir_options f = {0};
@@ -108,7 +106,7 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
          "with DIR: image name (repeatable); -f selects the Dockerfile"},
         {0, "target", "STAGE", OPT_TEXT, &f.target, "with DIR: build stage to stop at"},
         {0, "platform", "PLATFORM", OPT_TEXT, &f.platform,
-         "with DIR: target platform; must match this machine"},
+         "with DIR: target platform; needs a node of that architecture"},
         {0, "secret", "id=NAME,src=FILE", OPT_LIST, &f.secrets,
          "with DIR: secret for RUN --mount=type=secret; or id=NAME,env=VARIABLE"},
         {0, "label", "NAME=VALUE", OPT_LIST, &f.labels, "with DIR: set an image label"},

@@ -9,9 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dockerfile.h"
+#include "cli/images/files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "spec.h"
 
 /* ---- what is meant ---- */
 
@@ -125,9 +126,13 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
 /* docker build - and -f -: of the standard input. */
 static int read_dockerfile(struct arena *a, const char *path, struct compose_build *b) {
     if (!path) return 0;
+    if (compose_is_git_url(b->context) && !str_eq(path, "-")) { /* relative to the context */
+        b->dockerfile = path;
+        return 0;
+    }
     if (!str_eq(path, "-")) return (b->dockerfile = absolute(a, path)) ? 0 : EXIT_NOT_FOUND;
     auto_free char *text = NULL;
-    int r = files_read_text("/dev/stdin", DOCKERFILE_MAX, &text);
+    int r = files_read_text("/dev/stdin", BUILD_DOCKERFILE_MAX, &text);
     if (r < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text(r));
     b->dockerfile_inline = need(arena_strdup(a, text));
     return 0;
@@ -135,13 +140,13 @@ static int read_dockerfile(struct arena *a, const char *path, struct compose_bui
 
 /* What Buildah would pass over, or find fault with in words of its own. */
 static int check(const char *dir, const struct build_dir_options *f) {
-    const char *own, *network = f->network ? f->network : "default";
-    (void) compose_builds_for("", &own);
+    const char *network = f->network ? f->network : "default";
     if (!f->tags.n)
         return cli_fail(EXIT_USAGE, "the image needs a name: 'orlop build -t NAME %s'", dir);
-    if (!str_empty(f->platform) && !dockerfile_is_for(f->platform, own))
-        return cli_fail(EXIT_USAGE, "cannot build an image for %s: this node is linux/%s",
-                        f->platform, own);
+    if (!str_empty(f->platform) && !str_eq(f->platform, "linux") && !compose_arch_of(f->platform))
+        return cli_fail(EXIT_USAGE,
+                        "cannot build an image for %s: use either linux/amd64 or linux/arm64",
+                        f->platform);
     if (!str_eq(network, "default") && !str_eq(network, "host") && !str_eq(network, "none"))
         return cli_fail(EXIT_USAGE, "--network %s: expected default, host or none", network);
     for (size_t i = 0; i < f->hosts.n; i++)
@@ -154,16 +159,16 @@ static int check(const char *dir, const struct build_dir_options *f) {
         return cli_fail(
             EXIT_USAGE,
             "the context must be a directory; '-f - DIR' reads the Dockerfile from standard input");
-    if (!is_folder(dir))
+    if (!is_folder(dir) && !compose_is_git_url(dir))
         return cli_fail(EXIT_NOT_FOUND, "%s is not a directory%s", dir,
-                        strchr(dir, ':') ? ": clone the repository first, and pass its directory"
-                                         : "");
+                        strchr(dir, ':') ? " or a Git URL; an HTTP URL must end in .git" : "");
     return 0;
 }
 
 static int convert(struct arena *a, const char *dir, const char *dockerfile,
                    const struct build_dir_options *f, struct compose_build *b) {
-    b->context = absolute(a, dir);
+    b->context = is_folder(dir) ? absolute(a, dir) : dir;
+    b->arch = f->platform ? compose_arch_of(f->platform) : NULL;
     b->image = f->tags.v[0];
     b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
     for (size_t i = 1; i < f->tags.n; i++) b->tags[i - 1] = f->tags.v[i];
@@ -174,7 +179,7 @@ static int convert(struct arena *a, const char *dir, const char *dockerfile,
     b->hosts = hosts_of(a, &f->hosts);
     b->contexts = contexts_of(a, &f->contexts);
     b->secrets = need(arena_alloc(a, (f->secrets.n + 1) * sizeof *b->secrets));
-    int r = b->contexts ? read_dockerfile(a, dockerfile, b) : EXIT_USAGE;
+    int r = b->context && b->contexts ? read_dockerfile(a, dockerfile, b) : EXIT_USAGE;
     for (; !r && b->n_secrets < f->secrets.n; b->n_secrets++)
         r = secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
     for (size_t i = 0; !r && b->dockerfile_inline && i < b->n_secrets; i++)

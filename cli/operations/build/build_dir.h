@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Builds an image from a directory without a Compose file, like `docker build`. */
-#ifndef ORLOP_CLI_BUILD_BUILD_DIR_H
-#define ORLOP_CLI_BUILD_BUILD_DIR_H
+#ifndef ORLOP_CLI_OPERATIONS_BUILD_BUILD_DIR_H
+#define ORLOP_CLI_OPERATIONS_BUILD_BUILD_DIR_H
 
-#include "build.h"
+#include "build_service.h"
 
 /* Options specific to `docker build`; NULL or empty if not given. */
 struct build_dir_options {

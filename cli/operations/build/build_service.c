@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "build_service.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/client/context.h"
+#include "git_context.h"
+#include "local.h"
+#include "proto/base/mem.h"
+#include "remote.h"
+
+/* What `--build-arg` says goes before the file. */
+static char **merge_args(char **file, const struct strv *more, struct arena *a) {
+    size_t n = 0, m = 0;
+    while (file && file[n]) n++;
+    char **all = need(arena_alloc(a, (n + (more ? more->n : 0) + 1) * sizeof *all));
+    for (size_t i = 0; i < n; i++) {
+        size_t len = strcspn(file[i], "="), k = 0;
+        while (more && k < more->n &&
+               !(strncmp(more->v[k], file[i], len) == 0 && strchr("=", more->v[k][len])))
+            k++;
+        if (!more || k == more->n) all[m++] = file[i];
+    }
+    for (size_t i = 0; more && i < more->n; i++) {
+        bool whole = strchr(more->v[i], '=') != NULL;
+        const char *value = whole ? "" : getenv(more->v[i]);
+        auto_free char *text =
+            need(mem_printf("%s%s%s", more->v[i], whole ? "" : "=", value ? value : ""));
+        if (value) all[m++] = need(arena_strdup(a, text));
+    }
+    return all;
+}
+
+static int build_image(struct cli *cli, struct client *c, const struct compose_build *b, bool quiet,
+                       bool print_digest) {
+    char context[CONTEXT_NAME_MAX];
+    bool possible = build_local_possible() && (!b->arch || str_eq(b->arch, compose_host_arch()));
+    /* Only a local build can reach the user's SSH agent. */
+    if (possible && (!context_current(cli, context) || b->ssh))
+        return build_local(cli, c, b, quiet, print_digest);
+    int r = build_remote(c, b, quiet, print_digest);
+    if (r != BUILD_REMOTE_UNSUPPORTED) return r;
+    if (possible) return build_local(cli, c, b, quiet, print_digest);
+    return cli_fail(
+        EXIT_FAILED,
+        "cannot build %s: the cluster must be upgraded first, or build as root on a scheduler",
+        b->image);
+}
+
+static int build_from_git(struct cli *cli, struct client *c, struct compose_build *b, bool quiet,
+                          bool print_digest) {
+    struct git_context git;
+    struct err err = {0};
+    int r = git_context_fetch(b->context, &git, &err);
+    b->context = git.dir;
+    r = r < 0 ? cli_fail(EXIT_FAILED, "%s: %s", b->image, err.text)
+              : build_image(cli, c, b, quiet, print_digest);
+    git_context_remove(&git);
+    return r;
+}
+
+static int build_one(struct cli *cli, struct client *c, const struct compose_build *b,
+                     const struct build_options *o, bool print_digest) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct compose_build one = *b;
+    one.no_cache |= o->no_cache;
+    one.pull |= o->pull;
+    one.args = merge_args(b->args, o->args, &a);
+    if (compose_is_git_url(b->context)) return build_from_git(cli, c, &one, o->quiet, print_digest);
+    return build_image(cli, c, &one, o->quiet, print_digest);
+}
+
+/* "service:X" means that X's image is built first. */
+static int build_needed(struct cli *cli, struct client *c, struct compose_project *p,
+                        const struct compose_build *b, const struct build_options *o) {
+    int r = 0;
+    for (size_t i = 0; !r && b->services && b->services[i]; i++)
+        r = build_service(cli, c, p, b->services[i], o);
+    return r;
+}
+
+int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,
+                  const struct build_options *o) {
+    const struct compose_build *b;
+    if (strv_has(o->done, service)) return 0;
+    ensure(strv_add(o->done, service) ==
+           0); /* before it is: two that need each other come to an end */
+    int r = compose_build_of(p, service, &b);
+    compose_print_issues(p, stderr);
+    if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
+    r = build_needed(cli, c, p, b, o);
+    if (r) return r;
+    return build_one(cli, c, b, o, false);
+}
+
+int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
+               const struct build_options *o) {
+    return build_one(cli, c, b, o, true);
+}

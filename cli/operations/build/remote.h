@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Builds an image on a node of the cluster. The client needs no privileges: it serves the builder's requests for files
+ * and base images, and prints its output (cli/build/README.md). */
+#ifndef ORLOP_CLI_OPERATIONS_BUILD_REMOTE_H
+#define ORLOP_CLI_OPERATIONS_BUILD_REMOTE_H
+
+#include "build_service.h"
+
+enum { BUILD_REMOTE_UNSUPPORTED = -1 };
+
+/* Returns an exit code after printing any error, or BUILD_REMOTE_UNSUPPORTED if the cluster's release is too old. */
+must_use int build_remote(struct client *c, const struct compose_build *b, bool quiet,
+                          bool print_digest);
+
+#endif

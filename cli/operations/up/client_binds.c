@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client_binds.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/client/context.h"
+#include "cli/images/files.h"
+#include "cli/images/image_import.h"
+#include "cli/operations/build/file_tree.h"
+#include "cli/output/render.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/bind_image.h"
+#include "proto/platform/os.h"
+#include "runtime/fs/tree.h"
+
+static char subpath[] = "files";
+
+/* The source as the file gives it; NULL if M is not a bind mount of the client's files. */
+static const char *client_source(const struct app_images *how, const Orlop__Service *s,
+                                 const Orlop__Mount *m) {
+    char context[CONTEXT_NAME_MAX];
+    if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
+        return NULL;
+    return context_current(how->cli, context)
+               ? compose_relative_bind(how->project, s->name, m->target)
+               : NULL;
+}
+
+static int check_one(const Orlop__Service *s, const Orlop__Mount *m, const char *source) {
+    struct stat st;
+    if (!m->read_only)
+        return cli_fail(EXIT_MANIFEST,
+                        "service %s: the bind mount %s is a path on this machine, which containers "
+                        "on the cluster cannot write to. Add ':ro' to send a copy, use a named "
+                        "volume for data, or give an absolute path on the node",
+                        s->name, source);
+    if (stat(m->source, &st) < 0)
+        return cli_fail(EXIT_MANIFEST, "service %s: cannot send the bind mount %s: %s", s->name,
+                        source, err_text(errno));
+    if (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) return 0;
+    return cli_fail(EXIT_MANIFEST,
+                    "service %s: cannot send the bind mount %s: it is not a file or a directory",
+                    s->name, source);
+}
+
+/* Such a path usually comes from $PWD. */
+static void warn_if_local(const struct app_images *how, const Orlop__Service *s,
+                          const Orlop__Mount *m) {
+    char context[CONTEXT_NAME_MAX];
+    const char *pwd = getenv("PWD");
+    if (m->kind != ORLOP__MOUNT__KIND__BIND || str_empty(pwd) || !str_starts(m->source, pwd) ||
+        !strchr("/", m->source[strlen(pwd)]))
+        return;
+    if (context_current(how->cli, context) &&
+        !compose_relative_bind(how->project, s->name, m->target))
+        render_message("orlop: warning: service %s: %s is a path on the node, not on this machine; "
+                       "to send it, use a relative path with ':ro'",
+                       s->name, m->source);
+}
+
+int client_binds_check(const struct app_images *how, const Orlop__App *app) {
+    int r = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        for (size_t k = 0; k < s->n_mounts; k++) {
+            const char *source = client_source(how, s, s->mounts[k]);
+            if (source && check_one(s, s->mounts[k], source)) r = EXIT_MANIFEST;
+        }
+    }
+    return r;
+}
+
+/* Returns an unnamed tar file, positioned at its start. */
+static int pack(const char *path, uint8_t ret_hash[static FILE_TREE_HASH], struct err *err) {
+    const char *tmp = getenv("TMPDIR");
+    size_t skipped = 0;
+    auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC);
+    if (top < 0) return err_set(err, -errno, "cannot open it");
+    auto_fd int tar = os_open_temporary(str_empty(tmp) ? "/tmp" : tmp);
+    if (tar < 0) return err_set(err, tar, "cannot create a temporary file");
+    int r = tree_pack(&(struct tree_pack){.top = top, .name = subpath, .out = tar}, &skipped, err);
+    if (r < 0) return r;
+    tree_warn_skipped(skipped, STDERR_FILENO);
+    r = lseek(tar, 0, SEEK_SET) < 0 ? -errno : file_tree_hash_fd(tar, ret_hash);
+    if (r == 0 && lseek(tar, 0, SEEK_SET) < 0) r = -errno;
+    return r < 0 ? err_set(err, r, "cannot read a temporary file") : steal_fd(&tar);
+}
+
+/* Sets M's digest if its image already consists of the layer HASH. */
+static int find_uploaded(struct client *c, Orlop__Mount *m, const uint8_t *hash, struct arena *a,
+                         struct err *err) {
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    char hex[FILES_HEX];
+    void *response;
+    q.name = m->source;
+    int r = client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
+                       &response, err);
+    if (r == -EPERM)
+        return err_say(err, r,
+                       "only administrators can use bind mounts; use `configs`, or put the files "
+                       "in the image");
+    if (r < 0) return r == -ENOENT ? 0 : r;
+    const Orlop__ImageInfo *image = response;
+    if (strstr(image->config_json, file_tree_hex(hash, hex))) m->image_digest = image->digest;
+    return 0;
+}
+
+/* One name for each source of an app, so that an upload leaves the previous one to the garbage collector. */
+static void make_image_mount(const Orlop__App *app, Orlop__Mount *m, const char *source,
+                             struct arena *a) {
+    auto_free char *key = need(mem_printf("%s/%s", app->name, source));
+    char hex[FILES_HEX], *target = m->target;
+    files_sha256(key, strlen(key), hex);
+    auto_free char *name = need(mem_printf(BIND_IMAGE_PREFIX "%.16s", hex));
+    orlop__mount__init(m);
+    m->kind = ORLOP__MOUNT__KIND__IMAGE;
+    m->source = need(arena_strdup(a, name));
+    m->target = target;
+    m->subpath = subpath;
+    m->read_only = true;
+}
+
+static int send_one(const struct app_images *how, const Orlop__App *app, Orlop__Mount *m,
+                    const char *source, struct arena *a) {
+    uint8_t hash[FILE_TREE_HASH] = {0};
+    struct err err = {0};
+    auto_fd int tar = pack(m->source, hash, &err);
+    make_image_mount(app, m, source, a);
+    int r = tar < 0 ? tar : find_uploaded(how->client, m, hash, a, &err);
+    if (r < 0)
+        return cli_fail(tar < 0 ? EXIT_FAILED : cli_exit_of(r), "cannot send the bind mount %s: %s",
+                        source, err.text);
+    if (*m->image_digest || how->dry_run) return 0;
+    if (!how->quiet) render_message("%s: sending a read-only copy", source);
+    auto_free char *path = need(mem_printf(OS_FD_PATH, tar));
+    m->image_digest = need(arena_alloc(a, IMPORT_DIGEST_MAX));
+    return image_import_quietly(how->client, path, m->source, m->image_digest);
+}
+
+int client_binds_send(const struct app_images *how, Orlop__App *app, struct arena *a) {
+    int r = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        for (size_t k = 0; !r && k < s->n_mounts; k++) {
+            const char *source = client_source(how, s, s->mounts[k]);
+            if (source)
+                r = send_one(how, app, s->mounts[k], source, a);
+            else if (!how->quiet)
+                warn_if_local(how, s, s->mounts[k]);
+        }
+    }
+    return r;
+}
