@@ -14,10 +14,12 @@
 #include "proto/base/timer.h"
 #include "proto/model/write_outcome.h"
 #include "proto/platform/os.h"
+#include "ssh_transport.h"
 
 enum {
     CONNECT_MS = 5000,
     HANDSHAKE_MS = 5000, /* more, when somebody is there */
+    REDIAL_MS = 30000,   /* well above the longest backoff of the bus */
     RETRY_MS = 200,
     CLIENT_ID_BYTES = 16,
 };
@@ -27,6 +29,7 @@ struct client {
     struct bus *bus;
     struct bus_conn *conn;
     struct failover *failover; /* NULL: there is only one address */
+    struct ssh_transport *ssh; /* NULL: a direct connection */
     struct timer timer;
     uv_signal_t signals[2];
     bool has_signals;
@@ -148,6 +151,36 @@ int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
     return r;
 }
 
+static void await_connection(struct client *c, bool up) {
+    arm(c, REDIAL_MS);
+    while (bus_conn_is_up(c->conn) != up && !c->timer_fired && !c->interrupted) client_run_once(c);
+    timer_stop(&c->timer);
+}
+
+static int connect_ssh(struct client *c, struct err *err) {
+    int r = -ENOENT;
+    for (size_t i = 0; r < 0 && r != -EINTR && i < ssh_transport_hosts(c->ssh); i++) {
+        const char *url = NULL;
+        r = ssh_transport_listen(c->ssh, &url, err);
+        if (r == 0 && !c->conn) r = bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
+        if (r < 0) return r;
+        await_connection(c, true);
+        r = ssh_transport_attach(c->ssh, err);
+        uv_update_time(&c->loop); /* the login has blocked the loop */
+        if (r < 0) await_connection(c, false);
+    }
+    return r;
+}
+
+int client_dial_ssh(const struct strv *urls, struct client **ret, struct err *err) {
+    auto_client struct client *c = need(mem_zalloc(sizeof *c));
+    c->ssh = ssh_transport_new(urls);
+    int r = setup(c, NULL, err);
+    if (r == 0) r = connect_ssh(c, err);
+    if (r == 0) *ret = steal_ptr(&c);
+    return r;
+}
+
 int client_try_open(struct cli *cli, unsigned wait_ms, struct client **ret, struct err *err) {
     char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
     snprintf(url, sizeof url, "ipc://%s", paths_run(&cli->paths, "api.sock", path));
@@ -180,6 +213,7 @@ void client_close(struct client *c) {
     while (!c->gone) client_run_once(c);
     while (uv_loop_close(&c->loop) == UV_EBUSY) client_run_once(c);
     failover_free(c->failover);
+    ssh_transport_free(c->ssh);
     mem_free(c->tenant);
     mem_free(c);
 }
@@ -348,8 +382,9 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
         r = client_wait(c, RETRY_MS);
         if (r < 0) return err_say(err, r, "interrupted");
         /* A recovery makes the scheduler that receives it the only one: it must not move on to another. */
-        if (!c->failover || method == ORLOP__METHOD__MEMBER_RECOVER) continue;
-        r = select_scheduler(c, NULL);
+        bool reconnects = c->ssh ? !bus_conn_is_up(c->conn) : c->failover != NULL;
+        if (!reconnects || method == ORLOP__METHOD__MEMBER_RECOVER) continue;
+        r = c->ssh ? connect_ssh(c, NULL) : select_scheduler(c, NULL);
         if (r == -EINTR) return err_say(err, r, "interrupted");
         c->refused = r == -EACCES;
     }

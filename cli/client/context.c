@@ -6,12 +6,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
+#include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
+
+enum { LIST_BYTES = 1 << 20 };
 
 static bool config_dir(char ret[static CONTEXT_PATH_MAX]) {
     const char *own = getenv("ORLOP_CONFIG_DIR"), *xdg = getenv("XDG_CONFIG_HOME"),
@@ -64,6 +69,58 @@ bool context_current(const struct cli *cli, char ret[static CONTEXT_NAME_MAX]) {
     else if (!read_chosen(ret))
         return false;
     return *ret && !str_eq(ret, "default");
+}
+
+static char *file_of(const char *name, const char *file) {
+    char dir[CONTEXT_PATH_MAX];
+    return context_path(name, dir) ? need(mem_printf("%s/%s", dir, file)) : NULL;
+}
+
+bool context_exists(const char *name) {
+    auto_free char *certificate = file_of(name, "node.pem"), *urls = file_of(name, CONTEXT_SSH);
+    return certificate && urls && (access(certificate, F_OK) == 0 || access(urls, F_OK) == 0);
+}
+
+/* PATH is NULL if CONFIG is unknown. */
+static int write_file(const char *path, const char *text) {
+    if (!path)
+        return cli_fail(EXIT_FAILED,
+                        "cannot locate the context directory: set HOME or ORLOP_CONFIG_DIR");
+    auto_free char *dir = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path)));
+    int r = fd_mkdirs(AT_FDCWD, dir, 0700);
+    if (!r) r = fd_replace_file(AT_FDCWD, path, text, strlen(text), 0600);
+    return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
+}
+
+int context_select(const char *name) {
+    char file[CONTEXT_PATH_MAX];
+    return write_file(context_chosen(file) ? file : NULL, name);
+}
+
+void context_list_read(const char *name, const char *list, struct strv *ret) {
+    auto_free char *path = file_of(name, list), *text = NULL;
+    if (!path || fd_read_file(AT_FDCWD, path, LIST_BYTES, &text, NULL) < 0) return;
+    for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
+         (line = strsep(&rest, "\r\n"));)
+        if (*line) ensure(strv_add(ret, line) == 0);
+}
+
+int context_list_add(const char *name, const char *list, const char *item) {
+    auto_strv struct strv items = {0};
+    auto_free char *path = file_of(name, list), *dir = file_of(name, ".");
+    auto_fd int lock = dir ? open(dir, O_RDONLY | O_CLOEXEC) : -1;
+    struct buf text;
+    if (lock >= 0) (void) flock(lock, LOCK_EX); /* nodes can be added in parallel */
+    context_list_read(name, list, &items);
+    if (strv_has(&items, item)) return 0;
+    size_t key = strcspn(item, " ") + 1;
+    buf_init(&text, 2 * (size_t) LIST_BYTES);
+    for (size_t i = 0; i < items.n; i++)
+        if (strncmp(items.v[i], item, key) != 0) buf_printf(&text, "%s\n", items.v[i]);
+    buf_printf(&text, "%s\n", item);
+    int r = write_file(path, buf_str(&text));
+    buf_fini(&text);
+    return r;
 }
 
 /* The scheduler's own certificate is of another CA than ours when that has been replaced. */
@@ -138,5 +195,7 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
 }
 
 int context_open(const char *name, struct client **ret, struct err *err) {
-    return open_as(name, true, ret, err);
+    auto_strv struct strv urls = {0};
+    context_list_read(name, CONTEXT_SSH, &urls);
+    return urls.n ? client_dial_ssh(&urls, ret, err) : open_as(name, true, ret, err);
 }

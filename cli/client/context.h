@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Connection profiles for remote clusters, like `docker context`. Each is a directory in CONFIG/contexts with an
- * admin or viewer certificate, the CAs and scheduler addresses. CONFIG is ORLOP_CONFIG_DIR, or orlop in
+ * admin or viewer certificate, the CAs and scheduler addresses, or with a list of SSH URLs.
+ * CONFIG is ORLOP_CONFIG_DIR, or orlop in
  * XDG_CONFIG_HOME or ~/.config.
  * Precedence: --context, ORLOP_CONTEXT, `orlop context use`. "default" is the local api.sock. */
 #ifndef ORLOP_CLI_CLIENT_CONTEXT_H
@@ -18,6 +19,18 @@ bool context_path(const char *name, char ret[static CONTEXT_PATH_MAX]);
 bool context_chosen(char ret[static CONTEXT_PATH_MAX]);
 /* 0, or an exit code with the reason printed. */
 must_use int context_check_name(const char *name);
+bool context_exists(const char *name);
+/* Makes NAME the default. Returns an exit code. */
+must_use int context_select(const char *name);
+
+/* Lists in a context's directory, one item per line. */
+#define CONTEXT_SSH "ssh"     /* URLs of schedulers; only an SSH context has it */
+#define CONTEXT_HOSTS "hosts" /* "NODE URL", from `orlop node add` */
+/* A missing list is empty. */
+void context_list_read(const char *name, const char *list, struct strv *ret);
+/* Adds ITEM, replacing any item with the same first word. Returns an exit code. */
+must_use int context_list_add(const char *name, const char *list, const char *item);
+
 /* Connects to a usable scheduler of the context. Returns 0 or a negative errno. */
 must_use int context_open(const char *name, struct client **ret, struct err *err);
 

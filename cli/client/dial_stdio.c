@@ -29,13 +29,14 @@ static void *send_input(void *socket) {
     return NULL;
 }
 
-int dial_stdio(const char *path, struct err *err) {
+int dial_stdio(const char *path, const char *greeting, struct err *err) {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
     pthread_t thread;
     snprintf(a.sun_path, sizeof a.sun_path, "%s", path);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *) &a, sizeof a) < 0)
         return err_set(err, -errno, "cannot connect to %s", path);
+    if (greeting) fprintf(stderr, "%s\n", greeting);
     int r = -pthread_create(&thread, NULL, send_input, (void *) (intptr_t) fd);
     if (r == 0) (void) pthread_detach(thread);
     if (r == 0) r = pass_on(steal_fd(&fd), STDOUT_FILENO);

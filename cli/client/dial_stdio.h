@@ -6,6 +6,7 @@
 #include "proto/base/err.h"
 
 /* Blocks until the socket at PATH reaches EOF. EOF on stdin half-closes it. */
-must_use int dial_stdio(const char *path, struct err *err);
+/* GREETING, unless it is NULL, is printed to stderr once the socket is connected. */
+must_use int dial_stdio(const char *path, const char *greeting, struct err *err);
 
 #endif

@@ -8,8 +8,10 @@
 #include <unistd.h>
 
 #include "cli/client/context.h"
+#include "cli/client/deploy_token.h"
 #include "cli/client/docker_context.h"
 #include "cli/client/enroll.h"
+#include "cli/client/ssh.h"
 #include "cli/core/args.h"
 #include "cli/output/prompt.h"
 #include "cli/output/rows.h"
@@ -19,10 +21,12 @@
 #include "proto/identity/members.h"
 
 static const struct usage create_usage = {
-    .line = "context create NAME --host HOST[:PORT] --token -",
-    .summary = "Create a context for a remote cluster. To get a token, run\n"
-               "'orlop token create --role admin' on a scheduler; add '--tenant NAME' for a\n"
-               "tenant.",
+    .line = "context create [OPTIONS] NAME --host HOST",
+    .summary = "Create a context for a remote cluster. An ssh:// host needs no token. For any\n"
+               "other, run 'orlop token create --role admin' on a scheduler; add '--tenant NAME'\n"
+               "for a tenant.",
+    .examples = "orlop context create prod --host ssh://ann@192.0.2.1\n"
+                "orlop context create prod --host 192.0.2.1 --token -",
     .min = 1,
     .max = 1};
 static const struct usage use_usage = {
@@ -57,6 +61,12 @@ static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     if (context_path(name, dir)) return 0;
     return cli_fail(EXIT_FAILED,
                     "cannot locate the context directory: set HOME or ORLOP_CONFIG_DIR");
+}
+
+static int check_exists(const char *name) {
+    return context_exists(name)
+               ? 0
+               : cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
 }
 
 /* --- create ---------------------------------------------------------------------------------- */
@@ -104,50 +114,132 @@ static int save(const char *dir, const char *host, const struct admission *a) {
 }
 
 static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
-    char file[CONTEXT_PATH_MAX + 16];
     int r = context_check_name(name);
     if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "the name 'default' is reserved");
     if (!r) r = find_dir(name, dir);
     if (r) return r;
-    snprintf(file, sizeof file, "%s/node.pem", dir);
-    if (access(file, F_OK) == 0)
+    if (context_exists(name))
         return cli_fail(EXIT_FAILED, "context %s already exists; run 'orlop context rm %s' first",
                         name, name);
     return 0;
 }
 
-static int create(const char *name, const char *host, const char *token) {
+static void print_how_to_use(const char *name) {
+    printf(
+        "'orlop context use %s' makes it the default; '--context %s' selects it for one command\n",
+        name, name);
+}
+
+static int create_ssh(const char *name, const char *url) {
+    char dir[CONTEXT_PATH_MAX];
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    auto_strv struct strv urls = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct ssh_target target;
+    struct err err = {0};
+    void *response;
+    if (ssh_parse(url, &target, &err) < 0) return args_error(&create_usage, "%s", err.text);
+    int r = find_new_dir(name, dir);
+    if (r) return r;
+    ensure(strv_add(&urls, url) == 0);
+    if (client_dial_ssh(&urls, &c, &err) < 0) return cli_fail(EXIT_NOT_RUNNING, "%s", err.text);
+    unsigned retry_ms = client_set_retry_ms(c, 0);
+    r = client_try(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
+                   &response, &err);
+    if (r < 0 && !bus_conn_is_up(client_conn(c)))
+        return cli_fail(
+            EXIT_NOT_RUNNING,
+            "%s: %s; check that the login scripts print nothing when ssh runs a command", url,
+            err.text);
+    (void) client_set_retry_ms(c, retry_ms);
+    /* A worker node refuses this. */
+    r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q.base, &orlop__member_list_answer__descriptor,
+                    &a, &response);
+    if (!r) r = context_list_add(name, CONTEXT_SSH, url);
+    if (r) return r;
+    printf("%s: admin, through %s\n", name, url);
+    print_how_to_use(name);
+    return 0;
+}
+
+static int create(const char *name, const char *host, const char *token, const char *user) {
     char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1];
     struct admission a;
     int r = find_new_dir(name, dir);
     if (r) return r;
     own_name(who);
-    r = enroll_request(dir, host, token, who, &a);
+    r = enroll_request(dir, host, token, user ? user : who, &a);
     if (!r) r = save(dir, host, &a);
-    if (!r)
-        printf("%s: %s, as %s\n'orlop context use %s' makes it the default; '--context %s' selects "
-               "it for one command\n",
-               name, a.answer->role, a.answer->name, name, name);
+    if (!r) printf("%s: %s, as %s\n", name, a.answer->role, a.answer->name);
+    if (!r) print_how_to_use(name);
     enroll_fini(&a);
     return r;
 }
 
 static int context_create(struct cli *cli, int argc, char **argv) {
-    const char *host = NULL, *token = NULL;
+    const char *host = NULL, *token = NULL, *user = NULL;
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "host", "HOST[:PORT]", OPT_TEXT, &host, "scheduler address"},
+        {0, "host", "HOST", OPT_TEXT, &host,
+         "scheduler address: HOST[:PORT], or ssh://[USER@]HOST[:PORT]"},
+        {0, "user", "NAME", OPT_TEXT, &user,
+         "with --token: name in 'orlop ca ls' (default: from your user and host names)"},
         {0, "token", "TOKEN", OPT_TEXT, &token,
          "the token, or - for stdin (safer: other users can read arguments)"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    if (host && str_starts(host, SSH_SCHEME))
+        return token || user
+                   ? args_error(&create_usage, "an ssh:// host takes neither --token nor --user")
+                   : create_ssh(args.operands[0], host);
     char *own = NULL;
     r = host && token ? prompt_token(token, &own)
                       : args_error(&create_usage, "--host and --token are required");
-    if (!r) r = create(args.operands[0], host, own);
+    if (!r) r = create(args.operands[0], host, own, user);
     prompt_free_secret(own);
     return r;
+}
+
+/* --- deploy tokens --------------------------------------------------------------------------- */
+
+static int refuse_ssh(const char *name) {
+    auto_strv struct strv urls = {0};
+    context_list_read(name, CONTEXT_SSH, &urls);
+    return urls.n ? cli_fail(EXIT_FAILED,
+                             "context %s uses SSH and has no certificate to export; create a "
+                             "context with a token",
+                             name)
+                  : 0;
+}
+
+static int export_token(const char *name) {
+    char dir[CONTEXT_PATH_MAX];
+    auto_free char *token = NULL;
+    struct err err = {0};
+    int r = context_check_name(name);
+    if (!r) r = find_dir(name, dir);
+    if (!r) r = check_exists(name);
+    if (!r) r = refuse_ssh(name);
+    if (r) return r;
+    if (deploy_token_export(dir, &token, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    puts(token);
+    return 0;
+}
+
+static int import_token(const char *name) {
+    char dir[CONTEXT_PATH_MAX];
+    auto_free char *token = need(mem_zalloc(DEPLOY_TOKEN_MAX + 1));
+    struct err err = {0};
+    int r = find_new_dir(name, dir);
+    if (r) return r;
+    ssize_t n = fd_read_full(STDIN_FILENO, token, DEPLOY_TOKEN_MAX);
+    r = n < 0 ? err_set(&err, (int) n, "cannot read the standard input")
+              : deploy_token_import(token, dir, &err);
+    if (r < 0) return cli_fail(r == -EINVAL ? EXIT_USAGE : EXIT_FAILED, "%s", err.text);
+    puts(name);
+    return 0;
 }
 
 /* --- Docker's contexts ----------------------------------------------------------------------- */
@@ -172,6 +264,7 @@ static int export(struct cli *cli, const char *name, const char *as, const char 
     int r = context_check_name(name);
     if (!r) r = context_check_name(as);
     if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "Docker reserves the name 'default'");
+    if (!r) r = refuse_ssh(name);
     if (!r) r = here ? cli_paths(cli) : find_dir(name, dir);
     if (r) return r;
     auto_free char *host =
@@ -187,13 +280,19 @@ static int export(struct cli *cli, const char *name, const char *as, const char 
 static int context_export(struct cli *cli, int argc, char **argv) {
     const char *as = NULL, *port = "2376";
     uint32_t number = 0;
+    bool token = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "as", "NAME", OPT_TEXT, &as, "name of the Docker context"},
         {0, "port", "PORT", OPT_TEXT, &port, "port set in ORLOP_DOCKER_TLS (default 2376)"},
+        {0, "token", NULL, OPT_FLAG, &token,
+         "print a deploy token for CI instead; see 'orlop help ci'"},
         {0}};
     int r = args_parse(cli, &export_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    if (token)
+        return as ? args_error(&export_usage, "--token conflicts with --as")
+                  : export_token(args.operands[0]);
     return str_to_u32(port, UINT16_MAX, &number) == 0 && number
                ? export(cli, args.operands[0], as, port)
                : args_error(&export_usage, "--port must be between 1 and 65535");
@@ -231,36 +330,30 @@ static int import(const char *name, const char *as, const char *host) {
 
 static int context_import(struct cli *cli, int argc, char **argv) {
     const char *as = NULL, *host = NULL;
+    bool token = false;
     auto_args struct args args = {0};
-    const struct opt opts[] = {{0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
-                               {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
-                                "scheduler address (default: the Docker context's host)"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
+        {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
+         "scheduler address (default: the Docker context's host)"},
+        {0, "token", NULL, OPT_FLAG, &token, "create NAME from a deploy token on stdin instead"},
+        {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    if (token)
+        return as || host ? args_error(&import_usage, "--token conflicts with --as and --host")
+                          : import_token(args.operands[0]);
     return import(args.operands[0], as ? as : args.operands[0], host);
 }
 
 /* --- use, show ------------------------------------------------------------------------------- */
 
 static int use(const char *name) {
-    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX];
-    struct identity *id;
-    struct err err = {0};
+    char dir[CONTEXT_PATH_MAX];
     int r = context_check_name(name);
     if (!r) r = find_dir(name, dir);
-    if (r) return r;
-    if (!str_eq(name, "default")) {
-        if (identity_load(dir, &id, &err) < 0)
-            return cli_fail(EXIT_NOT_FOUND, "no such context %s; see 'orlop context ls'", name);
-        identity_free(id);
-    }
-    (void) context_chosen(file); /* there is a place: find_dir has said so */
-    *strrchr(file, '/') = 0;
-    r = fd_mkdirs(AT_FDCWD, file, 0700);
-    (void) context_chosen(file);
-    if (!r) r = fd_replace_file(AT_FDCWD, file, name, strlen(name), 0600);
-    return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", file, err_text(r)) : 0;
+    if (!r && !str_eq(name, "default")) r = check_exists(name);
+    return r ? r : context_select(name);
 }
 
 static int context_use(struct cli *cli, int argc, char **argv) {
@@ -300,6 +393,13 @@ static void add_context(json_t *list, const char *name, bool current) {
     struct identity *id;
     SCOPED_ARENA(a, 1 << 20);
     const Orlop__Members *m;
+    auto_strv struct strv urls = {0};
+    context_list_read(name, CONTEXT_SSH, &urls);
+    if (urls.n) {
+        str_make_printable(urls.v[0], "");
+        ensure(json_array_append_new(list, row(name, current, "admin", urls.v[0])) == 0);
+        return;
+    }
     if (!context_path(name, dir) || identity_load(dir, &id, NULL) < 0) return;
     bool known = members_load(dir, &a, &m, NULL) == 0 && m->n_members > 0;
     ensure(json_array_append_new(list, row(name, current, role_name(identity_info(id)->role),
@@ -350,12 +450,11 @@ static bool unuse(const char *name) {
 }
 
 static int forget(const char *name) {
-    char dir[CONTEXT_PATH_MAX], file[CONTEXT_PATH_MAX + 16];
+    char dir[CONTEXT_PATH_MAX];
     int r = context_check_name(name);
     if (!r) r = find_dir(name, dir);
     if (r) return r;
-    snprintf(file, sizeof file, "%s/node.pem", dir);
-    bool there = access(file, F_OK) == 0; /* `create` leaves a key when nobody answers it */
+    bool there = context_exists(name); /* `create` leaves a key when nobody answers it */
     r = access(dir, F_OK) == 0 ? fd_remove_tree(AT_FDCWD, dir) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "remove %s: %s", dir, err_text(r));
     if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "no such context %s", name);
@@ -380,8 +479,8 @@ static const struct cli_command verbs[] = {
     {"ls", "list contexts", context_ls},
     {"show", "print the current context", context_show},
     {"rm", "remove contexts", context_rm},
-    {"export", "export a context to Docker", context_export},
-    {"import", "import a context from Docker", context_import},
+    {"export", "export a context to Docker or for CI", context_export},
+    {"import", "import a Docker context or a deploy token", context_import},
     {0}};
 
 int cmd_context(struct cli *cli, int argc, char **argv) {

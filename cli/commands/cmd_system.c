@@ -2,15 +2,18 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/client/client.h"
 #include "cli/client/dial_stdio.h"
 #include "cli/client/open.h"
+#include "cli/client/ssh_transport.h"
 #include "cli/core/args.h"
 #include "cli/core/local_node.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/disk_space.h"
+#include "proto/platform/program.h"
 
 static const struct usage df_usage = {
     .line = "system df [OPTIONS]",
@@ -189,22 +192,40 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
+/* The remote end of an SSH context. */
+static int dial_api(struct cli *cli) {
+    char path[PATHS_FULL_MAX], self[PROGRAM_PATH_MAX];
+    struct err err = {0};
+    int r = dial_stdio(paths_run(&cli->paths, "api.sock", path), SSH_TRANSPORT_READY, &err);
+    if (r == -EACCES && geteuid() != 0 && program_self(self, NULL) == 0)
+        execlp("sudo", "sudo", "-n", self, "system", "dial-stdio", "--api", "--run-dir",
+               cli->paths.run, (char *) NULL);
+    return r < 0 ? cli_fail(r == -EACCES ? EXIT_NOT_PERMITTED : EXIT_NOT_RUNNING, "%s", err.text)
+                 : 0;
+}
+
 static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
     static const struct usage usage = {
-        .line = "system dial-stdio",
+        .line = "system dial-stdio [OPTIONS]",
         .summary =
             "Connect stdin and stdout to the local docker.sock. 'docker -H ssh://HOST' runs\n"
             "'docker system dial-stdio' on HOST, where 'docker' can be a link to 'orlop'."};
     char path[PATHS_FULL_MAX];
     struct err err = {0};
     auto_args struct args args = {0};
-    int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
+    bool api = false;
+    const struct opt opts[] = {
+        {0, "api", NULL, OPT_FLAG, &api,
+         "connect to Orlop's own API instead, with sudo if necessary; for SSH contexts"},
+        {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (cli->context || cli->tenant)
         return args_error(&usage, "dial-stdio does not support --context or --tenant");
     r = cli_paths(cli);
     if (r) return r;
-    r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), &err);
+    if (api) return dial_api(cli);
+    r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), NULL, &err);
     if (r == -ENOENT || r == -ECONNREFUSED)
         return cli_fail(EXIT_NOT_RUNNING, "%s: Docker's API needs ORLOP_DOCKER_API=1", err.text);
     return r < 0 ? cli_fail(r == -EACCES ? EXIT_NOT_PERMITTED : EXIT_FAILED, "%s", err.text) : 0;
