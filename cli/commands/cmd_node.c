@@ -11,6 +11,7 @@
 #include "cli/output/render.h"
 #include "node_change.h"
 #include "node_placement.h"
+#include "node_setup.h"
 #include "proto/model/disk_space.h"
 #include "subcommand.h"
 
@@ -194,6 +195,8 @@ static int node_label(struct cli *cli, int argc, char **argv) {
 
 static const struct cli_command verbs[] = {
     {"ls", "list the nodes", node_ls},
+    {"add", "install Orlop on a machine through ssh, and add it", node_add},
+    {"upgrade", "upgrade the nodes through ssh, one at a time", node_upgrade},
     {"label", "set or remove node labels", node_label},
     {"inspect", "show node details", node_inspect},
     {"drain", "move all containers away from a node", node_drain},

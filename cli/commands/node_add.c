@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop node add. Each run probes the host and does only the steps that are missing, so it can be repeated. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "cli/client/context.h"
+#include "cli/client/enroll.h"
+#include "cli/client/open.h"
+#include "cli/client/token_create.h"
+#include "cli/core/args.h"
+#include "cli/operations/hosts/membership.h"
+#include "node_setup.h"
+
+#define NEW_CONTEXT "cluster"
+
+enum { SCHEDULERS_WANTED = 3, RECONNECT_S = 10, TOKEN_TTL_MS = 15 * 60 * 1000 };
+
+static const struct usage usage = {
+    .line = "node add [OPTIONS] [USER@]HOST[:PORT]",
+    .summary = "Install Orlop on a machine through ssh, and add it to the current cluster. If\n"
+               "there is none, start one and create a context for it. The user must be root or\n"
+               "have sudo without a password. Safe to run again. See 'orlop help ssh'.",
+    .examples = "orlop node add --release ~/Downloads root@192.0.2.1\n"
+                "orlop --context staging node add ann@192.0.2.9  # starts a second cluster",
+    .min = 1,
+    .max = 1};
+
+struct add {
+    const char *release, *role, *address;
+    char context[CONTEXT_NAME_MAX];
+    bool selects; /* the context becomes the default */
+    struct host host;
+};
+
+static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+
+static bool has_local_cluster(struct cli *cli) {
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    int r = client_try_open(cli, 0, &c, NULL);
+    if (r < 0) return r != -ENOENT && r != -ECONNREFUSED; /* client_open reports other errors */
+    if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &empty.base,
+                   &orlop__member_list_answer__descriptor, &a, &response, NULL) < 0)
+        return true;
+    const Orlop__MemberListAnswer *list = response;
+    return list->n_members && list->members[0]->member && *list->members[0]->member->address;
+}
+
+/* *RET_FIRST: the host starts the cluster, or did so in an earlier run. */
+static int choose_context(struct cli *cli, struct add *add, bool *ret_first) {
+    auto_strv struct strv urls = {0};
+    if (!context_current(cli, add->context)) {
+        add->selects = !has_local_cluster(cli);
+        snprintf(add->context, sizeof add->context, "%s", add->selects ? NEW_CONTEXT : "default");
+        if (!add->selects) return 0;
+    }
+    int r = context_check_name(add->context);
+    if (r) return r;
+    context_list_read(add->context, CONTEXT_SSH, &urls);
+    *ret_first = !context_exists(add->context) || (urls.n == 1 && str_eq(urls.v[0], add->host.url));
+    if (*ret_first || !add->selects) return 0;
+    return cli_fail(EXIT_USAGE,
+                    "no cluster is selected: use '--context " NEW_CONTEXT
+                    "' to join that one, or --context with a new name to start another");
+}
+
+static int install_if_missing(const struct add *add) {
+    auto_release struct release_files release = {0};
+    if (add->host.packaged || *add->host.installed) return 0;
+    int r = host_load_release(&add->host, add->release, &release);
+    return r ? r : host_install(&add->host, &release);
+}
+
+/* A machine that has lost its disk must not replace the cluster that the context is for. */
+static int check_first(const struct add *add) {
+    const struct host *h = &add->host;
+    auto_strv struct strv hosts = {0};
+    context_list_read(add->context, CONTEXT_HOSTS, &hosts);
+    if (add->role && !str_eq(add->role, "scheduler"))
+        return args_error(&usage, "the first node must be a scheduler");
+    if (h->is_member && h->identity.role != ROLE_SCHEDULER)
+        return cli_fail(EXIT_FAILED,
+                        "%s is a worker node; a context needs a scheduler of its cluster",
+                        host_label(h));
+    if (h->is_member || !hosts.n) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "%s no longer has the cluster of context %s; see 'orlop help backup', or run "
+                    "'orlop context rm %s' to start a new one",
+                    host_label(h), add->context, add->context);
+}
+
+static int start_cluster(struct cli *cli, struct add *add, struct client **ret) {
+    struct host *h = &add->host;
+    bool is_new = !context_exists(add->context);
+    int r = check_first(add);
+    if (!r && h->is_member) {
+        r = host_run(h, (const char *[]){"start", NULL});
+    } else if (!r) {
+        r = install_if_missing(add);
+        if (!r) host_report(h, "starting a new cluster");
+        if (!r)
+            r = host_run(
+                h, (const char *[]){"init", add->address ? "--address" : NULL, add->address, NULL});
+        if (!r) r = host_probe(h);
+    }
+    if (!r) r = context_list_add(add->context, CONTEXT_SSH, h->url);
+    if (!r && add->selects) r = context_select(add->context);
+    if (r) return r;
+    if (is_new)
+        host_report(h, "created the context %s%s", add->context,
+                    add->selects ? ", which is now the default" : "");
+    struct cli selected = *cli;
+    selected.context = add->context;
+    return client_open(&selected, ret);
+}
+
+static int join(struct client *c, struct add *add, const Orlop__Cluster *cluster, struct arena *a) {
+    struct token_options options = {.role = add->role, .ttl_ms = TOKEN_TTL_MS, .uses = 1};
+    char token[TOKEN_TEXT_MAX];
+    const char *leader = NULL;
+    void *response;
+    int r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &empty.base,
+                        &orlop__member_list_answer__descriptor, a, &response);
+    if (r) return r;
+    const Orlop__MemberListAnswer *list = response;
+    for (size_t i = 0; i < list->n_members; i++)
+        if (list->members[i]->leads && list->members[i]->member)
+            leader = list->members[i]->member->address;
+    if (!leader) return cli_fail(EXIT_FAILED, "the cluster has no leader; see 'orlop status'");
+    if (!options.role) options.role = list->n_members < SCHEDULERS_WANTED ? "scheduler" : "node";
+    r = client_create_token(c, cluster, &options, token);
+    if (r) return r;
+    host_report(&add->host, "joining the cluster");
+    r = host_run(&add->host,
+                 (const char *[]){"join", token, leader, add->address ? "--address" : NULL,
+                                  add->address, NULL});
+    return r ? r : host_probe(&add->host);
+}
+
+/* A join that was killed may have stored the certificate without restarting Orlop. */
+static int resume(struct client *c, const struct add *add, struct arena *a) {
+    const struct host *h = &add->host;
+    const Orlop__NodeListAnswer *nodes;
+    if (add->role && role_of_name(add->role) != h->identity.role)
+        return cli_fail(
+            EXIT_FAILED,
+            "%s already has the role %s; 'orlop help cluster' explains how to change it",
+            h->identity.name, role_name(h->identity.role));
+    for (int second = 0; second < RECONNECT_S; second++) {
+        int r = membership_nodes(c, a, &nodes);
+        if (r || membership_is_ready(membership_find(nodes, h->identity.name))) return r;
+        (void) client_wait(c, 1000);
+    }
+    host_report(h, "restarting Orlop");
+    return host_run(h, (const char *[]){"restart", NULL});
+}
+
+static int extend_cluster(struct cli *cli, struct add *add, struct client **ret) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__Cluster *cluster = NULL;
+    int r = client_open(cli, ret);
+    if (!r) r = membership_cluster(*ret, &a, &cluster);
+    if (!r)
+        r = add->host.is_member ? membership_check(cluster, &add->host) : install_if_missing(add);
+    if (r) return r;
+    return add->host.is_member ? resume(*ret, add, &a) : join(*ret, add, cluster, &a);
+}
+
+static int run(struct cli *cli, struct add *add) {
+    auto_client struct client *c = NULL;
+    struct host *h = &add->host;
+    bool first = false;
+    int r = choose_context(cli, add, &first);
+    if (!r) r = host_probe(h);
+    if (!r) r = first ? start_cluster(cli, add, &c) : extend_cluster(cli, add, &c);
+    if (!r) r = membership_await(c, h->identity.name, NULL, NODE_SETUP_TIMEOUT_S);
+    if (!r) r = membership_remember(add->context, h);
+    if (r) return r;
+    if (!h->has_systemd)
+        fprintf(
+            stderr,
+            "orlop: warning: %s has no systemd; arrange for 'orlop dev --detach' to run at boot\n",
+            host_label(h));
+    host_report(h, "%s %s is up", h->identity.role == ROLE_SCHEDULER ? "scheduler" : "worker node",
+                h->identity.name);
+    return 0;
+}
+
+int node_add(struct cli *cli, int argc, char **argv) {
+    struct add add = {0};
+    char full[ADDRESS_MAX];
+    auto_args struct args args = {0};
+    const struct opt opts[] = {{0, "release", "DIR", OPT_TEXT, &add.release,
+                                "directory with the release's files (default: the current one)"},
+                               {0, "role", "ROLE", OPT_TEXT, &add.role,
+                                "scheduler or node (default: scheduler until there are three)"},
+                               {0, "address", "HOST[:PORT]", OPT_TEXT, &add.address,
+                                "address that a scheduler advertises to other nodes"},
+                               {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (add.role && !str_eq(add.role, "scheduler") && !str_eq(add.role, "node"))
+        return args_error(&usage, "--role must be scheduler or node");
+    if (add.address && !*address_full(add.address, full))
+        return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", add.address);
+    r = host_init(&add.host, args.operands[0]);
+    if (!r) r = cli_paths(cli);
+    return r ? r : run(cli, &add);
+}

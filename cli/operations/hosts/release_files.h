@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Finds and verifies the files of a release in a local directory, as deploy/release writes them. */
+#ifndef ORLOP_CLI_OPERATIONS_HOSTS_RELEASE_FILES_H
+#define ORLOP_CLI_OPERATIONS_HOSTS_RELEASE_FILES_H
+
+#include <stdbool.h>
+
+#include "cli/images/files.h"
+
+struct release_file {
+    char *data;
+    size_t len;
+    char sha256[FILES_HEX];
+};
+
+struct release_files {
+    char version[64];
+    struct release_file installer, archive;
+};
+
+/* DIR NULL: the current directory. -EBADMSG: a checksum is wrong. Call release_files_fini afterwards, also after a failure. */
+must_use int release_files_load(const char *dir, const char *arch, struct release_files *ret,
+                                struct err *err);
+void release_files_fini(struct release_files *r);
+#define auto_release __attribute__((cleanup(release_files_fini)))
+bool release_is_older(const char *version, const char *than);
+
+#endif
