@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 #include "proto/model/zone.h"
+#include "snapshot_verify.h"
 
 static const struct usage setup_usage = {
     .line = "backup setup [OPTIONS] [REPOSITORY]",
@@ -265,6 +266,7 @@ static const struct cli_command backup_verbs[] = {
     {"ls", "list the backups", backup_ls},
     {"restore", "restore a whole cluster", backup_restore},
     {"fetch", "download one app's data into a snapshot", backup_fetch_command},
+    {"verify", "test that an app restores from the newest backup", backup_verify},
     {"disable", "stop making backups", backup_disable},
     {"state", "save only the cluster state to a file", backup_state},
     {0}};

@@ -92,6 +92,21 @@ static const struct exposition_column of_routes[] = {{"orlop_route_certificate_e
                                                       .at = 0},
                                                      {0}};
 
+static const struct exposition_column of_snapshots[] = {
+    {"orlop_snapshot_last_success_timestamp_seconds", "gauge",
+     "When the last scheduled snapshot was taken; 0 if there is none.", .at = 0},
+    {0}};
+
+static const struct exposition_column of_copies[] = {
+    {"orlop_snapshot_copy_last_success_timestamp_seconds", "gauge",
+     "When the newest snapshot on the target was taken; 0 if there is none.", .at = 0},
+    {0}};
+
+static const struct exposition_column of_verifications[] = {
+    {"orlop_verify_last_success_timestamp_seconds", "gauge",
+     "When a test restore last succeeded; 0 if all have failed.", .at = 0},
+    {0}};
+
 static const struct exposition_column of_tasks[] = {
     {"orlop_container_restarts_total", "counter", "Restarts of the container by its node.",
      .at = M_RESTARTS},
@@ -183,6 +198,9 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},
     [METRICS_OF_SERVICES] = {.columns = of_services, .n_values = M__SERVICE},
     [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},
+    [METRICS_OF_SNAPSHOTS] = {.columns = of_snapshots, .n_values = 1},
+    [METRICS_OF_COPIES] = {.columns = of_copies, .n_values = 1},
+    [METRICS_OF_VERIFICATIONS] = {.columns = of_verifications, .n_values = 1},
     [METRICS_OF_TASKS] = {.columns = of_tasks, .n_values = M__TASK},
     [METRICS_OF_AGENTS] = {.columns = of_agents, .n_values = M__AGENT},
     [METRICS_OF_CONTAINERS] = {.columns = of_containers, .n_values = M__CONTAINER},

@@ -16,6 +16,8 @@
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/features/jobs/state/jobs.h"
+#include "scheduler/features/snapshots/snap_health.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/webhooks/notifier.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rules.h"
@@ -163,6 +165,31 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     add_routes(g, d, svc);
 }
 
+static void add_snapshot_time(void *ctx, const struct service *svc, const char *target,
+                              int64_t unix_ms) {
+    struct gather *g = ctx;
+    const Orlop__App *app = svc->app->spec->app;
+    int64_t *v = *target ? ADD_ROW(g, METRICS_OF_COPIES, "tenant", app->tenant, "app", app->name,
+                                   "service", svc->name, "target", target)
+                         : ADD_ROW(g, METRICS_OF_SNAPSHOTS, "tenant", app->tenant, "app", app->name,
+                                   "service", svc->name);
+    if (v) *v = unix_ms / 1000;
+}
+
+static void add_snapshots(struct gather *g) {
+    void *value;
+    for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!is_seen(g, a)) continue;
+        if (snap_health_times(a, add_snapshot_time, g) < 0) g->arena.exhausted = true;
+        const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
+        if (!last) continue;
+        int64_t *v = ADD_ROW(g, METRICS_OF_VERIFICATIONS, "tenant", a->spec->app->tenant, "app",
+                             a->spec->app->name);
+        if (v) *v = last->succeeded_unix_ms / 1000;
+    }
+}
+
 static void add_services(struct gather *g) {
     struct describe d;
     void *app, *svc;
@@ -283,6 +310,7 @@ static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
     if (of_all) add_webhooks(g);
     if (of_all) add_backups(g);
     if (!*q->node) add_services(g);
+    if (!*q->node) add_snapshots(g);
     if (*q->node && (value = state_node(&s->state, q->node))) take_node(g, value);
     for (size_t i = 0; !*q->node && map_next(&s->state.nodes, &i, NULL, &value);) {
         if (of_all) add_node(g, value);
