@@ -104,6 +104,8 @@ int backup_step_init(struct backup_step *s) {
     if (r == 0) r = derive_node_password(s);
     if (r < 0) return r;
     r = find_node_key(s);
+    /* A cluster that was lost while it deleted backups has left its lock. */
+    if (r == -ENOLCK && backup_step_check(s) == 0) r = find_node_key(s);
     if (r == -EKEYREJECTED) r = add_node_key(s);
     if (r < 0) return r;
     s->restic.key_id = s->response.node_key_id;

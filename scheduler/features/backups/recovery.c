@@ -50,6 +50,17 @@ static bool has_data_in_place(const struct state *s, const char *app) {
            (w->phase == ORLOP__SWAP__PHASE__STARTING || w->phase == ORLOP__SWAP__PHASE__DONE);
 }
 
+/* A rollback leaves host paths alone by default, and here they would be empty. */
+static bool omits_bind_mounts(const Orlop__Swap *w, const Orlop__BackupApp *app) {
+    if (!w || snaps_swap_is_over(w)) return false;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (*w->fills[i]->place->path) return false;
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++)
+            if (*app->uploads[i]->parts[k]->place->path) return true;
+    return false;
+}
+
 static Orlop__RequestId *next_request_id(struct recovery *x) {
     x->request_id.number++;
     return &x->request_id;
@@ -116,6 +127,9 @@ static int restore_app(struct backup_op *op) {
     const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
     const Orlop__Swap *w = snaps_swap(s, app);
     if (!backups_is_restoring(s, app)) return restore_next_app(op);
+    if (omits_bind_mounts(w, x->fetch.app))
+        return err_say(&op->err, -ENODATA,
+                       "its rollback omits its bind mounts: undo it, and repeat it with --binds");
     if (has_data_in_place(s, app)) return snap ? remove_fetched(op, snap) : release_app(op);
     if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
         return op_delay(op, RECOVERY_POLL_MS, restore_app);

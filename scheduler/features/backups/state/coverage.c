@@ -27,7 +27,10 @@ const char *backup_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
     static const char units[] = "KMGTPE";
     const char *unit = units;
     for (; bytes >> 20; bytes >>= 10) unit++;
-    snprintf(buf, BACKUP_SIZE_MAX, "%.1f %ciB", (double) bytes / 1024, *unit);
+    if (bytes < 1024)
+        snprintf(buf, BACKUP_SIZE_MAX, "%u B", (unsigned) bytes);
+    else
+        snprintf(buf, BACKUP_SIZE_MAX, "%.1f %ciB", (double) bytes / 1024, *unit);
     return buf;
 }
 
