@@ -132,6 +132,23 @@ static void test_availability(void **state) {
     assert_string_equal(after("$ stop a"), "");
 }
 
+static void test_late_snapshots_and_copies(void **state) {
+    char hourly[] = "@hourly", n2[] = "n2", *copies[] = {n2};
+    Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
+    (void) state;
+    policy.schedule = hourly;
+    policy.keep_count = 1;
+    policy.copies = copies;
+    policy.n_copies = 1;
+    scenario__lines(&sc, "$ service db");
+    sc.manifest.services[0]->snapshot = &policy;
+    assert_string_equal(after(START), "db:snapshot.copy_failed");
+    assert_string_equal(after("$ node n2"), "");
+    assert_string_equal(after("$ snapshot s1 a"), "db:snapshot.copy_overdue?");
+    assert_string_equal(after("$ copy s1 n2"), "");
+    assert_string_equal(after("$ time +7200000"), "db:snapshot.overdue?");
+}
+
 static void test_no_capacity(void **state) {
     (void) state;
     assert_string_equal(after("$ service web replicas=2 memory=600\n" START),
@@ -371,6 +388,7 @@ int main(void) {
         TEST(test_an_audit_target_is_bounded_and_cannot_be_forged),
         TEST(test_nodes),
         TEST(test_availability),
+        TEST(test_late_snapshots_and_copies),
         TEST(test_no_capacity),
         TEST(test_route_without_proxy),
         TEST(test_jobs),
