@@ -50,7 +50,7 @@ static int copy_files(struct copy *c) {
                                   .owners = r->owners,
                                   .changes = r->changes,
                                   .disks_only = c->place.owner.set,
-                                  .ids = {first_id, first_id ? USERNS_IDS : 0}};
+                                  .first_id = first_id};
     sys_obey_quotas(true); /* volumes have limits for who sends files, too */
     if (first_id) userns_create_files_as(first_id);
     int done = tree_copy(&how, c->files.root, c->tar, &c->left_out, &c->err);

@@ -2,8 +2,9 @@
 #include "agent/prepare/userns.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 
-#include "agent/core/process.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/model/userns_mode.h"
@@ -17,11 +18,18 @@ bool userns_is_supported(const struct paths *p) {
     return false;
 }
 
-/* A container needs the same user namespace to use its capabilities in a shared namespace. -ENODATA: there is none. */
-static int open_shared(const struct prepare_input *in, uint32_t *ret_first) {
+/* A container needs the same user namespace to use its capabilities in a shared namespace. -ENODATA: the other
+ * container has none of the range FIRST. */
+static int open_shared(const struct prepare_input *in, uint32_t first) {
     if (!in->joined_pid) return -ENODATA;
-    auto_fd int proc = process_open_first(in->joined_pid, in->joined_start_ticks);
-    return proc < 0 ? proc : userns_open(proc, ret_first);
+    char path[32];
+    uint32_t its_first = 0;
+    snprintf(path, sizeof path, "/proc/%d", (int) in->joined_pid);
+    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (proc < 0) return errno == ENOENT ? -ESRCH : -errno;
+    auto_fd int user = userns_open(proc, &its_first);
+    /* The comparison also makes a reused PID harmless. */
+    return user < 0 || its_first == first ? steal_fd(&user) : -ENODATA;
 }
 
 static int32_t add_fd(struct prepared *out, int fd) {
@@ -35,7 +43,7 @@ int userns_begin(const struct prepare_input *in, struct helper *h, struct prepar
     if (in->task->id_range >= USERNS_RANGES - 1)
         return err_say(err, -ERANGE, "the tenant's range of user IDs is invalid");
     uint32_t first = USERNS_BASE + (in->owner.set ? 1 + in->task->id_range : 0) * USERNS_IDS;
-    auto_fd int shared = open_shared(in, &first);
+    auto_fd int shared = open_shared(in, first);
     if (shared == -ESRCH)
         return err_say(err, -EAGAIN, "the container that owns the shared namespace has exited");
     if (shared < 0 && shared != -ENODATA)

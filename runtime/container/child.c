@@ -209,10 +209,9 @@ static int write_sysctl(uint32_t first_id, const char *path, const char *value) 
     int r = fd_write_file(AT_FDCWD, path, value);
     if (r != -EACCES || !first_id) return r;
     /* Since Linux 6.9, IPC sysctls are writable only by the root of the owning user namespace. */
-    userns_act_as(first_id);
-    r = fd_write_file(AT_FDCWD, path, value);
-    userns_act_as(0);
-    return r;
+    r = userns_act_as(first_id);
+    if (r == 0) r = fd_write_file(AT_FDCWD, path, value);
+    return r < 0 ? r : userns_act_as(0);
 }
 
 /* Only what belongs to the new namespaces: the host's /proc leads there, and a name that is not

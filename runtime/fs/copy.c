@@ -30,7 +30,7 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
                                   .name = c->name ? c->name : tree_name_of(c->path, name),
                                   .one_mount = c->one_mount,
                                   .out = tar,
-                                  .ids = c->ids};
+                                  .first_id = c->first_id};
     return tree_pack(&how, ret_left_out, err);
 }
 
@@ -43,6 +43,6 @@ int tree_copy(const struct tree_copy *c, int root, int tar, size_t *ret_left_out
                                     .changes = c->changes,
                                     .disks_only = c->disks_only,
                                     .owners = c->owners,
-                                    .ids = c->ids};
+                                    .first_id = c->first_id};
     return tree_unpack(&how, ret_left_out, err);
 }

@@ -15,13 +15,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "id_map.h"
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/platform/os.h"
 #include "proto/platform/sys.h"
-#include "runtime/linux/userns.h"
 #include "walk.h"
 
 enum { NAMES_BYTES = 16384, VALUE_BYTES = 65536, CHUNK_BYTES = 1 << 30, KEY_MAX = 40 };

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "id_map.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/os.h"
@@ -27,15 +28,11 @@ static int say(struct packer *p, int code, const char *what) {
     return err_set(p->err, code, "%s %s", what, p->m.path);
 }
 
-static uint32_t archive_id(struct tree_ids ids, uint32_t id) {
-    return id - ids.first < ids.count ? id - ids.first : id;
-}
-
 static int put_header(struct packer *p, const struct stat *st, char type, uint64_t size) {
     p->m.type = type;
     p->m.mode = st->st_mode & 07777;
-    p->m.uid = archive_id(p->how->ids, st->st_uid);
-    p->m.gid = archive_id(p->how->ids, st->st_gid);
+    p->m.uid = userns_from_host(p->how->first_id, st->st_uid);
+    p->m.gid = userns_from_host(p->how->first_id, st->st_gid);
     p->m.size = size;
     p->m.mtime = st->st_mtim.tv_sec;
     buf_reset(&p->header);

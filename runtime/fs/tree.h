@@ -11,18 +11,12 @@
 
 #include "proto/base/err.h"
 
-/* For a container in a user namespace: owners 0 to COUNT - 1 of the archive are FIRST and up in the tree.
- * A COUNT of 0 translates nothing. */
-struct tree_ids {
-    uint32_t first, count;
-};
-
 struct tree_pack {
-    int top;          /* borrowed O_PATH descriptor of a file, directory or symlink */
-    const char *name; /* name in the archive; ".": only the contents */
-    bool one_mount;   /* archive submounts as empty directories */
-    int out;          /* borrowed */
-    struct tree_ids ids;
+    int top;           /* borrowed O_PATH descriptor of a file, directory or symlink */
+    const char *name;  /* name in the archive; ".": only the contents */
+    bool one_mount;    /* archive submounts as empty directories */
+    int out;           /* borrowed */
+    uint32_t first_id; /* translates owners: id_map.h */
 };
 
 /* -EPIPE: the reader has closed. *RET_LEFT_OUT counts skipped devices, pipes and sockets. */
@@ -33,13 +27,13 @@ void tree_warn_skipped(size_t n, int fd);
 struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */
     int root; /* container root for TO; -1: TO is local, and symlinks below it are not followed */
-    const char *to;   /* an existing directory to extract into, or the new name */
-    const char *name; /* the only top-level name allowed (tree_name_of); NULL, ".": any */
-    bool into;        /* TO must be an existing directory */
-    bool changes;     /* apply whiteouts: DIR/.wh.NAME removes NAME recursively */
-    bool owners;      /* preserve owners and setuid bits */
-    bool disks_only;  /* reject tmpfs, whose pages would be charged to the caller's cgroup */
-    struct tree_ids ids;
+    const char *to;    /* an existing directory to extract into, or the new name */
+    const char *name;  /* the only top-level name allowed (tree_name_of); NULL, ".": any */
+    bool into;         /* TO must be an existing directory */
+    bool changes;      /* apply whiteouts: DIR/.wh.NAME removes NAME recursively */
+    bool owners;       /* preserve owners and setuid bits */
+    bool disks_only;   /* reject tmpfs, whose pages would be charged to the caller's cgroup */
+    uint32_t first_id; /* translates owners: id_map.h */
 };
 
 /* -ENODATA: the archive is truncated or empty. */
@@ -60,7 +54,7 @@ struct tree_copy {
     bool write;       /* extract into the container */
     bool follow, one_mount;
     bool into, owners, changes, disks_only;
-    struct tree_ids ids;
+    uint32_t first_id; /* translates owners: id_map.h */
 };
 
 /* ROOT is the container's; TAR is read or written. Both are borrowed. */

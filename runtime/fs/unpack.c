@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "id_map.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -190,11 +191,8 @@ static int take_content(struct unpacker *u, int out) {
     return padding ? read_all(u, u->chunk, padding) : 0;
 }
 
-/* An owner that the user namespace lacks becomes its `nobody`. */
 static uint32_t tree_id(const struct unpacker *u, uint32_t id) {
-    enum { NOBODY = 65534 };
-    const struct tree_ids ids = u->how->ids;
-    return ids.first + (!ids.count || id < ids.count ? id : NOBODY);
+    return userns_to_host(u->how->first_id, id);
 }
 
 static uint32_t mode_of(const struct unpacker *u) {

@@ -10,18 +10,12 @@
 #include <sys/fsuid.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
-
-uint32_t userns_of_root(int root) {
-    struct stat st;
-    return fstat(root, &st) == 0 ? userns_range_of(st.st_uid) : 0;
-}
 
 int userns_open(int proc, uint32_t *ret_first) {
     auto_fd int below = -1;
@@ -50,23 +44,26 @@ int userns_map_mount(int mount, int userns, struct err *err) {
 }
 
 /* A change of IDs normally drops capabilities and resets the dumpable flag. libc's seteuid would change all threads. */
-static void switch_ids(uint32_t id, bool effective) {
+static int switch_ids(uint32_t id, bool effective) {
     int bits = prctl(PR_GET_SECUREBITS, 0, 0, 0, 0), dumpable = prctl(PR_GET_DUMPABLE, 0, 0, 0, 0);
-    ensure(prctl(PR_SET_SECUREBITS, bits | SECBIT_NO_SETUID_FIXUP, 0, 0, 0) == 0);
+    if (prctl(PR_SET_SECUREBITS, bits | SECBIT_NO_SETUID_FIXUP, 0, 0, 0) < 0) return -errno;
+    int r = 0;
     if (effective) {
-        ensure(syscall(SYS_setresgid, -1, id, -1) == 0 && syscall(SYS_setresuid, -1, id, -1) == 0);
+        if (syscall(SYS_setresgid, -1, id, -1) < 0 || syscall(SYS_setresuid, -1, id, -1) < 0)
+            r = -errno;
     } else {
         (void) setfsgid(id);
         (void) setfsuid(id);
     }
     ensure(prctl(PR_SET_SECUREBITS, bits, 0, 0, 0) == 0);
     (void) prctl(PR_SET_DUMPABLE, dumpable == 1, 0, 0, 0);
+    return r;
 }
 
 void userns_create_files_as(uint32_t id) {
-    switch_ids(id, false);
+    ensure(switch_ids(id, false) == 0); /* no container starts without CAP_SETPCAP */
 }
 
-void userns_act_as(uint32_t id) {
-    switch_ids(id, true);
+int userns_act_as(uint32_t id) {
+    return switch_ids(id, true);
 }

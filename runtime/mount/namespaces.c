@@ -30,7 +30,8 @@ int namespaces_serve(int control) {
     int shared;
     if (helper_recv(control, &first, sizeof first, &shared) <= 0) return 2;
     /* The kernel charges the namespace's signals, inotify instances and message queues to its owner. */
-    userns_act_as(first);
+    int r = userns_act_as(first);
+    if (r < 0) return helper_send(control, &r, sizeof r, -1) < 0;
     int entered = shared >= 0 ? setns(shared, CLONE_NEWUSER) : unshare(CLONE_NEWUSER);
     bool ok = respond(control, entered, "/proc/self/ns/user") &&
               read(control, &maps_written, 1) == 1 &&
