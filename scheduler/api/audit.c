@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "api.h"
 #include "audit_target.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -14,6 +13,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/problems/problems.h"
 
+enum { LIST_BUDGET_BYTES = 1 << 20 };
 enum { USER_MAX = 160 }; /* with AUDIT_TARGET_MAX, a full log fits one response */
 
 /* NULL for an internal method. */
@@ -62,7 +62,9 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
                 const struct scope *q, const ProtobufCMessage *req, struct arena *a,
                 Orlop__AuditRecord **ret) {
     static char applied[] = "applied";
-    const char *action = m->effect == METHOD_WRITES ? action_of(m->number) : NULL;
+    /* Port forwarding changes nothing, and makes one request per connection. */
+    bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD;
+    const char *action = changes ? action_of(m->number) : NULL;
     *ret = NULL;
     if (!action || !s->ready || s->state.rules < RULES_AUDIT) return 0;
     struct {
@@ -111,7 +113,7 @@ void api__audit_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     const struct audit_log *log = &s->problems->journal.audit;
     Orlop__AuditList m = ORLOP__AUDIT_LIST__INIT;
     struct arena a;
-    arena_init(&a, API_BUDGET_BYTES);
+    arena_init(&a, LIST_BUDGET_BYTES);
     m.records = audit_log_list(log, &a);
     for (size_t i = 0; m.records && i < log->n; i++) {
         Orlop__AuditRecord *one = m.records[i];

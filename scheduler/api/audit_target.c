@@ -13,11 +13,10 @@
 
 enum { VALUE_MAX = 100, ITEMS_MAX = 4 };
 
-static const char recorded[] = " accept all app config content create force id mode name names "
-                               "network networks node only path port "
-                               "privileged registry remove replicas role service services set "
-                               "signal slot snapshot subject task "
-                               "to undo verb vips volumes wanted webhook write ";
+static const char recorded[] =
+    " accept all app compare config content create dry_run force id mode name names network "
+    "networks node only path privileged registry remove replicas role service services set signal "
+    "slot snapshot subject task to undo verb vips volumes wanted webhook write ";
 
 struct writer {
     const struct state *state;
@@ -105,21 +104,26 @@ static bool is_recorded(const ProtobufCMessage *m, const ProtobufCFieldDescripto
     return strstr(recorded, word) != NULL;
 }
 
-static void put_message(struct writer *w, const ProtobufCMessage *m) {
-    if (!m) return;
-    if (m->descriptor == &orlop__app__descriptor) {
-        put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
-        return;
-    }
+static void put_fields(struct writer *w, const ProtobufCMessage *m, bool lists) {
     for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         const void *at = (const char *) m + f->offset,
                    *count = (const char *) m + f->quantifier_offset;
-        if (!is_recorded(m, f)) continue;
-        if (f->label == PROTOBUF_C_LABEL_REPEATED)
+        if (lists != (f->label == PROTOBUF_C_LABEL_REPEATED) || !is_recorded(m, f)) continue;
+        if (lists)
             put_list(w, f, *(void *const *const *) at, *(const size_t *) count);
         else
             put_value(w, f, at);
+    }
+}
+
+/* Lists come last, so that a long one cannot push the other fields out. */
+static void put_message(struct writer *w, const ProtobufCMessage *m) {
+    if (m && m->descriptor == &orlop__app__descriptor) {
+        put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
+    } else if (m) {
+        put_fields(w, m, false);
+        put_fields(w, m, true);
     }
 }
 

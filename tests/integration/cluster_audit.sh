@@ -4,6 +4,7 @@
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 export ORLOP_TEST_SNAPSHOT_ENTRIES=16 ORLOP_HTTP=7380
+export ORLOP_CONFIG_DIR=$test_dir/config
 cluster_new 3
 old=$(leader)
 at=$((old % 3 + 1))

@@ -2,6 +2,7 @@
 # Neither a node's mirror login nor an administrator's registry login serves a tenant, unless the former is shared.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../lib/node.sh"
+# shellcheck source=tests/lib/registry.sh
 . "$test_root/tests/lib/registry.sh"
 test_cleanup() { registry_stop_all; }
 export DOCKER_CONFIG=$test_dir/docker ORLOP_REGISTRIES=$test_dir/registries.json ORLOP_TEST_PAUSE_MS=1

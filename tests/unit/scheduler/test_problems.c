@@ -373,7 +373,7 @@ static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
     q.names = names;
     q.n_names = 1;
     audit_target(&sc.s, "acme", &q.base, text);
-    assert_string_equal(text, "app=shop names=a?verb=x?? verb=stop");
+    assert_string_equal(text, "app=shop verb=stop names=a?verb=x??");
     memset(name, 'x', sizeof name - 1);
     q.n_names = array_len(names);
     audit_target(&sc.s, "acme", &q.base, text);
