@@ -196,7 +196,7 @@ static const struct cf_key i_ulimit = {"", .type = &t_ulimit, .table = &ulimit_t
 static const struct cf_key i_host = {"", .type = &t_host, .item = &i_text};
 
 static const struct cf_key build_keys[] = {
-    {"context", TEXT, .flags = CF_CONTEXT, PARTLY("must be a directory, not a URL")},
+    {"context", TEXT, .flags = CF_CONTEXT, PARTLY("a directory or a Git URL, not an archive")},
     {"dockerfile", TEXT, DOES},
     {"dockerfile_inline", TEXT, DOES},
     {"entitlements", LIST, PARTLY("network.host is always allowed")},
@@ -223,7 +223,7 @@ static const struct cf_key build_keys[] = {
      .fallback = "/run/secrets/", DOES},
     {"tags", LIST, .identity = cf_id_text, DOES},
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES},
-    {"platforms", LIST, PARTLY("only the build machine's platform")},
+    {"platforms", LIST, PARTLY("one architecture, which a node must have")},
 };
 static const struct cf_table build_table = {KEYS(build_keys), .finish = cf_finish_build};
 

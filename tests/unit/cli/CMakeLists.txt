@@ -32,3 +32,4 @@ orlop_unit_test(test_cli_watch SOURCES test_cli_watch.c LIBS orlop_cli)
 
 # protobuf-c's text fields are char *.
 set_source_files_properties(test_cli_docker_words.c test_cli_images.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_cli_remote SOURCES test_cli_remote.c LIBS orlop_cli orlop_scheduler)
