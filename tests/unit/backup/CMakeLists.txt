@@ -1,3 +1,3 @@
 orlop_unit_test(test_backup_rules SOURCES test_backup_rules.c ${PROJECT_SOURCE_DIR}/agent/backup/tags.c
-  LIBS orlop_backup orlop_proto PkgConfig::jansson)
+  LIBS orlop_backup orlop_scheduler_core PkgConfig::jansson)
 orlop_unit_test(test_backup_view SOURCES test_backup_view.c ../snapshot/folders.c LIBS orlop_backup)
