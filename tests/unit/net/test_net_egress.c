@@ -160,7 +160,7 @@ static void test_policies_survive_a_restart_and_a_flush(void **state) {
     const struct net_config cfg = config();
     restrict_a1("a.test", "");
     resolve("a.test", PUBLIC);
-    net_free(w.net);
+    net_free(steal_ptr(&w.net));
     assert_false(reaches(A1, PUBLIC2, 80));
     assert_int_equal(net_open(&cfg, &w.net, NULL), 0);
     restrict_a1("a.test", "");

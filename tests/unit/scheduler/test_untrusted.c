@@ -111,7 +111,7 @@ static void test_host_files_are_rejected(void **state) {
     s.mount.kind = ORLOP__MOUNT__KIND__BIND;
     s.mount.source = "/srv/data";
     s.mount.read_only = true;
-    tenancy_expect(tenancy_up(*state, &s), -EINVAL, "service web");
+    tenancy_expect(tenancy_up(*state, &s), -EINVAL, "bind mount");
 }
 
 static void test_quotas_apply(void **state) {

@@ -45,7 +45,7 @@ static int check_kvm(const struct state *s, struct err *why) {
     if (!n) return err_say(why, -ENOTSUP, "no node has registered yet; retry");
     return err_say(why, -ENOTSUP,
                    "an untrusted tenant needs a node with KVM micro-VMs (setup: `orlop help "
-                   "tenants`). Node %s: %s",
+                   "microvms`). Node %s: %s",
                    n->name,
                    *n->inventory->microvms ? "emulation is not a security boundary"
                                            : n->inventory->no_microvms);
