@@ -187,3 +187,6 @@ services:
     image: x
     develop: {watch: [{path: ., action: sync+exec, target: /t, ignore: [a], include: [b], initial_sync: true, exec: {command: [x]}}]}
 secrets: {s: {file: a.env}}
+---
+services:
+  mapped: {image: x, userns_mode: auto, security_opt: ["apparmor=unconfined"]}
