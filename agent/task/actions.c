@@ -151,7 +151,6 @@ static int fill_joins(struct agent *a, struct prepare_job *j, const struct task 
     if (r < 0 || !*id) return r;
     const struct task *joined = rec_task(&a->core.rec, id);
     j->in.joined_pid = joined->run.pid;
-    j->in.joined_start_ticks = joined->run.start_ticks;
     if (!*j->in.join_network) return 0;
     Orlop__TaskSpec bare = *joined->st->spec;
     bare.n_contents = 0; /* its secrets are its own */
