@@ -39,8 +39,7 @@ struct prepare_input {
     size_t n_networks;
     /* Running tasks whose namespaces it shares: their ids, "" = none. */
     char join_network[TASK_ID_MAX], join_pid[TASK_ID_MAX], join_ipc[TASK_ID_MAX];
-    pid_t joined_pid; /* init process of the first of those; 0: none */
-    uint64_t joined_start_ticks;
+    pid_t joined_pid;                  /* init process of the first of those; 0: none */
     const Orlop__TaskSpec *network_of; /* owner of the shared network namespace, or NULL */
     /* Where to write the digest of an image that is not here; IMAGE_DIGEST_MAX. */
     char *ret_missing;
