@@ -11,6 +11,7 @@ extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;
 extern const struct feature metrics_feature;
+extern const struct feature recovery_feature;
 extern const struct feature snapshots_feature;
 extern const struct feature tenants_feature;
 extern const struct feature webhooks_feature;
