@@ -37,4 +37,5 @@ check "$1/runtime/keeper/orlop-keeper" static
 check "$1/runtime/guest/orlop-guest" static
 check "$1/runtime/vm/orlop-vm-boot" dynamic
 [ "$(uname -m)" != x86_64 ] || check "$1/runtime/vm/orlop-vm" static
+[ "$(uname -m)" != x86_64 ] || check "$1/runtime/orlop-vm-check" static
 exit $bad
