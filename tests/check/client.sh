@@ -22,7 +22,7 @@ forbid() {
     grep -nP "$2" "${portable[@]}"
     [ $? = 1 ] || fail "portable code uses $1"
 }
-forbid "node code" '^#include "(agent/|scheduler/|runtime/(?!fs/(tar|tree|walk)\.h)|cli/(gateway|linux|node)/|cli/build/(?!build\.h))'
+forbid "node code" '^#include "(agent/|scheduler/|runtime/(?!fs/(tar|tree|walk)\.h)|cli/(build|gateway|linux|node)/)'
 forbid "a Linux header" '^#include <(linux/|asm/|malloc|mntent|sched|sys/(?!(file|ioctl|mman|resource|socket|stat|statvfs|time|types|uio|un|utsname|wait)\.h))'
 forbid "a Linux function" '\b(close_range|copy_file_range|fallocate|gettid|memfd_create|renameat2|splice|statx|syncfs|syscall|\w+_np)\((?!2\))'
 forbid "a Linux constant or path" '\b(AT_EMPTY_PATH|CLOCK_BOOTTIME|O_PATH|O_TMPFILE|POLLRDHUP|SO_PEERCRED)\b|"[^"]*/proc/'
@@ -31,7 +31,7 @@ forbid "a Linux constant or path" '\b(AT_EMPTY_PATH|CLOCK_BOOTTIME|O_PATH|O_TMPF
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export HOME=$work ORLOP_RUN_DIR=$work/run ORLOP_STATE_DIR=$work/state
-for command in agent scheduler http build 'image build' dev doctor init join migrate 'sim --nodes 1'; do
+for command in agent scheduler http dev doctor init join migrate 'sim --nodes 1'; do
     read -ra words <<<"$command"
     output=$("$client" "${words[@]}" 2>&1)
     [[ $? = 1 && $output = *"not available in this client-only build"* ]] || fail "$command: $output"
