@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The pure parts of backups: credentials, retention, tags and restic's messages. */
+/* The pure parts of backups: credentials, timing, retention, tags and restic's messages. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 #include "runtime/backup/restic.h"
+#include "scheduler/features/backups/state/backups.h"
 
 #define DAY_MS INT64_C(86400000)
 #define KEYS "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hidden\n"
@@ -165,6 +166,27 @@ static void test_restic_messages_become_one_printable_line(void **state) {
     assert_int_equal(restic_explain("", &err), -EIO);
 }
 
+static void test_failed_backups_are_retried_and_become_overdue(void **state) {
+    char daily[] = "@daily";
+    const int64_t minute = 60000;
+    Orlop__BackupSettings settings = {.schedule = daily, .since_unix_ms = DAY_MS / 2};
+    Orlop__BackupRecord record = {.attempt_unix_ms = DAY_MS / 2, .failures = 1};
+    const Orlop__BackupState m = {.settings = &settings, .record = &record};
+    (void) state;
+    assert_int_equal(backups_next_ms(&m), DAY_MS); /* a manual backup is not retried */
+    record.attempt_unix_ms = DAY_MS;
+    assert_int_equal(backups_next_ms(&m), DAY_MS + minute);
+    record.failures = 3;
+    assert_int_equal(backups_next_ms(&m), DAY_MS + 60 * minute);
+    record.failures = 4;
+    assert_int_equal(backups_next_ms(&m), 2 * DAY_MS);
+    assert_int_equal(backups_overdue_ms(&m), DAY_MS + 60 * minute);
+    record = (Orlop__BackupRecord){
+        .attempt_unix_ms = DAY_MS, .success_unix_ms = DAY_MS, .duration_ms = minute};
+    assert_int_equal(backups_next_ms(&m), 2 * DAY_MS);
+    assert_int_equal(backups_overdue_ms(&m), 2 * DAY_MS + 62 * minute);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repository_errors_quote_no_secret),
@@ -172,6 +194,7 @@ int main(void) {
         cmocka_unit_test(test_retention_keeps_the_last_complete_backup),
         cmocka_unit_test(test_expiry_keeps_used_and_foreign_snapshots),
         cmocka_unit_test(test_restic_messages_become_one_printable_line),
+        cmocka_unit_test(test_failed_backups_are_retried_and_become_overdue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
