@@ -22,6 +22,7 @@ services:
     volumes: ["data:/data"]
     x-orlop: {snapshot: {before: "test ! -e /broken"}}
   cache: {<<: *all, volumes: ["cache:/cache"], x-orlop: {backup: false}}
+  outside: {<<: *all, volumes: ["../outside:/files"]}
   stopped: {<<: *all, volumes: ["archive:/archive"]}
 volumes: {data: , cache: , archive: }
 YAML
@@ -59,6 +60,8 @@ files=$(describe)
 expect_code 0 orlop backup run
 good=$(backup_field last_backup)
 expect "backups after retention" "$good" "$(orlop backup ls -q)"
+store_is_empty() { [ -z "$(find "$ORLOP_STATE_DIR/snapshots" -name "*.data")" ]; }
+wait_until 60 store_is_empty || fail "the local copy is not deleted"
 token=$(orlop token create --api --role viewer 2>/dev/null)
 expect_match "the metric" "^orlop_backup_last_success_timestamp_seconds [1-9]" \
     "$(curl -sS -H "Authorization: Bearer $token" http://127.0.0.1:7380/metrics)"
@@ -83,7 +86,7 @@ expect_match "an unknown backup" "there is no backup 99" "$out"
 
 echo "== a new node"
 node_stop
-rm -rf "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR"
+rm -rf ../outside "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR"
 disk_mount "$ORLOP_STATE_DIR"
 node_start
 expect_code 1 orlop backup setup "${repository[@]}"
@@ -118,6 +121,9 @@ wait_until 60 orlop exec -T db true || fail "db does not start: $(orlop backup s
 expect "the restored files" "$files" "$(describe)"
 expect "running containers" notes-db-1 "$(orlop ps --status running --format '{{.Name}}')"
 expect_match "a volume that is not in the backup" "volume notes_cache was on the former disk" "$(orlop why cache 2>&1)"
+lacks_path() { orlop why outside 2>&1 | grep -F "$test_dir/outside"; }
+wait_until 60 lacks_path && mkdir ../outside || fail "a host path that is not in the backup: $(orlop why outside)"
+wait_until 60 orlop exec -T outside true || fail "it does not start with its host path: $(orlop why outside)"
 expect "snapshots" "" "$(orlop snapshot ls -q)"
 wait_until 60 backup_is_idle || fail "the restore does not end"
 expect_code 1 orlop backup run

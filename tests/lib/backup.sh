@@ -3,7 +3,7 @@
 #   backup_local DIRECTORY, backup_s3    create a repository (the latter after s3_start), and set "${repository[@]}"
 #                                        to the arguments that name it
 #   plain_restic ARGS...                 restic on that repository
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034,SC2154 # variables are shared with the test
 command -v restic >/dev/null || { echo "SKIP: needs restic"; exit 77; }
 [ -c /dev/fuse ] || { echo "SKIP: needs /dev/fuse"; exit 77; }
 unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY

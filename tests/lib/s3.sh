@@ -6,7 +6,7 @@
 #   s3_curl BUCKET/KEY ...   a signed request, with more arguments for curl
 #
 # The objects are files in $S3_DIR/$S3_BUCKET.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034,SC2154 # variables are shared with the test
 S3_ACCESS_KEY=orlop-test S3_SECRET_KEY=s3/Secret+0123456789 S3_BUCKET=backups S3_DIR=$test_dir/s3 S3_PID=
 s3_program=$test_root/build/s3/bin/rclone
 

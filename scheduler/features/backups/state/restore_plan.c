@@ -216,15 +216,40 @@ static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
 
 /* --- the state ------------------------------------------------------------------------------- */
 
+static bool has_host_path(const Orlop__BackupApp *data, const char *path) {
+    for (size_t i = 0; data && i < data->n_uploads; i++)
+        for (size_t k = 0; k < data->uploads[i]->n_parts; k++)
+            if (str_eq(data->uploads[i]->parts[k]->place->path, path)) return true;
+    return false;
+}
+
+/* Otherwise a service would start on an empty directory in place of a path that the backup lacks. */
+static void require_host_paths(const struct restore_plan *p, const Orlop__App *app) {
+    char name[TENANT_FULL_MAX];
+    const Orlop__BackupApp *data =
+        backup_catalog_app(p->catalog, tenant_full(app->tenant, app->name, name));
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
+            Orlop__Mount *m = app->services[i]->mounts[k];
+            if (m->create_host_path && !locality_is_everywhere(m))
+                m->create_host_path = has_host_path(data, m->source);
+        }
+}
+
+/* Returns whether a constraint has changed. */
+static bool rewrite_revision(struct restore_plan *p, Orlop__App *app) {
+    require_host_paths(p, app);
+    return restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app);
+}
+
 static void rewrite_apps(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     size_t kept = 0;
     for (size_t i = 0; i < m->n_apps; i++) {
         Orlop__SnapshotApp *app = m->apps[i];
         if (*app->origin) app->origin = new_node_name(p, app->origin);
-        for (size_t k = 0; k < app->n_history; k++)
-            restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app->history[k]);
-        if (app->spec && restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app->spec))
+        for (size_t k = 0; k < app->n_history; k++) rewrite_revision(p, app->history[k]);
+        if (app->spec && rewrite_revision(p, app->spec))
             ADD_LINE(p, warnings,
                      "%s: its placement constraints will name the new nodes; update its Compose "
                      "file too",
