@@ -10,7 +10,6 @@ method_handler api__snapshot_list;
 method_handler api__snapshot_remove;
 method_handler api__snapshot_rollback;
 method_handler api__snapshot_rollback_plan;
-method_handler api__snapshot_verify;
 method_handler api__app_clone;
 method_handler api__service_move;
 method_handler api__swap_status;

@@ -5,7 +5,6 @@
 #include "create.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "recovery_hint.h"
 #include "replication.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
@@ -15,7 +14,6 @@
 #include "state/move.h"
 #include "state/snaps.h"
 #include "swapper.h"
-#include "verify.h"
 
 static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
@@ -34,7 +32,6 @@ static void tick(struct sched *s, bool may_plan) {
     struct snapshots *x = snapshots_of(s);
     on_snapshots_turn(&x->waiter);
     creations_tick(x, clock_mono_ms());
-    verify_tick(x, may_plan);
     if (x->sched->ready) snap_gc_tick(x);
     if (may_plan) snap_schedule_tick(x);
     if (may_plan) replication_tick(x, clock_mono_ms());
@@ -50,7 +47,6 @@ static void fini(struct sched *s) {
     map_fini(&x->copies);
     snap_gc_fini(x);
     snap_schedule_fini(x);
-    verify_fini(x);
 }
 
 static char *swap_blocker(struct describe *d, const char *app) {
@@ -89,18 +85,12 @@ static void explain_swap(struct why *w, const struct app *a) {
                    app, snaps_swap_word(swap), app);
 }
 
-static void explain_data(struct why *w, const struct service *svc) {
-    recovery_hint(w, svc);
-    snap_health_explain(w, svc);
-}
-
 static const struct method_binding methods[] = {
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, .handler = api__snapshot_create},
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, .handler = api__snapshot_list},
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, .handler = api__snapshot_remove},
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, .handler = api__snapshot_rollback},
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, .handler = api__snapshot_rollback_plan},
-    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_VERIFY, .handler = api__snapshot_verify},
     {ORLOP__SNAPSHOT_METHOD__APP_CLONE, .handler = api__app_clone},
     {ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, .handler = api__service_move},
     {ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, .handler = api__swap_status},
@@ -122,6 +112,6 @@ const struct feature snapshots_feature = {
     .drain_hint = drain_hint,
     .service_status = snap_health_note,
     .app_problems = snap_health_problems,
-    .why_service = explain_data,
+    .why_service = snap_health_explain,
     .why_app = explain_swap,
 };

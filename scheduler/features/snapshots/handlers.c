@@ -6,7 +6,6 @@
 #include "api.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/write.h"
-#include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/create.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/clone.h"
@@ -17,7 +16,6 @@
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/state/names.h"
-#include "verify.h"
 
 /* The same for a request that is repeated, and never 0. */
 static uint64_t id_of_request(const Orlop__RequestId *id) {
@@ -30,20 +28,6 @@ static uint64_t new_swap_id(void) {
     uint64_t id;
     ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* so few bytes never come short */
     return id | 1;
-}
-
-static const Orlop__Snap *find_snapshot(const struct state *s, const char *app, const char *name,
-                                        struct err *why) {
-    char key[TENANT_FULL_MAX];
-    const Orlop__Snap *m =
-        tenant_of(name).set ? NULL : snaps_find(s, tenant_beside(app, name, key));
-    if (m && names_app(app, m->app)) return m;
-    if (m)
-        err_say(why, -ENOENT, "snapshot %s belongs to app %s, not to %s", name, tenant_bare(m->app),
-                tenant_bare(app));
-    else
-        err_say(why, -ENOENT, "no such snapshot: %.160s", name);
-    return NULL;
 }
 
 void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -67,7 +51,7 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__SnapListRequest *r = (const void *) req;
     Orlop__SnapListAnswer answer = ORLOP__SNAP_LIST_ANSWER__INIT;
     struct err why = {0};
-    const Orlop__Snap *m = *r->name ? find_snapshot(&s->state, r->app, r->name, &why) : NULL;
+    const Orlop__Snap *m = *r->name ? snap_lookup(&s->state, r->app, r->name, &why) : NULL;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (m) PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
     for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
@@ -118,7 +102,7 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     Orlop__SnapRollbackPlan plan = ORLOP__SNAP_ROLLBACK_PLAN__INIT;
     struct err why = {0};
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
+    const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, begin.swap, &plan);
@@ -145,7 +129,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
         err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
     } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
-        const Orlop__Snap *m = find_snapshot(&s->state, r->app, r->snapshot, &why);
+        const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
         if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0 &&
             admit_swap(s, begin.swap, &why) == 0)
             begin.swap->id = new_swap_id();
@@ -159,7 +143,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
 static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *r,
                       Orlop__SwapBeginRequest *ret, struct err *why) {
     if (!*r->snapshot) return clone_precheck(a, s, r, why);
-    const Orlop__Snap *m = find_snapshot(s, r->app, r->snapshot, why);
+    const Orlop__Snap *m = snap_lookup(s, r->app, r->snapshot, why);
     return m ? clone_plan(a, s, m, r, ret, why) : -ENOENT;
 }
 
@@ -199,24 +183,6 @@ void api__app_clone(struct sched *s, struct bus_stream *stream, const ProtobufCM
 void api__service_move(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__ServiceMoveRequest *r = (const void *) req;
     begin_clone_or_move(s, stream, req, r->request, r->app);
-}
-
-void api__snapshot_verify(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__SnapVerifyRequest *r = (const void *) req;
-    struct verify_order o = {.app = r->app, .timeout_s = r->timeout_s, .stream = stream};
-    struct err why = {0};
-    if (!r->backup) {
-        const Orlop__Snap *m = *r->snapshot ? find_snapshot(&s->state, r->app, r->snapshot, &why)
-                                            : verify_newest(&s->state, r->app, NULL);
-        if (m) o.app = m->app;
-        if (m) o.snapshot = m->name;
-        if (!m && !why.code)
-            err_say(&why, -ENOENT, "app %.64s has no snapshot", tenant_bare(r->app));
-    } else if (!backups_get(&s->state)) {
-        err_say(&why, -ENOENT, "backups are not set up; see `orlop backup setup`");
-    }
-    if (why.code || verify_begin(snapshots_of(s), &o, &why) < 0)
-        bus_fail(stream, why.code, "%s", why.text);
 }
 
 void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

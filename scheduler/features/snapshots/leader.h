@@ -8,14 +8,12 @@
 struct snapshots {
     struct sched *sched;
     struct sched_waiter waiter;
-    struct map creations;     /* by app: create.c */
-    struct map swaps;         /* by app: swapper.c */
-    struct map sweeps;        /* node -> garbage collection state: snap_gc.c */
-    uint64_t swept_for;       /* the leadership or restore for which all nodes were marked */
-    struct map copies;        /* by snapshot and destination: replication.c */
-    struct map tried;         /* attempts by app and schedule: snap_schedule.c */
-    struct map verifications; /* by app: verify.c */
-    int64_t verify_after_ms;  /* no scheduled one starts earlier; monotonic */
+    struct map creations; /* by app: create.c */
+    struct map swaps;     /* by app: swapper.c */
+    struct map sweeps;    /* node -> garbage collection state: snap_gc.c */
+    uint64_t swept_for;   /* the leadership or restore for which all nodes were marked */
+    struct map copies;    /* by snapshot and destination: replication.c */
+    struct map tried;     /* attempts by app and schedule: snap_schedule.c */
 };
 
 static inline struct snapshots *snapshots_of(const struct sched *s) {

@@ -6,9 +6,24 @@
 
 #include "pb_list.h"
 #include "proto/validate/snapshot_file.h"
+#include "scheduler/state/names.h"
 
 static char *as_field(const char *text) {
     return (char *) (uintptr_t) text;
+}
+
+const Orlop__Snap *snap_lookup(const struct state *s, const char *app, const char *name,
+                               struct err *why) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m =
+        tenant_of(name).set ? NULL : snaps_find(s, tenant_beside(app, name, key));
+    if (m && names_app(app, m->app)) return m;
+    if (m)
+        err_say(why, -ENOENT, "snapshot %s belongs to app %s, not to %s", name, tenant_bare(m->app),
+                tenant_bare(app));
+    else
+        err_say(why, -ENOENT, "no such snapshot: %.160s", name);
+    return NULL;
 }
 
 const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,

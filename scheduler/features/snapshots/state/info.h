@@ -6,6 +6,9 @@
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "snapshot_api.pb-c.h"
 
+/* The snapshot NAME of APP, which may be only a tenant's prefix. NULL: WHY says why not. */
+const Orlop__Snap *snap_lookup(const struct state *s, const char *app, const char *name,
+                               struct err *why);
 /* In A, and borrowed from S. WHOLE: with its parts and images. NULL: out of memory. */
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole);

@@ -5,11 +5,11 @@
 
 #include "proto/base/str.h"
 #include "scheduler/features/backups/state/backups.h"
+#include "scheduler/features/snapshots/state/binds.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
-#include "state/binds.h"
-#include "state/info.h"
-#include "state/subset.h"
 
 enum { HINT_PARTS_MAX = 1 << 16 }; /* bounds the search */
 

@@ -14,11 +14,11 @@
 #include "scheduler/features/backups/fetch.h"
 #include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/jobs/state/cron.h"
+#include "scheduler/features/snapshots/state/clone.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/rules.h"
-#include "state/clone.h"
-#include "state/info.h"
-#include "state/pb_list.h"
-#include "state/swaps.h"
 
 #define VERIFY_PREFIX "orlop-verify-"
 enum {
@@ -30,7 +30,7 @@ enum {
 enum verify_step { VERIFY_FETCHING, VERIFY_RUNNING, VERIFY_REMOVING };
 
 struct verification {
-    struct snapshots *x;
+    struct verifier *x;
     struct arena arena;
     char app[TENANT_FULL_MAX];
     char clone[TENANT_FULL_MAX]; /* also the name of a snapshot fetched from a backup */
@@ -85,7 +85,7 @@ static void on_verify_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     v->pending = false;
     if (status >= 0) return;
-    v->x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+    v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
     if (!v->err.code) err_say(&v->err, -EAGAIN, "the scheduler cannot accept changes now");
 }
 
@@ -197,7 +197,7 @@ static void record_result(struct verification *v) {
     log_info("snapshot.verify", "app=%s snapshot=%s error=\"%s\"", v->app, v->answer.snapshot,
              v->err.text);
     if (v->err.code == -ECANCELED || v->err.code == -EAGAIN || v->err.code == -EBUSY) {
-        if (v->err.code != -ECANCELED) v->x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+        if (v->err.code != -ECANCELED) v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
         return;
     }
     e.app = v->app;
@@ -242,7 +242,7 @@ static void on_verify_closed(void *ctx, struct bus_stream *stream, const struct 
     if (!v->err.code) err_say(&v->err, -ECANCELED, "cancelled by the client");
 }
 
-int verify_begin(struct snapshots *x, const struct verify_order *o, struct err *why) {
+int verify_begin(struct verifier *x, const struct verify_order *o, struct err *why) {
     static const struct bus_stream_ops ops = {.closed = on_verify_closed};
     Orlop__BackupFetchRequest fetch = ORLOP__BACKUP_FETCH_REQUEST__INIT;
     char name[VERIFY_NAME_LEN + 1], full[TENANT_FULL_MAX];
@@ -278,7 +278,7 @@ int verify_begin(struct snapshots *x, const struct verify_order *o, struct err *
 
 /* --- cleanup and schedules ------------------------------------------------------------------- */
 
-static bool is_under_test(const struct snapshots *x, const char *name) {
+static bool is_under_test(const struct verifier *x, const char *name) {
     void *value;
     for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) {
         const struct verification *v = value;
@@ -319,20 +319,20 @@ static bool is_verify_due(const struct app *a, const Orlop__SnapshotPolicy *p, i
 }
 
 /* One at a time, because each runs a second copy of an app. */
-static void start_if_due(struct snapshots *x, const struct app *a) {
-    if (map_len(&x->verifications) || clock_mono_ms() < x->verify_after_ms) return;
+static void start_if_due(struct verifier *x, const struct app *a) {
+    if (map_len(&x->verifications) || clock_mono_ms() < x->not_before_ms) return;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
         if (!is_verify_due(a, def->snapshot, sched_now_ms(x->sched) / 1000)) continue;
         const Orlop__Snap *m = verify_newest(a->state, a->name, def->name);
         struct verify_order o = {.app = a->name, .snapshot = m ? m->name : ""};
         if (backups_app_time(a->state, a->name) && !def->snapshot->no_backup) o.snapshot = NULL;
-        if (verify_begin(x, &o, NULL) < 0) x->verify_after_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+        if (verify_begin(x, &o, NULL) < 0) x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
         return;
     }
 }
 
-void verify_tick(struct snapshots *x, bool may_plan) {
+void verify_tick(struct verifier *x, bool may_plan) {
     const struct state *s = &x->sched->state;
     const Orlop__Snap *m;
     void *value;
@@ -350,7 +350,7 @@ void verify_tick(struct snapshots *x, bool may_plan) {
         if (is_temporary(m) && !is_under_test(x, m->name)) remove_fetched(x->sched, m);
 }
 
-void verify_fini(struct snapshots *x) {
+void verify_fini(struct verifier *x) {
     void *v;
     for (size_t i = 0; map_next(&x->verifications, &i, NULL, &v);) end_verification(v);
     map_fini(&x->verifications);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* For `orlop why`: the command that restores a service whose data is on a lost node. Loop thread only. */
-#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_RECOVERY_HINT_H
-#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_RECOVERY_HINT_H
+#ifndef ORLOP_SCHEDULER_FEATURES_RECOVERY_RECOVERY_HINT_H
+#define ORLOP_SCHEDULER_FEATURES_RECOVERY_RECOVERY_HINT_H
 
 #include "scheduler/api/why.h"
 
