@@ -192,10 +192,11 @@ static int check_host_path(const struct restore_dir *f, const struct path_target
 
 /* A rename cannot cross quota projects. */
 static int join_volume_quota(const struct restore_dir *f, const struct path_target *t,
-                             struct err *err) {
+                             struct snapstore *store, struct err *err) {
     uint32_t project = 0;
     if (is_bind_fill(f) || quota_project_at(t->root, &project) < 0 || !project) return 0;
     auto_free char *work = core_must(mem_printf("%s/%016llx", f->dir, hash_text(f->what->subpath)));
+    store->keep_free_bytes = 0; /* in a project, the free space is that of its quota */
     return quota_join(f->paths, work, t->root, UINT32_MAX, err);
 }
 
@@ -261,8 +262,9 @@ int restore_path_stage(const struct restore_dir *f, const struct snapstore *stor
                        tenant_bare(f->what->place->volume));
     r = open_parent(&t, err);
     if (r == 0) r = check_host_path(f, &t, err);
-    if (r == 0) r = join_volume_quota(f, &t, err);
-    if (r == 0) r = stage_entry(f, t.work, store, err);
+    struct snapstore limits = *store;
+    if (r == 0) r = join_volume_quota(f, &t, &limits, err);
+    if (r == 0) r = stage_entry(f, t.work, &limits, err);
     return r < 0 ? r : check_staged_type(f, t.work, err);
 }
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Restores of one service and of one path; bind mounts in snapshots, clones and moves; a clone's names; test restores;
-# and the command that `why` gives for a lost node.
+# and the command that `why` gives for a lost node. ORLOP_RESTORE_KILLS: how often the agent is killed during a restore (default 2).
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 cluster_new 2 1
@@ -74,6 +74,18 @@ restore db --snapshot one --binds
 expect "its bind mounts" "one one one one one two" "$(words)"
 expect "the other service" "$cache two" "$(o ps -q cache) $(cat ../outside/word)"
 
+echo "the agent is killed during a restore"
+is_idle() { o why >"$test_dir/why" && ! grep 'in progress\|being undone' "$test_dir/why" && run db true && run cache true; }
+for ((i = 0; i < ${ORLOP_RESTORE_KILLS:-2}; i++)); do
+    write two
+    expect_code 0 o app rollback -d db --snapshot one --binds
+    nap "0.0$((RANDOM % 10))"
+    kill -9 "$(as 1 holder agent)"
+    wait_until 60 is_idle || fail "round $i: $(cat "$test_dir/why")"
+    o app rollback --accept >/dev/null 2>&1
+    expect_match "round $i: all or nothing" '^((one ){5}|(two ){5})two$' "$(words)"
+done
+
 echo "test restores, and an undo"
 write corrupt
 expect_code 0 o snapshot create --binds --name bad db
@@ -113,6 +125,16 @@ expect "each node's files" "three four" "$(cat single "$test_dir/host2/shop/sing
 expect_code 1 o move --binds db m1
 expect_match "no overwriting" "has data already" "$out"
 expect_code 0 o status
+
+echo "a rollback does not undo the move of a service that has only a bind mount"
+echo 'services: {a: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["./solo:/solo"]}}' >solo.yaml
+for step in up "snapshot create --name solo" "move --binds a m2" "app rollback --snapshot solo" "down" up; do
+    read -ra command <<<"$step"
+    expect_code 0 o -p solo -f solo.yaml "${command[@]}"
+    o app rollback solo --accept >/dev/null 2>&1
+    [ "$step" != "app rollback --snapshot solo" ] || expect "after the rollback" m2 "$(o -p solo ps --format '{{.Node}}')"
+done
+expect "after down and up" m2 "$(o -p solo ps --format '{{.Node}}')"
 
 echo "the database's node is lost"
 expect_code 0 o snapshot create --binds --name four

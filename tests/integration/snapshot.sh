@@ -174,6 +174,10 @@ exec {slow}>&-
 expect_code 0 acme snapshot import "$test_dir/file"
 expect_code 0 acme app rollback --snapshot one
 expect "its own is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
+acme exec -T a rm /named/large
+acme app rollback --accept >/dev/null 2>&1 # it may be over already
+expect_code 0 acme app rollback a --snapshot one --path /named/large
+expect "one path is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
 if [ -n "$quotas" ]; then
     expect_code 1 acme exec -T a sh -c 'yes | head -c 25000000 >/named/more' # what has come back counts
     acme exec -T a rm /named/more

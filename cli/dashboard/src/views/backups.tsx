@@ -67,17 +67,19 @@ function BackupFacts({ status: b }: { status: BackupStatus }) {
       </Empty>
     );
   return (
-    <Facts
-      facts={[
-        ["Status", <State key="status" of={ofBackup(b)} />],
-        ["Error", b.error],
-        ["Last success", b.last_backup ? `backup ${b.last_backup}, ${ago(b.last_success_unix_ms)}` : "never"],
-        ["Next", b.next_unix_ms > 0 && !b.paused && `${moment(b.next_unix_ms)} (${b.schedule})`],
-        ["Repository", b.repository],
-        ["Apps", lines(b.apps.map(describeApp))],
-        ["Not covered", lines(b.not_covered)],
-      ]}
-    />
+    <div class="card">
+      <Facts
+        facts={[
+          ["Status", <State key="status" of={ofBackup(b)} />],
+          ["Error", b.error],
+          ["Last success", b.last_backup ? `backup ${b.last_backup}, ${ago(b.last_success_unix_ms)}` : "never"],
+          ["Next", b.next_unix_ms > 0 && !b.paused && `${moment(b.next_unix_ms)} (${b.schedule})`],
+          ["Repository", b.repository],
+          ["Apps", lines(b.apps.map(describeApp))],
+          ["Not covered", lines(b.not_covered)],
+        ]}
+      />
+    </div>
   );
 }
 

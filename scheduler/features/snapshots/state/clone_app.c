@@ -124,12 +124,17 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
     return 0;
 }
 
+static bool controls_node(const Orlop__Service *d) {
+    for (size_t i = 0; i < d->n_mounts; i++)
+        if (d->mounts[i]->is_socket || docker_socket_is_path(d->mounts[i]->source)) return true;
+    return d->privileged || *d->pid_mode || *d->ipc_mode;
+}
+
 static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct err *why) {
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
-    if (c->options->verification &&
-        (d->privileged || docker_socket_wanted(d) || *d->pid_mode || *d->ipc_mode))
+    if (c->options->verification && controls_node(d))
         return err_say(why, -EINVAL, "%s has access to its node, so its clone cannot be isolated",
                        d->name);
     if (shared_ns_any_container(d))

@@ -151,6 +151,9 @@ static const struct node *node_for_container(struct rollback *b, const Orlop__Sn
     if (volume) return state_node(b->s, volume->node);
     const struct node *with_binds = map_get(&b->bind_nodes, def->def->name);
     if (with_binds) return with_binds;
+    /* A move may have taken its bind mounts away from the node with the snapshot. */
+    char what[LOCALITY_TEXT_MAX];
+    if (now && now->node->up && locality_is_bound(def->def, what)) return now->node;
     if (accepts(holder, def)) return holder;
     if (now && accepts(now->node, def)) return now->node;
     const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
@@ -209,6 +212,25 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
     return 0;
 }
 
+/* The snapshot may be from a cluster backup, which has the definition of SERVICE but not its data. */
+static bool may_be_excluded(const struct rollback *b, const char *service) {
+    const struct spec_service *def = b->snap->imported ? spec_find(b->spec, service) : NULL;
+    return def && def->def->snapshot && def->def->snapshot->no_backup;
+}
+
+static int check_selected_are_saved(const struct rollback *b, struct err *why) {
+    for (size_t i = 0; i < b->options->n_services; i++) {
+        const struct spec_service *def = spec_find(b->spec, b->options->services[i]);
+        bool saved = !may_be_excluded(b, def->def->name);
+        for (size_t k = 0; !saved && k < b->snap->n_parts; k++)
+            saved = subset_has_place(b->spec, def, b->snap->parts[k]->place);
+        if (!saved)
+            return err_say(why, -ENOENT, "no data of %s was saved: it has `backup: false`",
+                           def->def->name);
+    }
+    return 0;
+}
+
 static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace__Kind kind) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     Orlop__SwapFill *f = NULL;
@@ -221,7 +243,9 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
             str_eq(other->node, t->node->name))
             f = other;
     }
-    if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && !swaps_has_anonymous(t)) return 0;
+    if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
+        (!swaps_has_anonymous(t) || may_be_excluded(b, place.service)))
+        return 0;
     if (!f && !(f = rollback__add_fill(b, &place, t->node, NULL))) return -ENOMEM;
     f->was_here = true;
     return 0;
@@ -319,7 +343,8 @@ static int plan_services(struct rollback *b, struct err *why) {
     b->swap->only = b->snap->services;
     b->swap->n_only = b->snap->n_services;
     if (!b->app) b->swap->compose_files = b->snap->compose_files;
-    int r = admit_revision(b, why);
+    int r = check_selected_are_saved(b, why);
+    if (!r) r = admit_revision(b, why);
     if (!r) r = plan_fills(b, why);
     if (!r) note_newer_services(b);
     return r;

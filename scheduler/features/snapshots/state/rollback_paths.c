@@ -101,12 +101,26 @@ static bool is_replaced(const struct rollback *b, const char *path) {
     return false;
 }
 
+static void note_left_behind(struct rollback *b, const char *path) {
+    for (size_t i = 0; b->app && i < b->spec->app->n_services; i++) {
+        const Orlop__Service *def = b->spec->app->services[i];
+        const struct service *svc = map_get(&b->app->services, def->name);
+        const struct node *n = svc && binds_uses(def, path) ? binds_node(svc, 1) : NULL;
+        if (n && !n->up && snap_covers(b->snap, def->name))
+            rollback__note(b,
+                           "host path %.200s is on node %s, which is down: on another node, %s "
+                           "starts without those files",
+                           path, n->name, def->name);
+    }
+}
+
 static int fill_or_note(struct rollback *b, const char *path, struct err *why) {
     bool saved = binds_find_part(b->snap, path) != NULL;
     int r = 0;
     if (!saved || b->options->binds == ROLLBACK_BINDS_LEAVE) {
         rollback__note(b, "host path %.200s is left unchanged: %s", path,
                        saved ? "--binds restores it" : "the snapshot does not have it");
+        note_left_behind(b, path);
         return 0;
     }
     for (size_t i = 0; !r && i < b->snap->n_parts; i++)
