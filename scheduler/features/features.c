@@ -4,6 +4,6 @@
 
 /* Tenants precede images: access is checked by digest, which the former requires. */
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {
-    &tenants_feature, &images_feature,  &snapshots_feature, &jobs_feature,
-    &ingress_feature, &metrics_feature, &webhooks_feature,  &backups_feature,
+    &tenants_feature, &images_feature,   &snapshots_feature, &jobs_feature,     &ingress_feature,
+    &metrics_feature, &webhooks_feature, &backups_feature,   &recovery_feature,
 };
