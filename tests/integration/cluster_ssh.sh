@@ -100,13 +100,24 @@ refused 1 "another cluster" laptop orlop node add ann@192.0.2.5
 expect_code 0 laptop orlop --context second node upgrade --release next # restarts the context's only host
 
 echo "== a worker node builds if no scheduler has its architecture"
-on 4 orlop dev --stop --keep >/dev/null && on 4 linux32 /usr/local/bin/orlop dev --detach >/dev/null || fail "restart m4"
+on 4 orlop dev --stop --keep >/dev/null && laptop ssh root@192.0.2.4 linux32 orlop dev --detach >/dev/null || fail "restart m4"
 differs() { laptop orlop node inspect m4 | grep -q "\"$(linux32 uname -m)\""; }
 wait_until 60 differs || fail "m4 reports its real architecture"
 refused 1 "could run on both" laptop orlop build -t x site
-echo 'services: {a: {build: {context: site, dockerfile_inline: "FROM scratch\nCOPY . /"}, deploy: {placement: {constraints: [node.hostname == m4]}}}}' >m4.yaml
-expect_code 0 laptop orlop -f m4.yaml build
-expect_match "the node" "building on m4" "$out"
+# linux32 does not change the architecture that Buildah writes into an image.
+on 4 sh -c 'cat >/usr/local/bin/buildah && chmod +x /usr/local/bin/buildah' <<'END'
+#!/bin/sh
+for word; do
+    shift
+    set -- "$@" "$word"
+    [ "$word" != build ] || set -- "$@" --arch 386
+done
+exec /usr/bin/buildah "$@"
+END
+mkdir static && cp /bin/busybox static && printf 'FROM scratch\nCOPY busybox /\n' >static/Dockerfile
+echo 'services: {a: {build: static, volumes: ["./site:/site:ro"], deploy: {placement: {constraints: [node.hostname == m4]}}}}' >m4.yaml
+expect_code 0 laptop orlop -f m4.yaml run --rm -T a /busybox cat /site/index.html </dev/null
+expect_match "the node, and files sent through another architecture" "building on m4.*hello" "${out//$'\n'/ }"
 
 echo "== a scheduler is down"
 on 3 orlop dev --stop --keep >/dev/null

@@ -16,6 +16,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/bind_image.h"
 #include "proto/platform/os.h"
+#include "runtime/fs/tar.h"
 #include "runtime/fs/tree.h"
 
 static char subpath[] = "files";
@@ -75,7 +76,36 @@ int client_binds_check(const struct app_images *how, const Orlop__App *app) {
     return r;
 }
 
-/* Returns an unnamed tar file, positioned at its start. */
+static int put_member(int tar, const char *name, const char *text) {
+    uint8_t blocks[2 * TAR_BLOCK] = {0};
+    tar_file_header(blocks, name, strlen(text));
+    snprintf((char *) blocks + TAR_BLOCK, TAR_BLOCK, "%s", text);
+    return fd_write_all(tar, blocks, sizeof blocks);
+}
+
+/* Completes TAR, which has a layer after its first block, to a `docker save` archive. The config names no architecture,
+ * so that every node accepts the image. */
+static int finish_archive(int tar, uint8_t ret_hash[static FILE_TREE_HASH]) {
+    uint8_t header[TAR_BLOCK], end[2 * TAR_BLOCK] = {0};
+    char hex[FILES_HEX];
+    off_t size = lseek(tar, 0, SEEK_END);
+    int r =
+        size < 0 || lseek(tar, TAR_BLOCK, SEEK_SET) < 0 ? -errno : file_tree_hash_fd(tar, ret_hash);
+    if (r < 0) return r;
+    auto_free char *config =
+        need(mem_printf("{\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]}}",
+                        file_tree_hex(ret_hash, hex)));
+    tar_file_header(header, "layer.tar", (uint64_t) size - TAR_BLOCK);
+    r = fd_pwrite_all(tar, header, sizeof header, 0);
+    if (r == 0) r = put_member(tar, "config.json", config);
+    if (r == 0)
+        r = put_member(tar, "manifest.json",
+                       "[{\"Config\":\"config.json\",\"Layers\":[\"layer.tar\"]}]");
+    if (r == 0) r = fd_write_all(tar, end, sizeof end);
+    return r == 0 && lseek(tar, 0, SEEK_SET) < 0 ? -errno : r;
+}
+
+/* Returns an image archive in an unnamed file, positioned at its start. RET_HASH is that of its layer. */
 static int pack(const char *path, uint8_t ret_hash[static FILE_TREE_HASH], struct err *err) {
     const char *tmp = getenv("TMPDIR");
     size_t skipped = 0;
@@ -83,12 +113,13 @@ static int pack(const char *path, uint8_t ret_hash[static FILE_TREE_HASH], struc
     if (top < 0) return err_set(err, -errno, "cannot open it");
     auto_fd int tar = os_open_temporary(str_empty(tmp) ? "/tmp" : tmp);
     if (tar < 0) return err_set(err, tar, "cannot create a temporary file");
+    if (lseek(tar, TAR_BLOCK, SEEK_SET) < 0)
+        return err_set(err, -errno, "cannot write a temporary file");
     int r = tree_pack(&(struct tree_pack){.top = top, .name = subpath, .out = tar}, &skipped, err);
     if (r < 0) return r;
     tree_warn_skipped(skipped, STDERR_FILENO);
-    r = lseek(tar, 0, SEEK_SET) < 0 ? -errno : file_tree_hash_fd(tar, ret_hash);
-    if (r == 0 && lseek(tar, 0, SEEK_SET) < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "cannot read a temporary file") : steal_fd(&tar);
+    r = finish_archive(tar, ret_hash);
+    return r < 0 ? err_set(err, r, "cannot write a temporary file") : steal_fd(&tar);
 }
 
 /* Sets M's digest if its image already consists of the layer HASH. */
