@@ -152,6 +152,7 @@ static int resume(struct client *c, const struct add *add, struct arena *a) {
         if (r || membership_is_ready(membership_find(nodes, h->identity.name))) return r;
         (void) client_wait(c, 1000);
     }
+    if (!h->packaged && !*h->installed) return install_if_missing(add);
     host_report(h, "restarting Orlop");
     return host_run(h, (const char *[]){"restart", NULL});
 }
