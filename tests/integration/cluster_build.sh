@@ -98,10 +98,11 @@ echo "== a base image from a registry, with the client's login"
 export test_dir
 on 1 bash -c '. "$1/expect.sh"; . "$1/registry.sh"; registry_start own 5000 login && registry_put own 5000 "$2" base:1' - \
     "$test_root/tests/lib" "oci-archive:$images/busybox.tar" || fail "no registry"
-mkdir empty
-expect_code 1 laptop orlop build -t pulled -f - empty <<<$'FROM localhost:5000/base:1\nLABEL a=b'
+mkdir pulled && printf 'FROM localhost:5000/base:1\nLABEL a=b\n' >pulled/Dockerfile
+expect_code 7 laptop orlop build -t pulled pulled
+expect_match "without a login" "login" "$out"
 expect_code 0 laptop orlop login localhost:5000 -u "$registry_user" --password-stdin <<<"$registry_password"
-expect_code 0 laptop orlop build -t pulled -f - empty <<<$'FROM localhost:5000/base:1\nLABEL a=b'
+expect_code 0 laptop orlop build -t pulled pulled
 
 echo "== Git"
 laptop sh -ec 'git init -q -b main repo; cd repo; mkdir sub; ln -s / outside
@@ -147,3 +148,27 @@ expect_code 1 laptop orlop build -q -t slow --build-arg 'STEP=cat /none' slow
 expect_match "a failed step" "/none.*No such file" "$out"
 expect_code 0 on 1 orlop image prune --builds --force
 [ ! -e "$mirrors" ] || fail "the copies are not part of the build cache"
+[ -n "${ORLOP_FULL-}" ] || exit 0
+
+echo "== the agent stops during a build"
+for signal in TERM KILL; do
+    agent=$(as 1 holder agent)
+    laptop orlop build -t slow --build-arg 'STEP=sleep 1d' slow >"$test_dir/slow" 2>&1 &
+    wait_until 120 step_runs || fail "no step: $(<"$test_dir/slow")"
+    kill -$signal "$agent"
+    ! wait $! || fail "the build succeeded"
+    wait_until 60 test ! -e "/proc/$step" || fail "the step keeps running"
+    builds_on_m1() { laptop orlop build -t slow --build-arg STEP=true slow 2>&1 | paste -s | grep 'on m1.*built'; }
+    wait_until 60 builds_on_m1 || fail "m1 does not build again"
+done
+
+echo "== a silent step outlasts idle connections, while a second build waits"
+agent=$(as 1 holder agent)
+laptop orlop build -t slow --build-arg 'STEP=sleep 120' slow >"$test_dir/slow" 2>&1 &
+wait_until 120 step_runs || fail "no step: $(<"$test_dir/slow")"
+expect_code 0 laptop orlop build -t slow:2 --build-arg STEP=true slow
+expect_match "the second build" "waiting for another build" "$out"
+wait $! || fail "$(<"$test_dir/slow")"
+
+echo "== a member of the group orlop, on the node"
+expect_code 0 on 1 setpriv --reuid gil --regid 61003 --init-groups env HOME=/ .local/bin/orlop build -t pulled pulled

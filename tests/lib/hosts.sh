@@ -4,7 +4,7 @@
 #
 # Each has its own /etc, /usr and /run, so users and installations never reach this machine. Users of a host: root, ann
 # (has sudo), bob (has nothing) and gil (is in the group orlop). The laptop is machine 9.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # variables of cluster.sh
 sshd_files=$test_root/build/sshd
 [ -d "$sshd_files" ] || { echo "SKIP: tests/lib/sshd has not fetched sshd"; exit 77; }
 for program in ssh buildah crun slirp4netns git kmod; do
