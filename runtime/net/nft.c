@@ -123,7 +123,8 @@ int nft_run(struct nft *nft, enum nft_mode mode, const char *text, struct err *e
 }
 
 const char *nft_last_output(const struct nft *nft) {
-    return buf_str(&nft->response) + 1;
+    const char *response = buf_str(&nft->response);
+    return *response ? response + 1 : response;
 }
 
 /* All of V are loaded, or this kernel has no modules. */
