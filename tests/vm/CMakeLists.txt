@@ -1,6 +1,8 @@
 # The guest is a fixture: it runs the tests of a group, and each is then shown as a test of its own.
-add_executable(tsc_khz tsc_khz.c)
-target_link_libraries(tsc_khz PRIVATE orlop_options)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_executable(tsc_khz tsc_khz.c)
+  target_link_libraries(tsc_khz PRIVATE orlop_options)
+endif()
 add_executable(has_kvm has_kvm.c)
 target_link_libraries(has_kvm PRIVATE orlop_vm_host)
 
