@@ -23,7 +23,8 @@ enum {
     RULES_AUDIT = 8,           /* Entry.audit */
     RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
-    RULES_BACKUPS = 8,       /* EntryBackup */
+    RULES_BACKUPS = 8,         /* EntryBackup */
+    RULES_DEVICES = 8,         /* GPUs and generic_resources are scheduled */
     RULES_NEWEST = 8,
 };
 

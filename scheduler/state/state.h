@@ -151,6 +151,7 @@ struct node {
     size_t n_tasks;    /* tasks that hold resources */
     uint64_t cpu_reserved_millis, memory_reserved_bytes;
     size_t n_global;     /* those of global services */
+    uint32_t gpu_load;   /* sum of devices_gpu_load() */
     size_t n_light;      /* tasks that reserve little memory: rule_is_light() */
     uint64_t told_bytes; /* size of their task specs: LIMIT_NODE_TASKS_BYTES */
     uint64_t cpu_claimed_millis, memory_claimed_bytes;
@@ -160,8 +161,9 @@ struct node {
     char *name;
     struct map labels;  /* name -> value, a string */
     struct list claims; /* struct preemption.link: capacity claimed by pending tasks */
-    uint8_t store[16];  /* random ID of the agent's state directory */
-    uint64_t boot;      /* boot counter that the agent reported */
+    struct task_devices *device_users; /* a linked list: devices.h */
+    uint8_t store[16];                 /* random ID of the agent's state directory */
+    uint64_t boot;                     /* boot counter that the agent reported */
     struct arena arena;
     uint64_t returning_idx; /* idx at which it reconnected while down, or 0 */
     int64_t down_ms;        /* when it went down; 0: up, or unknown */

@@ -43,6 +43,7 @@ struct task_more {
     char root[STATE_TASK_ID_MAX];  /* see task_root(); "": the task itself */
     Orlop__TaskOrders orders;      /* user commands for the node: signals, pause, stop timeout */
     struct preemption *preemption; /* NULL unless it preempts or is preempted */
+    struct task_devices *devices;  /* NULL unless it has devices or generic resources */
     /* Output of the last failed health check; how the previous attempt ended; why it did not
      * resume from a memory snapshot. */
     char *health_output, *last_end, *not_resumed;
