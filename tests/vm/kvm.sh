@@ -54,9 +54,9 @@ step_cold() {
     local qemu kernel
     ok orlop up --wait
     qemu=$(pgrep -f '^qemu.*-accel kvm') || fail "no QEMU uses KVM"
-    expect_code 7 vm 1 "cat $clocksource /proc/driver/rtc /proc/cpuinfo /proc/version; wget -qO- http://peer/hostname; exit 7"
+    expect_code 7 vm 1 "ls /sys/class/rtc; cat $clocksource /proc/cpuinfo /proc/version; wget -qO- http://peer/hostname; exit 7"
     expect_match "the clock source" '^kvm-clock$' "$out"
-    expect_match "an RTC, without which the boot stalls" '^rtc_time' "$out"
+    expect_match "an RTC, without which the boot stalls" '^rtc0$' "$out"
     expect_match "the CPU's flags" '^flags.* sse2' "$out"
     expect "nested virtualization" "" "$(grep -owE 'svm|vmx' <<<"$out")"
     expect_match "a peer by name" '^t-peer-1$' "$out"
@@ -91,9 +91,10 @@ report_overhead() {
     local qemu
     for qemu in $(pgrep ^qemu); do
         cat "/proc/$qemu/smaps" "/proc/$(($(ps -o ppid= "$qemu")))/smaps" "$(cgroup_of "$qemu")/memory.stat"
-    done | awk '/^Size:/ {size = $2} /^Pss:/ && size != 160 * 1024 {pss += $2} /^kernel / {kernel += $2 / 1024; n++} END {
+    done | awk '/^Size:/ {size = $2} /^Pss:/ && size != 160 * 1024 {pss += $2}
+        /^Anonymous:/ && size != 160 * 1024 {own += $2} /^kernel / {kernel += $2 / 1024; n++} END {
         each = (pss + kernel) / n / 1024
-        printf "PSS %.1f MiB, kernel %.1f MiB\n", pss / n / 1024, kernel / n / 1024
+        printf "PSS %.1f MiB, of which %.1f cannot be shared; kernel %.1f MiB\n", pss / n / 1024, own / n / 1024, kernel / n / 1024
         printf "result vm.kvm-memory-each-of-%d %.1f MiB aim <= 25 %s\n", n, each, each <= 25 ? "met" : "missed"}'
 }
 step_overhead() { report_overhead; }
