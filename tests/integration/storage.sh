@@ -123,7 +123,7 @@ on() { # MKFS...: of an empty disk
     sed 's/driver_opts.*/external: true/' sized.yaml >$file
     mkdir -p "$ORLOP_STATE_DIR/volumes/acme@data/_data"
     of_acme up -d >/dev/null
-    unlimited() { of_acme why box | grep -q "has no limit"; }
+    unlimited() { of_acme why box | grep -q "has no disk quota yet"; }
     wait_until 60 unlimited || fail "a volume that no quota counts: $(of_acme why box)"
     of_acme down >/dev/null || fail "down of acme"
 
