@@ -132,6 +132,14 @@ static int enter_owned(const struct child *c, int flags, struct err *err) {
     return 0;
 }
 
+/* Linux 6.1 hides net.core from a network namespace that the host does not own. */
+static bool needs_hidden_sysctl(const Orlop__SandboxSpec *s) {
+    for (size_t i = 0; i < s->n_sysctls; i++)
+        if (str_starts(s->sysctls[i]->name, "net.core."))
+            return access("/proc/sys/net/core/somaxconn", F_OK) < 0;
+    return false;
+}
+
 /* Here and not by the clone: the keeper's one thread has other work than to copy mount tables.
  * After the cgroups are joined: the root of that namespace is where the process is at this
  * moment. */
@@ -145,7 +153,7 @@ static int leave_namespaces(const struct child *c, struct err *err) {
     if (s->user_namespace) {
         int r = enter_owned(c, flags, err);
         if (r < 0) return r;
-        flags &= CLONE_NEWNS | CLONE_NEWCGROUP;
+        flags &= CLONE_NEWNS | CLONE_NEWCGROUP | (needs_hidden_sysctl(s) ? CLONE_NEWNET : 0);
     }
     return unshare(flags) < 0 ? err_set(err, -errno, "cannot make the namespaces") : 0;
 }

@@ -16,7 +16,7 @@ if [ "$(cat /sys/module/apparmor/parameters/enabled 2>/dev/null)" != Y ]; then
     node_stop
     exit
 fi
-test_cleanup() { apparmor_parser --remove profile; }
+test_cleanup() { apparmor_parser --remove "$test_dir/profile"; }
 cat >profile <<'END'
 profile orlop-test flags=(attach_disconnected,mediate_deleted) {
   file,

@@ -23,14 +23,14 @@ services:
     hostname: named
     working_dir: /made/here
     ipc: shareable
-    sysctls: {net.core.somaxconn: 77, kernel.msgmax: 7777, fs.mqueue.msg_max: 7, net.ipv4.ping_group_range: 5 100}
+    sysctls: {kernel.msgmax: 7777, fs.mqueue.msg_max: 7, net.ipv4.ping_group_range: 5 100}
     volumes: [data:/data, ./host:/host, {type: image, source: busybox, target: /image}]
     tmpfs: ["/scratch:uid=7,gid=8"]
     devices: [/dev/null:/dev/other]
     secrets: [{source: key, uid: "33", gid: "34", mode: 0400}]
     healthcheck: {test: "awk '$$2 == 0 {exit 1}' /proc/self/uid_map", start_period: 600s, start_interval: 200ms, timeout: 60s}
   side: {<<: *box, network_mode: "service:main", pid: "service:main", ipc: "service:main", volumes: [data:/data]}
-  user: {<<: *box, user: "1000:1001", init: true, tty: true}
+  user: {<<: *box, user: "1000:1001", init: true, tty: true, sysctls: {net.core.somaxconn: 77}}
 volumes: {data: {}}
 secrets: {key: {file: secret}}
 YAML
@@ -44,8 +44,9 @@ expect "users on the host" "$first $((first + 1000))" "$(ps -o uid= -p "$(node_p
 expect "capabilities of init and of an exec" 1 "$(inside main 'grep -h ^CapBnd /proc/1/status /proc/self/status | uniq | grep -c a80425fb')"
 expect "owners inside" 0:0 "$(inside main 'stat -c %u:%g / /bin/sh /dev /dev/null /dev/other /dev/shm /dev/mqueue /etc/hosts /data /host /image/bin . | uniq')"
 expect "secret and tmpfs" "33:34 7:8 hush" "$(inside main 'stat -c %u:%g /run/secrets/key /scratch; cat /run/secrets/key')"
-expect "its namespaces" "named 77 7777 7 5 100" \
-    "$(inside main 'hostname; cd /proc/sys; cat net/core/somaxconn kernel/msgmax fs/mqueue/msg_max net/ipv4/ping_group_range')"
+expect "its namespaces" "named 7777 7 5 100" \
+    "$(inside main 'hostname; cd /proc/sys; cat kernel/msgmax fs/mqueue/msg_max net/ipv4/ping_group_range')"
+expect "a sysctl that older kernels hide" 77 "$(inside user 'cat /proc/sys/net/core/somaxconn')"
 expect "streams and terminal" "1000 1000:5" "$(inside user 'id -u >/dev/stdout; stat -c %u:%g /dev/console')"
 expect_match "the host's files in /proc" "Operation not permitted" "$(inside main 'chmod 444 /proc/version')"
 expect_match "top" "^root .*sleep" "$(orlop top main)"
