@@ -13,7 +13,7 @@ layer_base() {
 # applets DIR: every command of busybox beside it.
 applets() {
     [ -x "$1/usr/bin/busybox" ] || fail "busybox is not where it should be"
-    "$1/usr/bin/busybox" --list | while read -r applet; do
+    $emulator "$1/usr/bin/busybox" --list | while read -r applet; do
         case $applet in busybox | dpkg | dpkg-deb | rpm | rpm2cpio | init | linuxrc) continue ;; esac
         [ -e "$1/usr/bin/$applet" ] || ln -s busybox "$1/usr/bin/$applet"
     done

@@ -5,7 +5,7 @@ layer_shop_api() {
     mkdir -p "$1/usr/bin"
     ln -s usr/bin "$1/bin"
     # The resolver's warning about shared libraries is about other name services than files and DNS.
-    cc -std=gnu17 -D_GNU_SOURCE -O2 -Wall -Wextra -static -s -Wl,--build-id=none \
+    "$compiler" -std=gnu17 -D_GNU_SOURCE -O2 -Wall -Wextra -static -s -Wl,--build-id=none \
         -o "$1/usr/bin/shop-api" "$root/deploy/examples/shop/api/main.c" 2>"$work/cc" || {
         cat "$work/cc" >&2
         fail "cc failed"
