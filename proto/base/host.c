@@ -73,9 +73,11 @@ bool host_source_ip(const char *host, struct host_ip *ret) {
     if (!host_to_ip(host, &ip)) return false;
     socklen_t len = fill(&a, &ip, DISCARD);
     auto_fd int fd = socket(a.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+#ifdef IPV6_ADDR_PREFERENCES /* not on macOS */
     int which = PREFER_PUBLIC;
     if (fd >= 0 && host_is_v6(&ip))
         (void) setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &which, sizeof which);
+#endif
     if (fd < 0 || connect(fd, &a.any, len) < 0 || getsockname(fd, &a.any, &len) < 0) return false;
     if (host_is_v6(&ip))
         memcpy(ret->v6, &a.v6.sin6_addr, sizeof ret->v6);

@@ -9,8 +9,10 @@
 #include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include "os.h"
+#include "program.h"
 #include "proto/base/fd.h"
 #include "sys.h"
 
@@ -84,4 +86,11 @@ bool os_peer_closed(int socket) {
 
 void os_terminate_with_parent(void) {
     (void) prctl(PR_SET_PDEATHSIG, SIGTERM); /* cannot fail for a valid signal */
+}
+
+int program_self(char ret[static PROGRAM_PATH_MAX], struct err *err) {
+    ssize_t n = readlink("/proc/self/exe", ret, PROGRAM_PATH_MAX - 1);
+    if (n <= 0) return err_set(err, -errno, "cannot find the path of this executable");
+    ret[n] = 0;
+    return 0;
 }

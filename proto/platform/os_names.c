@@ -2,36 +2,39 @@
 #include "os_names.h"
 
 #include <errno.h>
-#include <linux/capability.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/resource.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
+/* All numbers are those of Linux on amd64 and arm64, where containers run, even if this is a client on another system. */
+
 /* --- signals --- */
 
+enum { RTMIN = 34, RTMAX = 64 };
+
 int os_signal(const char *name, struct err *err) {
+    static const char names[][7] = {
+        "HUP",  "INT",  "QUIT", "ILL",    "TRAP",   "ABRT",  "BUS",  "FPE",  "KILL", "USR1", "SEGV",
+        "USR2", "PIPE", "ALRM", "TERM",   "STKFLT", "CHLD",  "CONT", "STOP", "TSTP", "TTIN", "TTOU",
+        "URG",  "XCPU", "XFSZ", "VTALRM", "PROF",   "WINCH", "POLL", "PWR",  "SYS"};
     uint32_t n;
-    if (str_to_u32(name, (uint32_t) SIGRTMAX, &n) == 0 && n > 0) return (int) n;
+    if (str_to_u32(name, RTMAX, &n) == 0 && n > 0) return (int) n;
     const char *bare = strncasecmp(name, "SIG", 3) == 0 ? name + 3 : name;
-    for (int i = 1; i < SIGRTMIN; i++) {
-        const char *abbrev = sigabbrev_np(i);
-        if (abbrev && strcasecmp(bare, abbrev) == 0) return i;
-    }
-    if (strcasecmp(bare, "IOT") == 0) return SIGIOT;
-    if (strcasecmp(bare, "CLD") == 0) return SIGCHLD;
-    if (strcasecmp(bare, "POLL") == 0 || strcasecmp(bare, "IO") == 0) return SIGIO;
-    uint32_t span = (uint32_t) (SIGRTMAX - SIGRTMIN);
-    if (strcasecmp(bare, "RTMIN") == 0) return SIGRTMIN;
-    if (strcasecmp(bare, "RTMAX") == 0) return SIGRTMAX;
+    if (strcasecmp(bare, "IOT") == 0) bare = "ABRT";
+    if (strcasecmp(bare, "CLD") == 0) bare = "CHLD";
+    if (strcasecmp(bare, "IO") == 0) bare = "POLL";
+    for (size_t i = 0; i < array_len(names); i++)
+        if (strcasecmp(bare, names[i]) == 0) return (int) i + 1;
+    uint32_t span = RTMAX - RTMIN;
+    if (strcasecmp(bare, "RTMIN") == 0) return RTMIN;
+    if (strcasecmp(bare, "RTMAX") == 0) return RTMAX;
     if (strncasecmp(bare, "RTMIN+", 6) == 0 && str_to_u32(bare + 6, span, &n) == 0)
-        return SIGRTMIN + (int) n;
+        return RTMIN + (int) n;
     if (strncasecmp(bare, "RTMAX-", 6) == 0 && str_to_u32(bare + 6, span, &n) == 0)
-        return SIGRTMAX - (int) n;
+        return RTMAX - (int) n;
     return err_say(err, -EINVAL, "unknown signal \"%.64s\"", name);
 }
 
@@ -80,13 +83,22 @@ static const char *const cap_names[] = {
     "BPF",
     "CHECKPOINT_RESTORE",
 };
+#ifdef __linux__
+#include <linux/capability.h>
 _Static_assert(array_len(cap_names) == CAP_LAST_CAP + 1, "one name per capability");
+#endif
 
-#define CAP(name) (UINT64_C(1) << CAP_##name)
 uint64_t os_default_capabilities(void) {
-    return CAP(CHOWN) | CAP(DAC_OVERRIDE) | CAP(FSETID) | CAP(FOWNER) | CAP(MKNOD) | CAP(NET_RAW) |
-           CAP(SETGID) | CAP(SETUID) | CAP(SETFCAP) | CAP(SETPCAP) | CAP(NET_BIND_SERVICE) |
-           CAP(SYS_CHROOT) | CAP(KILL) | CAP(AUDIT_WRITE);
+    static const char *const names[] = {"CHOWN",   "DAC_OVERRIDE", "FSETID",           "FOWNER",
+                                        "MKNOD",   "NET_RAW",      "SETGID",           "SETUID",
+                                        "SETFCAP", "SETPCAP",      "NET_BIND_SERVICE", "SYS_CHROOT",
+                                        "KILL",    "AUDIT_WRITE"};
+    uint64_t all = 0, bit = 0;
+    for (size_t i = 0; i < array_len(names); i++) {
+        ensure(os_capability(names[i], &bit, NULL) == 0);
+        all |= bit;
+    }
+    return all;
 }
 
 const char *os_capability_name(unsigned number) {
@@ -109,22 +121,16 @@ int os_capability(const char *name, uint64_t *ret, struct err *err) {
 
 /* --- resource limits --- */
 
+static const char *const rlimit_names[] = {
+    "cpu",     "fsize", "data",  "stack",      "core",     "rss",  "nproc",  "nofile",
+    "memlock", "as",    "locks", "sigpending", "msgqueue", "nice", "rtprio", "rttime"};
+
 const char *os_rlimit_name(unsigned resource) {
-    static const char *const names[RLIM_NLIMITS] = {
-        [RLIMIT_AS] = "as",           [RLIMIT_CORE] = "core",
-        [RLIMIT_CPU] = "cpu",         [RLIMIT_DATA] = "data",
-        [RLIMIT_FSIZE] = "fsize",     [RLIMIT_LOCKS] = "locks",
-        [RLIMIT_MEMLOCK] = "memlock", [RLIMIT_MSGQUEUE] = "msgqueue",
-        [RLIMIT_NICE] = "nice",       [RLIMIT_NOFILE] = "nofile",
-        [RLIMIT_NPROC] = "nproc",     [RLIMIT_RSS] = "rss",
-        [RLIMIT_RTPRIO] = "rtprio",   [RLIMIT_RTTIME] = "rttime",
-        [RLIMIT_STACK] = "stack",     [RLIMIT_SIGPENDING] = "sigpending",
-    };
-    return resource < RLIM_NLIMITS ? names[resource] : "unknown";
+    return resource < array_len(rlimit_names) ? rlimit_names[resource] : "unknown";
 }
 
 int os_rlimit(const char *name, struct err *err) {
-    for (unsigned i = 0; i < RLIM_NLIMITS; i++)
+    for (unsigned i = 0; i < array_len(rlimit_names); i++)
         if (str_eq(name, os_rlimit_name(i))) return (int) i;
     return err_say(err, -EINVAL, "unknown resource limit \"%.64s\"", name);
 }

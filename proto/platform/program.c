@@ -15,13 +15,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 
-int program_self(char ret[static PROGRAM_PATH_MAX], struct err *err) {
-    ssize_t n = readlink("/proc/self/exe", ret, PROGRAM_PATH_MAX - 1);
-    if (n <= 0) return err_set(err, -errno, "cannot find the path of this executable");
-    ret[n] = 0;
-    return 0;
-}
-
 int program_find(const char *name, const char *built, char ret[static PROGRAM_PATH_MAX],
                  struct err *err) {
     const char *const places[] = {".", "../libexec/orlop", built};

@@ -8,6 +8,9 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -17,6 +20,7 @@
 #include "proto/platform/fd_pass.h"
 #include "proto/platform/helper.h"
 #include "proto/platform/mountinfo.h"
+#include "proto/platform/os_names.h"
 
 static void test_rejected_messages_leak_no_descriptors(void **state) {
     int pair[2], ends[2], fd;
@@ -88,12 +92,42 @@ static void test_mountinfo_fields(void **state) {
     assert_false(mountinfo_next(&rest, &m));
 }
 
+static void test_names_have_the_numbers_of_linux(void **state) {
+    static const struct {
+        const char *name;
+        int number;
+    } limits[] = {{"as", RLIMIT_AS},
+                  {"core", RLIMIT_CORE},
+                  {"cpu", RLIMIT_CPU},
+                  {"data", RLIMIT_DATA},
+                  {"fsize", RLIMIT_FSIZE},
+                  {"locks", RLIMIT_LOCKS},
+                  {"memlock", RLIMIT_MEMLOCK},
+                  {"msgqueue", RLIMIT_MSGQUEUE},
+                  {"nice", RLIMIT_NICE},
+                  {"nofile", RLIMIT_NOFILE},
+                  {"nproc", RLIMIT_NPROC},
+                  {"rss", RLIMIT_RSS},
+                  {"rtprio", RLIMIT_RTPRIO},
+                  {"rttime", RLIMIT_RTTIME},
+                  {"sigpending", RLIMIT_SIGPENDING},
+                  {"stack", RLIMIT_STACK}};
+    (void) state;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
+        assert_int_equal(os_rlimit(limits[i].name, NULL), limits[i].number);
+    for (int i = 1; i <= SIGSYS; i++) assert_int_equal(os_signal(sigabbrev_np(i), NULL), i);
+    assert_int_equal(os_signal("RTMIN", NULL), SIGRTMIN);
+    assert_int_equal(os_signal("RTMAX", NULL), SIGRTMAX);
+    assert_int_equal(os_default_capabilities(), 0xa80425fb); /* CapEff in a Docker container */
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rejected_messages_leak_no_descriptors),
         cmocka_unit_test(test_missing_helper_can_be_stopped),
         cmocka_unit_test(test_watch_reaps_the_child),
         cmocka_unit_test(test_mountinfo_fields),
+        cmocka_unit_test(test_names_have_the_numbers_of_linux),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
