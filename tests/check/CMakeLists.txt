@@ -27,6 +27,8 @@ add_test(NAME check/compose_cli COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_cli 
 add_test(NAME check/figures COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/all --check)
 set_tests_properties(check/compose_schema check/compose_cli check/figures PROPERTIES LABELS check TIMEOUT 300 SKIP_RETURN_CODE 77)
 if(ORLOP_SANITIZE STREQUAL "" AND CMAKE_BUILD_TYPE STREQUAL "Release")
+  orlop_check(licenses ${PROJECT_BINARY_DIR})
+  orlop_check(macos ${PROJECT_BINARY_DIR})
   orlop_check(package)
   set_tests_properties(check/package PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
   add_test(NAME check/arm64 COMMAND ${PROJECT_SOURCE_DIR}/tests/arm64 ${PROJECT_BINARY_DIR})
