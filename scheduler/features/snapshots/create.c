@@ -20,7 +20,6 @@
 #include "scheduler/state/shares.h"
 #include "snap_capture.h"
 #include "snap_gc.h"
-#include "snap_schedule.h"
 
 struct creation {
     struct snapshots *x;
@@ -29,18 +28,19 @@ struct creation {
     struct bus_stream *stream;   /* NULL: nobody waits */
     struct snap_capture *taking; /* NULL: it is in the log, or over */
     uint64_t lead;               /* another leader may have swept its trees */
+    create_failed_fn *failed;
     int64_t began_ms;
     bool had_turn; /* a schedule's, for CREATE_TURN_MS */
     bool over;
 };
 
 static void tell_failure(struct snapshots *x, struct bus_stream *stream, const char *app,
-                         const char *schedule, const struct err *why) {
+                         const char *schedule, create_failed_fn *failed, const struct err *why) {
     struct sched *s = x->sched;
     const struct tenant_id tenant = tenant_of(app);
     if (stream) bus_fail(stream, why->code, "%s", why->text);
     if (!*schedule) return;
-    snap_schedule_failed(x, app, schedule, why);
+    if (failed) failed(x, app, schedule, why);
     log_warn("snapshot.failed", "app=%s error=\"%s\"", app, why->text);
     events_note(s->events, &(struct change){.kind = CHANGE_SNAP_FAILED,
                                             .time_ms = sched_now_ms(s),
@@ -69,7 +69,7 @@ static void end_creation(struct creation *c, const struct err *why) {
     const Orlop__Snap *m = &c->choice.snap;
     const char *node;
     bool there = answer_with_row(c->x->sched, c->stream, m->app, m->id);
-    if (!there) tell_failure(c->x, c->stream, m->app, m->schedule, why);
+    if (!there) tell_failure(c->x, c->stream, m->app, m->schedule, c->failed, why);
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
         snap_gc_release(c->x, node, m->app, !there);
     map_del(&c->x->creations, m->app);
@@ -272,10 +272,12 @@ void create_snapshot(struct snapshots *x, const struct create_order *o) {
         *c = (struct creation){.x = x,
                                .entry = ORLOP__ENTRY_SNAP_ADD__INIT,
                                .stream = o->stream,
+                               .failed = o->failed,
                                .began_ms = clock_mono_ms(),
                                .lead = s->started_idx + s->restores};
     if ((c ? begin_creation(c, o, &why) : err_set(&why, -ENOMEM, "snapshot")) < 0) {
-        tell_failure(x, o->stream, o->app->name, o->policy ? o->policy->schedule : "", &why);
+        tell_failure(x, o->stream, o->app->name, o->policy ? o->policy->schedule : "", o->failed,
+                     &why);
         if (c) free_creation(c);
         return;
     }

@@ -9,6 +9,9 @@
 
 enum { CREATE_AT_ONCE = 64, CREATE_SCHEDULED_HOURS = 3, CREATE_TURN_MS = 600000 };
 
+typedef void create_failed_fn(struct snapshots *x, const char *app, const char *schedule,
+                              const struct err *why);
+
 struct create_order {
     const struct app *app;
     char *const *services; /* as for selection_make */
@@ -20,6 +23,7 @@ struct create_order {
     const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */
     struct bus_stream *stream;           /* the client, which gets a SnapInfo and may cancel */
     int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
+    create_failed_fn *failed;            /* with a policy; may be NULL */
 };
 
 /* Idempotent by ID. A scheduled snapshot's failure emits an event. O is borrowed until return. */

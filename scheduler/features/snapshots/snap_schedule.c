@@ -32,8 +32,8 @@ static struct series *find_series(const struct snapshots *x, const char *app, co
     return map_get(&x->tried, key);
 }
 
-void snap_schedule_failed(struct snapshots *x, const char *app, const char *schedule,
-                          const struct err *why) {
+static void on_series_failed(struct snapshots *x, const char *app, const char *schedule,
+                             const struct err *why) {
     char key[SERIES_KEY_MAX];
     struct series *e = find_series(x, app, schedule, key);
     if (e) e->failure = *why;
@@ -78,6 +78,7 @@ static void take_series(struct snapshots *x, const struct app *a,
                              .name = "",
                              .id = str_hash((const char *) id_parts, sizeof id_parts),
                              .policy = policy,
+                             .failed = on_series_failed,
                              .elapsed_ms = clock_mono_ms() - e->last_seen_ms};
     for (size_t i = 0; services && i < a->spec->app->n_services; i++)
         if (str_eq(schedule_of(a->spec->app->services[i]), policy->schedule))

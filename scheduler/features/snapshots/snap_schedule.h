@@ -12,8 +12,6 @@ enum { SNAP_SCHEDULE_TRIES = 3, SNAP_SCHEDULE_AGAIN_S = 60 };
 
 void snap_schedule_tick(
     struct snapshots *x); /* once a second on the leader, when node states are known */
-void snap_schedule_failed(struct snapshots *x, const char *app, const char *schedule,
-                          const struct err *why);
 /* Why the latest attempt after LAST, the series' newest snapshot (may be NULL), has failed; NULL: none has. */
 const char *snap_schedule_failure(const struct snapshots *x, const char *app, const char *schedule,
                                   const Orlop__Snap *last);

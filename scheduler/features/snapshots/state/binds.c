@@ -7,8 +7,6 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/locality.h"
-#include "scheduler/state/rules.h"
-#include "swaps.h"
 
 bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
     return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
@@ -53,14 +51,6 @@ const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path
     for (size_t i = 0; i < snap->n_parts; i++)
         if (subpath_of(path, snap->parts[i]->place->path)) return snap->parts[i];
     return NULL;
-}
-
-const struct node *binds_node(const struct service *svc, uint32_t slot) {
-    char what[LOCALITY_TEXT_MAX];
-    const struct task *t = swaps_placed(svc, slot);
-    const struct spec_service *def = rule_wanted(svc);
-    if (t) return t->node;
-    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 int binds_check_unshared(const struct node *n, const char *app, const char *path, struct err *why) {

@@ -22,8 +22,6 @@ bool binds_uses(const Orlop__Service *def, const char *path);
 bool binds_reaches(const Orlop__Service *def, const char *path);
 /* The first part of SNAP that has the host path PATH, or NULL. */
 const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path);
-/* The node that has the bind mounts of SVC's replica SLOT; NULL: unknown. */
-const struct node *binds_node(const struct service *svc, uint32_t slot);
 
 /* -EBUSY if a container on N that does not belong to APP uses PATH. */
 must_use int binds_check_unshared(const struct node *n, const char *app, const char *path,

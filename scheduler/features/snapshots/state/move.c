@@ -198,7 +198,7 @@ static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct n
 
 static int move_binds(struct moving *m, const struct service *svc, const Orlop__Service *def,
                       struct err *why) {
-    const struct node *from = binds_node(svc, 1);
+    const struct node *from = swaps_bind_node(svc, 1);
     bool any = false;
     int r = 0;
     for (size_t i = 0; !r && from && from != m->to && i < def->n_mounts; i++) {

@@ -37,7 +37,7 @@ static const struct node *node_of_users(const struct rollback *b, const char *pa
             volume ? state_node(b->s, volume->node) : map_get(&b->bind_nodes, def->name);
         if (n) return n;
         const struct service *svc = b->app ? map_get(&b->app->services, def->name) : NULL;
-        n = svc ? binds_node(svc, 1) : NULL;
+        n = svc ? swaps_bind_node(svc, 1) : NULL;
         if (!current && n && n->up) current = n;
     }
     return current;
@@ -105,7 +105,7 @@ static void note_left_behind(struct rollback *b, const char *path) {
     for (size_t i = 0; b->app && i < b->spec->app->n_services; i++) {
         const Orlop__Service *def = b->spec->app->services[i];
         const struct service *svc = map_get(&b->app->services, def->name);
-        const struct node *n = svc && binds_uses(def, path) ? binds_node(svc, 1) : NULL;
+        const struct node *n = svc && binds_uses(def, path) ? swaps_bind_node(svc, 1) : NULL;
         if (n && !n->up && snap_covers(b->snap, def->name))
             rollback__note(b,
                            "host path %.200s is on node %s, which is down: on another node, %s "

@@ -97,7 +97,7 @@ static bool wants_bind(const struct choice *c, const struct service *svc, const 
 
 static int add_bind(struct choice *c, const struct service *svc, const Orlop__Service *def,
                     const Orlop__Mount *m, uint32_t slot, struct err *why) {
-    const struct node *n = wants_bind(c, svc, def, m) ? binds_node(svc, slot) : NULL;
+    const struct node *n = wants_bind(c, svc, def, m) ? swaps_bind_node(svc, slot) : NULL;
     if (!n) {
         if (!(c->flags & SELECT_BACKUP && locality_is_everywhere(m) && m->read_only))
             selection_note(c, "%s: the bind mount at %s", svc->name, m->target);

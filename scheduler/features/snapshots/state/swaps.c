@@ -5,6 +5,7 @@
 
 #include "binds.h"
 #include "proto/base/str.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
 
@@ -29,6 +30,14 @@ const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
     const struct task *t = rule_container(svc->app->state, svc, slot);
     while (t && !t->node) t = t->older;
     return t && !t->forget ? t : NULL;
+}
+
+const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
+    char what[LOCALITY_TEXT_MAX];
+    const struct task *t = swaps_placed(svc, slot);
+    const struct spec_service *def = rule_wanted(svc);
+    if (t) return t->node;
+    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct map *filled) {

@@ -16,5 +16,7 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
                    const struct map *volumes);
 /* The task of SLOT whose node has the container's files; NULL: none has had a node. */
 const struct task *swaps_placed(const struct service *svc, uint32_t slot);
+/* The node that has the bind mounts of SLOT; NULL: unknown. */
+const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
 
 #endif
