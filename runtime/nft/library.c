@@ -10,11 +10,19 @@
 #include <nftables/libnftables.h>
 #include <string.h>
 
-#define FUNCTIONS(X)                                                                               \
-    X(nft_ctx_new)                                                                                 \
-    X(nft_ctx_buffer_output) X(nft_ctx_buffer_error) X(nft_ctx_get_output_buffer)                  \
-        X(nft_ctx_get_error_buffer) X(nft_run_cmd_from_buffer) X(mnl_socket_open)                  \
-            X(mnl_socket_fdopen) X(mnl_cb_run) X(mnl_attr_parse)
+// clang-format off
+#define FUNCTIONS(X) \
+    X(nft_ctx_new) \
+    X(nft_ctx_buffer_output) \
+    X(nft_ctx_buffer_error) \
+    X(nft_ctx_get_output_buffer) \
+    X(nft_ctx_get_error_buffer) \
+    X(nft_run_cmd_from_buffer) \
+    X(mnl_socket_open) \
+    X(mnl_socket_fdopen) \
+    X(mnl_cb_run) \
+    X(mnl_attr_parse)
+// clang-format on
 #define EXPORTED __attribute__((visibility("default")))
 
 #define DECLARE(name) static typeof(name) *host_##name;
