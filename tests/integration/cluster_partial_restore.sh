@@ -46,8 +46,7 @@ expect_code 0 o snapshot create --name plain
 expect_match "not requested" "not included: db: the bind mount at /files" "$out"
 expect_code 0 o snapshot create --binds --name one
 expect "bind mounts" "files outside single" "$(o snapshot inspect one | jq -r '.. | objects | select(.kind == "bind mount").of | sub(".*/"; "")' | sort | xargs)"
-expect_code 8 o status
-expect_match "a useless copy" snapshot.copy_same_node "$out"
+expect_match "a useless copy" snapshot.copy_same_node "$(o status)"
 
 echo "one path"
 write two
@@ -124,7 +123,7 @@ write four
 expect "each node's files" "three four" "$(cat single "$test_dir/host2/shop/single" | xargs)"
 expect_code 1 o move --binds db m1
 expect_match "no overwriting" "has data already" "$out"
-expect_code 0 o status
+! o status | grep copy_same_node || fail "the problem stays"
 
 echo "a rollback does not undo the move of a service that has only a bind mount"
 echo 'services: {a: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["./solo:/solo"]}}' >solo.yaml

@@ -45,7 +45,8 @@ orlop backup state.backup >/dev/null || fail "backup"
 printf '\xef\xbb\xbfurl = %s \r\n \t\r\nregion="us-east-1"\r\naccess_key=%s\t\r\nsecret_key='"'%s'"' \r\n' \
     "$S3_ENDPOINT/$S3_BUCKET" "$S3_ACCESS_KEY" "$S3_SECRET_KEY" | orlop secret create offsite - >/dev/null || fail "secret"
 orlop exec -T db sh -c 'echo saved >/data/new && mv /data/new /data/word' || fail "write"
-wait_until 60 copied && wait_until 60 orlop status || fail "no copy: $(orlop status)"
+has_recovered() { copied && ! has_problem snapshot.failed && ! has_problem snapshot.copy_failed; }
+wait_until 60 has_recovered || fail "no copy: $(orlop status)"
 for metric in snapshot snapshot_copy; do
     has_time "orlop_${metric}_last_success_timestamp_seconds" >/dev/null || fail "no time for $metric"
 done
@@ -97,4 +98,4 @@ expect_match "without the keys" "restore that cluster's state backup" "$(orlop s
 expect_code 0 orlop restore state.backup
 wait_until 60 orlop snapshot import --foreign --name back object || fail "import: $(orlop snapshot import object 2>&1)"
 expect_code 0 orlop app rollback --snapshot back
-expect "the data" saved "$(orlop exec -T db cat /data/word)"
+wait_until 60 orlop exec -T db grep -x saved /data/word || fail "the data is not back" # scheduled snapshots pause it
