@@ -113,10 +113,10 @@ static const struct field snapshot_fields[] = {
     {"CreatedSince", "moment_unix_ms", rows_age, COLUMN, "CREATED"},
     {"Size", "bytes", rows_bytes, COLUMN, NULL},
     {"New", "new_bytes", rows_bytes, COLUMN, NULL},
-    {"Copies", "copies", show_copies, COLUMN, NULL},
     {"Memory", "memory", show_memory, COLUMN, NULL},
     {"Schedule", "schedule", NULL, COLUMN_NONE, NULL},
     {"State", "state", NULL, COLUMN, NULL},
+    {"Copies", "copies", show_copies, COLUMN, NULL},
     {0}};
 
 static int snapshot_ls(struct cli *cli, int argc, char **argv) {

@@ -43,7 +43,7 @@ mark 1 a b
 expect_code 0 orlop snapshot create --name one
 expect_match "left out" "not included: a: the bind mount at /host" "$out"
 expect_match "left out" "not included: a: the tmpfs at /tmp" "$out"
-expect_match ls '^one +t +all +1 .* whole$' "$(orlop snapshot ls)"
+expect_match ls '^one +t +all +1 .* whole +none$' "$(orlop snapshot ls)"
 expect "its parts" 6 "$(orlop snapshot inspect one | grep -c '"tree"')"
 expect_code 1 orlop snapshot create --name one
 expect_code 1 orlop snapshot create --name ../one

@@ -70,7 +70,7 @@ wait_until 60 vm 'test -e /tmp/execs' || fail "no exec"
 before=$(count)
 keep one
 after=$(count)
-expect_match ls '^one +t +vm .* yes +whole$' "$(orlop snapshot ls)"
+expect_match ls '^one +t +vm .* yes +whole +none$' "$(orlop snapshot ls)"
 expect "inspect" true "$(orlop snapshot inspect one | jq '[.. | objects | select(.parts)][0] | .memory and any(.parts[]; .kind == "memory")')"
 is_connected || fail "a snapshot has ended a connection"
 wait_until 60 passes $((after + 10)) || fail "it does not go on after the snapshot"
@@ -189,7 +189,7 @@ expect_match export 'not included: the memory' "$out"
 ! grep -aq '^monitor [0-9]' file || fail "the file has memory"
 expect_code 0 orlop snapshot import file --name imported
 expect_match import 'not included: the memory' "$out"
-expect_match "imported" '^imported .* no +whole$' "$(orlop snapshot ls)"
+expect_match "imported" '^imported .* no +whole +none$' "$(orlop snapshot ls)"
 
 echo "copies of a booted machine have their memory in a file"
 sed -i 's|"data:/data"|/data|; /ports:/d; /^volumes:/d' compose.yaml
