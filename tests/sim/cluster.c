@@ -79,11 +79,3 @@ void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
 void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     cluster_list(s, stream, req);
 }
-
-void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
-}
-
-void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
-}
