@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/cdi/cdi.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -8,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/cdi/file.h"
 #include "proto/base/buf.h"
@@ -15,6 +17,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/device_kinds.h"
 #include "runtime/image/json.h"
 
 enum { LIST_TEXT_MAX = 120 };
@@ -150,11 +153,11 @@ static int find(struct registry *g, const char *kind, const char *name, struct d
 
 /* Whose GPUs this node has, in Docker's order. */
 static const char *gpu_kind(const struct registry *g) {
-    static const char *const kinds[] = {"nvidia.com/gpu", "amd.com/gpu"};
+    static const char *const kinds[] = {DEVICE_KIND_NVIDIA, DEVICE_KIND_AMD};
     for (size_t k = 0; k < array_len(kinds); k++)
         for (size_t i = 0; i < g->n; i++)
             if (str_eq(text_of(g->files[i].doc, "kind"), kinds[k])) return kinds[k];
-    return "nvidia.com/gpu";
+    return DEVICE_KIND_NVIDIA;
 }
 
 /* ---- their edits ---- */
@@ -193,4 +196,125 @@ int cdi_resolve(const struct cdi_dirs *dirs, Orlop__DeviceRequest *const *reques
     if (g) registry_fini(g);
     mem_free(g);
     return r;
+}
+
+/* Appends VALUE to the comma-separated variable of the resource KIND. */
+static int add_resource_variable(const char *kind, const char *value, struct arena *a,
+                                 struct cdi_edits *e) {
+    auto_free char *name = mem_printf("DOCKER_RESOURCE_%s=", kind);
+    size_t i = 0;
+    if (!name) return -ENOMEM;
+    for (char *c = name; *c; c++) *c = (char) toupper((unsigned char) *c);
+    while (i < e->n_env && !str_starts(e->env[i], name)) i++;
+    if (i == CDI_VARIABLES_MAX) return -E2BIG;
+    auto_free char *text =
+        i < e->n_env ? mem_printf("%s,%s", e->env[i], value) : mem_printf("%s%s", name, value);
+    if (!text || !(e->env[i] = arena_strdup(a, text))) return -ENOMEM;
+    e->n_env += i == e->n_env;
+    return 0;
+}
+
+int cdi_resolve_task(const struct cdi_dirs *dirs, const Orlop__TaskSpec *task, struct arena *a,
+                     struct cdi_edits *ret, struct err *err) {
+    const Orlop__Service *s = task->spec;
+    size_t n = s->n_device_requests;
+    Orlop__DeviceRequest *chosen = arena_alloc(a, (n + 1) * sizeof *chosen);
+    Orlop__DeviceRequest **list = arena_alloc(a, (n + 1) * sizeof *list);
+    int r = chosen && list ? 0 : -ENOMEM;
+    for (size_t i = 0; r == 0 && i < n; i++) {
+        chosen[i] = *s->device_requests[i];
+        if (i < task->n_devices) chosen[i].name = task->devices[i];
+        list[i] = &chosen[i];
+        if (*chosen[i].resource)
+            r = add_resource_variable(chosen[i].resource, chosen[i].name, a, ret);
+    }
+    for (size_t i = 0; r == 0 && i < s->n_generic_resources; i++) {
+        char count[16];
+        snprintf(count, sizeof count, "%u", s->generic_resources[i]->count);
+        r = add_resource_variable(s->generic_resources[i]->kind, count, a, ret);
+    }
+    if (r < 0) return err_set(err, r, "cannot set up the container's devices");
+    return n ? cdi_resolve(dirs, list, n, a, ret, err) : 0;
+}
+
+/* ---- the node's report ---- */
+
+enum { REPORT_BYTES_MAX = 24 << 10 }; /* a Hello is limited to 64 KiB */
+
+static int list_devices(const struct registry *g, struct strv *ret) {
+    size_t bytes = 0;
+    for (size_t i = 0; i < g->n; i++) {
+        const json_t *list = json_object_get(g->files[i].doc, "devices");
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            auto_free char *device = mem_printf("%s=%s", text_of(g->files[i].doc, "kind"),
+                                                text_of(json_array_get(list, k), "name"));
+            if (device && strv_has(ret, device)) continue;
+            if (!device || strv_add(ret, device) < 0) return -ENOMEM;
+            bytes += strlen(device);
+            if (bytes > REPORT_BYTES_MAX || ret->n > DEVICES_PER_NODE_MAX) return -E2BIG;
+        }
+    }
+    return 0;
+}
+
+/* "0", or "0:1" for a part of a GPU. */
+static bool is_device_index(const char *name) {
+    return !name[strspn(name, "0123456789:")];
+}
+
+/* Drivers describe a GPU twice, by index and by UUID. So if a kind has indexes, only those count. */
+static bool is_device_alias(const struct strv *all, const char *device) {
+    size_t prefix = strcspn(device, "=") + 1;
+    if (is_device_index(device + prefix)) return false;
+    for (size_t i = 0; i < all->n; i++)
+        if (strncmp(all->v[i], device, prefix) == 0 && is_device_index(all->v[i] + prefix))
+            return true;
+    return str_eq(device + prefix, DEVICE_ALL);
+}
+
+static int fill_report(struct registry *g, struct arena *a, Orlop__Inventory *ret) {
+    auto_strv struct strv all = {0};
+    int r = list_devices(g, &all);
+    if (r < 0) return r;
+    str_make_printable(g->bad.text, "");
+    char **devices = arena_copy_words(a, all.v, all.n), *error = arena_strdup(a, g->bad.text);
+    char **aliases = arena_alloc(a, (all.n + 1) * sizeof *aliases);
+    if (!devices || !aliases || !error) return -ENOMEM;
+    for (size_t i = 0; i < all.n; i++) {
+        if (is_device_alias(&all, all.v[i]))
+            aliases[ret->n_device_aliases++] = devices[i];
+        else
+            devices[ret->n_devices++] = devices[i];
+    }
+    ret->devices = devices;
+    ret->device_aliases = aliases;
+    ret->device_error = error;
+    return 0;
+}
+
+void cdi_report(const struct cdi_dirs *dirs, struct arena *a, Orlop__Inventory *ret) {
+    auto_free struct registry *g = mem_zalloc(sizeof *g);
+    int r = g ? 0 : -ENOMEM;
+    for (size_t i = 0; r == 0 && i < dirs->n; i++) r = add_dir(g, i, dirs->v[i], NULL);
+    if (r == 0) r = fill_report(g, a, ret);
+    if (g) registry_fini(g);
+    if (r < 0)
+        log_warn("cdi.report", "err=\"%s\" next=\"this node's devices are not scheduled\"",
+                 r == -E2BIG ? "too many CDI devices" : err_text(r));
+    ret->reports_devices = r == 0;
+}
+
+uint64_t cdi_fingerprint(const struct cdi_dirs *dirs) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < dirs->n; i++) {
+        auto_dir DIR *d = opendir(dirs->v[i]);
+        for (const struct dirent *e; d && (e = fd_next_entry(d));) {
+            struct stat st;
+            if (!is_cdi(e) || fstatat(dirfd(d), e->d_name, &st, 0) < 0) continue;
+            const int64_t stamp[] = {(int64_t) st.st_ino, st.st_size, st.st_ctim.tv_sec,
+                                     st.st_ctim.tv_nsec};
+            sum += str_hash(stamp, sizeof stamp);
+        }
+    }
+    return sum;
 }

@@ -7,8 +7,8 @@
 #ifndef ORLOP_AGENT_CDI_CDI_H
 #define ORLOP_AGENT_CDI_CDI_H
 
+#include "agent.pb-c.h"
 #include "agent/cdi/edits.h"
-#include "manifest.pb-c.h"
 #include "proto/codec/arena.h"
 
 enum {
@@ -29,5 +29,14 @@ void cdi_dirs_init(struct cdi_dirs *d);
  * -EINVAL: invalid or unsupported spec; -ENOMEM. */
 must_use int cdi_resolve(const struct cdi_dirs *dirs, Orlop__DeviceRequest *const *requests,
                          size_t n, struct arena *a, struct cdi_edits *ret, struct err *err);
+/* The same for the devices that the scheduler has chosen for TASK. As in Swarm, it adds a variable
+ * DOCKER_RESOURCE_KIND for each of its generic_resources. */
+must_use int cdi_resolve_task(const struct cdi_dirs *dirs, const Orlop__TaskSpec *task,
+                              struct arena *a, struct cdi_edits *ret, struct err *err);
+
+/* Lists the devices in RET, allocating in A. `reports_devices` stays false if they are too many. Any thread. */
+void cdi_report(const struct cdi_dirs *dirs, struct arena *a, Orlop__Inventory *ret);
+/* A value that changes when a spec file does. It reads no file. Any thread. */
+uint64_t cdi_fingerprint(const struct cdi_dirs *dirs);
 
 #endif

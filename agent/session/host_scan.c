@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Scans the host's addresses and IP routes in the pool, because the kernel's lock can block for seconds. Hello uses
  * the last result, and a change triggers a new Hello. */
+#include "agent/cdi/cdi.h"
 #include "agent/session/internal.h"
 #include "proto/base/log.h"
 
@@ -21,9 +22,8 @@ static void survey_run(void *ctx) {
     look(&s->survey.found);
 }
 
-static void say_anew(struct asession *s) {
-    log_info("session.routes",
-             "what=\"this node's addresses or IP routes changed\" next=\"a new session\"");
+static void say_anew(struct asession *s, const char *event, const char *what) {
+    log_info(event, "what=\"this node's %s changed\" next=\"a new session\"", what);
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++)
         if (s->links[i].stream) bus_cancel(s->links[i].stream);
 }
@@ -34,7 +34,7 @@ static void survey_done(void *ctx) {
     bool again = v->state == SURVEY_OUTDATED, changed = hash_of(&v->found) != hash_of(&v->known);
     v->state = SURVEY_NONE;
     v->known = v->found;
-    if (changed && !s->closing) say_anew(s);
+    if (changed && !s->closing) say_anew(s, "session.routes", "addresses or IP routes");
     if (again) asession_rescan(s);
     session__unref(s);
 }
@@ -50,6 +50,20 @@ void asession_rescan(struct asession *s) {
     core_queue(s->core, CORE_QUERIES, "", survey_run, survey_done, s);
 }
 
+static uint64_t fingerprint_devices(void) {
+    struct cdi_dirs dirs;
+    cdi_dirs_init(&dirs);
+    return cdi_fingerprint(&dirs);
+}
+
+/* Polled, because the directories often do not exist until a driver creates them. */
+void host_scan_devices(struct asession *s) {
+    uint64_t now = fingerprint_devices();
+    if (now != s->survey.devices) say_anew(s, "session.devices", "CDI files");
+    s->survey.devices = now;
+}
+
 void host_scan_initial(struct asession *s) {
+    s->survey.devices = fingerprint_devices();
     look(&s->survey.known);
 }

@@ -46,6 +46,7 @@ struct survey {
         SURVEY_OUTDATED /* it runs, and another is to follow */
     } state;
     struct inventory_net known, found; /* owned by the loop; by the job */
+    uint64_t devices;                  /* cdi_fingerprint() */
 };
 
 struct asession {
@@ -84,6 +85,7 @@ void session__unref(struct asession *s);
 void session__drop(struct down *d);
 
 void host_scan_initial(struct asession *s); /* blocks; for startup */
+void host_scan_devices(struct asession *s); /* starts a new session if a CDI file has changed */
 
 /* These return false if the message cannot be sent yet. */
 bool session_send_hello(struct link *l);

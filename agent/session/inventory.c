@@ -11,6 +11,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/cdi/cdi.h"
 #include "agent/session/session.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -130,6 +131,9 @@ int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inve
     inv->cpu_millis = cpus > 0 ? (uint64_t) cpus * 1000 : 1000;
     if (!inv->hostname || !inv->arch || !inv->kernel || !inv->cgroup_mode || !inv->version)
         return -ENOMEM;
+    struct cdi_dirs cdi;
+    cdi_dirs_init(&cdi);
+    cdi_report(&cdi, a, inv);
     int r = add_addresses(a, &net->addresses, inv);
     return r < 0 ? r : add_reaches(a, &net->reaches, inv);
 }

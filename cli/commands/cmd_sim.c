@@ -22,7 +22,7 @@ static const struct usage usage = {
     .line = "sim [OPTIONS] [STEP...]",
     .summary =
         "Simulate placement without changing anything. Each step is one argument:\n"
-        "  nodes N [cpus=8] [memory=32g] [LABEL=VALUE...]   rack=r{40} cycles from r1 to r40\n"
+        "  nodes N [cpus=8] [memory=32g] [gpus=0] [LABEL=VALUE...]   rack=r{40}: r1 to r40\n"
         "  up [FILE] [as APP]\n"
         "  run APP [replicas=1] [cpus=N] [memory=SIZE]      an app with one service\n"
         "  scale APP SERVICE=N...                           or the whole app: scale APP x2\n"

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Converts host devices, device cgroup rules, CDI devices and GPU requests. */
 #include <string.h>
+#include <strings.h>
 
 #include "manifest.h"
+#include "proto/model/device_kinds.h"
 #include "proto/model/value.h"
+#include "proto/validate/check.h"
 
 /* ---- devices ---- */
 
-static void add_request(struct cf_manifest *m, Orlop__Service *s, const char *kind,
-                        const char *name) {
+static Orlop__DeviceRequest *add_request(struct cf_manifest *m, Orlop__Service *s, const char *kind,
+                                         const char *name) {
     Orlop__DeviceRequest *d = cf_m_alloc(m, sizeof *d);
     orlop__device_request__init(d);
     d->kind = cf_m_text(m, kind);
     d->name = cf_m_text(m, name);
     CF_M_ADD(m, s->device_requests, s->n_device_requests, d);
+    return d;
 }
 
 /* "vendor.com/class=name"; AT is where it stands. */
@@ -105,7 +109,7 @@ static bool has_word(const struct cf_node *list, const char *word) {
 static const char *kind_of(struct cf_manifest *m, const struct cf_node *n) {
     static const struct {
         const char *vendor, *kind;
-    } vendors[] = {{"nvidia", "nvidia.com/gpu"}, {"amd", "amd.com/gpu"}};
+    } vendors[] = {{"nvidia", DEVICE_KIND_NVIDIA}, {"amd", DEVICE_KIND_AMD}};
     const struct cf_node *driver = cf_get(n, "driver"), *can = cf_get(n, "capabilities");
     for (size_t i = 0; i < array_len(vendors); i++)
         if (driver ? str_eq(driver->s, vendors[i].vendor) : has_word(can, vendors[i].vendor))
@@ -127,7 +131,12 @@ static void add_count(struct cf_manifest *m, Orlop__Service *s, const struct cf_
         return;
     }
     if (n < 0) add_request(m, s, kind, "all");
-    for (int64_t i = 0; i < n; i++) add_request(m, s, kind, cf_printf(m->c, "%d", (int) i));
+    int have = 0; /* as in Docker, two counts overlap */
+    for (size_t i = 0; i < s->n_device_requests; i++) {
+        const Orlop__DeviceRequest *d = s->device_requests[i];
+        have += d->any && (!*kind || !*d->kind || str_eq(d->kind, kind));
+    }
+    for (int i = have; i < n; i++) add_request(m, s, kind, cf_printf(m->c, "%d", i))->any = true;
 }
 
 /* KIND NULL: only a full name will do. */
@@ -144,7 +153,6 @@ static void add_id(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     }
 }
 
-/* As Docker has it: the first `count` GPUs are those named 0, 1, ... */
 static void add_gpus(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const struct cf_node *ids = cf_get(n, "device_ids"), *count = cf_get(n, "count"),
                          *driver = cf_get(n, "driver");
@@ -156,6 +164,52 @@ static void add_gpus(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     if (!kind && !by_name) return;
     if (kind && count) add_count(m, s, count, kind);
     for (uint32_t i = 0; ids && i < ids->n; i++) add_id(m, s, ids->items[i], kind);
+}
+
+/* ---- generic_resources ---- */
+
+/* The CDI kind that a resource stands for: "" for any GPU, NULL if it is only counted. */
+static const char *device_kind_of(const char *resource) {
+    if (strcasecmp(resource, "gpu") == 0) return "";
+    if (strcasecmp(resource, "nvidia-gpu") == 0) return DEVICE_KIND_NVIDIA;
+    if (strcasecmp(resource, "amd-gpu") == 0) return DEVICE_KIND_AMD;
+    return value_device_kind(resource, NULL) == 0 ? resource : NULL;
+}
+
+static bool has_resource(const Orlop__Service *s, const char *kind) {
+    for (size_t i = 0; i < s->n_generic_resources; i++)
+        if (str_eq(s->generic_resources[i]->kind, kind)) return true;
+    for (size_t i = 0; i < s->n_device_requests; i++)
+        if (str_eq(s->device_requests[i]->resource, kind)) return true;
+    return false;
+}
+
+static void add_generic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
+    const struct cf_node *spec = cf_get(n, "discrete_resource_spec"), *kind = cf_get(spec, "kind"),
+                         *value = cf_get(spec, "value");
+    const char *device = kind ? device_kind_of(kind->s) : NULL;
+    int64_t count = value ? cf_int(value) : 0;
+    int max = device ? COUNT_MAX : GENERIC_COUNT_MAX;
+    if (!kind || (!device && !check_is_name(kind->s, CHECK_NAME_MAX))) {
+        cf_issue(m->c, kind ? kind : n, "device",
+                 "discrete_resource_spec needs a kind such as gpu, licence or vendor.com/class");
+    } else if (count < 0 || count > max) {
+        cf_issue(m->c, value, "range", "value must be from 0 to %d", max);
+    } else if (has_resource(s, kind->s)) {
+        cf_issue(m->c, kind, "conflict", "%s is reserved twice", kind->s);
+    } else if (device) {
+        for (int i = 0; i < count; i++) {
+            Orlop__DeviceRequest *d = add_request(m, s, device, cf_printf(m->c, "%d", i));
+            d->any = true;
+            d->resource = cf_m_text(m, kind->s);
+        }
+    } else if (count) {
+        Orlop__GenericResource *g = cf_m_alloc(m, sizeof *g);
+        orlop__generic_resource__init(g);
+        g->kind = cf_m_text(m, kind->s);
+        g->count = (uint32_t) count;
+        CF_M_ADD(m, s->generic_resources, s->n_generic_resources, g);
+    }
 }
 
 /* ---- all of it ---- */
@@ -171,4 +225,5 @@ void cf_m_devices(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     each(m, s, cf_get(n, "device_cgroup_rules"), add_rule);
     each(m, s, cf_get(n, "gpus"), add_gpus);
     each(m, s, cf_get(cf_get(resources, "reservations"), "devices"), add_gpus);
+    each(m, s, cf_get(cf_get(resources, "reservations"), "generic_resources"), add_generic);
 }

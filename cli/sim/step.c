@@ -81,6 +81,8 @@ static int nodes(struct line *l, struct step *ret) {
         if (str_eq(name, "cpu") || str_eq(name, "mem")) /* as labels they would be a riddle */
             return err_say(l->why, -EINVAL, "set the node size with cpus= and memory=");
         r = take_size(l, name, value, &n->cpu_millis, &n->memory_bytes);
+        if (str_eq(name, "gpus") && (r = str_to_u32(value, UINT32_MAX, &n->gpus)) < 0)
+            return err_say(l->why, -EINVAL, "invalid GPU count '%s'", value);
         if (r > 0) r = add_label(l, name, value, n);
     }
     if (r || (n->cpu_millis && n->memory_bytes >= 1 << 20)) return r;

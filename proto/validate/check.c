@@ -10,6 +10,7 @@
 #include "proto/base/host_subnets.h"
 #include "proto/base/map.h"
 #include "proto/base/str.h"
+#include "proto/model/device_kinds.h"
 #include "proto/model/template.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
@@ -402,6 +403,8 @@ int check_hello(const Orlop__Hello *h, struct err *err) {
     for (size_t i = 0; i < h->inventory->n_reaches; i++)
         if (h->inventory->reaches[i]->prefix_len > 32)
             return err_say(err, -EINVAL, "a subnet prefix must have at most 32 bits");
+    if (h->inventory->n_devices > DEVICES_PER_NODE_MAX)
+        return err_say(err, -EINVAL, "a node has at most %d devices", DEVICES_PER_NODE_MAX);
     if (h->inventory->address6.len && h->inventory->address6.len != 16)
         return err_say(err, -EINVAL, "an IPv6 address must have 16 bytes");
     return 0;

@@ -44,7 +44,7 @@ struct fit {
     struct affinities leanings;
     const struct fit_results *answers[FIT_QUERIES];
     uint32_t most; /* on a node; 0: any number */
-    bool joined, has_ports, may_have_home, of_tenant;
+    bool joined, has_ports, may_have_home, of_tenant, reserves;
     const struct mates *avoided[2 * LIMIT_AFFINITIES]; /* those of them that are looked up */
     size_t n_avoided;
     bool is_new;     /* there is nothing to look up: it is on no node, nor are those */
@@ -116,10 +116,18 @@ static inline uint64_t key_with(uint64_t key, int near, uint16_t mates) {
            (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
 }
 
+/* Not inline, so that true_key() stays small for services without GPUs. */
+__attribute__((noinline)) static int gpu_sharing_on(const struct fit *f, uint32_t row) {
+    const struct fit_row *r = &f->nodes.rows[row];
+    if (f->one.gpus == 1) return f->nodes.gpu_sharing[row];
+    return (int) devices_gpu_sharing(r->filling.has.gpus + f->one.gpus, r->n_gpus);
+}
+
 /* The true one for a leaf that has KEY. */
-static inline uint64_t true_key(const struct fit *f, uint64_t key) {
+__attribute__((always_inline)) static inline uint64_t true_key(const struct fit *f, uint64_t key) {
     const struct local l = local_of(f, fit_row_in(key));
-    return key_with(key, l.near, f->leanings.apart ? (uint16_t) l.mates : 0);
+    int sharing = f->one.gpus ? gpu_sharing_on(f, fit_row_in(key)) : 0;
+    return key_with(key, l.near + sharing, f->leanings.apart ? (uint16_t) l.mates : 0);
 }
 
 static uint64_t key_of(const struct fit *f, uint32_t row) {
@@ -232,6 +240,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     struct affinities *l = &f->leanings;
     place__affinities(p, l);
     f->svc = p->svc;
+    f->one = load_of(p->def);
     int r = fit_query(&f->nodes, p, l, f->answers);
     if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
     if (r < 0) return r;
@@ -240,7 +249,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
         if (!can_wait(f, p->loads, i))
             count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
     f->def = p->def;
-    f->one = load_of(p->def);
+    f->reserves = devices_reserves(def);
     f->most = def->placement ? def->placement->max_replicas_per_node : 0;
     f->joined = joined;
     f->of_tenant = p->svc->app->owner.set;
@@ -344,14 +353,26 @@ static void make_heaps(struct fit *f) {
 static uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
     const struct fit_class *c = &f->nodes.classes[class];
     const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
+    const struct fit_vertex *t = leaves + c->n; /* the largest nodes tend to be the best */
+    if (!f->leanings.apart || f->n_avoided || f->has_locals || f->one.gpus > 1) {
+        while (t-- > leaves) {
+            if (t->key >= best || fit_lacks(t, &least)) continue;
+            uint64_t key = true_key(f, t->key);
+            best = key < best ? key : best;
+        }
+        return best;
+    }
+    /* The usual case: only the service's own replicas and one GPU count. */
     const struct mates own = f->svc->mates;
-    const bool own_alone = f->leanings.apart && !f->n_avoided && !f->has_locals; /* as a rule */
-    for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
-        if (t->key >= best || fit_lacks(t, &least)) continue;
-        uint32_t number = f->nodes.number_of[fit_row_in(t->key)];
-        uint64_t key = own_alone ? key_with(t->key, 0, derived_mate(&own, number)->count)
-                                 : true_key(f, t->key);
-        best = key < best ? key : best;
+    const uint8_t *sharing = f->one.gpus ? f->nodes.gpu_sharing : NULL;
+    while (t-- > leaves) {
+        if (t->key >= best) continue;
+        uint32_t row = fit_row_in(t->key);
+        uint64_t key = key_with(t->key, sharing ? sharing[row] : 0, 0);
+        if (key >= best) continue;
+        key |= (uint64_t) (derived_mate(&own, f->nodes.number_of[row])->count & INT16_MAX)
+               << FIT_MATES_SHIFT;
+        if (key < best && !fit_lacks(t, &least)) best = key;
     }
     return best;
 }
@@ -458,7 +479,7 @@ static void take_step(struct fit *f, const struct load_step *s) {
     bool own = f->svc && s->svc == f->svc && s->def == f->def;
     bool picked = f->picked != NO_ROW && x->rows[f->picked].node == s->node;
     uint32_t row = picked ? f->picked : x->row_of[s->node->number];
-    const struct load one = own ? f->one : load_of(s->def);
+    const struct load one = own ? f->one : load_of_step(s);
     f->picked = NO_ROW;
     fit_nodes_load(x, row, &one, s->by);
     if (f->svc && is_neighbour(f, s->svc)) f->svc = NULL;
@@ -490,6 +511,9 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
 /* The rules that look at a node's tasks. Fewer count towards its most than are mates, never more. */
 static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
     if (f->of_tenant && place__has_share(p, f->nodes.rows[row].node, NULL) < 0) return false;
+    if (f->reserves &&
+        loads_check_reservations(p->loads, f->nodes.rows[row].node, p->def, NULL) < 0)
+        return false;
     if (!f->most && !f->has_ports && !f->joined) return true;
     const struct local l = local_of(f, row);
     bool full = f->most && l.mates >= (int64_t) f->most;

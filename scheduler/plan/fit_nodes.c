@@ -113,10 +113,16 @@ static void note_class(struct fit_nodes *x, uint32_t row) {
     *at = class;
 }
 
+static void note_gpu_sharing(struct fit_nodes *x, uint32_t row) {
+    const struct fit_row *r = &x->rows[row];
+    x->gpu_sharing[row] = (uint8_t) devices_gpu_sharing(r->filling.has.gpus + 1, r->n_gpus);
+}
+
 static void read_row(struct fit_nodes *x, uint32_t row) {
     struct fit_row *r = &x->rows[row];
     const struct node *n = r->node;
     r->filling.has = place__has(n);
+    note_gpu_sharing(x, row);
     r->rank = place__rank(&r->filling, x->pack);
     if (n->up != r->up) {
         x->n_up += (uint32_t) n->up - r->up;
@@ -157,6 +163,7 @@ void fit_nodes_sync(struct fit_nodes *x, struct state *s) {
 void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by) {
     struct fit_row *r = &x->rows[row];
     load_add(&r->filling.has, one, by);
+    if (one->gpus) note_gpu_sharing(x, row);
     r->rank = place__rank(&r->filling, x->pack);
     if (!r->loaded) x->loaded[x->n_loaded++] = (uint16_t) row;
     r->loaded = true;
@@ -294,6 +301,7 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
         x->rows[x->n_rows++] = (struct fit_row){.filling = place__utilization(node),
                                                 .cpu_millis = place_policy_cpu_millis(node),
                                                 .memory_bytes = place_policy_memory_bytes(node),
+                                                .n_gpus = (uint16_t) devices_gpu_count(node),
                                                 .node = node};
         if (node->number > x->last_number) x->last_number = node->number;
     }
@@ -301,13 +309,14 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     x->class_of = mem_array((size_t) x->last_number + 1, sizeof *x->class_of);
     s->derived.class_of = x->class_of;
     x->number_of = mem_array(n, sizeof *x->number_of);
+    x->gpu_sharing = mem_zalloc(n);
     x->by_size = mem_array(n, sizeof *x->by_size);
     x->loaded = mem_array(n, sizeof *x->loaded);
     x->marked = mem_array(n, sizeof *x->marked);
     x->classes = mem_array(n, sizeof *x->classes);
     x->twigs = mem_array(2 * n, sizeof *x->twigs);
     if (!x->rows || !x->row_of || !x->class_of || !x->number_of || !x->by_size || !x->loaded ||
-        !x->marked || !x->classes || !x->twigs || sort_by_size(x) < 0)
+        !x->marked || !x->classes || !x->twigs || !x->gpu_sharing || sort_by_size(x) < 0)
         return -ENOMEM;
     x->n_classes = 1;
     for (uint32_t i = 0; i < x->n_rows; i++) {
@@ -326,6 +335,7 @@ void fit_nodes_fini(struct fit_nodes *x) {
     mem_free(x->marked);
     mem_free(x->loaded);
     mem_free(x->by_size);
+    mem_free(x->gpu_sharing);
     mem_free(x->class_of);
     mem_free(x->number_of);
     mem_free(x->row_of);

@@ -26,8 +26,9 @@ struct fit_row {
     struct node *node;
     uint32_t rank;
     uint16_t class, leaf; /* LEAF indexes the class's tree */
-    bool up, takes;       /* takes: it accepts new tasks */
-    bool loaded, marked;  /* membership in the lists of these names */
+    uint16_t n_gpus;
+    bool up, takes;      /* takes: it accepts new tasks */
+    bool loaded, marked; /* membership in the lists of these names */
 };
 
 struct fit_vertex {
@@ -52,10 +53,11 @@ struct fit_nodes {
     bool pack;
     struct fit_row *rows;
     uint32_t n_rows, n_up, last_number;
-    uint16_t *row_of;    /* node number -> row */
-    uint16_t *number_of; /* by row; separate for cache locality */
-    uint16_t *class_of;  /* by number; n_classes if down or absent */
-    uint16_t *by_size;   /* row indexes, sorted by node size */
+    uint16_t *row_of;     /* node number -> row */
+    uint16_t *number_of;  /* by row; separate for cache locality */
+    uint8_t *gpu_sharing; /* by row, for one more GPU; separate for cache locality */
+    uint16_t *class_of;   /* by number; n_classes if down or absent */
+    uint16_t *by_size;    /* row indexes, sorted by node size */
     struct fit_class *classes;
     uint32_t n_classes;
     struct fit_vertex *twigs; /* the vertices of all trees */

@@ -14,6 +14,12 @@ void loads_fini(struct loads *l) {
     void *load;
     for (size_t i = 0; (load = index_next(&l->nodes, &i));) mem_free(load);
     for (size_t i = 0; (load = index_next(&l->told, &i));) mem_free(load);
+    for (size_t i = 0; (load = index_next(&l->reservations, &i));)
+        for (struct planned_reservation *r = load, *next; r; r = next) {
+            next = r->next;
+            mem_free(r);
+        }
+    index_fini(&l->reservations);
     index_fini(&l->told);
     index_fini(&l->logins);
     index_fini(&l->nodes);
@@ -28,34 +34,62 @@ uint32_t loads_last(const struct loads *l, const struct service *svc) {
     return (uint32_t) (uintptr_t) index_get(&l->last, (uintptr_t) svc);
 }
 
+static int plan_reservation(struct loads *l, const struct node *n, const Orlop__Service *def,
+                            int32_t by) {
+    const struct planned_reservation first = {index_get(&l->reservations, n->number), def, by};
+    void *copy = mem_dup(&first, sizeof first);
+    if (copy && index_set(&l->reservations, n->number, copy) == 0) return 0;
+    mem_free(copy);
+    return -ENOMEM;
+}
+
+int loads_check_reservations(const struct loads *l, const struct node *n,
+                             const struct spec_service *def, struct err *why) {
+    if (!devices_reserves(def->def)) return 0;
+    return devices_check_free(n, def->def, l ? index_get(&l->reservations, n->number) : NULL, why);
+}
+
 static int step(struct loads *l, const struct node *n, const struct service *svc,
-                const struct spec_service *def, int32_t by) {
+                const struct spec_service *def, int32_t by, bool of_claim) {
     if (l->n == l->cap && array_grow(&l->steps, &l->cap, l->cap + 1) < 0) return -ENOMEM;
     const struct service *other = l->n ? l->steps[l->n - 1].svc : svc;
     if (other != svc && index_set(&l->last, (uintptr_t) other, (void *) (uintptr_t) l->n) < 0)
         return -ENOMEM;
-    l->steps[l->n] = (struct load_step){n, svc, def, by, loads_last(l, svc)};
+    if (!of_claim && devices_reserves(def->def) && plan_reservation(l, n, def->def, by) < 0)
+        return -ENOMEM;
+    l->steps[l->n] = (struct load_step){n, svc, def, by, loads_last(l, svc) & INT32_MAX, of_claim};
     l->n++;
     return 0;
 }
 
 int loads_add(struct loads *l, const struct node *n, const struct service *svc,
               const struct spec_service *def) {
-    return step(l, n, svc, def, 1);
+    return step(l, n, svc, def, 1, false);
 }
 
 int loads_take(struct loads *l, const struct node *n, const struct service *svc,
                const struct spec_service *def) {
-    return step(l, n, svc, def, -1);
+    return step(l, n, svc, def, -1, false);
+}
+
+int loads_release_claim(struct loads *l, const struct node *n, const struct spec_service *def) {
+    return step(l, n, NULL, def, -1, true);
 }
 
 /* --- by node --------------------------------------------------------------------------------- */
 
 struct load load_of(const struct spec_service *def) {
     const struct reservation room = rule_room(def);
-    return (struct load){room.cpu_millis,     room.memory_bytes,
-                         def->task_bytes,     1,
-                         spec_is_global(def), rule_is_light(room.memory_bytes)};
+    return (struct load){room.cpu_millis,           room.memory_bytes,
+                         def->task_bytes,           1,
+                         spec_is_global(def),       rule_is_light(room.memory_bytes),
+                         devices_gpu_load(def->def)};
+}
+
+struct load load_of_step(const struct load_step *s) {
+    struct load load = load_of(s->def);
+    if (s->of_claim) load.gpus = 0;
+    return load;
 }
 
 static uint64_t mates_key(const struct node *n, const struct service *svc) {
@@ -81,7 +115,7 @@ static int sum(struct loads *l, const struct load_step *s) {
         if (index_set(&l->mates, mates_key(s->node, s->svc), (void *) (uintptr_t) mates) < 0)
             return -ENOMEM;
     }
-    const struct load one = load_of(s->def);
+    const struct load one = load_of_step(s);
     load_add(load, &one, s->by);
     return 0;
 }

@@ -79,14 +79,17 @@ static uint64_t affinity_score(const struct place *p, const struct affinities *l
 }
 
 static void score(const struct place *p, const struct affinities *l, const struct node *n,
-                  struct zones *zones, uint64_t ret[static SCORES]) {
+                  bool runs_here, struct zones *zones, uint64_t ret[static SCORES]) {
     const Orlop__Placement *how = p->def->def->placement;
     const struct utilization f = filling_of(p, n);
+    uint32_t gpus = devices_gpu_load(p->def->def);
     ret[LACKS] = place__lacks_limits(n, p->def);
     ret[MISSES] = place__misses(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         ret[SPREAD + i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
     ret[NEAR] = affinity_score(p, l, n);
+    if (gpus)
+        ret[NEAR] += devices_gpu_sharing(f.has.gpus + (runs_here ? 0 : gpus), devices_gpu_count(n));
     ret[MATES] = l->apart ? mates_on(p, p->svc, n) : 0;
     ret[RANK] = place__rank(&f, p->s->placing.pack);
 }
@@ -118,8 +121,8 @@ bool place_is_better(const struct place *p, const struct node *to, const struct 
     uint64_t a[SCORES], b[SCORES];
     if (loads_sum_up(p->loads) < 0) return false;
     place__affinities(p, &l);
-    score(p, &l, to, &zones, a);
-    score(p, &l, from, &zones, b);
+    score(p, &l, to, false, &zones, a);
+    score(p, &l, from, true, &zones, b);
     for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
         a[SPREAD + i] += !is_alike(to, from, how->spread[i]);
     a[MATES] += l.apart;
@@ -176,12 +179,14 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
         if (!n->up || (home && home != n) || (p->only && p->only != n) || n == p->but) continue;
         asked++;
         if (place__takes(p, n, joined, &last) < 0) continue;
-        score(p, &l, n, &zones, now);
+        score(p, &l, n, false, &zones, now);
         if (best && !is_better(now, lowest)) continue;
         best = n;
         memcpy(lowest, now, sizeof lowest);
     }
-    if (!best && why && asked > 2) place__sum_up(p, &last);
+    if (!best && why &&
+        asked > (devices_reserves(p->def->def) || p->def->def->n_device_requests ? 1 : 2))
+        place__sum_up(p, &last);
     if (!best) return place__refuse(p, home, what, &last, why);
     *ret = best;
     return 0;

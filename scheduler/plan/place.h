@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Placement: filters the nodes for a task, then scores them. Event loop only; changes only caches (state/derived.h).
  * The criteria, in order: support for the requested disk limit; fewest violated node affinities (`prefer`, `avoid`);
- * fewest replicas in the zone, for each spread; service affinities; fewest replicas on the node (unless the cluster
+ * fewest replicas in the zone, for each spread; service affinities and free GPUs; fewest replicas on the node (unless the cluster
  * packs); place__rank; earliest to join. */
 #ifndef ORLOP_SCHEDULER_PLAN_PLACE_H
 #define ORLOP_SCHEDULER_PLAN_PLACE_H

@@ -162,6 +162,7 @@ int place__has_share(const struct place *p, const struct node *n, struct err *wh
 /* What its tenant, and those that share with it, ask of N. */
 static int suits(const struct place *p, const struct node *n, bool joined, struct err *why) {
     int r = place__has_share(p, n, why);
+    if (!r) r = loads_check_reservations(p->loads, n, p->def, why);
     if (!r) r = locality_check_copies(p->s, p->spec, p->def, p->slot, n, why);
     return !r && joined ? mates_belong(p, n, why) : r;
 }
@@ -183,6 +184,7 @@ int place__takes(const struct place *p, const struct node *n, bool joined, struc
 
 bool place__lacks_limits(const struct node *n, const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
+    if (def->def->n_device_requests && !devices_are_known(n)) return true;
     return r && r->root_bytes && !microvm_wanted(def->def) && !n->inventory->limits_disk &&
            n->inventory->rules >= RULES_SHARES;
 }

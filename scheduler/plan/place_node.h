@@ -33,7 +33,8 @@ static inline struct load place__has(const struct node *n) {
                          n->told_bytes,
                          (uint32_t) n->n_tasks,
                          (uint32_t) n->n_global,
-                         (uint32_t) n->n_light};
+                         (uint32_t) n->n_light,
+                         n->gpu_load};
 }
 
 static inline uint32_t place__part(uint64_t part, uint64_t whole) {
@@ -72,7 +73,8 @@ struct affinities {
 void place__affinities(const struct place *p, struct affinities *ret);
 /* The number of node affinities that N violates. */
 uint32_t place__misses(const struct affinities *l, const struct node *n);
-/* Base score for service affinity. Each preferred service on the node subtracts 1; each avoided one adds 1. */
+/* Base score for service affinity. Each preferred service on the node subtracts 1; each avoided one adds 1, as does
+ * each container with which the task would share a GPU. */
 enum { PLACE_NEUTRAL = LIMIT_AFFINITIES };
 
 /* --- rules ----------------------------------------------------------------------------------- */
@@ -83,7 +85,8 @@ struct node place__loaded(const struct place *p, const struct node *n);
 bool place__is_mate(const struct task *t);
 /* The value of "node.labels.zone" for N; NULL: it has none. */
 const char *place__label(const struct node *n, const char *spread);
-/* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. */
+/* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. Also true if DEF
+ * needs devices, and those of N are unknown. */
 bool place__lacks_limits(const struct node *n, const struct spec_service *def);
 
 /* Whether other services share this service's namespaces. */

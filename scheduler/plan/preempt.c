@@ -216,7 +216,7 @@ int preempt_would(struct plan *p, const struct place *x, const struct node **ret
 
 void preempt_release(struct plan *p, const struct task *t) {
     const struct preemption *claim = preemption_claim(t);
-    if (claim && loads_take(&p->loads, claim->node, NULL, t->def) < 0) p->error = -ENOMEM;
+    if (claim && loads_release_claim(&p->loads, claim->node, t->def) < 0) p->error = -ENOMEM;
 }
 
 static Orlop__EntryTaskClaim *add_entry(struct plan *p, const struct task *t) {

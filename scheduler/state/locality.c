@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "changes.h"
+#include "devices.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
@@ -57,7 +58,7 @@ static const char *local_volume(const struct spec *spec, const Orlop__Service *d
     return v && !locality_is_remote(v) ? volname_of(v, def, slot, buf) : NULL;
 }
 
-bool locality_is_bound(const Orlop__Service *def, char *what) {
+static bool needs_host_path(const Orlop__Service *def, char *what) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__BIND || locality_is_everywhere(m)) continue;
@@ -69,8 +70,19 @@ bool locality_is_bound(const Orlop__Service *def, char *what) {
         snprintf(what, LOCALITY_TEXT_MAX, "device %s", def->devices[i]->source);
         return true;
     }
+    return false;
+}
+
+bool locality_is_bound(const Orlop__Service *def, char *what) {
+    if (needs_host_path(def, what)) return true;
     if (def->n_device_requests) snprintf(what, LOCALITY_TEXT_MAX, "its GPU");
     return def->n_device_requests > 0;
+}
+
+/* A CDI device pins a container only to a node that does not report its devices. */
+static bool is_bound_to(const struct node *n, const Orlop__Service *def, char *what) {
+    return def->n_device_requests && !devices_are_known(n) ? locality_is_bound(def, what)
+                                                           : needs_host_path(def, what);
 }
 
 /* What a node that is not heard holds cannot be given to another. */
@@ -92,7 +104,7 @@ bool locality_is_pinned(const struct task *t, char *what) {
         if (volume) snprintf(what, LOCALITY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (volume) return true;
     }
-    return locality_is_bound(t->def->def, what) || holds_address(t, what);
+    return is_bound_to(t->node, t->def->def, what) || holds_address(t, what);
 }
 
 const char *locality_bind_key(const char *app, const char *service,
@@ -135,7 +147,9 @@ const struct node *locality_home(const struct state *s, const struct service *sv
     if (spec_is_global(def)) return NULL; /* each node has its own */
     const struct node *n = locality_volume_home(s, spec, def, slot, what);
     if (n) return n;
-    return locality_is_bound(def->def, what) ? host_of(s, svc, def->def) : NULL;
+    if (!def->def->n_device_requests && !needs_host_path(def->def, what)) return NULL;
+    n = host_of(s, svc, def->def);
+    return is_bound_to(n, def->def, what) ? n : NULL;
 }
 
 /* --- homes of volumes ------------------------------------------------------------------------ */

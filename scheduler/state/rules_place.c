@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "devices.h"
 #include "net.h"
 #include "place_policy.h"
 #include "preemption.h"
 #include "proto/base/host.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
+#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "swap_locks.h"
 #include "update.h"
@@ -276,6 +278,7 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
     if (r == 0) r = is_where_it_must(s, t, n, why);
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);
+    if (r == 0 && s->rules >= RULES_DEVICES) r = devices_check_free(n, t->def->def, NULL, why);
     for (size_t i = 0; i < n_addresses && r == 0; i++)
         r = net_address_free(s, state_network(s, addresses[i]->network), addresses[i]->address,
                              t->service, why);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "devices.h"
 #include "net.h"
 #include "preemption.h"
 #include "proto/base/mem.h"
@@ -323,6 +324,7 @@ static void account(struct node *n, const struct task *t, int sign) {
     uint64_t cpu = r ? r->cpu_reservation_millis : 0;
     uint64_t memory = rule_memory(t->def->def);
     derived_mark_dirty(n);
+    if (t->more->devices) devices__account(n, t, sign);
     if (sign > 0) {
         n->n_tasks++;
         n->n_global += spec_is_global(t->def);

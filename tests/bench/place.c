@@ -11,7 +11,8 @@
  *
  * By CPU time, the kernel's included. A single choice has the wall clock's where that is less: to ask for CPU time is a system call.
  * Small clusters are filled several times, for at most SECONDS. For a profile, a last argument says which of them to
- * measure: b(atches), p(acked), a(pplied), 1. */
+ * measure: b(atches), p(acked), a(pplied), 1. With g among them, every third node has 8 GPUs, and every tenth service
+ * needs one, in turn shared and reserved, unless it would take over a tenth of those that are left. */
 #include <malloc.h>
 #include <math.h>
 #include <stdio.h>
@@ -44,6 +45,7 @@ struct service_of {
 static uint32_t n_nodes, n_services;
 static struct service_of *services;
 static double seconds;
+static bool with_gpus;
 
 static uint64_t chance = 88172645463325252u;
 static uint32_t below(uint32_t n) {
@@ -76,6 +78,7 @@ static void add_node(struct state *s, uint32_t number) {
     snprintf(in_rack, sizeof in_rack, "rack=r%u", rack);
     inv.cpu_millis = 1000 * cores[below(array_len(cores))];
     inv.memory_bytes = inv.cpu_millis * 4 << 20;
+    made_gpus(&inv, with_gpus && number % 3 == 0 ? 8 : 0);
     made_node(s, name, &inv, labels, array_len(labels));
 }
 
@@ -103,6 +106,7 @@ static void describe_services(uint32_t replicas) {
     }
     share_out(replicas, weight, sum);
     uint32_t mean = (uint32_t) (n_nodes * 41000.0 * 0.8 / replicas), left = 0, apps = 0, in_app = 0;
+    uint32_t gpus = with_gpus ? n_nodes / 3 * 8 : 0;
     for (uint32_t i = 0; i < n_services; i++) {
         struct service_of *d = &services[i];
         d->first = d->replicas > left || in_app == APP_SERVICES;
@@ -120,6 +124,10 @@ static void describe_services(uint32_t replicas) {
         if (below(10) < 2) strcat(more, " where=node.labels.disk==ssd");
         if (below(10) < 1 && in_app > 1)
             snprintf(more + strlen(more), 32, " avoid=service==s%u", below(in_app - 1));
+        if (i % 10 == 0 && gpus && d->replicas <= gpus / 10) {
+            gpus -= d->replicas;
+            strcat(more, i % 20 ? " gpu=any" : " gpu=reserved");
+        }
         snprintf(d->line, sizeof d->line, "service %s replicas=%u cpu=%u memory=%u net=n%s",
                  d->name, d->replicas, below(2 * mean + 1), 1 + below(2 * mean * 3 + 1), more);
     }
@@ -325,12 +333,13 @@ int main(int argc, char **argv) {
     if (argc < 5 || argc > 6 || str_to_u32(argv[1], STATE_NODES_MAX, &n_nodes) < 0 ||
         str_to_u32(argv[2], 1 << 24, &replicas) < 0 ||
         str_to_u32(argv[3], 1 << 16, &n_services) < 0 || str_to_u32(argv[4], 3600, &limit) < 0) {
-        fprintf(stderr, "usage: bench_place NODES REPLICAS SERVICES SECONDS [bpa1]\n");
+        fprintf(stderr, "usage: bench_place NODES REPLICAS SERVICES SECONDS [bpa1g]\n");
         return 2;
     }
     seconds = limit;
-    describe_services(replicas);
     const char *only = argc > 5 ? argv[5] : "bpa1";
+    with_gpus = strchr(only, 'g');
+    describe_services(replicas);
     double p99 = 0, bytes = 0;
     double batches = strchr(only, 'b') ? in_batches(false) : 0;
     double packed = strchr(only, 'p') ? in_batches(true) : 0;

@@ -67,6 +67,18 @@ void made_labels(struct state *s, char *node, const char *const *labels, size_t 
     made_apply(s, ORLOP__ENTRY__WHAT_NODE_LABEL, &r);
 }
 
+void made_gpus(Orlop__Inventory *inv, size_t n) {
+    static char names[8][40], *gpus[8], all[] = "nvidia.com/gpu=all", *alias = all;
+    ensure(n <= 8);
+    for (size_t i = 0; i < n; i++)
+        snprintf(gpus[i] = names[i], sizeof *names, "nvidia.com/gpu=%zu", i);
+    inv->reports_devices = true;
+    inv->devices = gpus;
+    inv->n_devices = n;
+    inv->device_aliases = &alias;
+    inv->n_device_aliases = n > 0;
+}
+
 void made_node(struct state *s, const char *name, const Orlop__Inventory *inv,
                const char *const *labels, size_t n) {
     Orlop__EntryNodeRegister r = ORLOP__ENTRY_NODE_REGISTER__INIT;

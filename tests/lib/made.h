@@ -13,6 +13,8 @@ void made_apply(struct state *s, Orlop__Entry__WhatCase what, void *body);
 must_use int made_apply_all(struct state *s, Orlop__Entry **entries, size_t n, struct err *why);
 Orlop__RequestId *made_request(void); /* another one each time */
 
+/* INV reports N GPUs, at most 8. */
+void made_gpus(Orlop__Inventory *inv, size_t n);
 /* Up. LABELS: "key=value", N of them. */
 void made_node(struct state *s, const char *name, const Orlop__Inventory *inv,
                const char *const *labels, size_t n);

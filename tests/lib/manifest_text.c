@@ -84,9 +84,18 @@ static void add_mount(struct manifest_text *m, Orlop__Service *s, char *text) {
     s->mounts = append(m, s->mounts, s->n_mounts++, v);
 }
 
+static void add_resource(struct manifest_text *m, Orlop__Service *s, const char *kind) {
+    Orlop__GenericResource *g = make(m, &orlop__generic_resource__descriptor);
+    g->kind = keep(m, kind);
+    g->count = 1;
+    s->generic_resources = append(m, s->generic_resources, s->n_generic_resources++, g);
+}
+
 static void add_gpu(struct manifest_text *m, Orlop__Service *s, const char *name) {
     Orlop__DeviceRequest *d = make(m, &orlop__device_request__descriptor);
-    d->name = keep(m, name);
+    if (str_eq(name, "reserved")) d->resource = keep(m, "gpu");
+    d->any = *d->resource || str_eq(name, "any");
+    d->name = keep(m, d->any ? "0" : name);
     s->device_requests = append(m, s->device_requests, s->n_device_requests++, d);
 }
 
@@ -229,6 +238,8 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
         add_port(m, s, value);
     } else if (str_eq(key, "mount")) {
         add_mount(m, s, value);
+    } else if (str_eq(key, "resource")) {
+        add_resource(m, s, value);
     } else if (str_eq(key, "gpu")) {
         add_gpu(m, s, value);
     } else if (str_eq(key, "memory")) {

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
+#include "scheduler/state/devices.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/policy.h"
@@ -165,6 +166,7 @@ static int assign(struct state *s, struct task *t, struct node *n,
                   struct quota_tally *tally, struct err *why) {
     int r = rule_may_assign(s, t, n, addresses, n_addresses, why);
     if (!r) r = quota_tally_take(tally, t, n, why);
+    if (!r) r = devices__choose(t, n);
     if (!r) r = task__set_addresses(t, addresses, n_addresses);
     for (size_t i = 0; i < n_addresses && !r; i++)
         r = net_hold(s, state_network(s, addresses[i]->network), addresses[i]->address, n);

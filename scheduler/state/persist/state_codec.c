@@ -8,6 +8,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/net.h"
@@ -128,6 +130,10 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     if (preemption_claim(t)) out->claim = t->more->preemption->node->name;
     if (preemption_left_for(t)) out->preempted_for = t->more->preemption->left_for;
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
+    if (t->more->devices && t->holds && t->node->state->rules >= RULES_DEVICES) {
+        out->devices = t->more->devices->names;
+        out->n_devices = t->more->devices->n;
+    }
     out->root = (char *) (uintptr_t) task_root(t);
     out->addresses = task_addresses_in(t, a);
     out->n_addresses = t->n_addresses;

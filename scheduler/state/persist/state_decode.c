@@ -9,6 +9,7 @@
 #include "proto/codec/sanitize.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/blocks.h"
+#include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
@@ -249,6 +250,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     struct task *t;
     r = state__add_task(s, svc, m->task, m->slot, p, &t);
     if (!r) r = task__set_status(t, m->status);
+    if (!r && *m->node) r = devices__set(t, m->devices, m->n_devices);
     if (!r && m->orders) r = task__set_orders(t, m->orders);
     if (!r && *m->root) r = task__set_root(t, m->root);
     if (r < 0) return r;

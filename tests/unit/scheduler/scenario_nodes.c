@@ -9,6 +9,7 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/view.h"
+#include "tests/lib/made.h"
 
 void scenario__sync(struct scenario *sc, char **w, size_t n) {
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
@@ -69,6 +70,8 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     for (size_t i = 2; i < n; i++) {
         if (str_starts(w[i], "microvms="))
             inv.microvms = w[i] + strlen("microvms=");
+        else if (str_starts(w[i], "gpus="))
+            made_gpus(&inv, (size_t) (w[i][strlen("gpus=")] - '0'));
         else if (str_starts(w[i], "arch="))
             inv.arch = w[i] + strlen("arch=");
         else if (str_starts(w[i], "disk="))

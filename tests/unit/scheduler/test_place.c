@@ -46,7 +46,7 @@ static void add_nodes(struct state *s, uint32_t n) {
     for (uint32_t i = s->next_node + 1; n--; i++) {
         Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
         char name[16], zone[16], rack[16];
-        const char *labels[3];
+        const char *labels[4];
         size_t n_labels = 0;
         snprintf(name, sizeof name, "n%u", i);
         snprintf(zone, sizeof zone, "zone=%u", below(3));
@@ -58,6 +58,8 @@ static void add_nodes(struct state *s, uint32_t n) {
         inv.memory_bytes = (uint64_t) (1 + below(3)) << 30;
         inv.rules = chance(50) ? RULES_NEWEST : 0;
         inv.limits_disk = chance(50);
+        if (chance(80)) made_gpus(&inv, below(4));
+        if (chance(50)) labels[n_labels++] = "resource.licence=2";
         made_node(s, name, &inv, labels, n_labels);
     }
 }
@@ -73,6 +75,9 @@ static void add_services(struct state *s, const char *app, uint32_t *port) {
                                           " mount=data:/data",
                                           " mount=/srv:/srv",
                                           " gpu=any",
+                                          " gpu=all",
+                                          " gpu=reserved",
+                                          " resource=licence",
                                           " root=64",
                                           " order=start-first",
                                           " partition=stop",
@@ -190,9 +195,28 @@ static void assigned_well(const struct task *t) {
     holds(!t->def->def->n_ports || mates <= 1);
 }
 
+/* No GPU is reserved twice, and no node gives out more than its two licences. */
+static void reservations_are_exclusive(const struct node *n) {
+    size_t licences = 0;
+    unsigned gpus = 0;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const Orlop__Service *def = t->def->def;
+        licences += t->holds ? def->n_generic_resources : 0;
+        for (size_t i = 0; t->holds && i < def->n_device_requests; i++) {
+            if (!*def->device_requests[i]->resource) continue;
+            unsigned gpu = 1U << (*t->more->devices->names[i] - '0');
+            holds(!(gpus & gpu) && !(gpu >> n->inventory->n_devices));
+            gpus |= gpu;
+        }
+    }
+    holds(licences <= (map_get(&n->labels, "resource.licence") ? 2 : 0));
+}
+
 static void observe(void *ctx, const struct change *c) {
     (void) ctx;
     if (c->kind == CHANGE_TASK_ASSIGNED) assigned_well(c->task);
+    if (c->kind == CHANGE_TASK_ASSIGNED) reservations_are_exclusive(c->task->node);
     n_victims += c->kind == CHANGE_TASK_PREEMPTED;
 }
 
