@@ -124,12 +124,12 @@ static int find_devices(struct prepare *p, struct err *err) {
     static const struct cdi_edits none;
     struct cdi_dirs dirs;
     p->edits = &none;
-    if (s->n_device_requests == 0) return 0;
+    if (!s->n_device_requests && !s->n_generic_resources) return 0;
     struct cdi_edits *edits = arena_alloc(&p->out->arena, sizeof *edits);
     if (!edits) return err_set(err, -ENOMEM, "cannot set up the container's devices");
     p->edits = edits;
     cdi_dirs_init(&dirs);
-    return cdi_resolve(&dirs, s->device_requests, s->n_device_requests, &p->out->arena, edits, err);
+    return cdi_resolve_task(&dirs, p->in->task, &p->out->arena, edits, err);
 }
 
 static void set_root(struct prepare *p, int fd) {

@@ -5,6 +5,7 @@
 
 #include "proto/base/str.h"
 #include "proto/model/constraint.h"
+#include "proto/model/device_kinds.h"
 #include "scheduler/state/rules.h"
 #include "simulation.h"
 
@@ -39,6 +40,10 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     uint8_t store[16] = {1};
     char name[NAME_MAX_BYTES], kvm[] = "kvm", arch[] = "x86_64";
+    char gpu_names[DEVICES_PER_NODE_MAX][32], *gpus[DEVICES_PER_NODE_MAX];
+    char all[] = DEVICE_KIND_NVIDIA "=" DEVICE_ALL, *alias = all;
+    if (n->gpus > DEVICES_PER_NODE_MAX)
+        return err_say(why, -EINVAL, "a node has at most %d GPUs", DEVICES_PER_NODE_MAX);
     do snprintf(name, sizeof name, "node%u", m->next_node++);
     while (state_node(&m->state, name));
     has.hostname = known.node = sync.node = up.node = name;
@@ -48,6 +53,14 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     has.microvms = kvm;
     has.limits_disk = has.user_namespaces = true;
     has.rules = RULES_NEWEST;
+    has.reports_devices = true;
+    has.devices = gpus;
+    has.device_aliases = &alias;
+    has.n_device_aliases = n->gpus > 0;
+    for (uint32_t k = 0; k < n->gpus; k++) {
+        snprintf(gpu_names[k], sizeof gpu_names[k], DEVICE_KIND_NVIDIA "=%u", k);
+        gpus[has.n_devices++] = gpu_names[k];
+    }
     known.boot = 1;
     known.store = (ProtobufCBinaryData){sizeof store, store};
     known.inventory = &has;

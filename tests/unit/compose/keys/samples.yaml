@@ -20,6 +20,7 @@ services:
         reservations:
           cpus: 0.1
           memory: 5m
+          generic_resources: [{discrete_resource_spec: {kind: licence, value: 2}}]
           devices: [{capabilities: [gpu], driver: nvidia, count: 2}, {capabilities: [gpu], driver: amd, device_ids: ["1"]}]
       restart_policy: {condition: on-failure, delay: 1s, max_attempts: 4, window: 5s}
     entrypoint: [init]
