@@ -18,6 +18,16 @@ static void add_text(struct buf *b, char kind, const char *text) {
     buf_puts(b, text);
 }
 
+static void add_device_needs(struct buf *b, const Orlop__Service *def) {
+    for (size_t i = 0; i < def->n_device_requests; i++) {
+        const Orlop__DeviceRequest *d = def->device_requests[i];
+        add_text(b, *d->resource ? 'R' : 'D', d->kind);
+        if (!d->any) add_text(b, 'N', d->name);
+    }
+    for (size_t i = 0; i < def->n_generic_resources; i++)
+        buf_printf(b, "G%u=%s;", def->generic_resources[i]->count, def->generic_resources[i]->kind);
+}
+
 /* Nothing: it is not asked. */
 static void write_question(const struct place *p, const struct affinities *l, size_t which,
                            struct buf *b) {
@@ -29,10 +39,12 @@ static void write_question(const struct place *p, const struct affinities *l, si
         if (node_support_needs_kvm(p->s, p->def)) buf_putc(b, 'k');
         if (node_support_needs_egress(p->s, p->def)) buf_putc(b, 'e');
         if (p->def->for_managers) buf_putc(b, 'm');
+        add_device_needs(b, def);
         for (size_t i = 0; how && i < how->n_constraints; i++)
             add_text(b, 'c', how->constraints[i]);
     } else if (which == FIT_TIER) {
         if (def->resources && def->resources->root_bytes && !microvm_wanted(def)) buf_putc(b, 'd');
+        if (def->n_device_requests) buf_putc(b, 'g');
         for (size_t i = 0; i < l->n_nodes; i++)
             add_text(b, l->nodes[i].avoid ? 'a' : 'p', l->nodes[i].constraint);
     } else if (how && which - FIT_ZONE < how->n_spread) {

@@ -47,7 +47,20 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
 
 /* --- many nodes ------------------------------------------------------------------------------ */
 
-enum barrier { DOWN, MODE, UNSUPPORTED, OTHER_KIND, TAKEN, MEMORY, CPU, TOLD, JOINED, BARRIERS };
+enum barrier {
+    DOWN,
+    MODE,
+    UNSUPPORTED,
+    NO_DEVICE,
+    OTHER_KIND,
+    TAKEN,
+    RESERVED,
+    MEMORY,
+    CPU,
+    TOLD,
+    JOINED,
+    BARRIERS
+};
 
 /* What a node has less than the task needs. */
 struct gap {
@@ -73,9 +86,11 @@ static enum barrier barrier_of(const struct place *p, const struct node *n, cons
     if (!n->up) return DOWN;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
     if (node_support_check(n, p->def, NULL) < 0) return UNSUPPORTED;
+    if (devices_check_present(n, p->def->def, NULL) < 0) return NO_DEVICE;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
     if (rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), NULL) < 0)
         return TAKEN;
+    if (loads_check_reservations(p->loads, n, p->def, NULL) < 0) return RESERVED;
     if (gap->memory_bytes || gap->cpu_millis) return gap->memory_bytes ? MEMORY : CPU;
     return place__has_share(p, n, NULL) < 0 ? TOLD : JOINED;
 }
@@ -85,7 +100,8 @@ static bool is_counted(const struct place *p) {
     const Orlop__Service *def = p->def->def;
     for (size_t i = 0; i < def->n_ports; i++)
         if (def->ports[i]->host) return true;
-    return (def->placement && def->placement->max_replicas_per_node) || place__is_joined(p);
+    return (def->placement && def->placement->max_replicas_per_node) || place__is_joined(p) ||
+           devices_reserves(def);
 }
 
 /* The part of what is wanted that is missing, in thousandths. */
@@ -139,6 +155,10 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
         [MODE] = "cordoned",
         [OTHER_KIND] = kind_wanted(p, kind),
         [TAKEN] = most ? "at the replica limit" : "with its port taken",
+        [NO_DEVICE] = devices_gpu_load(p->def->def)
+                          ? "without the GPUs or devices that it needs"
+                          : "without the devices or generic_resources that it needs",
+        [RESERVED] = "with too few unreserved generic_resources",
         [MEMORY] = "short of memory",
         [CPU] = "short of CPU",
         [TOLD] = "without room for more definitions, secrets and configs of its tenant",

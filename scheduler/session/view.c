@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/state/devices.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -197,6 +198,10 @@ static void add_task(struct build *b, const struct task *t) {
     out->assigned_idx = t->assigned_idx;
     out->root = (char *) (uintptr_t) task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
+    if (t->more->devices && t->holds) {
+        out->devices = t->more->devices->names;
+        out->n_devices = t->more->devices->n;
+    }
     feature_each (f, view_task) f->view_task(t, out);
     add_contents(b, out, t);
     add_logins(b, out, t);
