@@ -123,6 +123,7 @@ void task__fini(struct task *t) {
     free_text(t->more->health_output);
     free_text(t->more->last_end);
     free_text(t->more->not_resumed);
+    mem_free(t->more->devices);
     if (t->more != &no_more) mem_free(task__more(t));
     if (t->addresses != &t->only_address) mem_free(t->addresses);
 }
