@@ -45,7 +45,8 @@ void cf_m_pairs(struct cf_manifest *m, const struct cf_node *map, Orlop__KeyValu
 void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, char ***list, size_t *n);
 /* `image`, or Docker Compose's default name for a built image; NULL if neither applies. */
 const char *cf_image_name(struct compose_project *c, const char *service, const struct cf_node *n);
-void cf_m_contents(struct cf_manifest *m); /* secrets and configs */
+void cf_m_contents(struct cf_manifest *m);                               /* secrets and configs */
+bool cf_m_config_is_executable(struct cf_manifest *m, const char *name); /* its `file` is */
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_ports(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 bool cf_m_limits(struct cf_manifest *m, Orlop__Resources *r,

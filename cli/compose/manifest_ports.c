@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
+#include "network_options.h"
 
 enum { SPARE_PORTS = 64 }; /* of a range: so far a service can be scaled without the file */
 
@@ -71,6 +72,16 @@ static void add_range(struct cf_manifest *m, Orlop__Service *s, const struct cf_
     }
 }
 
+/* Ports are published on the service's first network that is not internal. */
+static const char *default_host_ip(const struct cf_manifest *m, const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_networks; i++) {
+        const struct cf_node *n = cf_get(cf_get(m->model, "networks"), s->networks[i]->network);
+        if (!cf_get_bool(n, "internal"))
+            return cf_get_str(cf_get(n, "driver_opts"), NETWORK_OPTION_HOST_IP);
+    }
+    return NULL;
+}
+
 static void add_port(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const char *protocol = cf_get_str(n, "protocol"), *published = cf_get_str(n, "published");
     if (!is_done(m->c, n, s->replicas) || *s->network_mode || *s->network_of) return;
@@ -79,6 +90,7 @@ static void add_port(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     p->protocol = str_eq(protocol, "udp") ? ORLOP__PORT__PROTOCOL__UDP : ORLOP__PORT__PROTOCOL__TCP;
     p->target = (uint32_t) cf_get(n, "target")->u;
     p->host_ip = cf_m_text(m, cf_get_str(n, "host_ip"));
+    if (!*p->host_ip) p->host_ip = cf_m_text(m, default_host_ip(m, s));
     p->host = str_eq(cf_get_str(n, "mode"), "host");
     if (published && strchr(published, '-')) {
         add_range(m, s, n, p);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "manifest.h"
+#include "network_options.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 
@@ -77,6 +78,18 @@ static bool comes_before(const struct cf_node *a, const struct cf_node *b) {
     return false;
 }
 
+/* Numbers the interfaces of each prefix from 0. Returns NULL if the network KEY sets no prefix. */
+static const char *prefixed_interface(struct cf_manifest *m, const Orlop__Service *s,
+                                      const char *key) {
+    const struct cf_node *network = cf_get(cf_get(m->model, "networks"), key);
+    const char *prefix = cf_get_str(cf_get(network, "driver_opts"), NETWORK_OPTION_PREFIX);
+    unsigned number = 0;
+    if (str_empty(prefix) || str_eq(prefix, "eth")) return NULL;
+    for (size_t i = 0; i < s->n_networks; i++)
+        number += str_starts(s->networks[i]->interface_name, prefix);
+    return cf_printf(m->c, "%s%u", prefix, number);
+}
+
 static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *key,
                         const struct cf_node *n) {
     Orlop__ServiceNetwork *net = cf_m_alloc(m, sizeof *net);
@@ -87,6 +100,7 @@ static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *ke
     net->ipv4_address = cf_m_text(m, cf_get_str(n, "ipv4_address"));
     net->mac_address = cf_m_text(m, cf_get_str(n, "mac_address"));
     net->interface_name = cf_m_text(m, cf_get_str(n, "interface_name"));
+    if (!*net->interface_name) net->interface_name = cf_m_text(m, prefixed_interface(m, s, key));
     const struct cf_node *by_name = cf_get(n, "use_service_name_alias");
     net->no_service_name = by_name && !by_name->b;
     CF_M_ADD(m, s->networks, s->n_networks, net);
@@ -205,6 +219,13 @@ static void on_partition(struct cf_manifest *m, Orlop__Service *s, const struct 
     }
 }
 
+/* Docker Compose mounts the file itself, so a script needs no `mode` there. */
+static void keep_executable(struct cf_manifest *m, const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_configs; i++)
+        if (!s->configs[i]->mode && cf_m_config_is_executable(m, s->configs[i]->source))
+            s->configs[i]->mode = 0555;
+}
+
 static void simple(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const struct {
         char **field;
@@ -263,6 +284,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     cf_m_runtime(m, s, n);
     cf_m_ports(m, s, n);
     cf_m_mounts(m, s, n);
+    keep_executable(m, s);
     on_partition(m, s, n);
     cf_m_policies(m, s, n);
     cf_m_deploy(m, s, n);

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "network_options.h"
+
+#include <strings.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/value.h"
+
+#define BRIDGE "com.docker.network.bridge."
+
+enum { MTU_MIN = 68, PREFIX_MAX = 13 /* leaves two digits of an interface name */ };
+
+/* Options with one supported value, which is also Docker's default. */
+static const struct {
+    const char *key, *value, *why;
+} fixed[] = {
+    {BRIDGE "enable_icc", "true", "containers on one network can always reach each other"},
+    {BRIDGE "enable_ip_masquerade", "true", "use `internal: true` to block outbound traffic"},
+    {BRIDGE "gateway_mode_ipv4", "nat", "outbound traffic is always masqueraded"},
+    {BRIDGE "inhibit_ipv4", "false", "the node always has the gateway address"},
+    {BRIDGE "default_bridge", "false", "there is no default bridge"},
+    {"com.docker.network.enable_ipv4", "true", "containers always have IPv4 addresses"},
+    {"com.docker.network.enable_ipv6", "false", "containers have IPv4 addresses only"},
+};
+
+static bool has_value(const char *text, const char *value) {
+    return strcasecmp(str_eq(text, "1") ? "true" : str_eq(text, "0") ? "false" : text, value) == 0;
+}
+
+static const char *set_mtu(Orlop__Network *n, const char *value) {
+    uint32_t mtu;
+    if (str_to_u32(value, UINT16_MAX, &mtu) < 0 || (mtu && mtu < MTU_MIN))
+        return "the MTU must be from 68 to 65535";
+    n->mtu = mtu;
+    return NULL;
+}
+
+/* Returns why the option is refused, or NULL. */
+static const char *apply(Orlop__Network *n, const char *key, const char *value) {
+    uint32_t address;
+    for (size_t i = 0; i < array_len(fixed); i++)
+        if (str_eq(key, fixed[i].key))
+            return has_value(value, fixed[i].value) ? NULL : fixed[i].why;
+    if (str_eq(key, "com.docker.network.driver.mtu")) return set_mtu(n, value);
+    if (str_eq(key, NETWORK_OPTION_HOST_IP))
+        return str_to_ipv4(value, &address) < 0 ? "expected an IPv4 address" : NULL;
+    if (str_eq(key, NETWORK_OPTION_PREFIX))
+        return strlen(value) > PREFIX_MAX || value_interface(value, NULL) < 0
+                   ? "expected an interface name of at most 13 characters"
+                   : NULL;
+    if (str_eq(key, "encrypted"))
+        return "remove it; all traffic between nodes is encrypted if their kernels have WireGuard";
+    return "Orlop's network driver has no such option";
+}
+
+enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
+                                         const char **ret_why) {
+    *ret_why = "there is no bridge, so firewall rules must match the subnet instead";
+    if (str_eq(key, BRIDGE "name")) return NETWORK_OPTION_IGNORED;
+    *ret_why = apply(n, key, value);
+    if (*ret_why) return NETWORK_OPTION_REFUSED;
+    *ret_why = "it works only in the Compose file that defines the network";
+    bool for_services = str_eq(key, NETWORK_OPTION_PREFIX) ||
+                        (str_eq(key, NETWORK_OPTION_HOST_IP) && !str_eq(value, "0.0.0.0"));
+    return for_services ? NETWORK_OPTION_FOR_SERVICES : NETWORK_OPTION_APPLIED;
+}

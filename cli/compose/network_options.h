@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The options of Docker's bridge driver: a network's `driver_opts`, or `network create --opt`. Pure. */
+#ifndef ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
+#define ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
+
+#include "manifest.pb-c.h"
+
+#define NETWORK_OPTION_HOST_IP "com.docker.network.bridge.host_binding_ipv4"
+#define NETWORK_OPTION_PREFIX "com.docker.network.container_iface_prefix"
+
+enum network_option {
+    NETWORK_OPTION_APPLIED,
+    NETWORK_OPTION_FOR_SERVICES, /* one of the two above: the caller applies it to the services */
+    NETWORK_OPTION_IGNORED,
+    NETWORK_OPTION_REFUSED,
+};
+
+/* Applies one option to N. *RET_WHY is a static explanation, unless the option was applied. */
+enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
+                                         const char **ret_why);
+
+#endif
