@@ -2,12 +2,14 @@
 #include "view.h"
 
 #include <errno.h>
+#include <strings.h>
 
 #include "claims.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/devices.h"
+#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -236,6 +238,8 @@ static void add_network(struct build *b, const struct network *n) {
     out->prefix_len = n->prefix_len;
     out->gateway = n->gateway;
     out->internal = n->internal;
+    const Orlop__Network *def = net_definition(n);
+    if (def) out->mtu = def->mtu;
     if (n->tenant) out->tenant = n->tenant;
     out->of_tenant = *out->tenant != 0;
     const Orlop__Tenant *tenant = state_tenant(b->r->s, n->tenant);
@@ -355,6 +359,22 @@ static void shorten_left_over(Orlop__ViewService *out) {
         out->n_links = out->n_aliases = 0;
 }
 
+/* As with Docker, other containers can resolve a `hostname`. One with placeholders differs for each task. */
+static void add_hostname(struct build *b, Orlop__ViewService *out, const Orlop__Service *d) {
+    if (!*d->hostname || strstr(d->hostname, "{{")) return;
+    if (!out->no_service_name && strcasecmp(d->hostname, out->service) == 0) return;
+    for (size_t i = 0; i < out->n_aliases; i++)
+        if (strcasecmp(d->hostname, out->aliases[i]) == 0) return;
+    char **all = arena_alloc(&b->arena, (out->n_aliases + 1) * sizeof *all);
+    if (!all) {
+        b->error = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < out->n_aliases; i++) all[i] = out->aliases[i];
+    all[out->n_aliases++] = d->hostname;
+    out->aliases = all;
+}
+
 static void add_on_network(struct build *b, const struct service *svc, const struct vip *v) {
     const struct state *s = b->r->s;
     const struct spec *spec;
@@ -376,6 +396,7 @@ static void add_on_network(struct build *b, const struct service *svc, const str
         out->aliases = sn->aliases;
         out->n_aliases = sn->n_aliases;
         out->no_service_name = sn->no_service_name;
+        if (!svc->oneoff) add_hostname(b, out, def->def);
         out->cloned_from = def->def->cloned_from;
     }
     out->links = def ? def->def->external_links : NULL;

@@ -293,6 +293,15 @@ static void keep_volumes(struct state *s, const struct app *a) {
     }
 }
 
+/* A network is kept when its MTU changes, so the nodes must be sent it again. */
+static void touch_changed_mtus(struct state *s, struct app *a, const struct spec *old) {
+    list_each (it, &a->networks) {
+        struct network *n = list_entry(it, struct network, app_link);
+        const Orlop__Network *was = spec_network(old, n->key), *is = spec_network(a->spec, n->key);
+        if (was && is && was->mtu != is->mtu) state__touch_network(s, n);
+    }
+}
+
 int apply__take_spec(struct state *s, struct app *a, struct spec *p,
                      const Orlop__AppApplyRequest *asked, struct err *why) {
     struct spec *old = a->spec == p ? NULL : a->spec;
@@ -303,6 +312,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         a->spec = spec_ref(p);
         apply__note_usage(a);
         apply__take_scales(s, a, old);
+        if (s->rules >= RULES_LEADER_ADMITS) touch_changed_mtus(s, a, old);
         int r = state__push_history(a, old);
         if (!r) r = STATE_FEATURES_CALL(revision_installed, s, a, old);
         if (!r && a->removing && s->rules >= RULES_ONEOFFS_STAY_GONE) r = drop_oneoffs(s, a);
