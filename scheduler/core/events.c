@@ -401,7 +401,11 @@ void events_note(struct events *e, const struct change *c) {
         ev->exit_code = ev->signal = 0;
         *ev->text = '\0';
     }
-    (void) note(e, c, NULL);
+    struct event *ev = note(e, c, NULL);
+    if (c->kind == CHANGE_TASK_RESTARTED && *c->task->more->last_end) {
+        ev->exited = c->task->more->last_exit_known;
+        ev->exit_code = c->task->more->last_exit_code;
+    }
 }
 
 void events_repeat(struct events *e, const struct change *c) {
