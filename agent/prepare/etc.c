@@ -14,6 +14,8 @@ static const struct prepare_network *first_outer(const struct prepare_input *in)
 static void put_own(const char *address, const char *host, const char *domain, struct buf *b) {
     if (*domain) {
         buf_printf(b, "%s\t%s.%s %s\n", address, host, domain, host);
+    } else if (strchr(host, '.')) {
+        buf_printf(b, "%s\t%s %.*s\n", address, host, (int) strcspn(host, "."), host);
     } else {
         buf_printf(b, "%s\t%s\n", address, host);
     }
@@ -34,7 +36,9 @@ void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf 
     char text[STR_IPV4_MAX], other[SPEC_HOSTNAME_MAX];
     const Orlop__Service *s = in->task->spec;
     const struct prepare_network *n = first_outer(in);
-    buf_puts(b, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n");
+    buf_puts(b, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
+                "fe00::0\tip6-localnet\nff00::0\tip6-mcastprefix\n"
+                "ff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
     for (size_t i = 0; i < in->n_networks; i++)
         put_own(str_from_ipv4(in->networks[i].address, text), hostname, s->domainname, b);
     if (in->n_networks == 0) put_own("127.0.1.1", hostname, s->domainname, b);
