@@ -232,8 +232,9 @@ static void prefer_gateway(int netlink, const Orlop__SandboxLink *l, int index) 
     (void) !attach_batch_run(&b, netlink, NULL);
 }
 
-static int have_ipv6(void) {
-    return access("/proc/net/if_inet6", F_OK) == 0;
+/* The kernel takes IPv6 off a link whose MTU is below its minimum of 1280. */
+static bool have_ipv6(const Orlop__SandboxLink *l) {
+    return (!l->mtu || l->mtu >= 1280) && access("/proc/net/if_inet6", F_OK) == 0;
 }
 
 /* What leaves by a device, BYTES a second: whoever sends waits, and nothing is dropped that is not in a hurry. */
@@ -265,7 +266,7 @@ static int set_up_host(int netlink, const Orlop__SandboxLink *l, struct err *err
     if (r < 0) return r;
     struct attach_batch b;
     attach_batch_init(&b);
-    if (have_ipv6()) add_no_ipv6(&b, index);
+    if (have_ipv6(l)) add_no_ipv6(&b, index);
     add_proxy_arp(&b, index);
     add_proxy_delay(&b, index);
     /* In this order: the agent repairs a link that is up and does not forward, and a route that is
@@ -349,7 +350,7 @@ static int set_up_inside(int netlink, const Orlop__SandboxLink *l, struct err *e
     if (index < 0) return index;
     struct attach_batch b;
     attach_batch_init(&b);
-    if (have_ipv6()) add_no_ipv6(&b, index);
+    if (have_ipv6(l)) add_no_ipv6(&b, index);
     add_address(&b, l, index);
     add_up(&b, index, arp_flags(l));
     if (l->gateway) add_neighbour(&b, index, l->gateway, host_mac(l->address));
