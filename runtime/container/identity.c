@@ -13,6 +13,8 @@
 enum { ADMIN = 1 << CAP_SYS_ADMIN };
 
 static int add_group(struct process *p, gid_t group, struct err *err) {
+    for (size_t i = 0; i < p->who.n_groups; i++)
+        if (p->who.groups[i] == group) return 0;
     if (p->who.n_groups == USER_GROUPS_MAX)
         return err_say(err, -E2BIG, "the container user has more than %d groups", USER_GROUPS_MAX);
     p->who.groups[p->who.n_groups++] = group;
@@ -30,6 +32,8 @@ static int check_mapped(const struct user_identity *who, struct err *err) {
 
 int identity__lookup(struct process *p, int root, struct err *err) {
     int r = user_lookup(root, p->user ? p->user : "", &p->who, err);
+    /* As at a login. Otherwise a setgid program would drop the group, and evade a file mode that denies it. */
+    if (r == 0) r = add_group(p, p->who.gid, err);
     for (size_t i = 0; r == 0 && i < p->n_extra_groups; i++)
         r = add_group(p, p->extra_groups[i], err);
     for (size_t i = 0; r == 0 && i < p->n_group_names; i++) {

@@ -257,11 +257,22 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     return r < 0 ? err_wrap(err, r, "mount %s", m->target) : 0;
 }
 
+/* Docker adds these to every container: programs detect it by /.dockerenv, and read /etc/mtab. What the image or a
+ * volume has there is left alone, and no failure is worth failing the start. */
+static void add_docker_files(int root) {
+    auto_fd int etc = sys_openat2(root, "etc", O_PATH | O_DIRECTORY, 0,
+                                  RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+    if (etc == -ENOENT) return; /* not a workload: those have /etc/hosts by now */
+    (void) make(root, ".dockerenv", true);
+    if (etc >= 0) (void) !symlinkat("/proc/mounts", etc, "mtab");
+}
+
 int mounts__apply(struct child *c, struct err *err) {
     for (size_t i = 0; i < c->spec->n_mounts; i++) {
         int r = apply_one(c, c->spec->mounts[i], err);
         if (r < 0) return r;
     }
+    add_docker_files(c->root);
     return 0;
 }
 

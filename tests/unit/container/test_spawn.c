@@ -109,9 +109,8 @@ static void test_spawn_user_gets_ids_home_and_streams(void **state) {
     s.spec.n_extra_groups = 1;
     run(&s);
     assert_int_equal(res.failed, 0);
-    assert_has(
-        res.out,
-        "uid=1000(app) gid=1000(app) groups=77(extra),4242\n/home/app\nb c\n/usr/local/sbin:");
+    assert_has(res.out, "uid=1000(app) gid=1000(app) groups=77(extra),1000(app),4242\n/home/app\nb "
+                        "c\n/usr/local/sbin:");
     assert_has(res.out, "\nagain\nCapPrm:\t0000000000000000\nCapEff:\t0000000000000000\n");
     struct stat st;
     assert_int_equal(stat("/dev/null", &st), 0);
