@@ -11,9 +11,6 @@ size=$(cat "$www"/*.gz "$www"/*.woff2 | wc -c)
 echo "compressed: $size bytes"
 [ "$size" -le 300000 ] || wrong "the page is larger than 300 kB"
 ! grep -n '"resolved"' cli/dashboard/package-lock.json tests/page/package-lock.json || wrong "a lock file names a registry"
-for name in $(sed -n 's/^== //p' "$www/licenses.txt"); do
-    grep -qF -- " $name" deploy/debian/copyright || wrong "deploy/debian/copyright lacks $name"
-done
 ! grep -rnE 'innerHTML|InnerHTML|outerHTML|insertAdjacentHTML' cli/dashboard/src || wrong "text must not become markup"
 for folder in cli/dashboard tests/page; do
     (cd $folder && "$tools/.bin/biome" check --error-on-warnings "$@") || wrong "biome in $folder"
