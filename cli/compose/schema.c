@@ -243,7 +243,7 @@ static const struct cf_key update_keys[] = {
 static const struct cf_table update_table = {KEYS(update_keys)};
 
 #define GPU_CAN "gpu, nvidia or amd; the device's whole CDI definition is applied"
-#define GPU_COUNT "selects the first devices, even if they are in use"
+#define GPU_COUNT "selects the least used devices"
 #define GPU_DRIVER "nvidia, amd, or cdi with names such as vendor.com/class=name"
 static const struct cf_key gpu_keys[] = {
     {"capabilities", LIST, .flags = CF_UNIQUE | CF_NEED, PARTLY(GPU_CAN)},
@@ -264,9 +264,11 @@ static const struct cf_key gpus_keys[] = {
 static const struct cf_table gpus_table = {KEYS(gpus_keys), .finish = cf_finish_gpu};
 static const struct cf_key i_gpu = {"", OBJECT(gpus_table)};
 
-static const struct cf_key discrete_keys[] = {{"kind", TEXT}, {"value", .type = &t_int_number}};
+static const struct cf_key discrete_keys[] = {{"kind", TEXT, DOES},
+                                              {"value", .type = &t_int_number, DOES}};
 static const struct cf_table discrete_table = {KEYS(discrete_keys)};
-static const struct cf_key generic_keys[] = {{"discrete_resource_spec", OBJECT(discrete_table)}};
+static const struct cf_key generic_keys[] = {
+    {"discrete_resource_spec", OBJECT(discrete_table), DOES}};
 static const struct cf_table generic_table = {KEYS(generic_keys)};
 static const struct cf_key i_generic = {"", OBJECT(generic_table)};
 
@@ -279,8 +281,8 @@ static const struct cf_table limit_table = {KEYS(limit_keys)};
 static const struct cf_key reservation_keys[] = {
     {"cpus", NUM, DOES},
     {"memory", .type = &t_size_text, DOES},
-    {"generic_resources", OBJECTS(i_generic),
-     REFUSES("only CPU and memory can be reserved; use `orlop node label` and a constraint")},
+    {"generic_resources", OBJECTS(i_generic), DOES,
+     .why = "GPUs, CDI devices, or counts from the node label resource.KIND"},
     {"devices", OBJECTS(i_gpu_device), DOES, .why = "shared, not reserved; " BY_CDI},
 };
 static const struct cf_table reservation_table = {KEYS(reservation_keys)};

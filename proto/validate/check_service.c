@@ -10,6 +10,7 @@
 #include "proto/base/sysctl.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/constraint.h"
+#include "proto/model/device_kinds.h"
 #include "proto/model/docker_socket.h"
 #include "proto/model/egress.h"
 #include "proto/model/logging.h"
@@ -133,6 +134,7 @@ static int check_start(const Orlop__Service *s, struct err *err) {
     } sums[] = {
         {s->n_group_add + s->n_group_names, LIMIT_SERVICE_GROUPS, "groups (group_add)"},
         {s->n_devices + s->n_device_rules, LIMIT_DEVICES, "devices and device rules"},
+        {s->n_generic_resources, GENERIC_RESOURCES_MAX, "generic resources"},
         {s->n_ulimits, LIMIT_ULIMITS, "ulimits"},
         {s->n_sysctls, LIMIT_SYSCTLS, "sysctls"},
         {text_bytes(s), LIMIT_SERVICE_TEXT_BYTES,
@@ -185,6 +187,15 @@ static int check_devices(const Orlop__Service *s, struct err *err) {
         const Orlop__DeviceRequest *d = s->device_requests[i];
         r = check__unless_empty(d->kind, value_device_kind, err);
         if (r == 0) r = value_device_name(d->name, err);
+        if (r == 0 && *d->resource &&
+            !(d->any &&
+              (str_eq(d->resource, d->kind) || check_is_name(d->resource, CHECK_NAME_MAX))))
+            r = err_say(err, -EINVAL, "device reservation %zu is invalid", i + 1);
+    }
+    for (size_t i = 0; i < s->n_generic_resources && r == 0; i++) {
+        const Orlop__GenericResource *g = s->generic_resources[i];
+        if (!check_is_name(g->kind, CHECK_NAME_MAX) || !g->count || g->count > GENERIC_COUNT_MAX)
+            r = err_say(err, -EINVAL, "generic resource %zu is invalid", i + 1);
     }
     return r;
 }
@@ -463,6 +474,7 @@ static const char *confines_less(const Orlop__Service *s) {
         {s->host_uts, "the host's UTS namespace"},
         {str_eq(s->network_mode, "host"), "the host's network"},
         {s->n_devices + s->n_device_rules + s->n_device_requests, "devices"},
+        {s->n_generic_resources, "generic_resources"},
         {adds_capability(s), "cap_add beyond the default"},
         {s->seccomp_unconfined || s->seccomp_profile, "another seccomp profile"},
         {*s->apparmor, "an AppArmor profile"},

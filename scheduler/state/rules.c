@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "devices.h"
 #include "identities.h"
 #include "locality.h"
 #include "node_support.h"
@@ -75,6 +76,7 @@ bool rule_meets(const struct node *n, const char *constraint) {
 int rule_allows(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
     int r = node_support_check(n, def, why);
+    if (!r) r = devices_check_present(n, def->def, why);
     if (r < 0) return r;
     if (userns_wanted(def->def) && !n->inventory->user_namespaces &&
         n->state->rules >= RULES_USERNS)
