@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -58,6 +59,7 @@ struct items {
 struct place {
     uint32_t id, subnet, mask, gateway;
     bool internal;
+    char name[64]; /* the network's; "" if it is longer than a label */
 };
 
 struct dns_table {
@@ -259,6 +261,8 @@ static void add_place(struct dns_table *t, const Orlop__ViewNetwork *v) {
                                               .mask = mask,
                                               .gateway = v->gateway,
                                               .internal = v->internal};
+    if (strlen(v->name) < sizeof t->places->name)
+        memcpy(t->places[t->n_places - 1].name, v->name, strlen(v->name));
 }
 
 static void sort(struct items *a, size_t size, int (*compare)(const void *, const void *)) {
@@ -484,6 +488,19 @@ static size_t find_records(const struct dns_table *t, uint32_t network, const ch
     return n;
 }
 
+/* NAME.NETWORK selects one of the client's networks. */
+static size_t find_qualified(const struct dns_table *t, const struct sight *s, const char *name,
+                             const struct record **ret) {
+    const char *dot = strrchr(name, '.');
+    char bare[DNS_NAME_MAX];
+    for (size_t i = 0; dot && i < s->n; i++) {
+        if (strcasecmp(dot + 1, s->places[i]->name) != 0) continue;
+        snprintf(bare, sizeof bare, "%.*s", (int) (dot - name), name);
+        return find_records(t, s->places[i]->id, bare, ret);
+    }
+    return 0;
+}
+
 static size_t find_visible(const struct dns_table *t, const struct sight *s, const char *name,
                            const struct record **ret) {
     char own[2 * DNS_NAME_MAX];
@@ -495,7 +512,7 @@ static size_t find_visible(const struct dns_table *t, const struct sight *s, con
             if (n > 0) return n;
         }
     }
-    return 0;
+    return find_qualified(t, s, name, ret);
 }
 
 /* Its own name for somebody means that one, whoever else has the name. */
