@@ -466,7 +466,11 @@ static int add_file(struct mounts *m, const char *target, const struct file *f, 
     if (fchown(fd, userns_to_host(first, f->uid), userns_to_host(first, f->gid)) < 0 ||
         fchmod(fd, f->mode & 0777) < 0)
         return err_set(err, -errno, "cannot set the owner of %s", target);
-    return add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
+    r = add_bind(m, &(struct prepare_bind){.source = path, .read_only = true}, target, err);
+    if (r < 0 || !(f->mode & 0111)) return r;
+    const struct mount_attr exec = {.attr_clr = MOUNT_ATTR_NOEXEC}; /* inherited from the tmpfs */
+    r = sys_mount_setattr(m->out->fds[m->out->n_fds - 1], "", AT_EMPTY_PATH, &exec);
+    return r < 0 ? err_set(err, r, "cannot make %s executable", target) : 0;
 }
 
 static int add_content(struct mounts *m, const char *target, const struct file *f,

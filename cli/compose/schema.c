@@ -23,7 +23,6 @@
 #define REFUSES(text) .use = CF_REFUSES, .why = (text)
 
 /* Reasons that several rows share. */
-#define DRIVER_OPTS "Orlop's network driver has no options"
 #define TEMPLATES "Swarm's placeholders, env, secret and config; no other actions"
 #define OWN_CACHE "builds use only the local cache"
 #define BY_CDI "defined by the node's CDI files"
@@ -453,7 +452,7 @@ static const struct cf_key network_use_keys[] = {
      REFUSES("containers cannot reach 169.254.0.0/16")},
     {"mac_address", TEXT, DOES, .fine = value_mac,
      .why = "need not be unique, because each container has its own link"},
-    {"driver_opts", OPTIONS, REFUSES(DRIVER_OPTS)},
+    {"driver_opts", OPTIONS, REFUSES("use `sysctls` or `interface_name`")},
     {"priority", .type = &t_int_number, DOES},
     {"gw_priority", .type = &t_int_number, DOES},
     {"use_service_name_alias", FLAG, .flags = CF_KEEP, DOES,
@@ -714,7 +713,9 @@ static const struct cf_key network_keys[] = {
     {"name", TEXT, DOES, .fine = value_resource},
     {"driver", TEXT,
      ONLY("bridge and overlay mean Orlop's own network", "bridge", "overlay", "default")},
-    {"driver_opts", OPTIONS, REFUSES(DRIVER_OPTS)},
+    {"driver_opts", OPTIONS,
+     PARTLY("Docker's options for the MTU, the default host address of ports and the interface "
+            "prefix, and others at their default values; the bridge's name is ignored")},
     {"ipam", OBJECT(ipam_table), DOES},
     {"external", EXTERNAL, DOES, .why = "created by another app or by `orlop network create`"},
     {"internal", FLAG, DOES},
