@@ -165,6 +165,7 @@ static void add_container(json_t *list, const Orlop__Event *e) {
     size_t i;
     json_array_foreach(all, i, each) {
         const char *action = member(each, "action");
+        if (str_eq(action, "restart") && e->exit_code) continue; /* task.failed was its `die` */
         if (str_eq(action, "restart")) action = "die"; /* by its policy; its start follows */
         if (str_eq(action, "start")) add_networks(list, e, "connect");
         if (str_eq(action, "die")) add_networks(list, e, "disconnect");
