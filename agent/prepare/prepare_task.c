@@ -342,6 +342,7 @@ static Orlop__SandboxLink *make_link(struct arena *a, const char *sandbox, size_
     l->prefix_len = n->prefix_len;
     l->gateway = n->gateway;
     l->mac = n->mac;
+    l->mtu = n->mtu;
     l->bytes = n->bytes;
     return l->host_name && l->name ? l : NULL;
 }

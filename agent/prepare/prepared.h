@@ -18,6 +18,7 @@ struct prepare_network {
     uint32_t id, address, gateway, prefix_len;
     uint32_t vips, vips_len; /* subnet of the service VIPs */
     bool internal;
+    uint32_t mtu;                /* 0: the default */
     uint64_t mac;                /* 0: derived from the address */
     uint64_t bytes;              /* per second in each direction; 0: unlimited */
     char interface[IF_NAMESIZE]; /* "": named by position */

@@ -126,7 +126,7 @@ services:
   c: {image: x, networks: {m: {priority: 1}, n: {gw_priority: 1}}}
   d: {image: x, mac_address: "02:42:ac:11:00:02", networks: {m: , n: {mac_address: 02-42-ac-11-00-03, interface_name: lan, use_service_name_alias: false}}}
   e: {image: x, scale: 2, ports: [{target: 80, published: 8080, mode: host}]}
-networks: {m: {ipam: {config: [{subnet: 192.168.9.0/24, ip_range: 192.168.9.128/25, aux_addresses: {printer: 192.168.9.130}}]}}, n: {external: true}}
+networks: {m: {driver_opts: {com.docker.network.driver.mtu: 1400}, ipam: {config: [{subnet: 192.168.9.0/24, ip_range: 192.168.9.128/25, aux_addresses: {printer: 192.168.9.130}}]}}, n: {external: true}}
 volumes: {vol: {external: true}}
 ---
 services:
