@@ -86,9 +86,8 @@ struct changes {
 
 /* Places for mounts are made in its layer, too, and are none of its doing. */
 static bool is_place(const Orlop__Service *s, const char *path) {
-    static const char *const own[] = {"/dev",       "/proc",         "/sys",
-                                      "/etc/hosts", "/etc/hostname", "/etc/resolv.conf",
-                                      "/etc/mtab",  "/.dockerenv"};
+    static const char *const own[] = {
+        "/dev", "/proc", "/sys", "/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/.dockerenv"};
     for (size_t i = 0; i < array_len(own); i++)
         if (str_eq(path, own[i])) return true;
     for (size_t i = 0; i < s->n_mounts; i++)
