@@ -353,6 +353,7 @@ size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
                                           .gateway = network->gateway,
                                           .prefix_len = network->prefix_len,
                                           .internal = network->internal,
+                                          .mtu = network->mtu,
                                           .bytes = network->link_bytes,
                                           .vips = pools->vips,
                                           .vips_len = pools->vips_len};

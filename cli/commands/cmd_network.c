@@ -7,6 +7,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/compose/network_options.h"
 #include "cli/core/args.h"
 #include "cli/docker/inspect.h"
 #include "cli/output/inspect_print.h"
@@ -79,30 +80,23 @@ static const char *unsupported(const struct creation *k, const char *name) {
     return NULL;
 }
 
-/* Options of Docker's drivers: what is so anyway, and what only a bridge has. */
-static int check_option(const Orlop__KeyValue *o) {
-    static const char *const always[] = {"com.docker.network.bridge.enable_icc",
-                                         "com.docker.network.bridge.enable_ip_masquerade"};
-    static const char *const vain[] = {"com.docker.network.bridge.name",
-                                       "com.docker.network.driver.mtu"};
-    for (size_t i = 0; i < array_len(always); i++)
-        if (str_eq(o->key, always[i]) && str_eq(o->value, "true")) return 0;
-    for (size_t i = 0; i < array_len(vain); i++) {
-        if (!str_eq(o->key, vain[i])) continue;
-        fprintf(stderr, "orlop: --opt %s has no effect: there is no bridge\n", o->key);
-        return 0;
-    }
-    return cli_fail(EXIT_USAGE, "--opt %s=%s is not supported", o->key, o->value);
-}
-
-static int check(const struct creation *k, const char *name, struct arena *a) {
-    const char *why = unsupported(k, name);
-    if (why) return cli_fail(EXIT_USAGE, "%s", why);
+static int apply_options(const struct creation *k, Orlop__Network *n, struct arena *a) {
     Orlop__KeyValue **options = subcommand_pairs(&k->options, a);
     for (size_t i = 0; i < k->options.n; i++) {
-        int r = check_option(options[i]);
-        if (r) return r;
+        const Orlop__KeyValue *o = options[i];
+        const char *why;
+        enum network_option result = network_option_apply(n, o->key, o->value, &why);
+        if (result == NETWORK_OPTION_IGNORED)
+            fprintf(stderr, "orlop: --opt %s has no effect: %s\n", o->key, why);
+        else if (result != NETWORK_OPTION_APPLIED)
+            return cli_fail(EXIT_USAGE, "--opt %s=%s is not supported: %s", o->key, o->value, why);
     }
+    return 0;
+}
+
+static int check(const struct creation *k, const char *name) {
+    const char *why = unsupported(k, name);
+    if (why) return cli_fail(EXIT_USAGE, "%s", why);
     if (k->attachable) fputs("orlop: --attachable has no effect: apps join by name\n", stderr);
     return 0;
 }
@@ -129,7 +123,8 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     n.labels = subcommand_pairs(&k->labels, a);
     n.n_labels = k->labels.n;
     auto_client struct client *c = NULL;
-    int r = client_open(cli, &c);
+    int r = apply_options(k, &n, a);
+    if (!r) r = client_open(cli, &c);
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;
@@ -169,7 +164,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
     if (!r) {
         struct arena a;
         arena_init(&a, CLIENT_ARENA_MAX);
-        r = check(&k, args.operands[0], &a);
+        r = check(&k, args.operands[0]);
         if (!r) r = create(cli, &k, args.operands[0], &a);
         arena_fini(&a);
         mem_free(args.operands);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "network_options.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 
@@ -102,10 +103,24 @@ static void refuse_in_network(struct cf_manifest *m, const struct cf_node *n) {
     }
 }
 
+static void network_options(struct cf_manifest *m, Orlop__Network *net, const struct cf_node *map) {
+    for (uint32_t i = 0; map && i < map->n; i++) {
+        const struct cf_entry *e = &map->entries[i];
+        const char *why;
+        enum network_option result = network_option_apply(net, e->key, e->value->s, &why);
+        if (result == NETWORK_OPTION_IGNORED)
+            cf_warn(m->c, e->value, "ignored", "the option has no effect: %s", why);
+        if (result == NETWORK_OPTION_REFUSED)
+            cf_refuse(m->c, e->value, "`%.80s: %.40s` is not supported: %s", e->key, e->value->s,
+                      why);
+    }
+}
+
 static void add_network(struct cf_manifest *m, const char *key, const struct cf_node *n) {
     Orlop__Network *net = cf_m_alloc(m, sizeof *net);
     orlop__network__init(net);
     refuse_in_network(m, n);
+    network_options(m, net, cf_get(n, "driver_opts"));
     net->key = cf_m_text(m, key);
     net->name = cf_m_text(m, cf_get_str(n, "name"));
     net->internal = cf_get_bool(n, "internal");

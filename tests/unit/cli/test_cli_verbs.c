@@ -370,11 +370,11 @@ static void test_network_create_takes_what_people_write_for_docker(void **state)
                      EXIT_FAILED);
     assert_string_equal(r->err, "orlop: proxy internal 10.5.0.0/24 10.5.0.254 10.5.0.128/25 "
                                 "aux=10.5.0.3 label=a:b=c\n");
-    assert_int_equal(verb(r, "network create --attachable --opt com.docker.network.driver.mtu=1400 "
+    assert_int_equal(verb(r, "network create --attachable --opt com.docker.network.bridge.name=br0 "
                              "-d overlay proxy"),
                      EXIT_FAILED);
-    assert_string_equal(r->err, "orlop: --opt com.docker.network.driver.mtu has no effect: there "
-                                "is no bridge\n"
+    assert_string_equal(r->err, "orlop: --opt com.docker.network.bridge.name has no effect: there "
+                                "is no bridge, so firewall rules must match the subnet instead\n"
                                 "orlop: --attachable has no effect: apps join by name\n"
                                 "orlop: proxy    aux= label=:\n");
 }
