@@ -38,16 +38,16 @@ static const struct {
     const char *ids;    /* NULL: refused */
     const char *groups; /* "0 77", sorted by the kernel */
 } table[] = {
-    {"", IDS(0, 0), "10"},
-    {"0", IDS(0, 0), "10"},
-    {"root", IDS(0, 0), "10"},
-    {"app", IDS(1000, 1000), "0 77"},
-    {"app:0", IDS(1000, 0), ""},
-    {"1000", IDS(1000, 1000), "0 77"},
-    {"1000:1000", IDS(1000, 1000), ""},
-    {"1001", IDS(1001, 0), ""},
-    {"app:1003", IDS(1000, 1003), ""},
-    {"4294967294", IDS(4294967294, 0), ""},
+    {"", IDS(0, 0), "0 10"},
+    {"0", IDS(0, 0), "0 10"},
+    {"root", IDS(0, 0), "0 10"},
+    {"app", IDS(1000, 1000), "0 77 1000"},
+    {"app:0", IDS(1000, 0), "0"},
+    {"1000", IDS(1000, 1000), "0 77 1000"},
+    {"1000:1000", IDS(1000, 1000), "1000"},
+    {"1001", IDS(1001, 0), "0"},
+    {"app:1003", IDS(1000, 1003), "1003"},
+    {"4294967294", IDS(4294967294, 0), "0"},
     {"4294967295", NULL, NULL},
     {"4294967296", NULL, NULL},
     {"18446744073709551616", NULL, NULL},
@@ -56,13 +56,13 @@ static const struct {
     {"+0", NULL, NULL},
     {" 0", NULL, NULL},
     {"0 ", NULL, NULL},
-    {"0x0", IDS(0, 0), ""}, /* a name that the image has: it is root there in any case */
+    {"0x0", IDS(0, 0), "0"}, /* a name that the image has: it is root there in any case */
     {"0x1", NULL, NULL},
     {"1e3", NULL, NULL},
-    {"1000:", IDS(1000, 1000), "0 77"},
-    {"app:", IDS(1000, 1000), "0 77"},
-    {":1000", IDS(0, 1000), ""},
-    {":", IDS(0, 0), "10"},
+    {"1000:", IDS(1000, 1000), "0 77 1000"},
+    {"app:", IDS(1000, 1000), "0 77 1000"},
+    {":1000", IDS(0, 1000), "1000"},
+    {":", IDS(0, 0), "0 10"},
     {"app:app:app", NULL, NULL},
     {"app:4294967295", NULL, NULL},
     {"app:4294967296", NULL, NULL},
@@ -76,7 +76,7 @@ static const struct {
     {"blank ", NULL, NULL},
     {"app\nroot", NULL, NULL},
     {"../root", NULL, NULL},
-    {"home", IDS(1002, 1002), ""},
+    {"home", IDS(1002, 1002), "1002"},
 };
 
 static void put(int root, const char *path, const char *text) {
@@ -135,7 +135,7 @@ static void be_careless(void) {
 /* No shell: it has ideas of its own about SIGQUIT. */
 static const char *const shows[] = {
     "/bin/grep", "-E", "^(Groups|CapInh|CapAmb|SigBlk|SigIgn|Umask)", "/proc/self/status", NULL};
-static const char clean[] = "Umask:\t0022\nGroups:\t10 \nSigBlk:\t0000000000000000\n"
+static const char clean[] = "Umask:\t0022\nGroups:\t0 10 \nSigBlk:\t0000000000000000\n"
                             "SigIgn:\t0000000000000000\nCapInh:\t0000000000000000\n"
                             "CapAmb:\t0000000000000000\n";
 
