@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cli/compose/compose.h"
+#include "cli/compose/schema.h"
 #include "proto/base/mem.h"
 #include "proto/validate/check.h"
 
@@ -19,6 +20,7 @@ enum {
     PERMISSIVE,
     KEYS,
     SCHEMA,
+    SUPPORTED,
 };
 
 static const struct option long_options[] = {{"no-path-resolution", no_argument, NULL, NO_PATHS},
@@ -31,11 +33,12 @@ static const struct option long_options[] = {{"no-path-resolution", no_argument,
                                              {"permissive", no_argument, NULL, PERMISSIVE},
                                              {"keys", no_argument, NULL, KEYS},
                                              {"schema", no_argument, NULL, SCHEMA},
+                                             {"supported", no_argument, NULL, SUPPORTED},
                                              {0}};
 
 struct want {
     struct compose_options o;
-    bool yaml, manifest, keys, schema;
+    bool yaml, manifest, keys, schema, supported;
 };
 
 static int parse(struct want *w, int argc, char **argv) {
@@ -57,6 +60,7 @@ static int parse(struct want *w, int argc, char **argv) {
         w->yaml |= ch == YAML;
         w->manifest |= ch == MANIFEST;
         w->keys |= ch == KEYS;
+        w->supported |= ch == SUPPORTED;
         w->schema |= ch == SCHEMA;
         w->o.permissive |= ch == PERMISSIVE;
     }
@@ -81,6 +85,25 @@ static int print(struct want *w, struct compose_project *p) {
     return r;
 }
 
+/* Prints the supported keys below K as PATH, and their enumerated values as PATH=VALUE, for tests/compose. */
+static void print_supported(const struct cf_key *k, const char *path) {
+    char below[256];
+    for (const char *const *word = k->done ? k->done : k->words; word && *word; word++)
+        printf("%s=%s\n", path, *word);
+    for (size_t i = 0; k->table && i < k->table->n; i++) {
+        const struct cf_key *child = &k->table->keys[i];
+        if ((child->use != CF_DOES && child->use != CF_PARTLY) || str_eq(child->name, "x-orlop"))
+            continue;
+        snprintf(below, sizeof below, "%s%s%s", path, *path ? "." : "", child->name);
+        puts(below);
+        print_supported(child, below);
+    }
+    if (k->table) return;
+    snprintf(below, sizeof below, "%s.*", path);
+    if (k->value) print_supported(k->value, below);
+    if (k->item) print_supported(k->item, path);
+}
+
 int main(int argc, char **argv) {
     struct want w = {0};
     static char *const nothing[] = {NULL};
@@ -88,6 +111,10 @@ int main(int argc, char **argv) {
     if (parse(&w, argc, argv) != 0) return 2;
     if (w.keys) {
         compose_print_keys(stdout);
+        return 0;
+    }
+    if (w.supported) {
+        print_supported(&cf_root, "");
         return 0;
     }
     if (w.schema) return compose_print_schema(stdout) < 0;
