@@ -7,7 +7,7 @@
 #include "agent/ingress/diff.h"
 
 /* Another number here makes an upgrade replace the proxy that runs. */
-#define HEAD "# orlop routes 1: "
+#define HEAD "# orlop routes 2: "
 
 /* A request that a dead machine does not take goes to another after a second. One that was sent is not repeated: the copy for
  * that would cost each request a tenth more. Streams and polls may be silent for an hour. */
@@ -116,7 +116,9 @@ void config_write(const struct config *c, struct buf *out) {
     write_https(c, out);
     buf_puts(out, no_route);
     buf_puts(out, "backend crowd\n  stick-table type ipv6 size 32k expire 1m store conn_cur\n");
-    for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++) buf_printf(out, "backend b%d\n", i);
+    for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++)
+        buf_printf(out, "backend b%d\n%s", i,
+                   i < ROUTE_DIFF_FIRST_SLOW ? "" : "  timeout connect 30s\n");
 }
 
 void config_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {

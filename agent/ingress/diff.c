@@ -21,8 +21,8 @@ struct planner {
         servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
     struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
     bool busy[ROUTE_DIFF_BACKENDS], wanted[ROUTE_DIFF_BACKENDS];
-    bool full; /* a route has found no backend */
-    size_t next_free;
+    bool full;             /* a route has found no backend */
+    uint32_t next_free[2]; /* among the ordinary and the slow backends */
     int error;
 };
 
@@ -102,11 +102,23 @@ static void put_server(struct planner *p, uint32_t backend, const struct table_s
     if (!state || !str_eq(state, "0")) NEED(p, "enable server %s", key);
 }
 
+static uint32_t take_backend(struct planner *p, bool slow) {
+    uint32_t *next = &p->next_free[slow], end = slow ? ROUTE_DIFF_BACKENDS : ROUTE_DIFF_FIRST_SLOW;
+    while (*next < end && p->busy[*next]) ++*next;
+    return *next < end ? (*next)++ : ROUTE_DIFF_BACKENDS;
+}
+
+/* A backend with the wrong timeout is better than none. */
+static uint32_t choose_backend(struct planner *p, uint32_t current, bool slow) {
+    if (current < ROUTE_DIFF_BACKENDS && (current >= ROUTE_DIFF_FIRST_SLOW) == slow) return current;
+    uint32_t other = take_backend(p, slow);
+    if (other < ROUTE_DIFF_BACKENDS) return other;
+    return current < ROUTE_DIFF_BACKENDS ? current : take_backend(p, !slow);
+}
+
 static void put_route(struct planner *p, const char *key, const struct table_route *r) {
     char value[VALUE_MAX];
-    uint32_t backend = backend_of(map_get(&p->entries, key));
-    while (backend == ROUTE_DIFF_BACKENDS && p->next_free < ROUTE_DIFF_BACKENDS)
-        if (!p->busy[p->next_free++]) backend = (uint32_t) p->next_free - 1;
+    uint32_t backend = choose_backend(p, backend_of(map_get(&p->entries, key)), r->suspends);
     if (backend == ROUTE_DIFF_BACKENDS) {
         p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
@@ -221,7 +233,7 @@ static void plan_all(struct planner *p) {
 
 int route_diff_plan(const struct route_table *t, char *const answers[static ROUTE_DIFF_QUERIES],
                     struct route_diff *ret) {
-    struct planner p = {.t = t, .out = ret};
+    struct planner p = {.t = t, .out = ret, .next_free = {0, ROUTE_DIFF_FIRST_SLOW}};
     *ret = (struct route_diff){0};
     buf_init(&ret->commands, STEPS_BYTES);
     read_answers(&p, answers);

@@ -10,6 +10,8 @@
 
 /* HAProxy cannot add backends at run time. The spare ones cover removed routes that still have connections. */
 enum { ROUTE_DIFF_BACKENDS = ROUTES_MAX + 250 };
+/* Nor can it change a connect timeout. Backends from this one on have a long one, for suspended micro-VMs. */
+enum { ROUTE_DIFF_FIRST_SLOW = ROUTES_MAX };
 /* Deletions of draining servers attempted per round. */
 enum { ROUTE_DIFF_DELETIONS = 512 };
 

@@ -20,6 +20,7 @@ static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
     if (r) r->servers = arena_alloc(&t->arena, (s->n_endpoints + 1) * sizeof *r->servers);
     if (!r || !r->servers) return -ENOMEM;
     r->plain = m->route->plain;
+    r->suspends = m->suspends;
     for (size_t i = 0; i < s->n_endpoints; i++) {
         const Orlop__Endpoint *e = s->endpoints[i];
         if (!e->serving) continue;

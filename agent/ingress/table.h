@@ -18,7 +18,8 @@ struct table_server {
 };
 
 struct table_route {
-    bool plain;                   /* also served over HTTP, without TLS */
+    bool plain;    /* also served over HTTP, without TLS */
+    bool suspends; /* its servers may have to resume before they accept a connection */
     struct table_server *servers; /* the replicas that accept traffic */
     size_t n;
 };

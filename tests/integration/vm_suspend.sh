@@ -27,7 +27,7 @@ services:
     tmpfs: [/tmp]
     stop_grace_period: 5m
     healthcheck: {test: [CMD, test, -d, /www], interval: 1s, timeout: 60s, retries: 2, start_period: 10m, start_interval: 1s}
-    x-orlop: {suspend_after: 1s}
+    x-orlop: {suspend_after: 1s, route: {host: vm.test, port: 80, tls: false}}
     command:
       - sh
       - -c
@@ -108,6 +108,16 @@ has_all_writes /tmp/log
 has_all_writes /data/log
 
 if [ "$cycles" -gt 1 ]; then
+    echo "== a route waits for a slow resume"
+    expect_code 0 orlop route set --node "$(hostname)"
+    routed() { curl -fsS -H 'Host: vm.test' http://127.0.0.1/cgi-bin/slow; }
+    wait_until 60 routed || fail "no route"
+    await_suspension
+    jail=$(pids_of orlop-vm)
+    kill -STOP "$jail"
+    { nap 15 && kill -CONT "$jail"; } &
+    expect "the response after 15 s" ok "$(routed)"
+
     echo "== pause; a snapshot of files; a health check that fails and recovers"
     await_suspension
     expect_code 0 orlop pause vm

@@ -65,6 +65,8 @@ static int add_route_name(const struct service *svc, const struct spec_service *
     orlop__view_route_name__init(m);
     out->routes[out->n_routes++] = m;
     m->route = r;
+    m->suspends =
+        routes_def(svc)->def->suspend_after_ms || (before && before->def->suspend_after_ms);
     m->older = fanout_then(before, r);
     int e = m->older ? list_olders(svc, before, out->network, a, m) : 0;
     return e ? e : add_pem(svc, a, m);
