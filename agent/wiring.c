@@ -49,12 +49,21 @@ static void explain_end(const struct agent *a, const char *task, struct rec_entr
     if (s.error) snprintf(ret->why, sizeof ret->why, "%s: %.160s", s.phase, s.text);
 }
 
+/* QEMU limits a micro-VM's disk rate, unless release 0.3 started it. */
+static bool has_cgroup_rate(const struct agent *a, const char *task) {
+    struct microvm_state s;
+    if (!in_machine(a, task)) return true;
+    microvm_read_state(&a->core.paths, task, &s);
+    return s.runs && !s.limits_disk_rate;
+}
+
 static void note_disk_rate(const struct agent *a, const Orlop__SandboxEntry *e) {
     const struct task *t = rec_task(&a->core.rec, e->task);
     char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
     if (e->ended) disk_rates_drop(a->disk_rates, sandbox);
-    if (e->ended || !t || !t->st || !t->st->spec->device_bytes || in_machine(a, e->task)) return;
+    if (e->ended || !t || !t->st || !t->st->spec->device_bytes || !has_cgroup_rate(a, e->task))
+        return;
     cgroup_name_of(&a->core.paths, sandbox, t->st->spec, name);
     int r = disk_rates_add(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
     if (r < 0)

@@ -85,6 +85,7 @@ void microvm_read_state(const struct paths *p, const char *task, struct microvm_
     snprintf(ret->phase, sizeof ret->phase, "%s", phase);
     snprintf(ret->text, sizeof ret->text, "%s", f ? f->text : "");
     snprintf(ret->booted_because, sizeof ret->booted_because, "%s", r ? r->booted_because : "");
+    ret->limits_disk_rate = r && r->limits_disk_rate;
     ret->suspending = r && r->suspending;
     ret->suspended = r && r->suspended;
     snprintf(ret->suspend_error, sizeof ret->suspend_error, "%s", r ? r->suspend_error : "");

@@ -30,6 +30,7 @@ struct microvm_state {
     int error;    /* positive errno of the VM or workload start; 0: none */
     char phase[MICROVM_PHASE_MAX], text[MICROVM_TEXT_MAX];
     char booted_because[MICROVM_TEXT_MAX]; /* why a template or resume failed, or "" */
+    bool limits_disk_rate;                 /* in QEMU; valid if `runs` */
     bool suspending, suspended;
     char suspend_error[MICROVM_TEXT_MAX];
 };

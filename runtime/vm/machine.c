@@ -265,6 +265,7 @@ static int take_of_workload(struct machine *m, const Orlop__GuestUp *u, struct e
     enter(m, RUNNING);
     close_origin(m->order);
     m->report.running = true;
+    m->report.limits_disk_rate = m->order->disk_rate_bytes != 0;
     m->report.resumed = m->order->saved != NULL;
     vm_spec_report(m->order->fd_report, &m->report);
     return tell_size(m, err);
