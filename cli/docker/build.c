@@ -23,6 +23,9 @@ const struct schema docker_build_schema[] = {
     {"buildargs labels", SCHEMA_PAIRS, NULL},
     {"ulimits", SCHEMA_OBJECTS, create_ulimit_schema},
     {"logins", SCHEMA_MAP, &each_login},
+    {"memory memswap cpushares cpusetcpus cpusetmems cpuperiod cpuquota cgroupparent "
+     "isolation securityopt remote squash outputs",
+     SCHEMA_REFUSED, NULL},
     {0}};
 
 /* --- the wish ---------------------------------------------------------------------------------- */
@@ -61,9 +64,9 @@ static int add_parameter(json_t *to, const char *name, const char *text, struct 
     if (!strcasecmp(name, "prune") || !strcasecmp(name, "logins"))
         return err_say(err, -EINVAL, "%s is not supported by Orlop", name);
     json_t *list = is_among(" t extrahosts ", name) ? json_object_get(to, name) : NULL;
-    if (!list)
+    if (!json_object_get(to, name)) /* the first value counts, as in Docker */
         create_set(to, name, value_of(name, text));
-    else if (*text)
+    else if (list && *text)
         create_push(list, json_string(text));
     return 0;
 }
@@ -91,6 +94,7 @@ json_t *docker_build_options(const struct strv *query, json_t *logins, const cha
         r = add_parameter(sent, query->v[i], query->v[i + 1], err);
     if (!json_array_size(json_object_get(sent, "t")))
         create_push(json_object_get(sent, "t"), json_string(name));
+    schema_drop_unknown(sent, docker_build_schema, NULL);
     json_t *wish = r ? NULL : schema_validate(sent, docker_build_schema, err);
     if (wish && check_wish(wish, err) == 0) return wish;
     json_decref(wish);

@@ -27,16 +27,19 @@ static const struct schema volume[] = {{"NoCopy", SCHEMA_FLAG, NULL},
                                        {"DriverConfig", SCHEMA_OBJECT, create_driver_schema},
                                        {0}};
 
-static const struct schema tmpfs[] = {{"SizeBytes Mode", SCHEMA_COUNT, NULL}, {0}};
+static const struct schema tmpfs[] = {
+    {"SizeBytes Mode", SCHEMA_COUNT, NULL}, {"Options", SCHEMA_REFUSED, NULL}, {0}};
 
 static const struct schema mount[] = {{"Type Source Target Consistency", SCHEMA_TEXT, NULL},
                                       {"ReadOnly", SCHEMA_FLAG, NULL},
                                       {"BindOptions", SCHEMA_OBJECT, bind_options},
                                       {"VolumeOptions", SCHEMA_OBJECT, volume},
                                       {"TmpfsOptions", SCHEMA_OBJECT, tmpfs},
+                                      {"ClusterOptions ImageOptions", SCHEMA_REFUSED, NULL},
                                       {0}};
 
-static const struct schema addresses[] = {{"IPv4Address", SCHEMA_TEXT, NULL}, {0}};
+static const struct schema addresses[] = {
+    {"IPv4Address", SCHEMA_TEXT, NULL}, {"IPv6Address LinkLocalIPs", SCHEMA_REFUSED, NULL}, {0}};
 
 /* Its last row is what Docker itself says of an endpoint: clients that make a container anew send it back. */
 const struct schema create_endpoint_schema[] = {
@@ -83,6 +86,8 @@ const struct container_field container_fields[] = {
 static const struct schema host[] = {
 #define FIELD(...) ROW_IF(F_HOST, __VA_ARGS__)
 #include "fields.def"
+    {"CpuRealtimePeriod CpuRealtimeRuntime KernelMemoryTCP MaskedPaths ReadonlyPaths",
+     SCHEMA_REFUSED, NULL},
     {0}};
 
 const struct schema create_schema[] = {
@@ -98,7 +103,7 @@ const struct schema create_schema[] = {
 const struct schema docker_update_schema[] = {
 #define FIELD(...) ROW_IF(F_UPDATE, __VA_ARGS__)
 #include "fields.def"
-    {0}};
+    {"CpusetMems CpuRealtimePeriod CpuRealtimeRuntime", SCHEMA_REFUSED, NULL}, {0}};
 
 /* --- ContainerSpec of a Swarm service ---------------------------------------------------------- */
 
@@ -106,14 +111,20 @@ static const struct schema file[] = {
     {"Name UID GID", SCHEMA_TEXT, NULL}, {"Mode", SCHEMA_COUNT, NULL}, {0}};
 static const struct schema secret[] = {
     {"SecretID SecretName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
-static const struct schema config[] = {
-    {"ConfigID ConfigName", SCHEMA_TEXT, NULL}, {"File", SCHEMA_OBJECT, file}, {0}};
+static const struct schema config[] = {{"ConfigID ConfigName", SCHEMA_TEXT, NULL},
+                                       {"File", SCHEMA_OBJECT, file},
+                                       {"Runtime", SCHEMA_REFUSED, NULL},
+                                       {0}};
 static const struct schema dns[] = {{"Nameservers Search Options", SCHEMA_TEXTS, NULL}, {0}};
-static const struct schema profile[] = {{"Mode", SCHEMA_TEXT, NULL}, {0}};
-static const struct schema selinux[] = {{"Disable", SCHEMA_FLAG, NULL}, {0}}; /* as it is anyway */
+static const struct schema profile[] = {
+    {"Mode", SCHEMA_TEXT, NULL}, {"Profile", SCHEMA_REFUSED, NULL}, {0}};
+static const struct schema selinux[] = {{"Disable", SCHEMA_FLAG, NULL},
+                                        {"User Role Type Level", SCHEMA_REFUSED, NULL},
+                                        {0}}; /* as it is anyway */
 static const struct schema privileges[] = {{"NoNewPrivileges", SCHEMA_FLAG, NULL},
                                            {"SELinuxContext", SCHEMA_OBJECT, selinux},
                                            {"Seccomp", SCHEMA_OBJECT, profile},
+                                           {"CredentialSpec AppArmor", SCHEMA_REFUSED, NULL},
                                            {0}};
 
 /* The first matching row applies. Swarm does not accept a string in place of a list. */

@@ -52,7 +52,7 @@ static json_t *event(const Orlop__Event *e, const char *action) {
 
 json_t *docker_events(const Orlop__Event *e) {
     json_t *list = need(json_array());
-    for (size_t i = 0; i < array_len(kinds); i++) {
+    for (size_t i = 0; !e->inner && i < array_len(kinds); i++) {
         const struct kind *k = &kinds[i];
         if (!str_eq(k->kind, e->kind)) continue;
         create_push(list, event(e, k->action));
@@ -193,7 +193,7 @@ json_t *docker_event_messages(const Orlop__Event *e) {
         {"image.tagged", "image", "tag"},         {"image.untagged", "image", "untag"},
         {"image.deleted", "image", "delete"}};
     json_t *list = need(json_array());
-    if (!e->inner) add_container(list, e);
+    add_container(list, e);
     if (str_eq(e->kind, "task.told")) add_told(list, e);
     for (size_t i = 0; i < array_len(others); i++) {
         const char *type = others[i][1], *action = others[i][2];

@@ -7,6 +7,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
 #include "create_parts.h"
+#include "inspect.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -99,6 +100,10 @@ json_t *docker_image_full(const Orlop__ImageInfo *m) {
         create_set(image, "ContainerConfig",
                    json_pack("{s:s}", "Image",
                              schema_text(json_object_get(doc, "container_config"), "Image")));
+    docker_add_defaults(json_object_get(image, "Config"),
+                        "{'AttachStdin': false, 'AttachStdout': false, 'AttachStderr': false, "
+                        "'Tty': false, 'OpenStdin': false, 'StdinOnce': false, 'Hostname': '', "
+                        "'Domainname': '', 'Image': '', 'OnBuild': null}");
     create_set(image, "DockerVersion", json_string(""));
     create_set(image, "VirtualSize", json_integer((json_int_t) m->size_bytes));
     create_set(image, "GraphDriver", json_pack("{s:s, s:n}", "Name", "overlay2", "Data"));

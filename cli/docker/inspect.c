@@ -27,6 +27,13 @@ json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n) {
     return object;
 }
 
+void docker_add_defaults(json_t *to, const char *defaults) {
+    auto_free char *text = need(mem_strdup(defaults));
+    for (char *at = text; (at = strchr(at, '\''));) *at = '"';
+    json_auto_t *more = need(json_loads(text, 0, NULL));
+    ensure(json_object_update_missing(to, more) == 0);
+}
+
 json_t *docker_stamp(int64_t unix_ms) {
     char text[DURATION_STAMP_MAX];
     return need(json_string(unix_ms > 0 ? duration_stamp(unix_ms * 1000000, text)

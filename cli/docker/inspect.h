@@ -44,4 +44,7 @@ json_t *docker_volume(const Orlop__VolumeInfo *v);
 json_t *docker_network(const Orlop__NetworkInfo *n);
 json_t *docker_node(const Orlop__NodeInfo *n);
 
+/* Adds the members of DEFAULTS that TO lacks. DEFAULTS is constant JSON, with ' in place of ". */
+void docker_add_defaults(json_t *to, const char *defaults);
+
 #endif

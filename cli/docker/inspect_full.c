@@ -11,12 +11,6 @@
 #include "network.h"
 #include "proto/base/mem.h"
 
-/* OTHERS, JSON, where TO has none of that name. */
-static void add_missing(json_t *to, const char *others) {
-    json_auto_t *more = need(json_loads(others, 0, NULL));
-    ensure(json_object_update_missing(to, more) == 0);
-}
-
 /* --- Config ------------------------------------------------------------------------------------ */
 
 /* False: NAMES had the name of VARIABLE already. */
@@ -104,9 +98,9 @@ static void add_unset(json_t *host) {
                        f->type == SCHEMA_TEXT ? json_string(f->unset)
                                               : json_loads(f->unset, JSON_DECODE_ANY, NULL));
     /* Fields that Orlop does not support. */
-    add_missing(host, "{\"Cgroup\": \"\", \"CpuRealtimePeriod\": 0, \"CpuCount\": 0,"
-                      "\"CpuRealtimeRuntime\": 0, \"CpuPercent\": 0, \"IOMaximumIOps\": 0,"
-                      "\"IOMaximumBandwidth\": 0}");
+    docker_add_defaults(host, "{'Cgroup': '', 'CpuRealtimePeriod': 0, 'CpuCount': 0,"
+                              "'CpuRealtimeRuntime': 0, 'CpuPercent': 0, 'IOMaximumIOps': 0,"
+                              "'IOMaximumBandwidth': 0}");
 }
 
 /* "MODE" of "SOURCE:TARGET:MODE" among BINDS. */
@@ -179,8 +173,8 @@ static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
         create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
     if (*n->ipv4_address)
         create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
-    add_missing(to, "{\"IPAMConfig\": null, \"IPv6Gateway\": \"\","
-                    "\"GlobalIPv6Address\": \"\", \"GlobalIPv6PrefixLen\": 0}");
+    docker_add_defaults(to, "{'IPAMConfig': null, 'IPv6Gateway': '',"
+                            "'GlobalIPv6Address': '', 'GlobalIPv6PrefixLen': 0}");
     json_decref(aliases);
 }
 
@@ -192,9 +186,12 @@ static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
         json_t *one = json_object_get(all, name);
         if (one) finish_endpoint(one, t, s, s->networks[i], name);
     }
-    add_missing(to, "{\"Bridge\": \"\", \"SandboxID\": \"\", \"SandboxKey\": \"\", \"Gateway\": "
-                    "\"\", \"IPPrefixLen\": 0, \"MacAddress\": \"\", \"EndpointID\": \"\", "
-                    "\"GlobalIPv6Address\": \"\"}");
+    docker_add_defaults(
+        to, "{'Bridge': '', 'SandboxID': '', 'SandboxKey': '', 'Gateway': "
+            "'', 'IPPrefixLen': 0, 'MacAddress': '', 'EndpointID': '', "
+            "'GlobalIPv6Address': '', 'GlobalIPv6PrefixLen': 0, 'IPv6Gateway': '', 'HairpinMode': "
+            "false, 'LinkLocalIPv6Address': '', 'LinkLocalIPv6PrefixLen': 0, "
+            "'SecondaryIPAddresses': null, 'SecondaryIPv6Addresses': null}");
     if (bridge) ensure(json_object_update_existing(to, bridge) == 0);
 }
 
@@ -221,14 +218,16 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
     finish_mounts(j, s, x->app);
     add_image(config, s, image);
     add_command(j, config);
+    create_set(config, "OnBuild", json_null());
     finish_networks(network, a->info, s, x->app);
     finish_state(state, a->info);
-    if (!schema_flag(state, "Running")) json_object_clear(json_object_get(network, "Ports"));
+    if (!schema_flag(state, "Running") || str_eq(s->network_mode, "none"))
+        json_object_clear(json_object_get(network, "Ports"));
     add_unset(json_object_get(j, "HostConfig"));
-    add_missing(j, "{\"Driver\": \"overlay2\", \"Platform\": \"linux\", \"ExecIDs\": null,"
-                   "\"GraphDriver\": {\"Name\": \"overlay2\", \"Data\": null}, \"LogPath\": \"\","
-                   "\"ResolvConfPath\": \"\", \"HostnamePath\": \"\", \"HostsPath\": \"\","
-                   "\"MountLabel\": \"\", \"ProcessLabel\": \"\"}");
+    docker_add_defaults(j, "{'Driver': 'overlay2', 'Platform': 'linux', 'ExecIDs': null,"
+                           "'GraphDriver': {'Name': 'overlay2', 'Data': null}, 'LogPath': '',"
+                           "'ResolvConfPath': '', 'HostnamePath': '', 'HostsPath': '',"
+                           "'MountLabel': '', 'ProcessLabel': ''}");
     create_set(j, "AppArmorProfile", json_string(s->apparmor));
     return j;
 }

@@ -105,7 +105,9 @@ static void write_network(struct dump *d, size_t *n, const char *name,
     text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(address, quad) : "");
     text(d, "\",\"Gateway\":\"", in ? in->network->gateway : "");
     number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
-    dump_raw(d, ",\"MacAddress\":\"\"}");
+    dump_raw(d, ",\"MacAddress\":\"\",\"IPv6Gateway\":\"\",\"GlobalIPv6Address\":\"\","
+                "\"GlobalIPv6PrefixLen\":0,\"Aliases\":null,\"DNSNames\":null,\"DriverOpts\":null,"
+                "\"IPAMConfig\":null,\"Links\":null}");
 }
 
 static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
@@ -133,6 +135,8 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
         if (volume) dump_raw(d, "\",\"Driver\":\"local");
         text(d, "\",\"Source\":\"", v ? v->path : volume ? "" : m->source);
         text(d, "\",\"Destination\":\"", m->target);
+        text(d, "\",\"Mode\":\"", m->read_only ? "ro" : "");
+        text(d, "\",\"Propagation\":\"", m->propagation);
         dump_raw(d, m->read_only ? "\",\"RW\":false}" : "\",\"RW\":true}");
     }
 }

@@ -69,6 +69,7 @@ static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
         const Orlop__NetworkContainer *in = n->containers[i];
         json_t *one = json_object_get(all, container_id(in->container, in->task));
         create_set(one, "EndpointID", json_string(docker_endpoint_id(in->task, n->name, id)));
+        create_set(one, "MacAddress", json_string(""));
         create_set(one, "IPv6Address", json_string(""));
     }
 }

@@ -9,7 +9,7 @@
 #include "create_parts.h"
 #include "proto/base/mem.h"
 
-enum { NAME_MAX_BYTES = 64 };
+enum { NAME_MAX_BYTES = 64, WARNINGS_MAX = 16 };
 
 static const struct schema text = {"", SCHEMA_TEXT, NULL};
 
@@ -38,6 +38,7 @@ static bool fits(const json_t *v, enum schema_type type) {
     case SCHEMA_MAP:
         return json_is_object(v);
     case SCHEMA_ANY:
+    case SCHEMA_REFUSED:
         break;
     }
     return true;
@@ -56,7 +57,8 @@ static json_t *refuse_type(enum schema_type type, const char *path, struct err *
                                         [SCHEMA_LIST] = "a list",
                                         [SCHEMA_MAP] = "an object",
                                         [SCHEMA_OBJECTS] = "a list of objects",
-                                        [SCHEMA_ANY] = "anything"};
+                                        [SCHEMA_ANY] = "anything",
+                                        [SCHEMA_REFUSED] = "empty"};
     (void) err_say(err, -EINVAL, "%s must be %s", *path ? path : "the body", words[type]);
     return NULL;
 }
@@ -77,13 +79,25 @@ static const struct schema *find(const struct schema *members, const char *key,
     return NULL;
 }
 
+/* Go sends an unset struct as an object of empty values. */
+static bool is_unset(json_t *v) {
+    const char *key;
+    json_t *member;
+    json_object_foreach(v, key, member) {
+        if (!create_is_default(member)) return false;
+    }
+    return json_is_object(v) || create_is_default(v);
+}
+
 static int read_member(json_t *to, const char *key, json_t *v, const struct schema *members,
                        const char *parent, struct err *err) {
     char name[NAME_MAX_BYTES] = "";
     const struct schema *m = find(members, key, name);
+    if (m && m->type == SCHEMA_REFUSED && is_unset(v)) return 0;
     if (json_is_null(v) || (create_is_default(v) && !(m && fits(v, m->type)))) return 0;
     auto_free char *path = need(mem_printf("%s%s%.64s", parent, *parent ? "." : "", key));
-    if (!m) return err_say(err, -EINVAL, "%s is not supported by Orlop", path);
+    if (!m || m->type == SCHEMA_REFUSED)
+        return err_say(err, -EINVAL, "%s is not supported by Orlop", path);
     if (json_object_get(to, name)) return err_say(err, -EINVAL, "%s is given twice", path);
     json_t *value = read_value(v, m, path, err);
     if (value) create_set(to, name, value);
@@ -146,6 +160,36 @@ static json_t *read_value(json_t *v, const struct schema *s, const char *path, s
 json_t *schema_validate(const json_t *body, const struct schema *members, struct err *err) {
     const struct schema object = {"", SCHEMA_OBJECT, members};
     return read_value((json_t *) (uintptr_t) body, &object, "", err);
+}
+
+static void drop_within(json_t *v, const struct schema *s, json_t *warnings) {
+    const char *key;
+    json_t *each;
+    size_t i;
+    if (s->type == SCHEMA_OBJECT) schema_drop_unknown(v, s->of, warnings);
+    json_array_foreach(s->type == SCHEMA_OBJECTS ? v : NULL, i, each) {
+        schema_drop_unknown(each, s->of, warnings);
+    }
+    json_object_foreach(s->type == SCHEMA_MAP ? v : NULL, key, each) {
+        drop_within(each, s->of, warnings);
+    }
+}
+
+void schema_drop_unknown(json_t *body, const struct schema *members, json_t *warnings) {
+    char name[NAME_MAX_BYTES];
+    const char *key;
+    json_t *v;
+    void *next;
+    json_object_foreach_safe(body, next, key, v) {
+        const struct schema *m = find(members, key, name);
+        if (m) {
+            drop_within(v, m, warnings);
+            continue;
+        }
+        if (warnings && !is_unset(v) && json_array_size(warnings) < WARNINGS_MAX)
+            create_push(warnings, json_sprintf("unknown field %s is ignored", key));
+        (void) json_object_del(body, key);
+    }
 }
 
 const char *schema_text(const json_t *object, const char *name) {

@@ -24,6 +24,7 @@ enum schema_type {
     SCHEMA_MAP,
     SCHEMA_OBJECTS, /* a list of objects with the members OF */
     SCHEMA_ANY,     /* accepted and ignored */
+    SCHEMA_REFUSED, /* Docker acts on it and Orlop cannot, so only an empty value is accepted */
 };
 
 /* A table of them ends with {0}. */
@@ -36,6 +37,10 @@ struct schema {
 /* Returns a copy of BODY with canonical names, without nulls and without empty values that do not fit the schema. On
  * NULL, ERR has -EINVAL and starts with the field's path. */
 json_t *schema_validate(const json_t *body, const struct schema *members, struct err *err);
+
+/* Docker ignores fields that it does not know, and clients rely on that. Call this on a request before
+ * schema_validate: it deletes them from BODY, and appends a text for the first few to WARNINGS, which may be NULL. */
+void schema_drop_unknown(json_t *body, const struct schema *members, json_t *warnings);
 
 /* Getters for a validated object; "", 0 or false if the field is missing. */
 const char *schema_text(const json_t *object, const char *name);

@@ -5,9 +5,12 @@
 
 static const struct schema limits[] = {
     {"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {"Pids", SCHEMA_INTEGER, NULL}, {0}};
-static const struct schema reserved[] = {{"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {0}};
-static const struct schema resources[] = {
-    {"Limits", SCHEMA_OBJECT, limits}, {"Reservations", SCHEMA_OBJECT, reserved}, {0}};
+static const struct schema reserved[] = {
+    {"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {"GenericResources", SCHEMA_REFUSED, NULL}, {0}};
+static const struct schema resources[] = {{"Limits", SCHEMA_OBJECT, limits},
+                                          {"Reservations", SCHEMA_OBJECT, reserved},
+                                          {"SwapBytes MemorySwappiness", SCHEMA_REFUSED, NULL},
+                                          {0}};
 static const struct schema restart[] = {
     {"Condition", SCHEMA_TEXT, NULL}, {"Delay MaxAttempts Window", SCHEMA_COUNT, NULL}, {0}};
 static const struct schema spread[] = {{"SpreadDescriptor", SCHEMA_TEXT, NULL}, {0}};
@@ -18,8 +21,10 @@ static const struct schema placement[] = {{"Platforms", SCHEMA_OBJECTS, platform
                                           {"Preferences", SCHEMA_OBJECTS, preference},
                                           {"MaxReplicas", SCHEMA_COUNT, NULL},
                                           {0}};
-static const struct schema network[] = {
-    {"Target", SCHEMA_TEXT, NULL}, {"Aliases", SCHEMA_TEXTS, NULL}, {0}};
+static const struct schema network[] = {{"Target", SCHEMA_TEXT, NULL},
+                                        {"Aliases", SCHEMA_TEXTS, NULL},
+                                        {"DriverOpts", SCHEMA_REFUSED, NULL},
+                                        {0}};
 
 static const struct schema task[] = {{"ContainerSpec", SCHEMA_OBJECT, create_swarm_schema},
                                      {"Resources", SCHEMA_OBJECT, resources},
@@ -29,6 +34,7 @@ static const struct schema task[] = {{"ContainerSpec", SCHEMA_OBJECT, create_swa
                                      {"LogDriver", SCHEMA_OBJECT, create_driver_schema},
                                      {"ForceUpdate", SCHEMA_COUNT, NULL},
                                      {"Runtime", SCHEMA_TEXT, NULL},
+                                     {"PluginSpec NetworkAttachmentSpec", SCHEMA_REFUSED, NULL},
                                      {0}};
 
 static const struct schema replicated[] = {{"Replicas", SCHEMA_COUNT, NULL}, {0}};

@@ -43,6 +43,16 @@ static json_t *counts(const Orlop__ServiceStatus *now, bool job) {
                      (int) now->replicas - completed, "CompletedTasks", completed);
 }
 
+/* They are outside their networks' subnets. */
+static json_t *virtual_ips(const Orlop__ServiceStatus *now) {
+    json_t *list = need(json_array());
+    char id[DOCKER_ID_MAX];
+    for (size_t i = 0; i < now->n_vips; i++)
+        create_push(list, json_pack("{s:s, s:o}", "NetworkID", docker_id_of(now->vips[i]->key, id),
+                                    "Addr", json_sprintf("%s/32", now->vips[i]->value)));
+    return list;
+}
+
 int64_t swarm_created_ms(const Orlop__Service *s) {
     uint64_t ms;
     for (size_t i = 0; i < s->n_service_labels; i++)
@@ -70,6 +80,8 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
     /* Clients tell the runs of a job apart by this; here those of an earlier run are not up to date. */
     if (is_job(spec))
         create_set(j, "JobStatus", json_pack("{s:{s:i}}", "JobIteration", "Index", 0));
+    if (now && now->n_vips)
+        create_set(json_object_get(j, "Endpoint"), "VirtualIPs", virtual_ips(now));
     if (now) create_set(j, "ServiceStatus", counts(now, is_job(spec)));
     if (now && now->update && (size_t) now->update < array_len(phases))
         create_set(j, "UpdateStatus",
@@ -104,6 +116,7 @@ static json_t *status(const Orlop__TaskInfo *t) {
     json_t *j = need(json_pack("{s:o, s:s, s:s}", "Timestamp",
                                docker_stamp(since_ms ? since_ms : t->created_unix_ms), "State",
                                state_of(s), "Err", trouble_of(t, s)));
+    create_set(j, "Message", json_string(state_of(s)));
     if (s->started_unix_ms)
         create_set(j, "ContainerStatus",
                    json_pack("{s:s, s:i, s:i}", "ContainerID", container_id(t->container, t->task),

@@ -22,7 +22,7 @@ struct tree_filter {
     struct tar_member m;
     struct tar_extra extra;
     uint64_t content; /* bytes of a file that are still to come, with their padding */
-    bool ended;
+    bool ended, strip_root;
     size_t have, want; /* of HEAD: a header, or a header and what it says of the next one */
     char head[TAR_BLOCK + TAR_EXTRA_MAX + 1];
 };
@@ -39,6 +39,10 @@ struct tree_filter *tree_filter_new(const char *path) {
 void tree_filter_free(struct tree_filter *s) {
     if (s) map_fini(&s->links);
     mem_free(s);
+}
+
+void tree_filter_strip_root(struct tree_filter *s) {
+    s->strip_root = str_eq(s->name, ".");
 }
 
 static bool is_word(const char *text, size_t n, const char *word) {
@@ -70,7 +74,8 @@ static int take_member(struct tree_filter *s, struct buf *out, struct err *err) 
     snprintf(s->folder, sizeof s->folder, "%.*s", (int) (is_folder ? len : at), m->path);
     s->content = m->size + tar_padding(m->size);
     int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
-    if (r == 0) r = tar_put(out, m);
+    if (s->strip_root) memmove(s->m.path, m->path + 2, len - 1); /* has_place checked the prefix */
+    if (r == 0 && *m->path) r = tar_put(out, m);
     return r < 0 ? err_set(err, r, "cannot forward the tar archive") : 0;
 }
 

@@ -13,6 +13,8 @@ struct tree_filter;
 /* PATH is the requested path. NULL: out of memory. */
 struct tree_filter *tree_filter_new(const char *path);
 void tree_filter_free(struct tree_filter *s); /* NULL allowed */
+/* For the path "/": omits the entry "./", and that prefix of the other names. */
+void tree_filter_strip_root(struct tree_filter *s);
 /* Filters N more bytes into OUT. Returns 1 at the end of the archive. -EBADMSG is fatal. */
 must_use int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
                              struct err *err);

@@ -108,7 +108,7 @@ def networks_of_one_that_runs():
     net.connect(other)
     same(said(web, "ip -o -4 addr show eth1 | awk '{print $4}'"), "10.99.0.9/24")
     same(set(api.inspect_network(net.id)["Containers"]), {web.id, other.id})
-    same((status(net.connect, web), status(net.remove)), (409, 403))
+    same((status(net.connect, web), status(net.remove)), (403, 403))
     same(status(api.connect_container_to_network, web.id, "nowhere"), 404)
     gone = address(web, "bridge")
     client.networks.get("bridge").disconnect(web)

@@ -65,7 +65,7 @@ if command -v buildah >/dev/null; then
     expect "docker build" "\$B $(md5sum <large)" "$(docker run --pull never --rm built:2 sh -c 'cat /arg; md5sum </large' | paste -sd' ')"
     expect "its label" m "$(docker inspect -f '{{.Config.Labels.l}}' built)"
     printf 'FROM busybox\nRUN exit 3\n' >Dockerfile
-    expect_code 1 docker build --network none --compress .
+    expect_code 3 docker build --network none --compress .
     expect_match "a step that fails" "RUN exit 3.*exit status 3" "$(tail -1 <<<"$out")"
     printf 'FROM busybox\nRUNN x\n' >Dockerfile
     expect_code 1 docker build --network none .

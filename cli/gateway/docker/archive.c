@@ -154,6 +154,7 @@ static void on_read_over(struct call *c, const struct err *err) {
 static void read_path(struct call *c) {
     struct archive *x = c->data;
     x->sieve = need(tree_filter_new(x->request.path));
+    if (x->request.one_mount) tree_filter_strip_root(x->sieve);
     call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
 }
 

@@ -29,7 +29,8 @@ struct building {
     bool over, packed;
     size_t bytes; /* of the context, so far */
     const Orlop__ImageInfo *image;
-    char *unnamed; /* its one tag, where that is ours; else NULL */
+    const char *invalid; /* the first error about an option, or NULL */
+    char *unnamed;       /* its one tag, where that is ours; else NULL */
 };
 
 static void on_closed(uv_handle_t *h) {
@@ -91,8 +92,10 @@ static void say_image(struct call *c) {
                    "{s:o}", "stream",
                    json_sprintf("Successfully built %.12s\n", digest + strcspn(digest, ":") + 1)));
         json_array_foreach(b->unnamed ? NULL : json_object_get(b->wish, "t"), i, tag) {
+            const char *name = json_string_value(tag), *colon = strrchr(name, ':');
             say(c, json_pack("{s:o}", "stream",
-                             json_sprintf("Successfully tagged %s\n", json_string_value(tag))));
+                             json_sprintf("Successfully tagged %s%s\n", name,
+                                          colon && !strchr(colon, '/') ? "" : ":latest")));
         }
     }
     http_end(c->http);
@@ -102,14 +105,27 @@ static void drop_name(struct call *c) {
     docker_drop_name(c, ((struct building *) c->data)->unnamed, say_image);
 }
 
+/* Returns the exit code of the failed RUN in Buildah's message TEXT, or 0. `docker build` exits with it. */
+static uint32_t step_exit_code(const char *text) {
+    static const char before[] = "while running runtime: exit status ";
+    const char *at = strstr(text, before);
+    uint32_t code;
+    return at && str_to_u32(at + strlen(before), UINT8_MAX, &code) == 0 ? code : 0;
+}
+
 static void say_failure(struct call *c, const char *line) {
     const char *from = str_starts(line, "orlop: ") ? line + strlen("orlop: ") : line;
     auto_free char *text = need(mem_strndup(from, strcspn(from, "\n")));
-    if (!http_has_responded(c->http)) {
+    uint32_t code = step_exit_code(text);
+    if (!code && !http_has_responded(c->http)) {
         call_refuse(c, 500, "%s", text);
         return;
     }
-    say(c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
+    json_t *message = code
+                          ? json_sprintf("%s: the command returned a non-zero code: %u", text, code)
+                          : json_string(text);
+    say(c, json_pack("{s:{s:o*, s:O}, s:o}", "errorDetail", "code",
+                     code ? json_integer(code) : NULL, "message", message, "error", message));
     http_end(c->http);
 }
 
@@ -121,6 +137,7 @@ static void finish(struct building *b) {
     watch(b);
     if (!b->verdict || str_to_u64(buf_str(&b->line), INT64_MAX, &freed) < 0) {
         say_failure(c, b->last.len  ? buf_str(&b->last)
+                       : b->invalid ? b->invalid
                        : b->verdict ? "the build failed"
                                     : "the builder exited unexpectedly");
     } else if (schema_flag(b->wish, "prune")) {
@@ -144,6 +161,9 @@ static bool is_greeting(const struct building *b) {
 static void end_line(struct building *b) {
     if (!b->line.len) return;
     str_make_printable(b->line.data, "\n\r\t\033");
+    /* An invalid option is an error in the builder's Compose file, followed by an excerpt of that file. */
+    const char *option = strstr(b->line.data, ": services.image.build.");
+    if (option && !b->invalid) b->invalid = call_text(b->call, strstr(option, "build."));
     say_text(b->call, buf_str(&b->last));
     buf_reset(&b->last);
     if (str_starts(b->line.data, "orlop: "))

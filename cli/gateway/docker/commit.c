@@ -309,6 +309,7 @@ static const struct schema body_shape[] = {
     {"Labels", SCHEMA_PAIRS, NULL},
     {"ExposedPorts Volumes", SCHEMA_MAP, &nothing},
     {"container repo tag comment author pause changes", SCHEMA_ANY, NULL},
+    {"Healthcheck OnBuild Shell", SCHEMA_REFUSED, NULL},
     {0}};
 
 static void add_body(json_t *config, json_t *body) {

@@ -333,9 +333,26 @@ static void ask_its_spec(struct call *c) {
     call_then(c, answer_one);
 }
 
+/* buildx hides the error of /grpc, and falls back to BuildKit in a container, which does not store the built image:
+ * the old one would stay in use. It first looks for that container, and does print this error. */
+static void refuse_buildx(struct call *c) {
+    if (((struct look *) c->data)->one)
+        ask_its_spec(c);
+    else
+        call_refuse(c, 501,
+                    "Orlop does not support buildx: set DOCKER_BUILDKIT=0 and run `docker build` "
+                    "or `docker compose` again, or use `orlop build`");
+}
+
 void docker_inspect_container(struct call *c) {
     struct look *l = begin(c);
-    docker_find_container(c, &l->one);
+    bool buildx = str_starts(c->name, "buildx_buildkit_");
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    q.task = c->name;
+    if (buildx)
+        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &l->one);
+    else
+        docker_find_container(c, &l->one);
     ask_around(c, l);
-    call_then(c, ask_its_spec);
+    call_then(c, buildx ? refuse_buildx : ask_its_spec);
 }

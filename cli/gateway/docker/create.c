@@ -36,7 +36,6 @@ struct thing {
 };
 
 struct new {
-    json_t *warnings;
     char name[CHECK_RESOURCE_NAME_MAX + 1], app[CHECK_NAME_MAX + 1];
     const Orlop__TaskInspectAnswer *taken, *made;
     const Orlop__ImageInfo *image, *inspected;
@@ -51,11 +50,6 @@ struct new {
     const Orlop__AppApplyAnswer *applied;
     struct err refused;
 };
-
-static void fini(struct call *c) {
-    struct new *n = c->data;
-    json_decref(n->warnings);
-}
 
 /* --- names ------------------------------------------------------------------------------------- */
 
@@ -80,7 +74,7 @@ static void say_id(struct call *c) {
     const Orlop__TaskInfo *t = n->made->info;
     call_respond(c, 201,
                  json_pack("{s:s, s:O}", "Id", container_id(t->container, t->task), "Warnings",
-                           n->warnings));
+                           c->warnings));
 }
 
 static void find_made(struct call *c) {
@@ -209,7 +203,7 @@ static void make(struct call *c) {
                                                .now_ms = clock_unix_ms()};
     struct err err = {0};
     if (n->networks) name_networks(c->body, n->networks);
-    int r = docker_create(c->body, &wish, &c->arena, &n->wanted, n->warnings, &err);
+    int r = docker_create(c->body, &wish, &c->arena, &n->wanted, c->warnings, &err);
     json_decref(others);
     json_decref(document);
     if (r < 0) {
@@ -265,8 +259,6 @@ bool docker_check_name(struct call *c, const char *name) {
 void docker_create_container(struct call *c) {
     struct new *n = c->data = need(arena_alloc(&c->arena, sizeof *n));
     const char *name = http_query(c->http, "name");
-    c->fini = fini;
-    n->warnings = need(json_array());
     if (!call_body(c, create_schema)) return;
     const char *image = schema_text(c->body, "Image");
     if (str_empty(image)) {

@@ -127,6 +127,7 @@ void docker_pull_image(struct call *c);
 void docker_push_image(struct call *c);
 /* Writes a JSON progress line. TAKES LINE. */
 void docker_write_progress(struct call *c, json_t *line);
+void docker_end_progress(struct call *c, const char *error); /* NULL: none */
 /* Decodes a base64 JSON header as a new reference. NULL if absent, or after sending an error response. */
 json_t *docker_read_header(struct call *c, const char *name);
 /* Reads `X-Registry-Auth` for IMAGE's registry; *RET is NULL if absent. False: an error response was sent. */
@@ -189,6 +190,8 @@ void docker_remove_service(struct call *c);
 json_t *docker_swarm_info(const Orlop__NodeListAnswer *all); /* for `info` */
 void docker_inspect_swarm(struct call *c);
 void docker_init_swarm(struct call *c);
+void docker_join_swarm(struct call *c);
+void docker_show_unlock_key(struct call *c);
 void docker_leave_swarm(struct call *c);
 void docker_list_nodes(struct call *c);
 void docker_inspect_node(struct call *c);

@@ -39,6 +39,7 @@ struct console {
     bool waits;    /* until it is started */
     bool expected; /* and that is done for us */
     bool tty, eof;
+    bool raw;                /* the output has no frames */
     bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
     struct detach_keys keys; /* of a terminal */
 };
@@ -159,7 +160,7 @@ static void write_output(struct call *c, unsigned stream, const ProtobufCBinaryD
     const struct console *k = c->data;
     const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) b->len)};
     if (!k->streams[stream]) return;
-    if (!k->tty) http_write(c->http, head, sizeof head);
+    if (!k->raw) http_write(c->http, head, sizeof head);
     http_write(c->http, b->data, b->len);
 }
 
@@ -196,7 +197,7 @@ static void upgrade(struct call *c) {
     const struct console *k = c->data;
     c->writable = on_writable;
     call_upgrade(c,
-                 k->tty ? "application/vnd.docker.raw-stream"
+                 k->raw ? "application/vnd.docker.raw-stream"
                         : "application/vnd.docker.multiplexed-stream",
                  on_input);
 }
@@ -214,8 +215,6 @@ static const struct schema exec_shape[] = {
     {"AttachStdin AttachStdout AttachStderr Tty Privileged", SCHEMA_FLAG, NULL},
     {"User WorkingDir DetachKeys", SCHEMA_TEXT, NULL},
     {"Cmd Env", SCHEMA_TEXTS, NULL},
-    /* The start tells the size again; the others are the path's and the start's. */
-    {"ConsoleSize Container Detach", SCHEMA_ANY, NULL},
     {0}};
 
 static void keep(struct call *c) {
@@ -327,22 +326,32 @@ static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
     call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_over);
 }
 
-/* The last row is what clients such as dockerode send along of their own options. */
 static const struct schema start_shape[] = {
-    {"Detach Tty", SCHEMA_FLAG, NULL},
-    {"ConsoleSize", SCHEMA_ANY, NULL},
-    {"hijack stdin stdout stderr stream", SCHEMA_FLAG, NULL},
-    {0}};
+    {"Detach Tty", SCHEMA_FLAG, NULL}, {"ConsoleSize", SCHEMA_ANY, NULL}, {0}};
+
+/* Docker reports this in the stream. `docker compose watch` starts an exec twice, and fails on an error status. */
+static void refuse_second_start(struct call *c, const struct exec *e) {
+    struct err err = {0};
+    (void) err_say(&err, -EBUSY, "exec command %s %s", e->id,
+                   e->ended ? "has already run" : "is already running");
+    if (schema_flag(c->body, "Detach")) {
+        call_fail(c, &err);
+        return;
+    }
+    upgrade(c);
+    on_over(c, &err);
+}
 
 void docker_start_exec(struct call *c) {
     struct console *k = begin(c);
     struct exec *e = find(c);
     if (!e) return;
+    if (!call_body(c, start_shape)) return;
+    k->raw = schema_flag(c->body, "Tty");
     if (e->started) {
-        call_refuse(c, 409, "exec %s has already been started", c->name);
+        refuse_second_start(c, e);
         return;
     }
-    if (!call_body(c, start_shape)) return;
     if (!read_keys(c, schema_text(e->config, "DetachKeys"))) return;
     const json_t *size = json_object_get(c->body, "ConsoleSize");
     Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
@@ -487,7 +496,7 @@ static void attach(struct call *c) {
         attach_to_logs(c, follow);
         return;
     }
-    k->tty = k->found->spec && k->found->spec->tty;
+    k->raw = k->tty = k->found->spec && k->found->spec->tty;
     k->container = need(mem_strdup(container_id(t->container, t->task)));
     list_add_tail(&c->orlop->consoles, &k->link);
     upgrade(c);

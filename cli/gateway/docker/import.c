@@ -23,6 +23,7 @@ struct import {
     const Orlop__ImageInfo *plain, *image;
     const Orlop__ImageRemoveAnswer *removed;
     struct err why, not_removed;
+    bool loads;
     bool unnamed; /* NAME is ours, too */
     void (*next)(struct call *c);
 };
@@ -55,7 +56,10 @@ static void on_over(struct call *c, const struct err *err) {
     buf_reset(&x->answer);
     if (!x->why.code && !x->image)
         (void) err_say(&x->why, -EBADMSG, "malformed response from the scheduler");
-    if (x->why.code && !x->plain)
+    if (x->why.code == -EBADMSG && x->loads) { /* Docker reports an invalid archive in the stream */
+        call_stream(c, "application/json");
+        docker_end_progress(c, x->why.text);
+    } else if (x->why.code && !x->plain)
         call_fail(c, &x->why);
     else
         x->next(c);
@@ -84,7 +88,7 @@ static void say_loaded(struct call *c) {
 }
 
 void docker_load_images(struct call *c) {
-    (void) begin(c);
+    begin(c)->loads = true;
     call_upload(c, true);
     take_in(c, NULL, say_loaded);
 }
@@ -93,10 +97,13 @@ void docker_load_images(struct call *c) {
 
 static void say_imported(struct call *c) {
     const struct import *x = c->data;
-    if (x->why.code)
+    if (x->why.code) {
         call_fail(c, &x->why);
-    else
-        call_respond(c, 200, json_pack("{s:s}", "status", x->image->digest));
+        return;
+    }
+    call_stream(c, "application/json");
+    docker_write_progress(c, json_pack("{s:s}", "status", x->image->digest));
+    http_end(c->http);
 }
 
 static void finish(struct call *c) {

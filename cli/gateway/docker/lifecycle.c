@@ -253,7 +253,7 @@ static void look(struct call *c) {
             need(mem_printf("container %s failed: %s", o->name,
                             t && t->status && !str_empty(t->status->reason) ? t->status->reason
                                                                             : "unknown reason"));
-        lower_errors(o->failure);
+        if (!strstr(o->failure, "bind mount of")) lower_errors(o->failure);
         o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
         if (t) {
             mem_free(o->before);
@@ -422,9 +422,9 @@ static void begin_removal(struct call *c) {
         give(c);
     } else {
         call_refuse(c, 409,
-                    "You cannot remove a running container %s. Stop the container before "
-                    "attempting removal or force remove",
-                    container_id(t->container, t->task));
+                    "cannot remove container \"/%s\": container is %s: stop the container before "
+                    "removing or force remove",
+                    t->name, t->paused ? "paused" : "running");
     }
 }
 

@@ -72,13 +72,17 @@ json_t *docker_swarm_info(const Orlop__NodeListAnswer *all) {
 /* Its id is the beginning of its CA's pin, which a machine by itself does not have: then that of its one node. */
 static void answer_swarm(struct call *c) {
     const struct nodes *x = c->data;
+    /* `docker swarm join-token` prints this. */
+    static const char no_token[] = "(none: nodes join with orlop join)";
     char id[25] = "";
     for (size_t i = 0; x->cluster && i < x->cluster->pin.len && 2 * i + 2 < sizeof id; i++)
         snprintf(id + 2 * i, 3, "%02x", x->cluster->pin.data[i]);
     call_respond(c, 200,
-                 json_pack("{s:s, s:{s:s, s:{}}}", "ID",
+                 json_pack("{s:s, s:{s:s, s:{}, s:{s:b}}, s:{s:i}, s:{s:s, s:s}}", "ID",
                            *id || !x->all->n_nodes ? id : x->all->nodes[0]->name, "Spec", "Name",
-                           "default", "Labels"));
+                           "default", "Labels", "EncryptionConfig", "AutoLockManagers", 0,
+                           "Version", "Index", 1, "JoinTokens", "Worker", no_token, "Manager",
+                           no_token));
 }
 
 void docker_inspect_swarm(struct call *c) {
@@ -95,17 +99,28 @@ static void say_own_node(struct call *c) {
 
 /* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
 void docker_init_swarm(struct call *c) {
-    static const struct schema none[] = {{0}};
     static const struct schema spec[] = {
-        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig", SCHEMA_OBJECT,
-         none},
+        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig Labels",
+         SCHEMA_REFUSED, NULL},
         {0}};
-    static const struct schema members[] = {{"ListenAddr AdvertiseAddr DataPathAddr SubnetSize",
-                                             SCHEMA_ANY, NULL}, /* until others join */
-                                            {"Spec", SCHEMA_OBJECT, spec},
-                                            {0}};
+    static const struct schema members[] = {
+        {"ListenAddr AdvertiseAddr DataPathAddr SubnetSize", SCHEMA_ANY,
+         NULL}, /* until others join */
+        {"Spec", SCHEMA_OBJECT, spec},
+        {"ForceNewCluster AutoLockManagers DefaultAddrPool DataPathPort Availability",
+         SCHEMA_REFUSED, NULL},
+        {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, say_own_node);
+}
+
+void docker_join_swarm(struct call *c) {
+    call_refuse(c, 503, "This node is already part of a swarm. Use 'orlop join' to join a cluster");
+}
+
+/* Clusters have no autolock. */
+void docker_show_unlock_key(struct call *c) {
+    call_respond(c, 200, json_pack("{s:s}", "UnlockKey", ""));
 }
 
 /* With the status that clients expect of a node which has no swarm to leave. */

@@ -14,7 +14,9 @@ enum { AUTH_MAX = HTTP_HEAD_MAX };
 
 struct transfer {
     char *name;
-    const char *tag; /* of a push */
+    struct strv names; /* to push */
+    size_t pushed;     /* how many of them were started */
+    const Orlop__ImageInfo *local;
     bool pushes;
     const void *answer;
     struct err why;
@@ -130,6 +132,48 @@ void docker_write_progress(struct call *c, json_t *line) {
     call_write_json(c, line, "\r\n");
 }
 
+void docker_end_progress(struct call *c, const char *error) {
+    if (error)
+        docker_write_progress(
+            c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", error, "error", error));
+    http_end(c->http);
+}
+
+/* Of ":TAG" or "@DIGEST" in NAME, else of its end. */
+static size_t tag_offset(const char *name) {
+    const char *slash = strrchr(name, '/'), *last = slash ? slash : name;
+    return (size_t) (last - name) + strcspn(last, ":@");
+}
+
+static const char *tag_of(const char *name) {
+    const char *at = name + tag_offset(name);
+    return *at ? at + 1 : "latest";
+}
+
+static void say_repository(struct call *c) {
+    const struct transfer *x = c->data;
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    if (image_name_parse(x->name, &full, hex, NULL) < 0 || !strchr(full, '/')) return;
+    full[tag_offset(full)] = 0;
+    docker_write_progress(
+        c, x->pushes ? json_pack("{s:s++}", "status", "The push refers to repository [", full, "]")
+                     : json_pack("{s:s+, s:s}", "status", "Pulling from ", strchr(full, '/') + 1,
+                                 "id", tag_of(x->name)));
+}
+
+/* The size is that of the manifest; 0 if it is unknown. */
+static void say_pushed(struct call *c, const char *digest) {
+    const struct transfer *x = c->data;
+    size_t size = x->local && str_eq(x->local->digest, digest) ? x->local->manifest.len : 0;
+    docker_write_progress(
+        c, json_pack("{s:o}", "status",
+                     json_sprintf("%s: digest: %s size: %zu", tag_of(x->name), digest, size)));
+    docker_write_progress(c,
+                          json_pack("{s:{}, s:{s:s, s:s, s:I}}", "progressDetail", "aux", "Tag",
+                                    tag_of(x->name), "Digest", digest, "Size", (json_int_t) size));
+}
+
 static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {
     static const char *const words[][2] = {
         [ORLOP__IMAGE_PULL_LAYER__STATE__STATE_UNSET] = {"Pulling fs layer", "Preparing"},
@@ -159,19 +203,13 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
         arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
     if (m && !http_has_responded(c->http)) {
         call_stream(c, "application/json");
-        docker_write_progress(
-            c, json_pack("{s:o}", "status",
-                         json_sprintf("%s %s", x->pushes ? "Pushing" : "Pulling", x->name)));
+        say_repository(c);
     }
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) say_layer(c, m->layer);
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
         docker_write_progress(c, json_pack("{s:s}", "status", m->waiting));
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE && x->pushes) {
-        docker_write_progress(c,
-                              json_pack("{s:o}", "status",
-                                        json_sprintf("%s: digest: %s", x->name, m->image->digest)));
-        docker_write_progress(c, json_pack("{s:{}, s:{s:s, s:s}}", "progressDetail", "aux", "Tag",
-                                           x->tag, "Digest", m->image->digest));
+        say_pushed(c, m->image->digest);
     } else if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
         docker_write_progress(
             c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
@@ -190,11 +228,7 @@ static void on_over(struct call *c, const struct err *err) {
         call_fail(c, err);
         return;
     }
-    const char *text = err->text[0] ? err->text : err_text(err->code);
-    if (err->code)
-        docker_write_progress(
-            c, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
-    http_end(c->http);
+    docker_end_progress(c, !err->code ? NULL : err->text[0] ? err->text : err_text(err->code));
 }
 
 void docker_pull_image(struct call *c) {
@@ -208,17 +242,65 @@ void docker_pull_image(struct call *c) {
     call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress, on_over);
 }
 
+static void push_next(struct call *c);
+
+static void on_push_over(struct call *c, const struct err *err) {
+    const struct transfer *x = c->data;
+    if (err->code || x->pushed == x->names.n)
+        on_over(c, err);
+    else
+        push_next(c);
+}
+
+static void push_one(struct call *c) {
+    const struct transfer *x = c->data;
+    Orlop__ImagePushRequest q = ORLOP__IMAGE_PUSH_REQUEST__INIT;
+    q.name = x->name;
+    if (!docker_read_login(c, q.name, &q.login)) return;
+    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_push_over);
+}
+
+static void push_next(struct call *c) {
+    struct transfer *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = x->name = x->names.v[x->pushed++];
+    q.with_manifest = true;
+    x->local = NULL;
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->local, &x->why); /* for its size only */
+    call_then(c, push_one);
+}
+
+static void push_all_tags(struct call *c) {
+    struct transfer *x = c->data;
+    const Orlop__ImageListAnswer *all = x->answer;
+    const char *repository = image_name_short(c->name);
+    for (size_t i = 0; i < all->n_images; i++)
+        for (size_t k = 0; k < all->images[i]->n_names; k++) {
+            const char *name = all->images[i]->names[k];
+            if (str_starts(name, repository) && tag_offset(name) == strlen(repository))
+                ensure(strv_add(&x->names, name) == 0);
+        }
+    if (x->names.n)
+        push_next(c);
+    else
+        call_refuse(c, 404, "An image does not exist locally with the tag: %s", c->name);
+}
+
+static void push_fini(struct call *c) {
+    strv_fini(&((struct transfer *) c->data)->names);
+}
+
 void docker_push_image(struct call *c) {
     struct transfer *x = begin(c);
-    Orlop__ImagePushRequest q = ORLOP__IMAGE_PUSH_REQUEST__INIT;
-    const char *tag = http_query(c->http, "tag"), *own = strrchr(c->name, ':');
+    const char *name = docker_image_name(c, c->name, http_query(c->http, "tag"));
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    c->fini = push_fini;
     x->pushes = true;
-    x->tag = !str_empty(tag) ? tag : own && !strchr(own, '/') ? own + 1 : NULL;
-    if (!x->tag) { /* to Docker that means all of them */
-        call_refuse(c, 400, "tag: name the tag that you want to push");
-        return;
+    if (name[tag_offset(name)]) {
+        ensure(strv_add(&x->names, name) == 0);
+        push_next(c);
+    } else {
+        call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &x->answer);
+        call_then(c, push_all_tags);
     }
-    q.name = x->name = docker_image_name(c, c->name, tag);
-    if (!docker_read_login(c, q.name, &q.login)) return;
-    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_over);
 }

@@ -62,6 +62,7 @@ static const struct schema network_shape[] = {
     {"CheckDuplicate Internal Attachable EnableIPv4", SCHEMA_FLAG, NULL},
     {"IPAM", SCHEMA_OBJECT, ipam_shape},
     {"Labels Options", SCHEMA_PAIRS, NULL},
+    {"EnableIPv6 Ingress ConfigOnly ConfigFrom", SCHEMA_REFUSED, NULL},
     {0}};
 
 static void say_network(struct call *c) {
@@ -202,8 +203,10 @@ void docker_remove_network(struct call *c) {
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-static const struct schema volume_shape[] = {
-    {"Name Driver", SCHEMA_TEXT, NULL}, {"DriverOpts Labels", SCHEMA_PAIRS, NULL}, {0}};
+static const struct schema volume_shape[] = {{"Name Driver", SCHEMA_TEXT, NULL},
+                                             {"DriverOpts Labels", SCHEMA_PAIRS, NULL},
+                                             {"ClusterVolumeSpec", SCHEMA_REFUSED, NULL},
+                                             {0}};
 
 static void say_volume(struct call *c) {
     const struct making *m = c->data;

@@ -17,8 +17,10 @@ struct contents {
     Orlop__StoredContent sent;
 };
 
-static const struct schema members[] = {
-    {"Name Data", SCHEMA_TEXT, NULL}, {"Labels", SCHEMA_PAIRS, NULL}, {0}};
+static const struct schema members[] = {{"Name Data", SCHEMA_TEXT, NULL},
+                                        {"Labels", SCHEMA_PAIRS, NULL},
+                                        {"Driver Templating", SCHEMA_REFUSED, NULL},
+                                        {0}};
 
 static void fini(struct call *c) {
     struct contents *x = c->data;

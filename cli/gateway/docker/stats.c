@@ -6,6 +6,7 @@
 #include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
+#include "cli/docker/inspect.h"
 #include "cli/docker/ps.h"
 #include "docker.h"
 #include "proto/base/clock.h"
@@ -157,6 +158,7 @@ static json_t *stats_of(const struct live *l) {
                   "value", (json_int_t) u->written_bytes, "networks", "eth0", "rx_bytes",
                   (json_int_t) u->received_bytes, "tx_bytes", (json_int_t) u->sent_bytes));
     ensure(json_object_update(j, more) == 0);
+    docker_add_defaults(j, "{'num_procs': 0, 'storage_stats': {}}"); /* only set on Windows */
     return j;
 }
 

@@ -34,6 +34,9 @@ static void answer_version(struct call *c) {
         json_pack("{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}", "Name", "Engine", "Version",
                   ENGINE_VERSION, "Details", "ApiVersion", ENDPOINT_VERSION, "MinAPIVersion",
                   ENDPOINT_VERSION_OLDEST, "Arch", arch, "Os", "linux", "KernelVersion", u.release);
+    docker_add_defaults(
+        json_object_get(engine, "Details"),
+        "{'BuildTime': '', 'Experimental': 'false', 'GitCommit': '', 'GoVersion': ''}");
     call_respond(
         c, 200,
         json_pack("{s:{s:s}, s:[o, {s:s, s:s}], s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}",
@@ -124,6 +127,11 @@ static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
         "name=seccomp,profile=builtin", "Labels", "DriverStatus", "IndexServerAddress",
         "https://index.docker.io/v1/", "SystemTime", docker_stamp(clock_unix_ms())));
     ensure(json_object_update(to, more) == 0);
+    docker_add_defaults(
+        to,
+        "{'InitBinary': 'orlop-init', 'Isolation': '', 'KernelMemoryTCP': false,"
+        "'RegistryConfig': {'InsecureRegistryCIDRs': ['127.0.0.0/8'], 'IndexConfigs': {'docker.io':"
+        "{'Name': 'docker.io', 'Mirrors': [], 'Secure': true, 'Official': true}}}}");
 }
 
 /* Of several nodes what they have together; the names are those of this one. */

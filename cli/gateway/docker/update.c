@@ -41,7 +41,7 @@ static void answer(struct call *c) {
     else if (x->what != UPDATE)
         call_respond_text(c, x->what == UNLINK ? 204 : 200, "text/plain", "");
     else
-        call_respond(c, 200, json_pack("{s:[]}", "Warnings"));
+        call_respond(c, 200, json_pack("{s:O}", "Warnings", c->warnings));
 }
 
 static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
@@ -131,6 +131,7 @@ static void change_app(struct call *c) {
     Orlop__App *app = x->spec->app;
     if (!docker_check_cpus(c, c->body, x->nodes, x->found->info->node)) return;
     int r = change(c, app, &err);
+    if (r == -EEXIST && x->what == CONNECT) err.code = -EPERM; /* clients expect 403 */
     if (r < 0) {
         call_fail(c, &err);
         return;

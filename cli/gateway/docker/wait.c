@@ -85,7 +85,7 @@ static void look(struct call *c) {
     if (t && (!over || !str_eq(t->task, w->before) || t->status->attempt != w->attempt))
         w->ran = true;
     if (t && !over && w->removed) w->ended = false; /* how it ends the last time counts */
-    if (over && (w->ran || !(w->next || w->removed))) {
+    if (over && (w->ran || !w->next)) {
         w->ended = true;
         w->code = t->status->exit_code;
     } else if (t && !w->removed && t->status->attempt != w->attempt && t->status->last_exit_known) {

@@ -2,6 +2,7 @@
 #include "call.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -538,6 +539,7 @@ static void on_gone(void *ctx) {
     if (c->fini) c->fini(c);
     if (c->writer) *c->writer = false;
     json_decref(c->body);
+    json_decref(c->warnings);
     buf_fini(&c->up.waiting);
     arena_fini(&c->arena);
     mem_free(c);
@@ -580,6 +582,20 @@ void call_respond_text(struct call *c, unsigned status, const char *type, const 
     http_respond(c->http, status, type, &b);
 }
 
+/* Docker's clients recognize these errors by their wording. tests/clients/engine has a case for each. */
+static const char *docker_phrase(const char *text) {
+    static const char *const phrases[][2] = {
+        {"* is not a valid image name*", " (invalid reference format)"},
+        {"port * is published by *", " (port is already allocated)"},
+        {"*: address * is in use*", " (Address already in use)"},
+        {"*bind mount of *: No such file*", " (bind source path does not exist)"},
+        {"*: manifest unknown", " (not found)"},
+        {"container * already exists", " (Conflict. The container name is already in use)"}};
+    for (size_t i = 0; i < array_len(phrases); i++)
+        if (fnmatch(phrases[i][0], text, 0) == 0) return phrases[i][1];
+    return "";
+}
+
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
     char *text = NULL;
     va_list ap;
@@ -588,7 +604,7 @@ void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
     va_end(ap);
     ensure(n >= 0);
     str_make_printable(text, "");
-    call_respond(c, status, json_pack("{s:s}", "message", text));
+    call_respond(c, status, json_pack("{s:s+}", "message", text, docker_phrase(text)));
     mem_free(text);
 }
 
@@ -637,6 +653,8 @@ json_t *call_body(struct call *c, const struct schema *members) {
     json_error_t why;
     json_t *sent = json_loads(*text ? text : "{}", JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why);
     if (json_is_null(sent)) sent = need(json_object()); /* as Go writes what is missing */
+    c->warnings = need(json_array());
+    schema_drop_unknown(sent, members, c->warnings);
     if (sent)
         c->body = schema_validate(sent, members, &err);
     else

@@ -64,9 +64,10 @@ struct call {
     struct {
         struct buf waiting; /* not yet sent to the scheduler */
         bool raw, eof;
-    } up;         /* upload state (call_upload) */
-    json_t *body; /* the validated request body (call_body) */
-    bool *writer; /* in orlop.writers; NULL: it has not written */
+    } up;             /* upload state (call_upload) */
+    json_t *body;     /* the validated request body (call_body) */
+    json_t *warnings; /* about that body: an array of texts */
+    bool *writer;     /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
     Orlop__RequestId request_id;
     struct removal *removal; /* call_await_removal */

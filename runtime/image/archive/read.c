@@ -254,8 +254,8 @@ static int save_index(const struct image_import *im, struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < im->n_images; i++) {
         const struct image_imported *g = &im->images[i];
-        if (g->names.n == 0)
-            r = err_set(err, -EINVAL, "the archive gives its image no name: a name is needed");
+        if (g->names.n == 0 && (r = image__index_add(&x, g->hex, g->size, g->type, NULL)) < 0)
+            (void) err_set(err, r, "cannot write the index of the image store");
         for (size_t k = 0; r == 0 && k < g->names.n; k++) {
             struct image_entry marks = {.name = g->names.v[k]};
             memcpy(marks.platforms, g->platforms, sizeof marks.platforms);
