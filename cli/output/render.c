@@ -364,7 +364,8 @@ static void running(const Orlop__TaskInfo *t, struct buf *out) {
     if (t->paused)
         buf_puts(out, " (Paused)");
     else if (s->health)
-        buf_printf(out, " (%s)", render_health(s->health));
+        buf_printf(out, " (%s%s)", s->health == ORLOP__HEALTH__HEALTH_STARTING ? "health: " : "",
+                   render_health(s->health));
     if (s->suspended) buf_puts(out, ", suspended");
     if (s->oom) buf_printf(out, ", %s", s->reason);
 }

@@ -275,7 +275,8 @@ static int check_machine(const Orlop__Service *s, struct err *err) {
     bool host = str_eq(s->network_mode, "host");
     if (!is_shared_mode(s->network_mode) && !str_eq(s->network_mode, "none"))
         return err_say(err, -EINVAL, "network mode \"%.80s\" is not known", s->network_mode);
-    if (*s->network_mode && (s->n_networks || s->n_ports))
+    /* A container keeps its ports while it is disconnected from all networks. */
+    if (*s->network_mode && (s->n_networks || (s->n_ports && !str_eq(s->network_mode, "none"))))
         return err_say(err, -EINVAL, "networks and ports cannot be used with network mode %s",
                        s->network_mode);
     if (!is_shared_mode(s->pid_mode) || !is_shared_mode(s->ipc_mode))

@@ -391,6 +391,21 @@ static bool fill_tasks(struct describe *d, const struct service *svc, Orlop__Ser
     return true;
 }
 
+static bool fill_vips(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
+    char quad[STR_IPV4_MAX];
+    out->vips = arena_alloc(&d->arena, (svc->n_vips + 1) * sizeof *out->vips);
+    for (size_t i = 0; out->vips && i < svc->n_vips; i++) {
+        const struct network *n = state_network(d->s, svc->vips[i].network);
+        if (!n || !svc->vips[i].address) continue;
+        Orlop__KeyValue *v = out->vips[out->n_vips++] = fresh(d, &orlop__key_value__descriptor);
+        if (!v) return false;
+        v->key = n->name;
+        v->value = arena_strdup(&d->arena, str_from_ipv4(svc->vips[i].address, quad));
+        if (!v->value) return false;
+    }
+    return out->vips != NULL;
+}
+
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *out = fresh(d, &orlop__service_status__descriptor);
     if (!out) return NULL;
@@ -424,6 +439,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
         out->n_ports = wanted->def->n_ports;
     }
     if (!fill_notes(d, svc, out)) return NULL;
+    if (tasks && wanted && !wanted->def->no_vip && !fill_vips(d, svc, out)) return NULL;
     if (!out->detail || !out->update_text || (tasks && !fill_tasks(d, svc, out))) return NULL;
     return out;
 }

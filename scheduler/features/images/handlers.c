@@ -200,9 +200,14 @@ static void handle_image_inspect(struct sched *s, struct bus_stream *stream,
                                            .first = true,
                                            .counts = image_names_inspection_counts,
                                            .narrow = drop_manifest};
+    static const struct fanout_ops whole = {.answer = &orlop__image_info__descriptor,
+                                            .first = true,
+                                            .counts = image_names_inspection_counts};
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
-    r.with_manifest = map_len(&s->state.nodes) > 1 && !r.without_values;
-    image_names_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base, &kind);
+    bool wanted = r.with_manifest && !*r.tenant; /* `docker push` prints its size */
+    r.with_manifest = (wanted || map_len(&s->state.nodes) > 1) && !r.without_values;
+    image_names_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base,
+                        wanted ? &whole : &kind);
 }
 
 static void handle_image_pull(struct sched *s, struct bus_stream *stream,
