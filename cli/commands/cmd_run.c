@@ -281,6 +281,17 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
     }
 }
 
+/* A temporary container ends with its pipeline, as a local program would. */
+static int stop_and_remove(struct run *x, const char *name, uint64_t *seen) {
+    const Orlop__TaskInfo *t;
+    struct err err = {0};
+    int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_STOP, &err);
+    if (r < 0 && r != -ENOENT)
+        return cli_fail(cli_exit_of(r), "cannot stop %s: %s", name, err.text);
+    if (r == 0 && wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, seen, &t) == 0) remove_it(x, name);
+    return EXIT_FAILED;
+}
+
 static int attach(struct cli *cli, struct run *x, char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
@@ -295,7 +306,7 @@ static int attach(struct cli *cli, struct run *x, char *name) {
         q.stdin_open = x->what.input;
         enum console_end end =
             console_run(x->client, &console, ORLOP__METHOD__ATTACH, &q.base, &code);
-        /* As with Docker: it may be in the midst of work that is worth more than its output. */
+        if (unread && x->what.remove) return stop_and_remove(x, name, &seen);
         if (unread && !x->quiet)
             render_message(
                 "orlop: the output was closed, but the container keeps running; remove it "
@@ -346,8 +357,8 @@ static int read_env_files(struct run *x) {
 static int send_own_binds(struct run *x) {
     struct app_images how = x->images;
     how.project = x->changed;
-    int r = client_binds_check(&how, x->own);
-    return r ? r : client_binds_send(&how, x->own, &x->arena);
+    how.quiet |= !x->what.volumes.n;
+    return client_binds_send(&how, x->own, &x->arena);
 }
 
 static int run(struct cli *cli, struct run *x) {

@@ -204,8 +204,7 @@ static int provide_service(struct provider *p, Orlop__Service *s) {
 int app_images_provide(const struct app_images *how, Orlop__App *app, struct arena *a) {
     struct provider p = {.how = how, .app = app, .arena = a};
     struct err err = {0};
-    int r = client_binds_check(how, app);
-    if (r) return r;
+    int r = 0;
     if (registry_auths_open(&p.auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     for (size_t i = 0; !r && i < app->n_services; i++)
         if (!how->only->n || strv_has(how->only, app->services[i]->name))

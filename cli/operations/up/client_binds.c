@@ -32,21 +32,41 @@ static const char *client_source(const struct app_images *how, const Orlop__Serv
                : NULL;
 }
 
-static int check_one(const Orlop__Service *s, const Orlop__Mount *m, const char *source) {
+static bool is_within(const char *path, const char *dir) {
+    return str_starts(path, dir) && strchr("/", path[strlen(dir)]);
+}
+
+/* A copy would not show what another mount of the same files writes. */
+static bool can_send(const Orlop__App *app, const Orlop__Mount *m) {
     struct stat st;
-    if (!m->read_only)
-        return cli_fail(EXIT_MANIFEST,
-                        "service %s: the bind mount %s is a path on this machine, which containers "
-                        "on the cluster cannot write to. Add ':ro' to send a copy, use a named "
-                        "volume for data, or give an absolute path on the node",
-                        s->name, source);
-    if (stat(m->source, &st) < 0)
-        return cli_fail(EXIT_MANIFEST, "service %s: cannot send the bind mount %s: %s", s->name,
-                        source, err_text(errno));
-    if (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) return 0;
-    return cli_fail(EXIT_MANIFEST,
-                    "service %s: cannot send the bind mount %s: it is not a file or a directory",
-                    s->name, source);
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
+            const Orlop__Mount *o = app->services[i]->mounts[k];
+            if (o->kind == ORLOP__MOUNT__KIND__BIND && !o->read_only &&
+                str_eq(m->source, o->source))
+                return false;
+        }
+    return stat(m->source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode));
+}
+
+/* Whether the app's current revision, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
+static int is_deployed(struct client *c, char *app, const char *source, bool *ret) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    struct err err = {0};
+    void *response;
+    q.app = app;
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
+                       &response, &err);
+    if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+    const Orlop__App *now = ((const Orlop__AppSpecAnswer *) response)->app;
+    for (size_t i = 0; now && i < now->n_services; i++)
+        for (size_t k = 0; k < now->services[i]->n_mounts; k++) {
+            const Orlop__Mount *m = now->services[i]->mounts[k];
+            *ret |= m->kind == ORLOP__MOUNT__KIND__BIND && m->create_host_path &&
+                    str_eq(m->source, source);
+        }
+    return 0;
 }
 
 /* Such a path usually comes from $PWD. */
@@ -54,26 +74,12 @@ static void warn_if_local(const struct app_images *how, const Orlop__Service *s,
                           const Orlop__Mount *m) {
     char context[CONTEXT_NAME_MAX];
     const char *pwd = getenv("PWD");
-    if (m->kind != ORLOP__MOUNT__KIND__BIND || str_empty(pwd) || !str_starts(m->source, pwd) ||
-        !strchr("/", m->source[strlen(pwd)]))
-        return;
+    if (m->kind != ORLOP__MOUNT__KIND__BIND || str_empty(pwd) || !is_within(m->source, pwd)) return;
     if (context_current(how->cli, context) &&
         !compose_relative_bind(how->project, s->name, m->target))
         render_message("orlop: warning: service %s: %s is a path on the node, not on this machine; "
                        "to send it, use a relative path with ':ro'",
                        s->name, m->source);
-}
-
-int client_binds_check(const struct app_images *how, const Orlop__App *app) {
-    int r = 0;
-    for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *s = app->services[i];
-        for (size_t k = 0; k < s->n_mounts; k++) {
-            const char *source = client_source(how, s, s->mounts[k]);
-            if (source && check_one(s, s->mounts[k], source)) r = EXIT_MANIFEST;
-        }
-    }
-    return r;
 }
 
 static int put_member(int tar, const char *name, const char *text) {
@@ -173,6 +179,22 @@ static int send_one(const struct app_images *how, const Orlop__App *app, Orlop__
     return image_import_quietly(how->client, path, m->source, m->image_digest);
 }
 
+static int send_or_keep(const struct app_images *how, const Orlop__App *app, Orlop__Mount *m,
+                        const char *source, struct arena *a) {
+    bool deployed = false;
+    int r = is_deployed(how->client, app->name, m->source, &deployed);
+    if (r) return r;
+    if (!deployed && can_send(app, m)) return send_one(how, app, m, source, a);
+    if (!deployed) m->create_host_path = false;
+    if (!how->quiet)
+        render_message("orlop: warning: the bind mount %s is not sent from this machine: %s %s",
+                       source, m->source,
+                       deployed ? "stays a path on the node, as in the current revision"
+                                : "must exist on the node. Only existing files with ':ro' are "
+                                  "sent; use a named volume for data");
+    return 0;
+}
+
 int client_binds_send(const struct app_images *how, Orlop__App *app, struct arena *a) {
     int r = 0;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -180,7 +202,7 @@ int client_binds_send(const struct app_images *how, Orlop__App *app, struct aren
         for (size_t k = 0; !r && k < s->n_mounts; k++) {
             const char *source = client_source(how, s, s->mounts[k]);
             if (source)
-                r = send_one(how, app, s->mounts[k], source, a);
+                r = send_or_keep(how, app, s->mounts[k], source, a);
             else if (!how->quiet)
                 warn_if_local(how, s, s->mounts[k]);
         }

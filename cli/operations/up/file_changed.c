@@ -25,8 +25,10 @@ static void take_images(Orlop__App *app, const Orlop__App *runs) {
             if (str_starts(was->mounts[k]->source, BIND_IMAGE_PREFIX) &&
                 str_eq(s->mounts[k]->target, was->mounts[k]->target))
                 s->mounts[k] = was->mounts[k];
-            else if (str_eq(s->mounts[k]->source, was->mounts[k]->source))
+            else if (str_eq(s->mounts[k]->source, was->mounts[k]->source)) {
                 s->mounts[k]->image_digest = was->mounts[k]->image_digest;
+                s->mounts[k]->create_host_path = was->mounts[k]->create_host_path;
+            }
     }
 }
 
