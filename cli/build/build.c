@@ -178,7 +178,7 @@ static int find_image(struct build *b, char *full, const char *hex, const Orlop_
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
     void *answer = NULL;
-    q.name = full;
+    q.name = image_name_is_digest(full) ? strrchr(full, '/') + 1 : full;
     int r = *hex ? 0
                  : client_try(b->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
                               &orlop__image_info__descriptor, &b->arena, &answer, &err);
@@ -214,10 +214,12 @@ int build__add_image(struct build *b, const char *name) {
     if (b->peer) {
         r = b->peer->fetch_image(b->peer->ctx, name, &b->arena, &m);
         if (!r) r = list_images(b);
-    } else if (!b->what->pull) {
+    } else if (!b->what->pull || image_name_is_digest(full)) {
         r = find_image(b, full, hex, &m);
     }
     if (r) return r;
+    if (!m && image_name_is_digest(full))
+        return cli_fail(EXIT_NOT_FOUND, "no such image %s", image_name_short(full));
     if (!m) {
         const struct image_pull pull = {.name = name, .quiet = b->quiet};
         bool fresh;

@@ -9,6 +9,7 @@
 
 #include "cli/core/duration.h"
 #include "dockerfile_lines.h"
+#include "proto/base/image_name.h"
 
 static void put_raw(struct reader *r, const struct instruction *in) {
     if (in->filled) {
@@ -80,7 +81,11 @@ static int begin(struct reader *r, const char *image, bool ask, const char **ret
         mem_free(r->shell);
         r->shell = *r->shells.v[i] ? need(mem_strdup(r->shells.v[i])) : NULL;
     }
-    dockerfile__put(r, " %s", *ret_context ? "scratch" : stage ? stage : image);
+    /* Buildah would take a bare digest for one of its own image IDs. */
+    if (!context && meant && str_starts(meant, "sha256:") && image_name_is_digest(meant))
+        dockerfile__put(r, " docker.io/library/%s", meant);
+    else
+        dockerfile__put(r, " %s", *ret_context ? "scratch" : stage ? stage : image);
     if (!stage && !context && *image && !strchr(image, '$') && !str_eq(image, "scratch") &&
         !strv_has(&r->out->bases, image))
         ensure(strv_add(&r->out->bases, image) == 0);

@@ -221,6 +221,18 @@ static int copy_found(struct reader *r, const struct copy *c, const struct strv 
     return e;
 }
 
+/* Reads from a view of the file's directory, which keeps that directory's name out of the pattern. */
+static int copy_renamed(struct reader *r, const struct copy *c, const char *path, struct err *err) {
+    const char *slash = strrchr(path, '/');
+    if (!slash || is_pattern(slash + 1))
+        return dockerfile__error(
+            r, err, "%.100s can only be copied into a directory: end the target with /", path);
+    auto_free char *root = need(mem_strndup(path, (size_t) (slash - path))), *view = NULL;
+    int e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = root}, &view, err);
+    if (e == 0) put_copy(r, c, view, slash + 1, c->words.v[c->words.n - 1]);
+    return e;
+}
+
 /* A file that gets another name is copied as it is: no part of the context can rename. */
 static int copy_source(struct reader *r, const struct copy *c, const char *source,
                        struct err *err) {
@@ -243,9 +255,7 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     bool renames = found.n == 1 && !str_ends(target, "/") && !str_eq(target, ".") &&
                    !str_ends(target, "/.") && !r->asks->is_dir(r->asks->ctx, found.v[0]);
     if (e == 0 && renames && odd && is_pattern(found.v[0]))
-        e = dockerfile__error(r, err,
-                              "%.100s can only be copied into a directory: end the target with /",
-                              found.v[0]);
+        e = copy_renamed(r, c, found.v[0], err);
     else if (e == 0 && odd && !renames && found.n)
         e = copy_found(r, c, &found, err);
     else if (e == 0)

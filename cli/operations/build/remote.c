@@ -83,12 +83,15 @@ static int send_base(struct remote *r, char *name, struct arena *a) {
     void *found = NULL;
     str_make_printable(name, "");
     q.name = name;
-    int e = r->what->pull ? 0
-                          : client_try(r->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                                       &orlop__image_info__descriptor, a, &found, &err);
-    if (e < 0 && e != -ENOENT) return cli_fail(cli_exit_of(e), "image '%s': %s", name, err.text);
+    bool by_digest = image_name_is_digest(name); /* names no registry */
+    int e = r->what->pull && !by_digest
+                ? 0
+                : client_try(r->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
+                             &orlop__image_info__descriptor, a, &found, &err);
+    if (e < 0 && (e != -ENOENT || by_digest))
+        return cli_fail(cli_exit_of(e), "image '%s': %s", name, err.text);
     const Orlop__ImageInfo *m = found;
-    if (!m || !is_usable(r, m)) {
+    if (!m || (!by_digest && !is_usable(r, m))) {
         const struct image_pull pull = {.name = name, .node = r->node->name, .quiet = r->quiet};
         bool fresh;
         int code = image_pull_run(r->client, &pull, a, &m, &fresh);
