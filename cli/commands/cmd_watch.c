@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop watch: syncs changes under the `develop.watch` paths to containers, or rebuilds their images.
  * It runs `up` (unless --no-up), catches up on changes since the images were built, then waits for more. Matching
- * triggers run in this order: copy files, restart services, run commands, build images. */
+ * triggers run in the file's order, but rebuilds first. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -272,33 +272,29 @@ static void act(struct watch *w, const struct trigger *t, const struct strv *cha
         (void) copy(w, t, changed);
 }
 
-/* A new image has all changes: nothing else is done for its service then. */
-static bool is_rebuilt(const struct watch *w, const char *service, const struct strv *changed) {
-    for (size_t i = 0; i < w->n; i++)
-        for (size_t k = 0; k < changed->n; k++)
-            if (w->triggers[i].what->action == COMPOSE_WATCH_REBUILD &&
-                str_eq(w->triggers[i].service, service) &&
-                trigger_wants(&w->triggers[i], changed->v[k]))
-                return true;
-    return false;
+/* Returns whether trigger I has acted. */
+static bool act_on(struct watch *w, size_t i, const struct strv *changed) {
+    auto_strv struct strv own = {0};
+    for (size_t k = 0; k < changed->n; k++)
+        if (trigger_wants(&w->triggers[i], changed->v[k]))
+            ensure(strv_add(&own, changed->v[k]) == 0);
+    for (size_t k = 0; k < w->owed[i].n && own.n; k++)
+        if (!strv_has(&own, w->owed[i].v[k])) ensure(strv_add(&own, w->owed[i].v[k]) == 0);
+    if (own.n) act(w, &w->triggers[i], &own);
+    return own.n;
 }
 
+/* The other rules also apply after a rebuild, because the new image need not contain their files. */
 static void act_all(struct watch *w, const struct strv *changed) {
     auto_strv struct strv rebuilt = {0};
     for (size_t i = 0; i < w->n; i++) {
         const struct trigger *t = &w->triggers[i];
-        struct strv own = {0};
-        for (size_t k = 0; k < changed->n; k++)
-            if (trigger_wants(t, changed->v[k])) ensure(strv_add(&own, changed->v[k]) == 0);
-        for (size_t k = 0; k < w->owed[i].n && own.n; k++)
-            if (!strv_has(&own, w->owed[i].v[k])) ensure(strv_add(&own, w->owed[i].v[k]) == 0);
-        bool whole = own.n && is_rebuilt(w, t->service, changed);
-        bool first =
-            whole && t->what->action == COMPOSE_WATCH_REBUILD && !strv_has(&rebuilt, t->service);
-        if (first) ensure(strv_add(&rebuilt, t->service) == 0);
-        if (own.n && (!whole || first)) act(w, t, &own);
-        strv_fini(&own);
+        if (t->what->action == COMPOSE_WATCH_REBUILD && !strv_has(&rebuilt, t->service) &&
+            act_on(w, i, changed))
+            ensure(strv_add(&rebuilt, t->service) == 0);
     }
+    for (size_t i = 0; i < w->n; i++)
+        if (w->triggers[i].what->action != COMPOSE_WATCH_REBUILD) (void) act_on(w, i, changed);
 }
 
 /* --- the beginning ---------------------------------------------------------------------------- */

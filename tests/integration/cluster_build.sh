@@ -45,7 +45,7 @@ services:
     stop_signal: SIGKILL
     volumes: ["./conf:/conf:ro", "./single:/single:ro"]
     deploy: {placement: {constraints: [node.hostname == m2]}}
-    develop: {watch: [{action: rebuild, path: web}]}
+    develop: {watch: [{action: sync, path: web, target: /synced}, {action: rebuild, path: web}, {action: sync, path: web, target: /too}]}
 secrets: {token: {file: token}}
 END
 expect_code 0 laptop orlop up --build
@@ -60,18 +60,28 @@ echo second >conf/setting
 expect "a copy, not the client's directory" first "$(inside 'cat /conf/setting')"
 expect_code 0 laptop orlop run --rm -T -v ./more:/given:ro web cat /conf/setting /given/file </dev/null
 expect_match "run" "second more" "${out//$'\n'/ }"
-for mount in './conf:/data|Add .:ro.' './missing:/data:ro|No such file'; do
-    echo "services: {a: {image: busybox, volumes: ['${mount%|*}']}}" >bad.yaml
-    expect_code 3 laptop orlop -p bad -f bad.yaml up
-    expect_match "$mount" "${mount#*|}" "$out"
+binds() { # MOUNT
+    echo "{name: b, services: {a: {image: busybox, command: sleep 1d, stop_signal: SIGKILL, volumes: ['$1']}}}" >binds.yaml
+}
+for mount in ./missing:/data ./missing:/data:ro; do
+    binds $mount
+    expect_code 6 laptop orlop -f binds.yaml up
+    expect_match $mount "must exist on the node.*No such file" "${out//$'\n'/ }"
 done
+binds ./more:/data # the machines share this directory
+expect_code 0 laptop orlop -f binds.yaml up
+binds ./created:/data
+expect_code 0 on 1 orlop -f binds.yaml up
+expect_code 0 laptop orlop -f binds.yaml up
+expect_match "a mount of the current revision" "nothing changed" "$out"
+expect_code 0 laptop orlop -f binds.yaml down
 
 echo "== watch, through a token context"
 token_context admin --role admin
 laptop orlop --context admin watch --no-up >"$test_dir/watch" 2>&1 &
 wait_until 60 grep -qi watch "$test_dir/watch" || fail "watch: $(<"$test_dir/watch")"
 echo two >web/sub/a
-rebuilt() { [ "$(on 1 orlop exec app-web-1 cat /context/link /conf/setting | xargs)" = "two second" ]; }
+rebuilt() { [ "$(on 1 orlop exec app-web-1 cat /context/link /{synced,too}/sub/a /conf/setting | xargs)" = "two two two second" ]; }
 wait_until 120 rebuilt
 code=$?
 descendants $! orlop | xargs kill -9
@@ -103,6 +113,13 @@ expect_code 7 laptop orlop build -t pulled pulled
 expect_match "without a login" "login" "$out"
 expect_code 0 laptop orlop login localhost:5000 -u "$registry_user" --password-stdin <<<"$registry_password"
 expect_code 0 laptop orlop build -t pulled pulled
+
+echo "== a base image by its digest; a file below [id] gets another name"
+mkdir -p 'odd/[id]' && echo routed >'odd/[id]/page'
+printf 'FROM %s\nCOPY [[]id]/page /renamed\nRUN cat /renamed\n' "$(grep ^sha256: <<<"$out")" >odd/Dockerfile
+expect_code 0 laptop orlop build --pull -t odd odd
+expect_match "the file" routed "$out"
+expect_code 0 on 1 orlop build --pull -t odd odd
 
 echo "== Git"
 laptop sh -ec 'git init -q -b main repo; cd repo; mkdir sub; ln -s / outside
