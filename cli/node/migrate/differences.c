@@ -86,7 +86,7 @@ static bool is_same_mount(const struct compared *x, const json_t *runs, const Or
     if (!str_eq(schema_text(runs, "Type"), "volume"))
         return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
     if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
-    if (!m && !json_object_get(json_object_get(x->image, "Volumes"), target)) return false;
+    if (!m && !inventory_image_volume(x->image, target)) return false;
     const Orlop__Volume *v = m ? inventory_volume_in(x->app, m->source) : NULL;
     uint32_t slot = (uint32_t) schema_integer(x->container, "Slot");
     return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume) &&

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cli/images/ignore.h"
 #include "proto/base/image_name.h"
 
 enum { SENTENCE_MAX = 1024, SLOT_MAX = 1 << 20 };
@@ -108,6 +109,17 @@ const Orlop__Mount *inventory_mount_in(const Orlop__Service *s, const char *targ
     for (size_t i = 0; s && i < s->n_mounts; i++)
         if (path_len(s->mounts[i]->target) == n && strncmp(s->mounts[i]->target, target, n) == 0)
             return s->mounts[i];
+    return NULL;
+}
+
+const char *inventory_image_volume(const json_t *image, const char *target) {
+    auto_free char *wanted = ignore_clean(target);
+    const char *path;
+    json_t *value;
+    json_object_foreach(json_object_get(image, "Volumes"), path, value) {
+        auto_free char *clean = ignore_clean(path);
+        if (str_eq(clean, wanted)) return path;
+    }
     return NULL;
 }
 

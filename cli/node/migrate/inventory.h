@@ -51,5 +51,7 @@ const Orlop__Volume *inventory_volume_in(const Orlop__App *app, const char *key)
 void inventory_sort_project(json_t *found, const json_t *all);
 /* The same for a stack, whose Services must be set. Also selects the relevant TASKS. */
 void inventory_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
+/* The image config's own spelling of its VOLUME at TARGET, by which Orlop names that volume; NULL: none. */
+const char *inventory_image_volume(const json_t *image, const char *target);
 
 #endif

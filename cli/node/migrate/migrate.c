@@ -7,6 +7,7 @@
 #include "cli/output/render.h"
 #include "discover.h"
 #include "docker_side.h"
+#include "inline_files.h"
 #include "orlop_side.h"
 #include "runtime/fs/copy_tree.h"
 #include "source.h"
@@ -95,6 +96,8 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
                                        .ours = ours,
                                        .skipped = &m->skipped,
                                        .is_empty = copy_is_empty};
+    if (!r && s.made && !p.obstacles.n && !schema_flag(found, "Stack"))
+        r = inline_files_check_containers(&m->engine, found, &p);
     if (!r && s.app) migration_plan(&in, &p);
     if (!r) r = orlop_side_compare_images(m->cli, found, &p);
     /* The scheduler refuses an app whose networks and configs are not there yet. */

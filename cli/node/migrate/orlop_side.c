@@ -210,6 +210,12 @@ static int copy_image(struct asker *k, const struct engine *e, const char *name,
     if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_PRINT_NOTHING);
     client_close(c);
     int ended = engine_end(&save, "save");
+    if (r == EXIT_FAILED)
+        (void) cli_fail(EXIT_FAILED,
+                        "cannot copy the image %s; the app still runs in Docker. If 'docker save' "
+                        "omits layers, pass a file with -f that names the image as NAME@DIGEST, so "
+                        "that Orlop pulls it",
+                        name);
     return r ? r : ended;
 }
 

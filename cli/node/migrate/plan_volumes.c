@@ -126,16 +126,15 @@ static void plan_mount(const struct migration_input *in, const json_t *container
     const Orlop__Service *s = inventory_service_in(in->app, d.service);
     const Orlop__Mount *m = inventory_mount_in(s, d.target);
     if (!s || (m && *m->of_service)) return;
-    if (m ? m->kind != ORLOP__MOUNT__KIND__VOLUME
-          : !json_object_get(json_object_get(inventory_image(in->found, container), "Volumes"),
-                             d.target)) {
+    const char *of_image = inventory_image_volume(inventory_image(in->found, container), d.target);
+    if (m ? m->kind != ORLOP__MOUNT__KIND__VOLUME : !of_image) {
         if (!strv_has(in->skipped, name))
             inventory_note(&p->obstacles,
                            "%s has a volume at %s, and the Compose file has none there; " OR_SKIP,
                            d.service, d.target, name);
         return;
     }
-    if (m) d.target = m->target;
+    d.target = m ? m->target : of_image;
     d.declared = m ? inventory_volume_in(in->app, m->source) : NULL;
     if (d.declared) d.to = template_volume(d.declared->name, d.service, (uint32_t) d.slot, room);
     if (m && d.declared && (is_joined(s) || is_made_by_hand(in, d.declared, m))) d.service = "";

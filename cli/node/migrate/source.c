@@ -13,6 +13,7 @@
 #include "cli/compose/owner.h"
 #include "cli/images/files.h"
 #include "describe.h"
+#include "inline_files.h"
 #include "proto/base/fd.h"
 
 enum { FILE_MAX = 8 << 20, DIFFERENCES_SAID = 3 };
@@ -123,6 +124,17 @@ static void add_labelled(json_t *to, const char *directory, const char *list) {
     }
 }
 
+static void check_inline_files(const json_t *found, const struct source *s, struct migration *p) {
+    struct compose_options o = {.project_name = schema_text(found, "Name"),
+                                .project_directory = schema_text(s->place, "Directory"),
+                                .environ = environ};
+    add_all(&o.files, json_object_get(s->place, "Files"), NULL);
+    ensure(strv_add(&o.profiles, "*") == 0);
+    inline_files_check_project(found, &o, p);
+    strv_fini(&o.files);
+    strv_fini(&o.profiles);
+}
+
 /* False: why not is a note. */
 static bool use_own(const json_t *found, struct migration *p, struct source *s) {
     const json_t *first = json_array_get(json_object_get(found, "Containers"), 0);
@@ -139,6 +151,7 @@ static bool use_own(const json_t *found, struct migration *p, struct source *s) 
         add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
     Orlop__App *app = load_app(found, s, NULL, &notes, &wrong, &wrong);
     if (!wrong.n) s->app = app;
+    if (wrong.n) check_inline_files(found, s, p);
     for (size_t i = 0; s->app && i < notes.n; i++) inventory_note(&p->notes, "%s", notes.v[i]);
     for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
         inventory_note(&p->notes, "the project's files are not used%s: %s",
