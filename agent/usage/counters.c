@@ -12,6 +12,7 @@
 
 #include "agent/core/pending_call.h"
 #include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/dirs.h"
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -117,6 +118,52 @@ static void count_group(const struct counters *c, struct counted *t) {
                          c->all, t->values);
 }
 
+/* The file "counters" in a task's directory: the sums of its attempts up to SANDBOX. */
+struct carried {
+    char sandbox[TASK_SANDBOX_MAX];
+    int64_t values[COUNTER__COUNT];
+};
+
+static int open_carried(const struct paths *p, const char *task, int flags) {
+    char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/counters", prepare_task_dir(p, task, dir));
+    return open(path, flags | O_CLOEXEC, 0600);
+}
+
+static bool is_gauge(size_t counter) {
+    return (counter >= COUNTER_MEMORY_BYTES && counter <= COUNTER_SWAP_BYTES) ||
+           counter == COUNTER_THREADS;
+}
+
+/* Returns false if the file already includes T's attempt. Sandbox names of one boot differ only after the dot. */
+static bool add_carried(const struct paths *p, struct counted *t) {
+    struct carried old;
+    auto_fd int fd = open_carried(p, t->task, O_RDONLY);
+    if (fd < 0 || fd_read_full(fd, &old, sizeof old) != sizeof old ||
+        strncmp(old.sandbox, t->sandbox, strcspn(t->sandbox, ".") + 1) != 0)
+        return true;
+    if (strncmp(old.sandbox, t->sandbox, sizeof old.sandbox) == 0) return false;
+    for (size_t i = 0; i < COUNTER__COUNT; i++)
+        if (!is_gauge(i) && t->values[i] >= 0 && old.values[i] > 0 &&
+            old.values[i] < INT64_MAX - t->values[i])
+            t->values[i] += old.values[i];
+    return true;
+}
+
+void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
+                         const char *cgroup) {
+    struct counted t = {.task = spec->task, .sandbox = sandbox};
+    struct carried sum = {0};
+    for (size_t i = 0; i < COUNTER__COUNT; i++) t.values[i] = COUNTER_UNKNOWN;
+    cgroup_read_counters(p->cgroup, cgroup, true, t.values);
+    if (t.values[COUNTER_CPU_USEC] <= 0) return; /* it has not run */
+    if (!add_carried(p, &t)) return;
+    snprintf(sum.sandbox, sizeof sum.sandbox, "%s", sandbox);
+    memcpy(sum.values, t.values, sizeof sum.values);
+    auto_fd int fd = open_carried(p, t.task, O_WRONLY | O_CREAT);
+    if (fd >= 0) (void) !fd_write_all(fd, &sum, sizeof sum);
+}
+
 void counters_read(struct counters *c) {
     struct map links = {0};
     c->read_ns = clock_mono_ns();
@@ -128,6 +175,8 @@ void counters_read(struct counters *c) {
     for (size_t i = 0; i < c->n; i++) {
         count_group(c, &c->v[i]);
         count_links(&links, &c->v[i]);
+        if (c->all && c->v[i].restarted && !add_carried(c->paths, &c->v[i]))
+            c->v[i].values[COUNTER_CPU_USEC] = COUNTER_UNKNOWN; /* it has just ended */
     }
     map_fini(&links);
 }
@@ -146,6 +195,7 @@ static bool list_one(struct arena *a, const struct task *t, struct counted *ret)
         .service =
             arena_strdup(a, spec->spec->oneoff ? spec->spec->oneoff->service : spec->service),
         .slot = spec->spec->oneoff ? 0 : spec->slot,
+        .restarted = t->attempt > 1,
         .networks = arena_alloc(a, (spec->n_addresses + 1) * sizeof *ret->networks),
         .n_networks = spec->n_addresses};
     for (size_t i = 0; i < COUNTER__COUNT; i++) ret->values[i] = COUNTER_UNKNOWN;

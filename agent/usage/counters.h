@@ -15,6 +15,7 @@ struct counted {
     char *task, *root, *sandbox, *app;
     char *service; /* for a one-off, the service that it is based on */
     uint32_t slot;
+    bool restarted;
     uint32_t *networks;
     size_t n_networks;
     int64_t values[COUNTER__COUNT];
@@ -35,6 +36,12 @@ must_use int counters_list(const struct core *c, const char *tenant, bool all,
                            struct counters *ret);
 void counters_read(struct counters *c);
 void counters_fini(struct counters *c);
+
+/* Call in the thread pool before the cgroup of an ended attempt is removed, if the task may restart. NODE_COUNTERS adds its
+ * final values to those of later attempts in this boot. Network counters vanish with the interfaces, and are not included.
+ * Idempotent; after a failure the counters start at zero. */
+void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
+                         const char *cgroup);
 
 /* NODE_COUNTERS */
 void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len);
