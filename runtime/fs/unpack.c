@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,7 +17,7 @@
 #include "tar.h"
 #include "tree.h"
 
-enum { CHUNK = 128 << 10 };
+enum { CHUNK = 128 << 10, LATE_MODES_BYTES = 16 << 20 };
 #define WHITEOUT ".wh."
 
 struct unpacker {
@@ -28,6 +29,8 @@ struct unpacker {
     struct tar_member m;
     struct tar_extra extra;
     char path[TAR_PATH_MAX]; /* of the member, below that folder */
+    struct strv late_modes;  /* "MODE PATH" of directories that their owner cannot fill */
+    size_t late_bytes;
     size_t left_out;
     struct err *err;
     char chunk[CHUNK];
@@ -195,8 +198,10 @@ static uint32_t tree_id(const struct unpacker *u, uint32_t id) {
     return userns_to_host(u->how->first_id, id);
 }
 
+/* A container must not be able to give a user of the host a setuid file. */
 static uint32_t mode_of(const struct unpacker *u) {
-    return u->m.mode & (u->how->owners ? 07777 : 0777);
+    bool all = u->how->owners || u->m.type == '5' || (u->how->root >= 0 && !u->how->first_id);
+    return u->m.mode & (all ? 07777 : 01777);
 }
 
 static int finish(struct unpacker *u, int fd) {
@@ -221,7 +226,30 @@ static int make_file(struct unpacker *u, int folder, const char *name) {
     return r < 0 ? r : finish(u, fd);
 }
 
-/* It stays open to who puts files into it. */
+static int defer_mode(struct unpacker *u) {
+    auto_free char *entry = mem_printf("%o %s", (unsigned) mode_of(u), u->path);
+    u->late_bytes += strlen(u->path) + 64;
+    if (u->late_bytes > LATE_MODES_BYTES)
+        return err_say(u->err, -E2BIG, "the archive has too many read-only directories");
+    return !entry || strv_add(&u->late_modes, entry) < 0 ? say(u, -ENOMEM, "set the mode of") : 0;
+}
+
+/* In reverse order, so that each parent is still accessible. */
+static int set_late_modes(struct unpacker *u) {
+    for (size_t i = u->late_modes.n; i--;) {
+        char *space;
+        const char *name;
+        mode_t mode = (mode_t) strtoul(u->late_modes.v[i], &space, 8);
+        auto_fd int parent = open_folder(u, space + 1, false, &name);
+        if (parent < 0) return parent;
+        auto_fd int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd < 0 || fchmod(fd, mode) < 0)
+            return err_set(u->err, -errno, "cannot set the mode of %s", space + 1);
+    }
+    return 0;
+}
+
+/* It stays writable until the end of the archive. */
 static int make_folder(struct unpacker *u, int folder, const char *name) {
     if (!*name) return 0;
     bool made = mkdirat(folder, name, 0700) == 0;
@@ -232,7 +260,8 @@ static int make_folder(struct unpacker *u, int folder, const char *name) {
     if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
         return say(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
-    return ours && fchmod(fd, mode_of(u) | 0700) < 0 ? say(u, -errno, "set the mode of") : 0;
+    if (ours && fchmod(fd, mode_of(u) | 0700) < 0) return say(u, -errno, "set the mode of");
+    return ours && (mode_of(u) & 0700) != 0700 ? defer_mode(u) : 0;
 }
 
 static int make_symlink(struct unpacker *u, int folder, const char *name) {
@@ -343,6 +372,8 @@ int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err 
     int r;
     while ((r = next(u)) > 0) continue;
     while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* who sends may not be done */
+    if (r == 0) r = set_late_modes(u);
+    strv_fini(&u->late_modes);
     *ret_left_out = u->left_out;
     fd_close(&u->dir);
     mem_free(u);
