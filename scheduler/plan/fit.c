@@ -169,7 +169,11 @@ static int count_zones(struct fit *f, struct service *svc) {
     if (!f->answers[FIT_ZONE]) return 0;
     if (x->n_classes <= m->mask) {
         if (derived_mates_by_class(svc, x->n_classes + 1) < 0) return -ENOMEM;
-        for (uint32_t c = 0; c < x->n_classes; c++) count_in_zones(f, c, m->of_class[c]);
+        for (size_t i = 0; i < SPREADS_MAX && f->answers[FIT_ZONE + i]; i++) {
+            const uint16_t *zone = f->answers[FIT_ZONE + i]->of_class;
+            for (uint32_t c = 0, n = x->n_classes; c < n; c++)
+                f->zone_mates[i][zone[c]] += m->of_class[c];
+        }
         return 0;
     }
     for (const struct mate *at = m->table; at <= m->table + m->mask; at++)
@@ -349,32 +353,38 @@ static void make_heaps(struct fit *f) {
     f->heaped = true;
 }
 
-/* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower; they stay as they are. */
-static uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
-    const struct fit_class *c = &f->nodes.classes[class];
+/* scan() in the usual case: only the service's own replicas count. */
+static inline uint64_t scan_own(const struct fit *f, const struct fit_class *c, uint64_t best) {
     const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
-    const struct fit_vertex *t = leaves + c->n; /* the largest nodes tend to be the best */
-    if (!f->leanings.apart || f->n_avoided || f->has_locals || f->one.gpus > 1) {
-        while (t-- > leaves) {
-            if (t->key >= best || fit_lacks(t, &least)) continue;
-            uint64_t key = true_key(f, t->key);
-            best = key < best ? key : best;
-        }
-        return best;
-    }
-    /* The usual case: only the service's own replicas and one GPU count. */
     const struct mates own = f->svc->mates;
-    const uint8_t *sharing = f->one.gpus ? f->nodes.gpu_sharing : NULL;
-    while (t-- > leaves) {
+    for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
         if (t->key >= best) continue;
-        uint32_t row = fit_row_in(t->key);
-        uint64_t key = key_with(t->key, sharing ? sharing[row] : 0, 0);
-        if (key >= best) continue;
-        key |= (uint64_t) (derived_mate(&own, f->nodes.number_of[row])->count & INT16_MAX)
-               << FIT_MATES_SHIFT;
+        uint64_t mates = derived_mate(&own, f->nodes.number_of[fit_row_in(t->key)])->count;
+        uint64_t key = t->key | (mates & INT16_MAX) << FIT_MATES_SHIFT;
         if (key < best && !fit_lacks(t, &least)) best = key;
     }
     return best;
+}
+
+static uint64_t scan_any(const struct fit *f, const struct fit_class *c, uint64_t best) {
+    const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
+    /* A lower bound, unless a preferred service makes up for it. */
+    const uint8_t *sharing = f->one.gpus && !f->has_locals ? f->nodes.gpu_sharing : NULL;
+    for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
+        uint64_t key = t->key;
+        if (sharing && key != FIT_OUT) key = key_with(key, sharing[fit_row_in(key)], 0);
+        if (key >= best || fit_lacks(t, &least)) continue;
+        key = true_key(f, t->key);
+        best = key < best ? key : best;
+    }
+    return best;
+}
+
+/* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower; they stay as they are. */
+static inline uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
+    const struct fit_class *c = &f->nodes.classes[class];
+    bool own_alone = f->leanings.apart && !f->n_avoided && !f->has_locals && !f->one.gpus;
+    return own_alone ? scan_own(f, c, best) : scan_any(f, c, best);
 }
 
 /* Where nearly every node has mates, a few more replicas are not worth a mark for each: a class is scanned once before that. */
@@ -421,48 +431,52 @@ static bool settle(struct fit *f) {
 
 /* --- without heaps --------------------------------------------------------------------------- */
 
-/* Each class that has something to offer as a group of its own, with the key of its root. How many. */
-static uint32_t list_promises(const struct fit *f, struct group *restrict ret) {
+/* Lists the classes that the service may use. Returns their number. */
+static uint32_t list_allowed(const struct fit *f, uint32_t *restrict ret) {
+    const struct fit_results *allows = f->answers[FIT_ALLOWS];
     uint32_t n = 0;
-    for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
-        uint64_t root = root_of(f, c);
-        if (root == FIT_OUT) continue;
-        ret[n].worth = worth_of(f, c);
-        ret[n++].best = (struct head){mates_around(f, 1, c), c, root};
+    for (uint32_t c = 0, all = f->nodes.n_classes; c < all; c++) {
+        ret[n] = c;
+        n += allows ? allows->of_class[c] : 1;
     }
     return n;
 }
 
-/* As group_less, for who seldom hears yes. */
-static inline bool is_ahead(const struct group *a, const struct group *b) {
-    if (a->worth != b->worth) return a->worth < b->worth;
-    return a->best.mates != b->best.mates ? a->best.mates < b->best.mates
-                                          : a->best.key < b->best.key;
+/* Keeps those of the N CLASSES whose result of the query BY (NULL: all) has the lowest cost. COSTS NULL: the
+ * result is the cost. */
+static uint32_t keep_lowest(uint32_t *restrict classes, uint32_t n, const struct fit_results *by,
+                            const uint32_t *costs) {
+    uint32_t lowest = UINT32_MAX, kept = 0;
+    if (!by) return n;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t class = classes[i],
+                 cost = costs ? costs[by->of_class[class]] : by->of_class[class];
+        kept = cost < lowest ? 0 : kept;
+        lowest = cost < lowest ? cost : lowest;
+        classes[kept] = class;
+        kept += cost == lowest;
+    }
+    return kept;
 }
 
-/* If a node of G, which is such a one, is better than BEST, BEST is that node. */
-static inline void look_into(const struct fit *f, const struct group *g, struct group *best) {
-    bool is_level = g->worth == best->worth && g->best.mates == best->best.mates;
-    uint64_t below = is_level ? best->best.key : FIT_OUT, key = g->best.key;
-    if (f->nodes.classes[g->best.class].n < LEAVES_A_MARK || true_key(f, key) != key ||
-        !fit_has_room(&f->nodes.rows[fit_row_in(key)], &f->one))
-        key = scan(f, g->best.class, below);
-    if (key >= below) return;
-    *best = *g;
-    best->best.key = key;
-}
-
-/* One replica is not worth the heaps. The best row that may have room, or NO_ROW: first the class that promises most, then those
- * that still promise more. */
+/* One replica is not worth the heaps. Returns the best row that may have room in the best tier and zones, or NO_ROW. */
 static uint32_t best_row(struct fit *f) {
-    const struct group *all = f->groups, *end = all + list_promises(f, f->groups), *most = all;
-    struct group best = {.worth = UINT64_MAX, .best.key = FIT_OUT};
-    for (const struct group *g = all; g < end; g++)
-        if (is_ahead(g, most)) most = g;
-    if (end > all) look_into(f, most, &best);
-    for (const struct group *g = all; g < end && best.best.key != most->best.key; g++)
-        if (g != most && is_ahead(g, &best)) look_into(f, g, &best);
-    return best.best.key == FIT_OUT ? NO_ROW : fit_row_in(best.best.key);
+    const struct fit_nodes *x = &f->nodes;
+    uint32_t *classes = f->scratch, n = list_allowed(f, classes);
+    uint64_t best = FIT_OUT;
+    n = keep_lowest(classes, n, f->answers[FIT_TIER], NULL);
+    for (size_t i = 0; i < SPREADS_MAX; i++)
+        n = keep_lowest(classes, n, f->answers[FIT_ZONE + i], f->zone_mates[i]);
+    for (uint32_t i = 0; i < n; i++)
+        best = fit_root(x, classes[i]) < best ? fit_root(x, classes[i]) : best;
+    if (best == FIT_OUT) return NO_ROW;
+    const struct fit_row *top = &x->rows[fit_row_in(best)];
+    if (true_key(f, best) == best && fit_has_room(top, &f->one)) return fit_row_in(best);
+    best = scan(f, top->class, FIT_OUT);
+    for (uint32_t i = 0; i < n; i++)
+        if (fit_root(x, classes[i]) < best && classes[i] != top->class)
+            best = scan(f, classes[i], best);
+    return best == FIT_OUT ? NO_ROW : fit_row_in(best);
 }
 
 /* --- the plan's steps ------------------------------------------------------------------------ */
