@@ -4,8 +4,8 @@
 #define ORLOP_PROTO_MODEL_METHOD_H
 
 #include "api.pb-c.h"
-#include "build.pb-c.h"
 #include "backup.pb-c.h"
+#include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "flow.h"
 #include "http.pb-c.h"
