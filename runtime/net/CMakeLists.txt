@@ -1,9 +1,12 @@
 # A program for the kernel, which is a machine of its own; it becomes a part of ours.
 set(fastpath ${CMAKE_CURRENT_BINARY_DIR}/fastpath.bpf.o)
+if(CMAKE_SYSROOT) # its path would make releases irreproducible
+  set(map_sysroot -fdebug-prefix-map=${CMAKE_SYSROOT}=/sysroot)
+endif()
 add_custom_command(OUTPUT ${fastpath}
   COMMAND clang -target bpf -mcpu=v3 -O2 -g -Wall -Wextra -Werror
           -fdebug-compilation-dir=. -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=. --sysroot=${CMAKE_SYSROOT}/ -I${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
-          -c ${CMAKE_CURRENT_SOURCE_DIR}/fastpath.bpf.c -o ${fastpath}
+          ${map_sysroot} -c ${CMAKE_CURRENT_SOURCE_DIR}/fastpath.bpf.c -o ${fastpath}
   DEPENDS fastpath.bpf.c fastpath_shared.h VERBATIM)
 set_property(SOURCE fastpath_load.c APPEND PROPERTY OBJECT_DEPENDS ${fastpath})
 set_property(SOURCE fastpath_load.c APPEND PROPERTY COMPILE_DEFINITIONS FASTPATH_OBJECT="${fastpath}")
