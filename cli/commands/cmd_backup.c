@@ -269,7 +269,7 @@ static const struct cli_command backup_verbs[] = {
     {"verify", "test that an app restores from the newest backup", backup_verify},
     {"disable", "stop making backups", backup_disable},
     {"state", "save only the cluster state to a file", backup_state},
-    {0}};
+    {.run = backup_state}};
 
 /* `orlop backup FILE` is older than the subcommands, and means `orlop backup state FILE`. */
 int cmd_backup(struct cli *cli, int argc, char **argv) {

@@ -153,13 +153,18 @@ static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, in
 static void on_group(void *ctx, const struct cli_command *verbs) {
     struct walk *w = ctx;
     const char *name = w->at < w->n ? w->words[w->at++] : NULL;
-    for (const struct cli_command *v = verbs; v->name; v++) {
+    const struct cli_command *v = verbs;
+    for (; v->name; v++) {
         if (!name) add(w, v->name, v->summary);
         if (!name || !str_eq(v->name, name)) continue;
         char *argv[] = {w->words[w->at - 1], NULL};
         (void) v->run(w->cli, 1, argv); /* only says what it takes */
         return;
     }
+    /* The closing row may have a default command, which gets all the words. */
+    if (!v->run) return;
+    w->at -= name != NULL;
+    (void) v->run(w->cli, 1, (char *[]){w->words[w->at - 1], NULL});
 }
 
 /* What stands before the verb. */

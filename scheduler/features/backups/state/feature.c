@@ -62,8 +62,9 @@ static int stop_restoring(struct state *s, const char *app, bool volumes) {
 static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
                                struct err *why) {
     (void) response;
-    if (e->what_case != ORLOP__ENTRY__WHAT_BACKUP || s->rules < RULES_BACKUPS)
-        return ENTRY_NOT_HANDLED;
+    if (e->what_case != ORLOP__ENTRY__WHAT_BACKUP) return ENTRY_NOT_HANDLED;
+    if (s->rules < RULES_BACKUPS)
+        return err_say(why, -ENOTSUP, "backups need this version of Orlop on all schedulers");
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__BackupChange *c = arena_unpack(&a, &orlop__backup_change__descriptor,
                                                 e->backup->change.data, e->backup->change.len);
