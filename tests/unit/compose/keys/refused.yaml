@@ -20,6 +20,18 @@ networks: {n: {enable_ipv4: false}}
 services: {a: {image: x, networks: [n]}}
 networks: {n: {enable_ipv6: true}}
 ---
+services: {a: {image: x, networks: [n]}}
+networks: {n: {driver_opts: {com.docker.network.bridge.enable_icc: "false"}}}
+---
+services: {a: {image: x, networks: [n]}}
+networks: {n: {driver_opts: {com.docker.network.driver.mtu: 12}}}
+---
+services: {a: {image: x, networks: [n]}}
+networks: {n: {driver_opts: {com.docker.network.bridge.host_binding_ipv4: nowhere}}}
+---
+services: {a: {image: x, networks: [n]}}
+networks: {n: {driver_opts: {encrypted: ""}}}
+---
 services: {a: {image: x, env_file: [{path: a.env, format: other}]}}
 ---
 services: {a: {image: x, models: [m]}}
