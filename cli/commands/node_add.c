@@ -110,6 +110,11 @@ static int start_cluster(struct cli *cli, struct add *add, struct client **ret) 
     if (is_new)
         host_report(h, "created the context %s%s", add->context,
                     add->selects ? ", which is now the default" : "");
+    if (is_new && !add->selects)
+        host_report(h,
+                    "the default context is unchanged: pass '--context %s' to each command, or run "
+                    "'orlop context use %s'",
+                    add->context, add->context);
     struct cli selected = *cli;
     selected.context = add->context;
     return client_open(&selected, ret);
@@ -161,6 +166,11 @@ static int extend_cluster(struct cli *cli, struct add *add, struct client **ret)
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__Cluster *cluster = NULL;
     int r = client_open(cli, ret);
+    if (r == EXIT_NOT_RUNNING)
+        return cli_fail(EXIT_NOT_RUNNING,
+                        "cannot reach the cluster that %s would join; to start a new one, pass "
+                        "--context with a new name",
+                        host_label(&add->host));
     if (!r) r = membership_cluster(*ret, &a, &cluster);
     if (!r)
         r = add->host.is_member ? membership_check(cluster, &add->host) : install_if_missing(add);

@@ -28,6 +28,9 @@ expect "contexts" default "$(laptop orlop context ls -q)"
 
 echo "== node add"
 expect_code 0 laptop orlop node add ann@192.0.2.1
+sshd_stop 1
+refused 4 "to start a new one" laptop orlop node add ann@192.0.2.2
+sshd_start 1
 laptop orlop node add root@192.0.2.2 >"$test_dir/cut" 2>&1 &
 wait_until 120 test -e "$test_dir/2/state/cluster/node.pem" || fail "no certificate: $(<"$test_dir/cut")"
 cut_connections_of $!
@@ -96,6 +99,7 @@ expect_code 0 laptop orlop node add --release next ann@192.0.2.4
 expect_match "the fourth node" "worker node m4 is up" "$out"
 refused 4 "scheduler" laptop orlop context create x --host ssh://ann@192.0.2.4
 expect_code 0 laptop orlop --context second node add ann@192.0.2.5
+expect_match "a second cluster" "default context is unchanged" "$out"
 refused 1 "another cluster" laptop orlop node add ann@192.0.2.5
 expect_code 0 laptop orlop --context second node upgrade --release next # restarts the context's only host
 
