@@ -29,8 +29,10 @@ wait_until 30 has_no_task || fail "run --rm leaves a task"
 expect_match "an image that prune keeps" " yes " "$(orlop image ls)"
 expect_match "what prune would free" "--all: 0 B" "$(orlop system df)"
 
-# As with Docker, it goes on when nobody reads any more; that is said.
-orlop run --rm -T --name unread db sh -c 'while sleep 0.05; do echo y; done' 2>"$test_dir/err" </dev/null | head -1 >/dev/null
+# When its output is closed, a container is stopped and removed with --rm, and otherwise keeps running.
+orlop run --rm -T db sh -c 'trap exit TERM; while sleep 0.05; do echo y; done' 2>"$test_dir/err" </dev/null | head -1 >/dev/null
+wait_until 30 has_no_task || fail "run --rm | head leaves a task: $(cat "$test_dir/err")"
+orlop run -T --name unread db sh -c 'while sleep 0.05; do echo y; done' 2>"$test_dir/err" </dev/null | head -1 >/dev/null
 expect_match "run | head" "'orlop rm -f unread'" "$(cat "$test_dir/err")"
 expect "an app with a one-off" running "$(orlop app ls --format '{{.State}}')"
 expect_code 0 orlop rm -f unread
@@ -145,6 +147,11 @@ cmp planted.yaml longer.yaml || fail "config over a longer file"
 orlop image save -o stdout busybox >saved.tar
 [ -L stdout ] && [ -s saved.tar ] || fail "a link like /dev/stdout is replaced"
 tar -tf root.tar | grep -q '/tmp/d/note$' || fail "export: $(tar -tf root.tar | head -3)"
+mkdir -p modes/{sticky,group,closed/inner} && touch modes/setuid
+chmod 1777 modes/sticky && chmod 2775 modes/group && chmod 555 modes/closed && chmod 4755 modes/setuid
+orlop cp modes db:/modes && orlop cp db:/modes modes.back || fail "cp of special modes"
+expect "modes in the container" "555 2775 4755 1777" "$(orlop exec -T db sh -c 'stat -c %a /modes/*' </dev/null | xargs)"
+expect "modes on the host, without setuid" "555 2775 755 1777" "$(stat -c %a modes.back/* | xargs)"
 orlop stop db >/dev/null 2>&1 || fail "stop db"
 orlop cp db:/tmp/later . || fail "cp from a stopped container"
 expect "what exec -d has written" later "$(cat later)"
