@@ -121,8 +121,9 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
 /* One option of "/run:size=64m,mode=1777". */
 static void tmpfs_option(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_node *at,
                          const char *option) {
-    /* What tmpfs mounts of tasks are anyway. */
-    static const char *const usual[] = {"rw", "nosuid", "nodev", "exec"};
+    /* The defaults. Access time options only save disk writes, which a tmpfs does not have. */
+    static const char *const usual[] = {"rw",       "nosuid",  "nodev",     "exec",
+                                        "relatime", "noatime", "nodiratime"};
     int64_t size;
     uint32_t *id = str_starts(option, "uid=")   ? &mount->tmpfs_uid
                    : str_starts(option, "gid=") ? &mount->tmpfs_gid
