@@ -24,7 +24,7 @@
 #include "trial.h"
 
 static const char ok[] = "ok", note[] = "note", lacks[] = "lacks";
-static const char install_kernel[] = "apt-get install orlop-kernel";
+static const char install_kernel[] = "apt-get install ./orlop-kernel_*.deb";
 
 /* Returns false for a finding that prevents micro-VMs. */
 static printf_like(3, 4) bool say(const char *grade, const char *remedy, const char *fmt, ...) {
