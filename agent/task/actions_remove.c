@@ -19,6 +19,7 @@
 #include "agent/task/actions.h"
 #include "agent/task/vm_startup.h"
 #include "agent/task/vm_suspension.h"
+#include "agent/usage/counters.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -43,7 +44,7 @@ struct clean_job {
     struct err err;
     int64_t since_ms;
     int sockets; /* -1 = not known */
-    bool cut, said;
+    bool cut, said, may_restart;
 };
 
 void actions__watch_sockets(struct task *t) {
@@ -66,6 +67,7 @@ static void clean_run(void *ctx) {
     const struct paths *p = &j->agent->core.paths;
     if (j->has_worker) /* no stray; whether all have ended is seen next */
         (void) !cgroup_kill(p->cgroup, j->cgroup, NULL);
+    if (j->may_restart) counters_carry_over(p, j->spec, j->sandbox, j->cgroup);
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
 }
 
@@ -155,6 +157,8 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     task_sandbox_name(t->id, t->boot, attempt, j->sandbox);
     j->spec = t->st ? t->st->spec : NULL;
     cgroup_name_of(&a->core.paths, j->sandbox, j->spec, j->cgroup);
+    j->may_restart = j->spec && j->spec->want == ORLOP__WANT__WANT_RUN && j->spec->spec->restart &&
+                     j->spec->spec->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO;
     prepared_end(t->parts.prepared);
     j->has_worker = t->parts.docker != NULL;
     docker_socket_close(t);
