@@ -44,13 +44,15 @@ static int run_verify(struct cli *cli, const struct usage *usage, int argc, char
     else if ((r = project_app(cli, false, &app)) == 0)
         q.app = app;
     if (!r) r = client_open(cli, &c);
+    if (!r && q.backup)
+        render_message("%s: downloading its backup, and testing it in a clone", q.app);
     if (!r)
         r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_VERIFY, &q.base,
                         &orlop__snap_verify_answer__descriptor, &a, &answer);
     if (r) return r;
     const Orlop__SnapVerifyAnswer *m = answer;
     print_services(m->healthy, m->n_healthy, "healthy");
-    print_services(m->unchecked, m->n_unchecked, "started, but passed no health check");
+    print_services(m->unchecked, m->n_unchecked, "started; it has no health check");
     print_services(m->skipped, m->n_skipped, "not tested");
     printf("%s: verified\n", q.backup ? q.app : render_printable(m->snapshot));
     return 0;

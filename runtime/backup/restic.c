@@ -223,6 +223,11 @@ static void supervise_restic(struct restic_process *p) {
     }
 }
 
+static bool is_missing(const char *message) {
+    return strstr(message, "specified key does not exist") ||
+           strstr(message, "bucket does not exist") || strstr(message, "config: no such file");
+}
+
 /* Before version 0.17, restic has the same exit code for all of these. */
 int restic_explain(const char *messages, struct err *err) {
     static const char damaged[] = "the repository is damaged (see `restic check --read-data`)";
@@ -235,6 +240,7 @@ int restic_explain(const char *messages, struct err *err) {
         {"wrong password", -EKEYREJECTED, "the passphrase is wrong"},
         {"repository is already locked", -ENOLCK, "restic"},
         {"unable to open config file", -ENOMEDIUM, "cannot open the repository"},
+        {" failed: client.", -EIO, "cannot access the S3 bucket"},
         {"ciphertext verification failed", -EBADMSG, damaged},
         {"invalid data returned", -EBADMSG, damaged},
         {"not found in repository", -EBADMSG, damaged},
@@ -245,6 +251,9 @@ int restic_explain(const char *messages, struct err *err) {
     size_t i = 0;
     const char *at;
     while (!(at = strstr(messages, known[i].pattern))) i++;
+    if (known[i].code == -ENOMEDIUM && is_missing(at))
+        return err_say(err, -ENOMEDIUM, "there is no repository at that address");
+    if (str_starts(at, " failed: ")) at += strlen(" failed: ");
     if (str_starts(at, "Fatal: ")) at += strlen("Fatal: ");
     err_say(err, known[i].code, "%s: %.*s", known[i].text, (int) strcspn(at, "\n"), at);
     if (err) str_make_printable(err->text, "");

@@ -47,6 +47,7 @@ static char *node_is_down(struct describe *d, const struct node *n, const char *
     const char *restore = str_starts(resource, "volume ")
                               ? ", or restore a copy with `orlop app rollback --snapshot NAME`"
                               : "";
+    if (*restore && d->s->backups) restore = ", or restore its backup as `orlop why` shows";
     if (!*resource)
         return or_no_blocker(describe_printf(
             d, "node %s is down. Start the node; if it is lost, run %s`orlop node rm %s`", n->name,

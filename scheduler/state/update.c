@@ -83,7 +83,8 @@ bool update_can_overlap(const struct task *old, struct err *why) {
     const char *both = wanted ? keeps_to_itself(old->def, moves, newer) : NULL;
     if (both) both = keeps_to_itself(wanted, moves, newer);
     if (!both) return true;
-    err_say(why, -EBUSY, "the old and new containers both need %s", both);
+    err_say(why, -EBUSY, "the old and new containers both need %s%s",
+            spec_volume(old->spec, both) ? "volume " : "", both);
     return false;
 }
 

@@ -93,6 +93,8 @@ expect_code 1 orlop backup setup "${repository[@]}"
 expect_match "setup instead of restore" "already has backups" "$out"
 expect_code 1 orlop backup restore --yes "${repository[0]}" --passphrase-file - <<<wrong
 expect_match "a wrong passphrase" "the passphrase is wrong" "$out"
+expect_code 1 orlop backup restore "$test_dir/typo" --passphrase-file ../passphrase
+expect_match "a wrong address" "there is no repository at that address" "$out"
 expect_code 0 orlop backup restore --dry-run "${repository[@]}"
 expect_match "the plan" "notes: its data is older, from backup $good" "$out"
 expect "apps after these" "" "$(orlop app ls -q)"

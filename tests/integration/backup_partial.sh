@@ -45,7 +45,7 @@ expect_code 0 orlop backup run
 write two || fail "write"
 
 expect_code 0 orlop backup verify shop
-expect_match "the result" "db: started, but passed no health check" "$out"
+expect_match "the result" "db: started; it has no health check" "$out"
 expect "requests from the original alone" 1 "$(grep -c 'GET /started' "$test_dir/requests")"
 expect_code 0 orlop clone shop old db --backup latest
 expect "the clone and the original" "one one, two two" "$(words old), $(words shop)"

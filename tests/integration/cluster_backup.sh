@@ -64,8 +64,15 @@ echo "$out"
 ! grep -rF -e "$passphrase" -e "$S3_SECRET_KEY" "$test_dir"/[123]/{run/logs,state/agent} || fail "a secret has leaked"
 expect "the catalog, for a holder of a restic key" age-encryption.org/v1 "$(plain_restic dump --no-lock --tag catalog latest catalog.age | head -n 1)"
 
+echo "== a pinned database loses its node"
+machine_kill 2
+is_down() { orlop node ls | grep '^m2 .* down'; }
+wait_until 60 is_down || fail "m2 is not down"
+expect_code 0 orlop app rollback -p ledger db --backup latest
+expect_match "its constraint" "constraints that name it now name m1" "$out"
+
 echo "== all nodes are lost"
-for m in 1 2 3; do machine_kill $m; done
+for m in 1 3; do machine_kill $m; done
 cd "$test_dir" && rm -rf 1 2 3 site ledger guest
 machine_on 4
 machine_on 5

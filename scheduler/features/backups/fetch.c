@@ -7,7 +7,8 @@
 #include "api.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
-#include "scheduler/session/agents.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rules.h"
 #include "state/restore_plan.h"
 
 /* --- downloading ----------------------------------------------------------------------------- */
@@ -24,12 +25,57 @@ static const Orlop__BackupRecovery *recovery_for(const struct fetch_op *x) {
     return m && x->app->backup <= m->backup ? m : NULL;
 }
 
-static const struct node *destination_of(const struct fetch_op *x, const char *original) {
-    const struct sched *s = x->op.sched;
+/* Counts the constraints of APP that both nodes meet. LOST may be NULL. */
+static size_t count_common_constraints(const Orlop__App *app, const struct node *n,
+                                       const struct node *lost) {
+    size_t count = 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Placement *p = app->services[i]->placement;
+        for (size_t k = 0; p && k < p->n_constraints; k++)
+            count +=
+                rule_meets(n, p->constraints[k]) && (!lost || rule_meets(lost, p->constraints[k]));
+    }
+    return count;
+}
+
+/* The node to which a volume of U has moved since, or else the one most like the node LOST. */
+static const struct node *replacement_for(const struct fetch_op *x, const Orlop__BackupUpload *u,
+                                          const char *lost) {
+    const struct state *s = &x->op.sched->state;
+    const struct node *best = NULL;
+    size_t most = 0;
+    void *value;
+    for (size_t i = 0; i < u->n_parts; i++)
+        if ((best = node_if_up(s, locality_node(s, u->parts[i]->place->volume)))) return best;
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) continue;
+        size_t common = count_common_constraints(x->app->manifest, n, state_node(s, lost));
+        if (best && common <= most) continue;
+        best = n;
+        most = common;
+    }
+    return best;
+}
+
+/* A constraint that names an unavailable node follows the data, or the service could not start. */
+static const struct node *destination_of(struct fetch_op *x, const Orlop__BackupUpload *u) {
+    const struct state *s = &x->op.sched->state;
     const Orlop__BackupRecovery *m = recovery_for(x);
-    const char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, original) : NULL;
-    const struct node *n = node_if_up(&s->state, x->node ? x->node : mapped ? mapped : original);
-    return n || x->node ? n : node_if_up(&s->state, agents_own_node(s->agents));
+    char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, u->node) : NULL;
+    Orlop__KeyValue move = {.key = mapped ? mapped : u->node}, *moves[] = {&move};
+    const struct node *original = node_if_up(s, move.key);
+    const struct node *n = x->node    ? node_if_up(s, x->node)
+                           : original ? original
+                                      : replacement_for(x, u, move.key);
+    if (!n || original) return n;
+    move.value = n->name;
+    if (restore_plan_rename(&x->op.arena, moves, 1, x->app->manifest))
+        op_progress(&x->op,
+                    "%s: node %s is unavailable, so constraints that name it now name %s; update "
+                    "the Compose file before the next `orlop up`",
+                    x->snap.app, move.key, n->name);
+    return n;
 }
 
 static int make_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
@@ -64,7 +110,7 @@ static int download_next(struct backup_op *op) {
         return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, snapshot_logged);
     }
     Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];
-    const struct node *n = destination_of(x, u->node);
+    const struct node *n = destination_of(x, u);
     if (!n)
         return err_say(&op->err, -EHOSTDOWN, "node %.64s is unknown or down",
                        x->node ? x->node : u->node);
@@ -132,7 +178,9 @@ static int fetch_images(struct backup_op *op) {
     const Orlop__BackupFetchRequest *q = op->input;
     x->app = backup_catalog_app(op->catalog, q->app);
     x->node = *q->node ? q->node : NULL;
-    if (!x->app || !x->app->n_uploads) return fetch_requested(op);
+    if (!x->app || !x->app->n_uploads)
+        return err_say(&op->err, -ENOENT, "backup %" PRIu64 " has no data of app %s",
+                       op->info.number, q->app);
     if (x->app->backup != op->info.number)
         op_progress(op, "%s: its data is older, from backup %" PRIu64, q->app, x->app->backup);
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {

@@ -274,7 +274,7 @@ static int capture_app(struct backup_op *op) {
     if (r < 0) return r;
     if (!x->choice.n_places) return op_delay(op, 0, save_next);
     x->n_known_notes = x->choice.snap.n_left_out;
-    op_progress(op, "%s: taking a snapshot", name);
+    if (!x->tries) op_progress(op, "%s: taking a snapshot", name);
     for (size_t i = 0; !r && map_next(&x->choice.nodes, &i, &node, NULL);)
         r = op_hold(op, node, name);
     if (!r)

@@ -249,8 +249,11 @@ int verify_begin(struct verifier *x, const struct verify_order *o, struct err *w
     unsigned long long random;
     if (x->sched->state.rules < RULES_PARTIAL_RESTORE)
         return err_say(why, -ENOTSUP, "verification requires all schedulers to be upgraded");
-    if (map_get(&x->verifications, o->app))
-        return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
+    const struct verification *other = map_get(&x->verifications, o->app);
+    if (other && other->err.code == -ECANCELED)
+        return err_say(why, -EBUSY, "the cancelled test of app %s has not ended yet; retry later",
+                       tenant_bare(o->app));
+    if (other) return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
     struct verification *v = mem_alloc(sizeof *v);
     if (!v) return err_set(why, -ENOMEM, "verify");
     *v = (struct verification){.x = x,

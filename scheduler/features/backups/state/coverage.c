@@ -53,9 +53,8 @@ Orlop__BackupApp *backup_catalog_app(const Orlop__BackupCatalog *c, const char *
 
 static void list_omitted_of(struct arena *a, const struct app *app, Orlop__BackupStatus *out) {
     struct choice c;
-    struct err why = {0};
-    if (selection_make_for_backup(&c, app, &why) < 0)
-        PB_LIST_ADD(a, out, not_covered, backup_text(a, "%s: %s", app->name, why.text));
+    /* An app that cannot be saved now is reported as a failure. Its notes may then be incomplete. */
+    if (selection_make_for_backup(&c, app, NULL) == -ENOMEM) a->exhausted = true;
     for (size_t i = 0; i < c.snap.n_left_out; i++)
         PB_LIST_ADD(a, out, not_covered, backup_text(a, "%s: %s", app->name, c.snap.left_out[i]));
     selection_fini(&c);

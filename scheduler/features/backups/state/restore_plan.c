@@ -210,8 +210,8 @@ static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
         ADD_LINE(p, warnings, "%s will not start, because its data could not be backed up: %s",
                  app->status->app, app->status->error);
     else if (app->backup != p->catalog->info->number)
-        ADD_LINE(p, warnings, "%s: its data is older, from backup %" PRIu64 ": %s",
-                 app->status->app, app->backup, app->status->error);
+        ADD_LINE(p, warnings, "%s: its data is older, from backup %" PRIu64, app->status->app,
+                 app->backup);
 }
 
 /* --- the state ------------------------------------------------------------------------------- */
@@ -303,7 +303,9 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     if (c->info->complete) m->record->success = c->info->number;
     if (c->info->complete) m->record->success_unix_ms = c->info->time_unix_ms;
     for (size_t i = 0; i < c->n_apps; i++) {
-        PB_LIST_ADD(p->arena, m->record, apps, c->apps[i]->status);
+        Orlop__BackupAppStatus *status = arena_copy(p->arena, &c->apps[i]->status->base);
+        if (status) status->error = NULL; /* it concerns the old nodes */
+        PB_LIST_ADD(p->arena, m->record, apps, status);
         PB_LIST_ADD(p->arena, &recovery, apps, c->apps[i]->status->app);
     }
     recovery.backup = c->info->number;

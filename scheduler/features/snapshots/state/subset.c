@@ -46,7 +46,9 @@ int subset_make(struct arena *a, const struct spec *p, const Orlop__Snap *m, cha
     ret->n_services = ret->n_parts = 0;
     for (size_t i = 0; i < n; i++) {
         if (!spec_find(p, services[i]) || !snap_covers(m, services[i]))
-            return err_say(why, -ENOENT, "snapshot %s has no service %.64s", m->name, services[i]);
+            return err_say(why, -ENOENT, "%s%s has no service %.64s",
+                           m->imported ? "the saved app " : "snapshot ",
+                           m->imported ? tenant_bare(m->app) : m->name, services[i]);
         PB_LIST_ADD_WORD(a, ret, services, services[i]);
     }
     for (size_t i = 0; i < m->n_parts; i++) {
