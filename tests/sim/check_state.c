@@ -207,6 +207,7 @@ static const char *state_text(const struct change *c) {
 
 static void tell(const struct change *c) {
     char name[STATE_NAME_MAX] = "the scheduler";
+    if (c->kind == CHANGE_JOURNAL) return; /* it changes no state */
     if (c->task)
         state_task_name(c->task, name);
     else if (c->node)
