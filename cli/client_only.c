@@ -42,6 +42,9 @@ int build_helper_main(struct cli *cli, int argc, char **argv) {
     return -1;
 }
 
+const char local_node_missing_hint[] =
+    "select a cluster with 'orlop context use', or set one up with 'orlop node add'";
+
 int local_node_exec(const char *program, char *const argv[]) {
     (void) argv;
     return cli_fail(EXIT_FAILED, "%s is " UNAVAILABLE "; " USE_NODE, program);

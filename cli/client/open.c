@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/core/local_node.h"
 #include "context.h"
 #include "proto/base/fd.h"
 
@@ -49,8 +50,8 @@ static int open_any(struct cli *cli, struct client **ret) {
         return EXIT_NOT_RUNNING;
     }
     if (r == -ENOENT || r == -ECONNREFUSED) {
-        fprintf(stderr, "orlop is not running (cannot connect to %s): start it with 'orlop dev'\n",
-                path);
+        fprintf(stderr, "orlop is not running (cannot connect to %s): %s\n", path,
+                local_node_missing_hint);
         return EXIT_NOT_RUNNING;
     }
     return cli_fail(EXIT_NOT_RUNNING, "%s does not respond: %s", path, err_text(r));

@@ -6,6 +6,9 @@
 
 #include "cli.h"
 
+/* What to suggest when no context is selected and no local node runs. */
+extern const char local_node_missing_hint[];
+
 /* Replaces this process with PROGRAM from libexec. On failure, prints the error and returns an exit code. */
 int local_node_exec(const char *program, char *const argv[]);
 

@@ -9,6 +9,8 @@
 #include "proto/platform/program.h"
 #include "runtime/linux/build_cache.h"
 
+const char local_node_missing_hint[] = "start it with 'orlop dev'";
+
 int local_node_exec(const char *program, char *const argv[]) {
     char path[PROGRAM_PATH_MAX];
     struct err err = {0};

@@ -17,6 +17,7 @@ refused() { # CODE PATTERN COMMAND...
 mkdir next && cp install.sh SHA256SUMS "$archive" next && gzip </dev/null >>"next/$archive"
 
 echo "== errors"
+refused 4 "orlop node add" laptop orlop app ls
 refused 7 "host key is unknown" on_unknown_host laptop orlop node add ann@192.0.2.1
 refused 7 "sudo without a password" laptop orlop node add bob@192.0.2.1
 refused 7 "cannot log in" laptop orlop node add eve@192.0.2.1
