@@ -68,7 +68,7 @@ def dashboard_components(build: Build, prefix: Path) -> list[Component]:
 
 
 def notices_text(components: list[Component]) -> str:
-    text = ("Orlop includes the following software. The release's file orlop-VERSION-sources.tar has the source code of\n"
+    text = ("Orlop includes the following software. In a published release, orlop-VERSION-sources.tar has the source code of\n"
             "Orlop and of the LGPL libraries. You may replace the libraries in lib/orlop, and relink the programs.\n")
     for component in components:
         text += f"\n==== {component.name} {component.version}: {component.license}\n{component.source}\n\n{component.notice.strip()}\n"
