@@ -38,8 +38,11 @@ echo "== systemd-networkd with a configuration for every interface"
 printf '[Match]\nName=*\n[Network]\nLinkLocalAddressing=no\nAddress=192.0.2.1/32\n' >/etc/systemd/network/50-all.network
 ip link add other type veth peer other-peer
 ip rule add pref 201 fwmark 1 table 201
+# The guest has no udev, and networkd waits for it unless /sys is read-only.
+printf '[Service]\nReadOnlyPaths=/sys\n' | install -D -m 644 /dev/stdin /run/systemd/system/systemd-networkd.service.d/test.conf
+systemctl daemon-reload
 systemctl start systemd-networkd
-/lib/systemd/systemd-networkd-wait-online --timeout=600 -i other
+/lib/systemd/systemd-networkd-wait-online --timeout=300 -i other
 expect "Orlop's interfaces" unmanaged "$(networkctl --no-legend list 'ol*' | awk '{print $NF}' | sort -u)"
 expect_match "routing rules" '^201:' "$(ip rule)"
 
