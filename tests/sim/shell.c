@@ -28,6 +28,7 @@
 #include "agent/snapshot/memory.h"
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
+#include "agent/usage/counters.h"
 #include "agent/volumes/mount_helper.h"
 #include "check.h"
 #include "proto/base/mem.h"
@@ -290,6 +291,11 @@ int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage 
     (void) name;
     memset(ret, 0, sizeof *ret);
     return 0;
+}
+
+void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
+                         const char *cgroup) {
+    (void) p, (void) spec, (void) sandbox, (void) cgroup;
 }
 
 int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
