@@ -24,7 +24,8 @@ add_test(NAME check/compose_schema COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_s
   ${PROJECT_SOURCE_DIR}/tests/unit/compose/data ${PROJECT_SOURCE_DIR}/deploy ${PROJECT_SOURCE_DIR}/../shared/compose/public)
 add_test(NAME check/compose_cli COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_cli $<TARGET_FILE:orlop>
   ${PROJECT_SOURCE_DIR}/../shared/compose)
-set_tests_properties(check/compose_schema check/compose_cli PROPERTIES LABELS check TIMEOUT 300 SKIP_RETURN_CODE 77)
+add_test(NAME check/figures COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/all --check)
+set_tests_properties(check/compose_schema check/compose_cli check/figures PROPERTIES LABELS check TIMEOUT 300 SKIP_RETURN_CODE 77)
 if(ORLOP_SANITIZE STREQUAL "" AND CMAKE_BUILD_TYPE STREQUAL "Release")
   orlop_check(package)
   set_tests_properties(check/package PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
