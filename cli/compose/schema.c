@@ -590,7 +590,7 @@ static const struct cf_key service_keys[] = {
     {"develop", .type = &t_object_null, .table = &develop_table, DOES},
     {"device_cgroup_rules", LIST, .flags = CF_UNIQUE, DOES},
     {"devices", .type = &t_devices, .item = &i_device, .identity = cf_id_device,
-     PARTLY("host device files, listed individually, or vendor.com/class=name " BY_CDI)},
+     PARTLY("host device files, directories of them, or vendor.com/class=name " BY_CDI)},
     {"dns", TEXTS, .flags = CF_UNIQUE | CF_NOT_EMPTY, .identity = cf_id_text, DOES,
      .fine = value_address,
      .why = "used for external names; 127.0.0.1 is the container's loopback"},
