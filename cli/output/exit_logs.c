@@ -77,6 +77,12 @@ static void quote(const ProtobufCBinaryData *text, char ret[static EXIT_LOGS_MAX
     str_make_printable(ret, "");
 }
 
+static const char *hint_for(const char *log_line) {
+    return strstr(log_line, "\"no new privileges\" flag")
+               ? " (sudo needs `security_opt: [no-new-privileges:false]`)"
+               : "";
+}
+
 void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
     int64_t deadline = clock_mono_ms() + EXIT_LOGS_MS;
     for (size_t i = 0; i < why->n_logs; i++) {
@@ -92,10 +98,10 @@ void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
         buf_fini(&k.all);
         if (!last) continue;
         quote(&last->text, words);
-        const char *line = why->lines[of->line];
-        size_t size = strlen(line) + sizeof words + 8;
+        const char *line = why->lines[of->line], *hint = hint_for(words);
+        size_t size = strlen(line) + sizeof words + strlen(hint) + 8;
         char *full = need(arena_alloc(a, size));
-        snprintf(full, size, "%s: \"%s\"", line, words);
+        snprintf(full, size, "%s: \"%s\"%s", line, words, hint);
         why->lines[of->line] = full;
     }
 }

@@ -76,7 +76,9 @@ static int check_method(const struct task *t, const struct method *m, struct err
                        t->service->name, tenant_bare(app));
     if (has != ORLOP__SERVICE__DOCKER_API__APP && has != ORLOP__SERVICE__DOCKER_API__ALL &&
         m->need != NEED_READ)
-        return err_say(why, -EPERM, "service %s has `docker_api: read`: access is read-only",
+        return err_say(why, -EPERM,
+                       "service %s has `docker_api: read`: access is read-only (to allow changes, "
+                       "set `x-orlop.docker_api` to `app` or `all`)",
                        t->service->name);
     if (t->service->app->owner.set && m->tenants != TENANTS_MAY)
         return err_say(why, -EPERM, "this operation applies to the whole cluster, not to tenant %s",
