@@ -7,6 +7,7 @@
 #include "cli/client/open.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/platform/os.h"
 #include "subcommand.h"
 
@@ -31,7 +32,9 @@ static const struct usage rm_usage = {.line = "webhook rm NAME...",
 
 static int read_line(const char *path, char **ret) {
     bool in = str_eq(path, "-");
-    int r = fd_read_file(AT_FDCWD, in ? "/dev/stdin" : path, WEBHOOK_LINE_MAX, ret, NULL);
+    size_t n;
+    int r = fd_read_file(AT_FDCWD, in ? "/dev/stdin" : path, WEBHOOK_LINE_MAX, ret, &n);
+    if (r >= 0) r = text_to_utf8(ret, &n);
     if (r < 0)
         return cli_fail(EXIT_USAGE, "read %s: %s", in ? "the standard input" : path, err_text(r));
     (*ret)[strcspn(*ret, "\r\n")] = '\0';

@@ -2,6 +2,7 @@
 /* x-orlop.schedule with the keys beside it, and x-orlop.scale. */
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "manifest.h"
 #include "proto/model/autoscale.h"
@@ -30,10 +31,36 @@ static uint32_t count(struct cf_manifest *m, const struct cf_node *map, const ch
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name) {
     Orlop__Zone *z = NULL;
     struct err err;
-    int r = name && !str_eq(name->s, "UTC") ? zone_file_load(name->s, m->a, &z, &err) : 0;
+    int r = name && strcasecmp(name->s, "UTC") != 0 ? zone_file_load(name->s, m->a, &z, &err) : 0;
     if (r == -ENOMEM) cf_no_memory(m->c);
     if (r < 0) cf_issue(m->c, name, "value", "%s", err.text);
     return z;
+}
+
+/* Rewrites other schedulers' spellings here, so that nodes of every version accept the result. */
+static const char *normalize_schedule(struct cf_manifest *m, const char *text) {
+    static const char blanks[] = " \t\r\n", every[] = "@every ";
+    text += strspn(text, blanks);
+    size_t n = strlen(text), skip = strlen(every);
+    while (n && strchr(blanks, text[n - 1])) n--;
+    char *s = cf_strndup(m->c, text, n);
+    for (char *p = s; (p = strchr(p, '?'));) *p = '*';
+    uint32_t days;
+    if (str_starts(s, every) && str_ends(s, "d") &&
+        str_to_u32(cf_strndup(m->c, s + skip, n - skip - 1), UINT32_MAX / 24, &days) == 0)
+        return cf_printf(m->c, "@every %uh", days * 24);
+    return s;
+}
+
+static char *read_schedule(struct cf_manifest *m, const struct cf_node *text) {
+    struct schedule when;
+    struct err err;
+    const char *s = normalize_schedule(m, text->s);
+    if (str_starts(s, "CRON_TZ=") || str_starts(s, "TZ="))
+        cf_issue(m->c, text, "value", "move the time zone to the `timezone` key");
+    else if (schedule_parse(s, NULL, &when, &err) < 0)
+        cf_issue(m->c, text, "value", "%s", err.text);
+    return cf_m_text(m, s);
 }
 
 /* 0 would mean none. */
@@ -48,20 +75,17 @@ static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     static const char *const beside[] = {"timezone", "overlap", "deadline", "timeout", "keep"};
     const struct cf_node *x = cf_get(service, "x-orlop"), *text = cf_get(x, "schedule");
     const char *overlap = cf_get_str(x, "overlap");
-    struct schedule when;
-    struct err err;
     for (size_t i = 0; !text && i < array_len(beside); i++)
         if (cf_get(x, beside[i]))
             cf_issue(m->c, cf_get(x, beside[i]), "required", "this key requires `schedule`");
     if (!text) return;
-    if (schedule_parse(text->s, NULL, &when, &err) < 0)
-        cf_issue(m->c, text, "value", "%s", err.text);
+    char *when = read_schedule(m, text);
     if (s->replicas != 1)
         cf_issue(m->c, replicas_of(service), "conflict",
                  "each run of a job is one container: remove the replica count");
     Orlop__Schedule *d = s->schedule = cf_m_alloc(m, sizeof *d);
     orlop__schedule__init(d);
-    d->text = cf_m_text(m, text->s);
+    d->text = when;
     d->zone = cf_m_zone(m, cf_get(x, "timezone"));
     if (overlap && str_eq(overlap, "allow")) d->overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;
     if (overlap && str_eq(overlap, "replace")) d->overlap = ORLOP__SCHEDULE__OVERLAP__REPLACE;

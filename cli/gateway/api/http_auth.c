@@ -48,13 +48,22 @@ bool http_auth_lists(const char *list, const char *word) {
     return false;
 }
 
+/* RFC 9110, 5.5 and 11.4. */
+static const char *trim(const char *text, char ret[static WORD_MAX]) {
+    text += strspn(text, " ");
+    size_t n = strlen(text);
+    while (n && strchr(" \t", text[n - 1])) n--;
+    snprintf(ret, WORD_MAX, "%.*s", (int) n, text);
+    return ret;
+}
+
 int http_auth_read_bearer(const struct http_auth_headers *h,
                           uint8_t ret_secret[static TOKEN_SECRET_LEN],
                           char ret_tenant[static TENANT_NAME_MAX], struct err *err) {
     static const char scheme[] = "Bearer ";
     char words[2][WORD_MAX];
     bool in_header = h->authorization && strncasecmp(h->authorization, scheme, strlen(scheme)) == 0;
-    const char *token = in_header ? h->authorization + strlen(scheme)
+    const char *token = in_header ? trim(h->authorization + strlen(scheme), words[0])
                                   : behind_prefix(h->protocols, "bearer.", words[0]);
     const char *tenant = h->tenant ? h->tenant : behind_prefix(h->protocols, "tenant.", words[1]);
     if (!token) return err_say(err, -ENOKEY, "missing header 'Authorization: Bearer TOKEN'");
