@@ -60,6 +60,7 @@ Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NU
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after cf_m_deploy: it changes the number of replicas. */
 void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+void cf_m_canary(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after converting ports, networks and the schedule. */
 void cf_m_routes(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* ASKED is the `route: traefik` node, which makes unsupported labels an error. If it is NULL, `up` and `why` report

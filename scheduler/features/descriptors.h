@@ -7,6 +7,7 @@
 #include "scheduler/core/feature.h"
 
 extern const struct feature backups_feature;
+extern const struct feature canary_feature;
 extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;
@@ -14,6 +15,7 @@ extern const struct feature metrics_feature;
 extern const struct feature recovery_feature;
 extern const struct feature snapshots_feature;
 extern const struct feature tenants_feature;
+extern const struct feature traffic_feature;
 extern const struct feature webhooks_feature;
 
 #endif

@@ -85,6 +85,8 @@ int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct er
 int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err *why);
 int apply__task_status(struct state *s, const Orlop__EntryTaskStatus *e, struct err *why);
 int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why);
+/* Fails the advancing update of SVC, and rolls it back if that is possible. */
+int apply__update_revert(struct state *s, struct service *svc, const char *reason);
 
 /* Merges a status report from N. Ignores stale or inconsistent reports. */
 int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus *st);
