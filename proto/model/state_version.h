@@ -21,6 +21,8 @@ enum {
     RULES_PARTIAL_RESTORE = 8, /* bind mounts and single paths in swaps; test restores */
     RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
     RULES_AUDIT = 8,           /* Entry.audit */
+    RULES_CANARY = 8,          /* Service.canary and its entries */
+    RULES_CHAT_WEBHOOKS = 8,   /* StoredWebhook.format */
     RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
     RULES_BACKUPS = 8,         /* EntryBackup */
