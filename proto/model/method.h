@@ -15,6 +15,7 @@
 #include "rpc.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
+#include "traffic.pb-c.h"
 
 /* Permissions. Root and the scheduler's own user, on api.sock, have all but NEED_PEER. */
 enum roles_need {

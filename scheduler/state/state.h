@@ -90,6 +90,7 @@ struct update {
     uint64_t good_from; /* the service's current_from at that revision */
     char *reason;       /* what failed; NULL: nothing */
     int64_t since_ms;
+    bool promoted; /* its canary release is over: canary.h */
 };
 
 /* The state of a job, or of one of its runs: job_state.h. */
