@@ -30,6 +30,7 @@ struct agent {
     struct agent_images *image_requests;
     struct agent_builds builds;
     struct logs *logs;
+    struct log_archive *log_archive;
     struct log_forwards *forwards;
     struct execs *execs;
     struct history *history;   /* recent metrics */

@@ -8,6 +8,7 @@
 #include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "flow.h"
+#include "history.pb-c.h"
 #include "http.pb-c.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"

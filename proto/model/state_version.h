@@ -24,6 +24,7 @@ enum {
     RULES_CANARY = 8,          /* Service.canary and its entries */
     RULES_CHAT_WEBHOOKS = 8,   /* StoredWebhook.format */
     RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
+    RULES_HISTORY = 8,         /* authors of revisions, and where logs are retained */
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
     RULES_BACKUPS = 8,         /* EntryBackup */
     RULES_DEVICES = 8,         /* GPUs and generic_resources are scheduled */

@@ -16,6 +16,7 @@ struct scope {
     char task[STATE_TASK_ID_MAX];   /* the calling container (socket.h), or "" */
     char caller[CERT_NAME_MAX + 1]; /* the authenticated member or token, or "" */
     enum role role;                 /* the caller's */
+    char local_user[33];            /* the Unix user of a scheduler's own socket, or "" */
     uint32_t method;
     const uint8_t *body; /* borrowed from the request, or from the arena */
     size_t len;

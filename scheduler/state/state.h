@@ -76,6 +76,9 @@ struct app {
     struct map services;  /* name -> struct service; removed ones until their last task is gone */
     struct list networks; /* struct network.app_link: those that it owns */
     size_t n_tasks;
+    uint64_t instance; /* this and the rest: app_history.h */
+    uint32_t *log_nodes;
+    size_t n_log_nodes;
 };
 
 struct vip {
@@ -315,6 +318,7 @@ struct state {
     bool restored;             /* ever restored from a backup: nodes may know a higher INC */
     uint32_t rules;            /* the state version (proto/model/state_version.h), from 0 */
     bool admitted; /* the entry being applied has passed the policy checks on the leader */
+    ProtobufCBinaryData audit; /* Entry.audit of the client write being applied */
     int64_t now_ms;
     int64_t node_up_ms; /* when a node last came up; no progress was possible before */
     uint64_t term;      /* of the last LeaderStart applied by this process, or 0 */
