@@ -27,7 +27,8 @@ enum {
     RULES_HISTORY = 8,         /* authors of revisions, and where logs are retained */
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
     RULES_BACKUPS = 8,         /* EntryBackup */
-    RULES_DEVICES = 8,         /* GPUs and generic_resources are scheduled */
+    RULES_ACME = 8,    /* DNS challenges, account binding, renewal times, challenge tokens */
+    RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
     RULES_NEWEST = 8,
 };
 
