@@ -51,6 +51,7 @@ struct core {
     bool user_namespaces;               /* containers can have them */
     bool limits_disk;                   /* the state directory supports disk quotas */
     uint8_t wireguard_key[32];          /* public key; zeros if standalone or without WireGuard */
+    struct map unreachable;             /* the names of nodes to which probes fail */
 
     struct rec rec; /* the reconciler */
     size_t jobs;    /* background work in progress; shutdown waits for it */

@@ -5,6 +5,7 @@
 
 #include "agent/ingress/diff.h"
 #include "agent/ingress/haproxy.h"
+#include "agent/network/avoid.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -26,6 +27,8 @@ struct routes_wish {
     Orlop__ViewService **services;
     Orlop__ViewRoute **lost;
     size_t n_held, n_services, n_lost, lost_cap;
+    struct arena avoided; /* storage for avoid_unreachable */
+    bool avoids;
 };
 
 struct aroutes {
@@ -137,6 +140,7 @@ static void wish_fini(struct routes_wish *w) {
     mem_free(w->held);
     mem_free(w->services);
     mem_free(w->lost);
+    arena_fini(&w->avoided);
     *w = (struct routes_wish){0};
 }
 
@@ -199,7 +203,8 @@ static void go_tend(struct aroutes *r) {
 /* The store may be ahead of the kernel, as the proxy then is: who connects too early tries again. */
 static void follow_view(struct aroutes *r) {
     struct routes_wish w = wish_now(r->core->store);
-    bool same = wish_same(&w, &r->wish);
+    w.avoids = avoid_unreachable(r->core, w.services, w.n_services, &w.avoided);
+    bool same = !w.avoids && !r->wish.avoids && wish_same(&w, &r->wish);
     wish_fini(&r->wish);
     r->wish = w;
     r->behind = false;

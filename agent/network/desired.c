@@ -106,8 +106,11 @@ bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port) {
 
 static struct wanted begin(const struct astore *s, bool whole) {
     const struct astore_info *i = astore_info(s);
-    return (struct wanted){
-        .idx = i->idx, .whole = whole, .pools = i->pools, .own = {i->number, i->address}};
+    return (struct wanted){.idx = i->idx,
+                           .whole = whole,
+                           .pools = i->pools,
+                           .own = {i->number, i->address},
+                           .nat = i->nat};
 }
 
 int desired_net_all(struct wanted *ret, const struct astore *s, const struct ports *p) {
@@ -183,5 +186,6 @@ void desired_net_fini(struct wanted *w) {
     mem_free(w->addresses);
     mem_free(w->forwarded);
     mem_free(w->held);
+    arena_fini(&w->avoided);
     *w = (struct wanted){0};
 }

@@ -15,6 +15,7 @@ struct wanted {
     bool ports;   /* published ports may have changed */
     struct pools pools;
     struct net_own own; /* this node's number and address */
+    struct node_nat nat;
 
     Orlop__ViewNetwork **networks;
     Orlop__ViewService **services;
@@ -31,6 +32,7 @@ struct wanted {
     size_t n_forwarded;
     struct astore_object **held; /* references that keep the messages above valid */
     size_t n_held;
+    struct arena avoided;     /* storage for avoid_unreachable */
     char (*ids)[TASK_ID_MAX]; /* storage for the task IDs in LOCAL */
 };
 

@@ -7,11 +7,13 @@
 #include <stdio.h>
 
 #include "agent/dns/dns.h"
+#include "agent/network/avoid.h"
 #include "agent/network/desired.h"
 #include "agent/network/dns_client.h"
 #include "agent/network/egress.h"
 #include "agent/network/faults.h"
 #include "agent/network/ports.h"
+#include "agent/network/probes.h"
 #include "agent/store/changes.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -29,6 +31,7 @@ struct aview {
     void *ctx;
     struct agent_dns *dns;
     struct aegress *egress;
+    struct aprobes *probes;
     struct timer retry;
     struct timer names; /* the names alone, again */
     uint64_t applied_idx;
@@ -93,6 +96,7 @@ static void on_names(void *ctx) {
     if (v->failing) return; /* they come with the whole view */
     if (desired_net_all(&w, v->core->store, v->ports) < 0)
         core_fatal("cannot build the DNS table", -ENOMEM);
+    avoid_unreachable(v->core, w.services, w.n_services, &w.avoided);
     apply_names(v, &w);
     desired_net_fini(&w);
 }
@@ -141,6 +145,7 @@ static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
                                   .local = w->local,
                                   .n_local = w->n_local,
                                   .own = w->own,
+                                  .nat = w->nat,
                                   .peers = w->peers,
                                   .n_peers = w->n_peers,
                                   .egress = w->egress.v,
@@ -205,6 +210,7 @@ static void succeeded(struct aview *v) {
         core_fatal("cannot build the network view", -ENOMEM);
     if (w.whole && v->look == LOOK_ASKED) v->look = LOOK_NEW;
     take_names(v, &w);
+    if (w.whole) aprobes_set_peers(v->probes, w.own.number, w.peers, w.n_peers);
     if (w.egress.n) aegress_watch(v->egress);
     uint64_t idx = w.idx;
     bool ports = w.ports;
@@ -250,6 +256,7 @@ static void take(struct aview *v) {
     int r = whole ? desired_net_all(&v->wanted, v->core->store, v->ports)
                   : desired_net_changes(&v->wanted, v->core->store, v->ports, c);
     if (r < 0) core_fatal("cannot build the network view", r);
+    avoid_unreachable(v->core, v->wanted.services, v->wanted.n_services, &v->wanted.avoided);
     if (whole) note_pools(v, &v->wanted.pools);
     store_changes_reset(c);
 }
@@ -276,6 +283,12 @@ void aview_changed(struct aview *v) {
     take(v);
     v->busy = true;
     net_thread_queue(v->kernel, &v->job);
+}
+
+static void on_paths_changed(void *ctx) {
+    struct aview *v = ctx;
+    store_changes_whole(astore_changes(v->core->store));
+    aview_changed(v);
 }
 
 void aview_ports_answered(struct aview *v) {
@@ -324,8 +337,9 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
     return n;
 }
 
-void aview_egress_denials(struct aview *v, Orlop__Heartbeat *h) {
+void aview_report(struct aview *v, Orlop__Heartbeat *h) {
     aegress_report(v->egress, h);
+    aprobes_report(v->probes, h);
 }
 
 uint64_t aview_applied_idx(const struct aview *v) {
@@ -469,6 +483,7 @@ int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
     int e = agent_dns_new(core->loop, "/etc/resolv.conf", keeper, &v->dns, NULL);
     if (e == 0) e = aegress_new(core, kernel, &v->egress);
     if (e < 0) return e; /* the process ends */
+    v->probes = aprobes_new(core, kernel, on_paths_changed, v);
     agent_dns_set_tasks(v->dns, describe, v);
     *ret = v;
     return 0;
@@ -480,6 +495,7 @@ void aview_close(struct aview *v) {
     faults_fini(&v->faults);
     map_fini(&v->askers);
     agent_dns_close(v->dns, NULL, NULL);
+    aprobes_close(v->probes);
     aegress_free(v->egress);
     timer_stop(&v->retry);
     timer_stop(&v->names);

@@ -26,8 +26,8 @@ uint64_t aview_applied_idx(const struct aview *v); /* 0 = none in this process y
 size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]);
 /* Lists tenants that recently hit their connection limit, once a minute. Valid until the view changes. */
 size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]);
-/* Sets H->egress_denials, which is valid until the next event. */
-void aview_egress_denials(struct aview *v, Orlop__Heartbeat *h);
+/* Sets H->egress_denials and H->path_faults, which are valid until the next event. */
+void aview_report(struct aview *v, Orlop__Heartbeat *h);
 /* True if any network interface of the container SANDBOX still exists. */
 bool aview_links_exist(const Orlop__TaskSpec *task, const char *sandbox);
 /* [pool] Deletes those interfaces from a namespace that outlives the container. */

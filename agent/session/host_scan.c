@@ -4,6 +4,7 @@
 #include "agent/cdi/cdi.h"
 #include "agent/session/internal.h"
 #include "proto/base/log.h"
+#include "proto/model/node_files.h"
 
 static void look(struct inventory_net *ret) {
     struct err err = {0};
@@ -56,14 +57,25 @@ static uint64_t fingerprint_devices(void) {
     return cdi_fingerprint(&dirs);
 }
 
-/* Polled, because the directories often do not exist until a driver creates them. */
-void host_scan_devices(struct asession *s) {
+static struct node_nat load_endpoint(const struct asession *s) {
+    char dir[PATHS_FULL_MAX];
+    return node_endpoint_load(paths_state(&s->core->paths, "cluster", dir));
+}
+
+/* Polled, because the CDI directories often do not exist until a driver creates them. */
+void host_scan_files(struct asession *s) {
     uint64_t now = fingerprint_devices();
     if (now != s->survey.devices) say_anew(s, "session.devices", "CDI files");
     s->survey.devices = now;
+    if (!host_is_known(&s->core->address)) return;
+    struct node_nat endpoint = load_endpoint(s);
+    if (memcmp(&endpoint, &s->survey.endpoint, sizeof endpoint) == 0) return;
+    s->survey.endpoint = endpoint;
+    say_anew(s, "session.endpoint", "public endpoint");
 }
 
 void host_scan_initial(struct asession *s) {
     s->survey.devices = fingerprint_devices();
+    s->survey.endpoint = load_endpoint(s);
     look(&s->survey.known);
 }

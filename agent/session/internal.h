@@ -47,6 +47,7 @@ struct survey {
     } state;
     struct inventory_net known, found; /* owned by the loop; by the job */
     uint64_t devices;                  /* cdi_fingerprint() */
+    struct node_nat endpoint;          /* the configured public endpoint */
 };
 
 struct asession {
@@ -85,7 +86,8 @@ void session__unref(struct asession *s);
 void session__drop(struct down *d);
 
 void host_scan_initial(struct asession *s); /* blocks; for startup */
-void host_scan_devices(struct asession *s); /* starts a new session if a CDI file has changed */
+/* Starts a new session if a CDI file or the endpoint file has changed. */
+void host_scan_files(struct asession *s);
 
 /* These return false if the message cannot be sent yet. */
 bool session_send_hello(struct link *l);

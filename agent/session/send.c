@@ -60,6 +60,8 @@ bool session_send_hello(struct link *l) {
         core_fatal("cannot build the node's registration message", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
     say_address(core, &inv);
+    Orlop__NodeNat nat;
+    inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.microvms = (char *) (uintptr_t) core->microvms;
     inv.no_microvms = (char *) (uintptr_t) core->no_microvms;
     inv.user_namespaces = core->user_namespaces;
@@ -215,7 +217,7 @@ void session_send_heartbeat(struct asession *s) {
     char *crowded[NET_CROWDED_MAX];
     h.crowded = crowded;
     h.n_crowded = aview_crowded(s->view, crowded);
-    aview_egress_denials(s->view, &h);
+    aview_report(s->view, &h);
     up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
     up.heartbeat = &h;
     h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;

@@ -81,7 +81,7 @@ void asession_heartbeat(struct asession *s) {
 
 static void on_heartbeat(void *ctx) {
     asession_heartbeat(ctx);
-    host_scan_devices(ctx);
+    host_scan_files(ctx);
 }
 
 void asession_poll(struct asession *s) {

@@ -9,6 +9,7 @@
 #include "agent.pb-c.h"
 #include "proto/base/host.h"
 #include "proto/codec/arena.h"
+#include "proto/model/node_path.h"
 #include "proto/model/pools.h"
 #include "proto/model/tenant.h"
 
@@ -83,7 +84,8 @@ struct astore_info {
     uint64_t inc, idx;      /* cluster incarnation; version of the stored assignment */
     uint32_t number;        /* node number in the cluster; 0: standalone */
     struct host_ip address; /* advertised address */
-    struct pools pools;     /* of the cluster */
+    struct node_nat nat;
+    struct pools pools; /* of the cluster */
     struct astore_proxy proxy;
     uint64_t torn_bytes;            /* size of a torn write discarded at open */
     char damage[ASTORE_DAMAGE_MAX]; /* description of damage found at open, or "" */

@@ -231,11 +231,13 @@ static int put_peers(struct store_tables *t, const Orlop__Wanted *w) {
     int r = 0;
     struct host_ip own = {.v4 = w->address};
     if (w->address6.len == sizeof own.v6) memcpy(own.v6, w->address6.data, sizeof own.v6);
-    if (w->n_peers || w->n_peers_gone || t->info.number != w->number ||
-        memcmp(&t->info.address, &own, sizeof own) != 0)
+    struct node_nat nat = node_nat_from_pb(w->nat);
+    if (w->n_peers || w->n_peers_gone || memcmp(&t->info.nat, &nat, sizeof nat) != 0 ||
+        t->info.number != w->number || memcmp(&t->info.address, &own, sizeof own) != 0)
         store_changes_whole(&t->changes);
     t->info.number = w->number;
     t->info.address = own;
+    t->info.nat = nat;
     for (size_t i = 0; i < w->n_peers_gone; i++) drop_object(&t->peers, w->peers_gone[i]);
     for (size_t i = 0; r == 0 && i < w->n_peers; i++)
         r = put_object(&t->peers, w->peers[i]->node, &w->peers[i]->base);
@@ -461,6 +463,8 @@ static int dump_view(const struct store_tables *t, struct buf *b) {
     if (host_is_v6(&t->info.address))
         w.address6 = (ProtobufCBinaryData){sizeof t->info.address.v6,
                                            (uint8_t *) (uintptr_t) t->info.address.v6};
+    Orlop__NodeNat nat;
+    w.nat = node_nat_to_pb(&t->info.nat, &nat);
     Orlop__Pools pools;
     pools_put(&t->info.pools, &pools);
     if (t->info.pools.chosen) w.pools = &pools;

@@ -7,7 +7,7 @@ add_custom_command(OUTPUT ${fastpath}
   COMMAND clang -target bpf -mcpu=v3 -O2 -g -Wall -Wextra -Werror
           -fdebug-compilation-dir=. -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=. --sysroot=${CMAKE_SYSROOT}/ -I${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}
           ${map_sysroot} -c ${CMAKE_CURRENT_SOURCE_DIR}/fastpath.bpf.c -o ${fastpath}
-  DEPENDS fastpath.bpf.c fastpath_shared.h VERBATIM)
+  DEPENDS fastpath.bpf.c fastpath_shared.h probe_frame.h VERBATIM)
 set_property(SOURCE fastpath_load.c APPEND PROPERTY OBJECT_DEPENDS ${fastpath})
 set_property(SOURCE fastpath_load.c APPEND PROPERTY COMPILE_DEFINITIONS FASTPATH_OBJECT="${fastpath}")
 # The agent's side: everything but attach.c, which is the keeper's.
@@ -16,4 +16,5 @@ add_library(orlop_net STATIC reinject.c conntrack.c devices.c ct_quota.c fastpat
   egress_filter.c egress_rules.c nft_set.c wireguard.c)
 target_link_libraries(orlop_net PUBLIC orlop_options orlop_base orlop_proto PkgConfig::libmnl
   PRIVATE PkgConfig::libbpf)
+target_sources(orlop_net PRIVATE probe_socket.c rules_encryption.c)
 add_dependencies(orlop_net orlop-nft)

@@ -4,6 +4,7 @@
  * network, hairpin traffic, fragments, IP options and older connections. */
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
+#include <linux/if_packet.h>
 #include <linux/in.h>
 #include <linux/ip.h>
 #include <linux/pkt_cls.h>
@@ -14,6 +15,7 @@
 #include <bpf/bpf_helpers.h>
 
 #include "fastpath_shared.h"
+#include "probe_frame.h"
 
 #define inline static __attribute__((always_inline))
 
@@ -409,12 +411,31 @@ inline int renew(const struct now *n, struct fastpath_flow *f) {
     return 1;
 }
 
+/* Responds in the kernel, so that a stalled agent does not make its node's containers look unreachable. */
+inline int reflect_probe(const struct now *n) {
+    struct {
+        struct ethhdr ethernet;
+        __u8 type;
+    } __attribute__((packed)) in, out;
+    if (n->skb->ifindex != n->set->overlay || bpf_skb_load_bytes(n->skb, 0, &in, sizeof in) < 0 ||
+        in.type != PROBE_REQUEST)
+        return TC_ACT_OK;
+    if (n->skb->pkt_type != PACKET_HOST) return TC_ACT_SHOT;
+    __builtin_memcpy(out.ethernet.h_dest, in.ethernet.h_source, ETH_ALEN);
+    __builtin_memcpy(out.ethernet.h_source, in.ethernet.h_dest, ETH_ALEN);
+    out.ethernet.h_proto = in.ethernet.h_proto;
+    out.type = PROBE_RESPONSE;
+    if (bpf_skb_store_bytes(n->skb, 0, &out, sizeof out, 0) < 0) return TC_ACT_SHOT;
+    return bpf_redirect(n->skb->ifindex, 0);
+}
+
 SEC("tc")
 int fastpath(struct __sk_buff *skb) {
     struct packet p;
     __u32 first = 0;
     struct now n = {skb, bpf_map_lookup_elem(&settings, &first),
                     FASTPATH_TICKS(bpf_ktime_get_coarse_ns())};
+    if (n.set && skb->protocol == bpf_htons(PROBE_ETHERTYPE)) return reflect_probe(&n);
     if (!n.set || !parse(skb, &p)) return TC_ACT_OK;
     struct fastpath_flow *known = bpf_map_lookup_elem(&orlop_flows_1, &p.tuple), flow = {0};
     if (known && known->from != skb->ifindex && !has_moved(&n, &p, known)) return TC_ACT_OK;

@@ -31,6 +31,7 @@
 #include "proto/base/str.h"
 #include "proto/model/value.h"
 #include "rules.h"
+#include "rules_encryption.h"
 #include "state_int.h"
 #include "watch.h"
 
@@ -246,6 +247,7 @@ static int load_admit(struct net *n, struct err *err) {
 static int replace_tables(struct net *n, struct net__state *s, struct err *err) {
     buf_reset(&n->text);
     net__rules_whole(&n->text, &n->cfg, s);
+    net__rules_encryption(&n->text, NULL, s);
     egress_filter_write_all(&n->egress, &n->text);
     return commit(n, NFT_REPLACE, err);
 }
@@ -279,6 +281,7 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
     if (n->whole || other_chains) return load_whole(n, wanted, err);
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
+    net__rules_encryption(&n->text, n->loaded, wanted);
     egress_filter_write_pending(&n->egress, &n->text);
     struct err said = {0};
     int r = commit(n, NFT_UPDATE, &said);
@@ -460,6 +463,13 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     return r;
 }
 
+void net_reconnect_peer(struct net *n, uint32_t number, bool alternate) {
+    const struct net__peer *p = net__state_peer(n->loaded, number);
+    if (p && (wireguard_reconnect(&n->wireguard, p, alternate) < 0 ||
+              overlay_restore_peer(&n->devices.rt, n->loaded, p) < 0))
+        n->dirty.overlay = true;
+}
+
 struct egress_filter *net_egress_filter(struct net *n) {
     return &n->egress;
 }
@@ -596,6 +606,8 @@ int net_fds(const struct net *n, int fds[static NET_FDS_MAX]) {
 
 void net_dispatch(struct net *n) {
     watch_drain(&n->watch, &n->dirty);
+    if (n->dirty.host_links && overlay_mtu_is_stale(n->loaded)) n->dirty.overlay = true;
+    n->dirty.host_links = false;
     if (!n->loaded->own.number) n->dirty.overlay = false;
     repair(n);
     trim(n);
@@ -627,7 +639,7 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {
     if (n->rest_mono_ms && (due < 0 || n->rest_mono_ms < due)) due = n->rest_mono_ms;
     if (sweep >= 0 && n->dirty.n_new_links && (due < 0 || n->links_after_mono_ms < due))
         due = n->links_after_mono_ms;
-    if (n->dirty.links || n->dirty.others || n->dirty.routes) return 0;
+    if (n->dirty.links || n->dirty.others || n->dirty.routes || n->dirty.host_links) return 0;
     if (due < 0) return -1;
     return due <= now_mono_ms ? 0 : (int) (due - now_mono_ms);
 }

@@ -12,6 +12,7 @@
 #include "agent.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/base/host.h"
+#include "proto/model/node_path.h"
 #include "proto/model/pools.h"
 
 struct net;
@@ -85,6 +86,7 @@ struct net_view {
     const struct net_local *local;
     size_t n_local;
     struct net_own own;
+    struct node_nat nat;           /* of this node */
     Orlop__ViewPeer *const *peers; /* excludes nodes that are down */
     size_t n_peers;
     const struct net_egress *egress; /* other addresses are unrestricted */
@@ -133,6 +135,10 @@ bool net_has_task(const struct net *n, uint32_t address);
  * peers that have one, too, are encrypted. -EOPNOTSUPP: the kernel has no WireGuard. */
 enum { NET_KEY_BYTES = 32 };
 must_use int net_public_key(struct net *n, uint8_t ret[static NET_KEY_BYTES], struct err *err);
+
+/* Programs the link to node NUMBER again, after probes have failed. A link across NAT also starts a new handshake:
+ * with the peer's preferred endpoint, or with its ALTERNATE one. */
+void net_reconnect_peer(struct net *n, uint32_t number, bool alternate);
 
 /* Descriptors to poll for reading and what to do then (repairs; step two of a change). */
 enum { NET_FDS_MAX = 4 };

@@ -93,7 +93,7 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
         if (r == 0) note(log, "device " OVERLAY_DEVICE);
     }
     if (r == 0) r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, false);
-    if (r == 0 && host_is_v6(&own->address))
+    if (r == 0 && net__hop(own->number, &own->address) == NET__HOPS + own->number)
         r = overlay__add_address(rt, OVERLAY_DEVICE, net__hop(own->number, &own->address));
     if (r == -EOPNOTSUPP)
         return err_say(err, r,
@@ -128,7 +128,6 @@ static struct overlay__rule rule_of(const struct net__peer *p) {
 
 struct change {
     struct netlink *rt;
-    struct wireguard *wireguard;
     uint32_t link, source;
     uint32_t sealed_link, sealed_mtu; /* by WireGuard */
     size_t n_made;
@@ -149,11 +148,9 @@ static struct overlay__route route_of(const struct change *c, const struct net__
 }
 
 /* The devices are there. */
-static struct change begin(struct netlink *rt, struct wireguard *wireguard,
-                           const struct net__state *want) {
+static struct change begin(struct netlink *rt, const struct net__state *want) {
     int mtu = mtu_of(OVERLAY_DEVICE);
     return (struct change){.rt = rt,
-                           .wireguard = wireguard,
                            .link = ifname_index(OVERLAY_DEVICE),
                            .source = net__hop(want->own.number, &want->own.address),
                            .sealed_link = ifname_index(WIREGUARD_DEVICE),
@@ -177,9 +174,8 @@ static uint32_t sealed_link(const struct change *c, const struct net__peer *p) {
 static int put_peer(struct change *c, const struct net__peer *p) {
     struct overlay__rule rule = rule_of(p);
     struct overlay__route back = back_to(c, p);
-    bool sealed = net__is_encrypted(p);
-    int r = sealed ? wireguard_peer(c->wireguard, true, p) : 0;
-    if (r == 0) r = overlay__forwarding_entry(c->rt, true, c->link, sealed ? c->sealed_link : 0, p);
+    if (net__is_encrypted(p) && !c->sealed_link) return -ENODEV; /* 0 would mean cleartext */
+    int r = overlay__forwarding_entry(c->rt, true, c->link, sealed_link(c, p), p);
     if (r == 0) r = overlay__neighbour(c->rt, true, c->link, p);
     if (r == 0) r = made(c, overlay__route(c->rt, true, c->link, c->source, &back));
     if (r == 0) r = made(c, overlay__rule(c->rt, true, &rule));
@@ -193,7 +189,6 @@ static int drop_peer(struct change *c, const struct net__peer *p) {
     if (r == 0) r = gone(overlay__route(c->rt, false, c->link, 0, &back));
     if (r == 0) r = gone(overlay__neighbour(c->rt, false, c->link, p));
     if (r == 0) r = gone(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
-    if (r == 0 && net__is_encrypted(p)) r = wireguard_peer(c->wireguard, false, p);
     return r;
 }
 
@@ -236,8 +231,8 @@ static bool has_remote(const struct net__state *s, const struct net__remote *p) 
 int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct net__state *old,
                    const struct net__state *want, struct err *err) {
     if (!old->own.number && !want->own.number) return 0;
-    struct change c = begin(rt, wireguard, want);
-    int r = 0;
+    struct change c = begin(rt, want);
+    int r = wireguard_change(wireguard, old, want);
     for (size_t i = 0; i < old->n_remotes; i++)
         if (!has_remote(want, &old->remotes[i])) keep_first(&r, drop_remote(&c, &old->remotes[i]));
     for (size_t i = 0; i < old->n_peers; i++)
@@ -249,10 +244,17 @@ int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct
     return r < 0 ? err_set(err, r, "cannot update the IP routes to other nodes") : 0;
 }
 
+int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
+                         const struct net__peer *p) {
+    struct change c = begin(rt, s);
+    return put_peer(&c, p);
+}
+
 /* --- from whatever is there --- */
 
 struct strays {
     const struct net__state *want;
+    uint32_t sealed_mtu;
     struct overlay__route routes[STRAYS_MAX];
     struct overlay__rule rules[STRAYS_MAX];
     size_t n_routes, n_rules;
@@ -277,6 +279,7 @@ static int find_route(const struct nlmsghdr *h, void *arg) {
         const struct net__peer *p = peer_numbered(s->want, r.table - OVERLAY_TABLE);
         wanted = p && p->hop == r.via && net__is_encrypted(p) == (r.mtu != 0);
     }
+    if (r.mtu && r.mtu != s->sealed_mtu) wanted = false;
     if (!wanted && s->n_routes < STRAYS_MAX) s->routes[s->n_routes++] = r;
     return 0;
 }
@@ -297,6 +300,7 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
     if (!s) return -ENOMEM;
     uint32_t link = ifname_index(OVERLAY_DEVICE);
     int r;
+    s->sealed_mtu = link ? begin(rt, want).sealed_mtu : 0;
     do {
         s->want = want;
         s->n_routes = s->n_rules = 0;
@@ -329,16 +333,21 @@ static int put_all(struct change *c, const struct net__state *want) {
     return r;
 }
 
+bool overlay_mtu_is_stale(const struct net__state *s) {
+    int mtu = s->own.number ? underlay_mtu(&s->host, NULL) : -1;
+    return mtu > 0 && mtu_of(OVERLAY_DEVICE) != mtu - (int) headers(&s->own);
+}
+
 int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct net__state *want,
                    struct buf *log, struct err *err) {
     if (!want->own.number) return overlay_remove(rt, err);
-    int mtu = underlay_mtu(&want->own.address, err);
+    int mtu = underlay_mtu(&want->host, err);
     if (mtu < 0) return mtu;
     int r = ensure_device(rt, &want->own, mtu, log, err);
     if (r == 0 && wireguard->family)
         r = wireguard_ensure(wireguard, rt, (uint32_t) mtu - WIREGUARD_HEADERS, want, err);
     if (r < 0) return r;
-    struct change c = begin(rt, wireguard, want);
+    struct change c = begin(rt, want);
     r = remove_strays(rt, want);
     if (r == 0) r = put_all(&c, want);
     if (r < 0) return err_set(err, r, "cannot add the IP routes to other nodes");

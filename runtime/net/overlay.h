@@ -20,6 +20,11 @@ must_use int overlay_ensure(struct netlink *rt, struct wireguard *wireguard,
 must_use int overlay_change(struct netlink *rt, struct wireguard *wireguard,
                             const struct net__state *old, const struct net__state *want,
                             struct err *err);
+/* Adds the entries of P, a peer in the loaded state S, again. */
+must_use int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
+                                  const struct net__peer *p);
+/* True if the MTU of the host's interface has changed, so that overlay_ensure is needed. */
+bool overlay_mtu_is_stale(const struct net__state *s);
 must_use int overlay_remove(struct netlink *rt, struct err *err);
 
 #endif

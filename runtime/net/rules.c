@@ -260,8 +260,8 @@ static void peer_element(struct writer *w, const char *verb, const void *item) {
                 : net__is_encrypted(p) ? " : goto sealed"
                                        : " : goto plain");
     element(w, verb, in_table, "home", "%s . %s", hop, hop);
-    if (host_is_v6(&p->address) && p->address.v4) {
-        str_from_ipv4(p->address.v4, ip);
+    if (p->host_v4 && p->host_v4 != p->hop) {
+        str_from_ipv4(p->host_v4, ip);
         element(w, verb, in_table, "home", "%s . %s", ip, hop);
     }
     if (verb == del) {

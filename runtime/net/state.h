@@ -19,7 +19,7 @@ enum {
     NET__NETWORKS_MAX = 4096,
     NET__LOCAL_MAX = 32768,
     NET__UPLINKS_MAX = 256,
-    NET__PEERS_MAX = 4096,
+    NET__PEERS_MAX = NODE_PATH_NODES_MAX,
     NET__NUMBER_MAX = 0xffffff,
     NET__REMOTES_MAX = 262144,
     NET__BLOCK = 28, /* prefix length of a node's address block */
@@ -87,6 +87,10 @@ struct net__peer { /* another node */
     uint32_t hop;                    /* its address in routes: see net__hop */
     uint32_t key[NET_KEY_BYTES / 4]; /* for WireGuard; zeros: it or we have none */
     struct host_ip address;          /* its VXLAN endpoint */
+    uint32_t host_v4; /* its own address; differs from address.v4 if that is a tunnel address */
+    uint32_t public_v4, public_port; /* zeros: it is not behind NAT */
+    uint32_t prefers_public;
+    uint32_t across_nat; /* this node or the peer is behind NAT */
 };
 struct
     net__machine { /* another node's address, even if it is down; tenants reach only its published ports */
@@ -129,6 +133,7 @@ struct net__state {
     struct net__uplink uplinks[NET__UPLINKS_MAX];
     size_t n_uplinks;
     struct net_own own;
+    struct host_ip host;     /* differs from own.address if that is a tunnel address */
     struct net__peer *peers; /* by number */
     size_t n_peers;
     struct net__machine *machines; /* by address */
@@ -192,6 +197,7 @@ void net__part_fini(struct net__part *part);
 /* Drops the remote blocks of rejected networks. Call after `refused` changes. */
 void net__state_drop_refused(struct net__state *s);
 
+const struct net__peer *net__state_peer(const struct net__state *s, uint32_t number);
 const struct net__network *net__state_network(const struct net__state *s, uint32_t id);
 const char *net__state_left(const struct net__state *s,
                             uint64_t service);        /* the reason, or NULL if accepted */

@@ -13,16 +13,15 @@
 
 /* --- who they are --- */
 
-static struct host_ip address_of(const Orlop__ViewPeer *p) {
-    struct host_ip ip = {.v4 = p->address};
-    if (p->address6.len == sizeof ip.v6) memcpy(ip.v6, p->address6.data, sizeof ip.v6);
-    return ip;
+/* Nodes at different sites can have the same private address. Inside WireGuard, each of them uses this instead. */
+static struct host_ip tunnel_address(uint32_t number) {
+    return (struct host_ip){.v4 = NET__HOPS + number};
 }
 
 /* NULL: nothing. One VXLAN device sends by IPv4 or by IPv6. */
-static const char *what_is_wrong(const struct host_ip *own, const struct host_ip *ip) {
+static const char *what_is_wrong(const struct host_ip *own, const struct host_ip *ip, bool shared) {
     bool v6 = host_is_v6(ip);
-    if (memcmp(own, ip, sizeof *own) == 0) return "this node's";
+    if (!shared && memcmp(own, ip, sizeof *own) == 0) return "this node's";
     if (v6 ? ip->v6[0] == 0xff : !ip->v4 || ip->v4 >> 24 == 127 || ip->v4 >> 28 >= 14)
         return "invalid";
     if (v6 == host_is_v6(own)) return NULL;
@@ -31,10 +30,13 @@ static const char *what_is_wrong(const struct host_ip *own, const struct host_ip
 }
 
 /* One whose address is unknown or useless is left out, and told: the others are none the worse. */
-static bool is_usable(struct net__state *s, const Orlop__ViewPeer *p) {
+static bool is_usable(struct net__state *s, const struct path_end *own, const Orlop__ViewPeer *p) {
     char text[HOST_IP_MAX];
-    struct host_ip ip = address_of(p);
-    const char *wrong = what_is_wrong(&s->own.address, &ip);
+    const struct path_end peer = path_end_of_peer(p);
+    const struct host_ip ip = peer.address;
+    const char *wrong = what_is_wrong(&own->address, &ip, peer.nat.shares_address);
+    if ((own->nat.shares_address || peer.nat.shares_address) && !(own->wireguard && peer.wireguard))
+        wrong = "usable only with WireGuard, because two nodes have the same private address";
     if (!wrong && p->number && p->number <= NET__NUMBER_MAX && p->number != s->own.number)
         return true;
     snprintf(s->unreachable, sizeof s->unreachable,
@@ -46,6 +48,25 @@ static bool is_usable(struct net__state *s, const Orlop__ViewPeer *p) {
 static int by_number(const void *a, const void *b) {
     const struct net__peer *x = a, *y = b;
     return (x->number > y->number) - (x->number < y->number);
+}
+
+const struct net__peer *net__state_peer(const struct net__state *s, uint32_t number) {
+    const struct net__peer key = {.number = number};
+    return s->n_peers ? bsearch(&key, s->peers, s->n_peers, sizeof key, by_number) : NULL;
+}
+
+static struct net__peer peer_of(const struct path_end *own, const Orlop__ViewPeer *p) {
+    const struct path_end end = path_end_of_peer(p);
+    struct net__peer peer = {.number = p->number, .address = end.address, .host_v4 = p->address};
+    if (end.nat.shares_address) peer.address = tunnel_address(p->number);
+    peer.hop = net__hop(peer.number, &peer.address);
+    if (!own->wireguard || p->wireguard_key.len != NET_KEY_BYTES) return peer;
+    memcpy(peer.key, p->wireguard_key.data, NET_KEY_BYTES);
+    peer.public_v4 = end.nat.address;
+    peer.public_port = end.nat.port;
+    peer.prefers_public = node_path_prefers_public(own, &end);
+    peer.across_nat = own->nat.address || end.nat.address;
+    return peer;
 }
 
 /* --- what they are reached by --- */
@@ -131,23 +152,20 @@ static void drop_same_address(struct net__state *s, const struct peers *peers) {
 
 static int add_peers(struct net__state *s, const struct net_config *cfg,
                      const struct net_view *view, struct peers *ret, struct err *err) {
+    const struct path_end own = {"", view->own.address, view->nat, cfg->wireguard != NULL};
     s->peers = mem_array(view->n_peers + 1, sizeof *s->peers);
     ret->v = mem_array(view->n_peers + 1, sizeof *ret->v);
     if (!s->peers || !ret->v) return err_set(err, -ENOMEM, "peers");
     for (size_t i = 0; i < view->n_peers; i++) {
         const Orlop__ViewPeer *p = view->peers[i];
-        if (p->down || !is_usable(s, p)) continue;
+        if (p->down || !is_usable(s, &own, p)) continue;
         if (s->n_peers == NET__PEERS_MAX) {
             snprintf(s->unreachable, sizeof s->unreachable,
                      "containers on %.60s are unreachable: there are more than %d other nodes",
                      p->node, NET__PEERS_MAX);
             break;
         }
-        struct net__peer *new = &s->peers[s->n_peers++];
-        *new = (struct net__peer){.number = p->number, .address = address_of(p)};
-        new->hop = net__hop(new->number, &new->address);
-        if (cfg->wireguard && p->wireguard_key.len == NET_KEY_BYTES)
-            memcpy(new->key, p->wireguard_key.data, NET_KEY_BYTES);
+        s->peers[s->n_peers++] = peer_of(&own, p);
         ret->v[ret->n++] = p;
     }
     if (s->n_peers > 1) qsort(s->peers, s->n_peers, sizeof *s->peers, by_number);
@@ -174,9 +192,7 @@ static const struct net__peer *peer_named(const struct net__state *s, const stru
     Orlop__ViewPeer key = {.node = node};
     const Orlop__ViewPeer *probe = &key, *const * found;
     found = peers->n ? bsearch(&probe, peers->v, peers->n, sizeof *peers->v, by_name) : NULL;
-    if (!found) return NULL;
-    struct net__peer number = {.number = (*found)->number};
-    return bsearch(&number, s->peers, s->n_peers, sizeof number, by_number);
+    return found ? net__state_peer(s, (*found)->number) : NULL;
 }
 
 enum { WIDEST_PART = 16 };
@@ -303,6 +319,8 @@ int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
         return 0;
     }
     s->own = view->own;
+    s->host = view->own.address;
+    if (view->nat.shares_address) s->own.address = tunnel_address(s->own.number);
     int r = add_peers(s, cfg, view, &peers, err);
     if (r == 0) r = add_remotes(s, view, &peers, err);
     if (r == 0 && add_machines(s, cfg, view) < 0) r = err_set(err, -ENOMEM, "machines");

@@ -39,8 +39,9 @@ static struct mnl_socket *subscribe(int bus, const int *groups, size_t n, int *r
 
 int watch_open(struct watch *w, struct err *err) {
     static const int nft_groups[] = {NFNLGRP_NFTABLES};
-    static const int rt_groups[] = {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV4_ROUTE,
-                                    RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_NETCONF};
+    static const int rt_groups[] = {RTNLGRP_LINK,      RTNLGRP_IPV4_IFADDR,  RTNLGRP_IPV4_ROUTE,
+                                    RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_ROUTE,
+                                    RTNLGRP_IPV6_RULE};
     *w = (struct watch){0};
     int r = 0;
     w->nft = subscribe(NETLINK_NETFILTER, nft_groups, array_len(nft_groups), &r);
@@ -173,6 +174,7 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
     if (ifname_is_gateway(l.name) || reinject_is_device(l.name) ||
         (ours && str_eq(l.kind, "bridge")))
         ev->devices = true;
+    if (!str_starts(l.name, "ol") && h->nlmsg_type == RTM_NEWLINK) ev->host_links = true;
     if (!ours || !ifname_is_task_link(l.name)) return;
     if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
     if (h->nlmsg_type == RTM_DELLINK || fastpath_kind(&l))
@@ -182,8 +184,8 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
 static void about_route(const struct nlmsghdr *h, uint32_t own_port, struct watch_events *ev) {
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct rtmsg)) return;
     const struct rtmsg *rt = mnl_nlmsg_get_payload(h);
-    if (rt->rtm_family != AF_INET) return;
     if (rt->rtm_protocol == OVERLAY_PROTOCOL && h->nlmsg_pid != own_port) ev->overlay = true;
+    if (rt->rtm_family != AF_INET) return;
     if (rt->rtm_table != RT_TABLE_MAIN || rt->rtm_protocol == OVERLAY_PROTOCOL) return;
     if (rt->rtm_protocol == IPROUTE_PROTOCOL || rt->rtm_dst_len == 32) ev->devices = true;
 }

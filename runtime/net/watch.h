@@ -25,13 +25,14 @@ struct watch {
 enum { WATCH_LINKS = 64 };
 
 struct watch_events {
-    bool tables;  /* another program changed the table `orlop` */
-    bool others;  /* the rules of another program are different */
-    bool links;   /* a task's link has gone */
-    bool devices; /* a link, address, route or switch that matters to us changed */
-    bool routes;  /* a host IP route into Orlop's subnets changed */
-    bool overlay; /* the overlay changed */
-    char who[64]; /* "nft (pid 4711)"; "" = not known */
+    bool tables;     /* another program changed the table `orlop` */
+    bool others;     /* the rules of another program are different */
+    bool links;      /* a task's link has gone */
+    bool devices;    /* a link, address, route or switch that matters to us changed */
+    bool routes;     /* a host IP route into Orlop's subnets changed */
+    bool overlay;    /* the overlay changed */
+    bool host_links; /* an interface of the host changed, perhaps its MTU */
+    char who[64];    /* "nft (pid 4711)"; "" = not known */
     struct {
         uint32_t index;
         enum fastpath_link kind; /* 0 = gone */

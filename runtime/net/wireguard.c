@@ -22,7 +22,10 @@
 #include "proto/model/defaults.h"
 
 _Static_assert(NET_KEY_BYTES == WG_KEY_LEN, "the kernel's keys");
-enum { STRAYS_MAX = 64 };
+enum {
+    STRAYS_MAX = 64,
+    KEEPALIVE_S = 20, /* many routers forget an idle UDP flow after 30 s */
+};
 
 /* --- generic netlink --- */
 
@@ -122,12 +125,16 @@ struct look {
     const struct net__state *want; /* NULL: peers are of no interest */
     uint8_t strays[STRAYS_MAX][NET_KEY_BYTES];
     size_t n;
+    bool present[NET__PEERS_MAX]; /* by index in want->peers */
 };
 
 static void on_peer(void *arg, const uint8_t *key) {
     struct look *l = arg;
-    for (size_t i = 0; l->want && i < l->want->n_peers; i++)
-        if (memcmp(l->want->peers[i].key, key, NET_KEY_BYTES) == 0) return;
+    for (size_t i = 0; l->want && i < l->want->n_peers; i++) {
+        if (memcmp(l->want->peers[i].key, key, NET_KEY_BYTES) != 0) continue;
+        l->present[i] = true;
+        return;
+    }
     if (l->want && l->n < STRAYS_MAX) memcpy(l->strays[l->n++], key, NET_KEY_BYTES);
 }
 
@@ -167,10 +174,15 @@ static int look(struct wireguard *w, struct look *l) {
 
 /* --- peers --- */
 
-static void put_endpoint(struct nlmsghdr *h, const struct host_ip *ip) {
+enum endpoint { ENDPOINT_KEEP, ENDPOINT_PREFERRED, ENDPOINT_ALTERNATE };
+
+static void put_endpoint(struct nlmsghdr *h, const struct net__peer *p, enum endpoint which) {
+    const struct host_ip *ip = &p->address;
+    bool public = p->public_v4 && (which == ENDPOINT_PREFERRED) == (p->prefers_public != 0);
+    uint32_t port = public ? p->public_port : DEFAULT_WIREGUARD_PORT;
     struct sockaddr_in v4 = {.sin_family = AF_INET,
-                             .sin_port = htons(DEFAULT_WIREGUARD_PORT),
-                             .sin_addr.s_addr = htonl(ip->v4)};
+                             .sin_port = htons((uint16_t) port),
+                             .sin_addr.s_addr = htonl(public ? p->public_v4 : p->host_v4)};
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(DEFAULT_WIREGUARD_PORT)};
     memcpy(&v6.sin6_addr, ip->v6, sizeof ip->v6);
     if (host_is_v6(ip))
@@ -193,29 +205,62 @@ static void put_allowed(struct nlmsghdr *h, const struct host_ip *ip) {
     mnl_attr_nest_end(h, ips);
 }
 
-/* ADDRESS NULL: it keeps what it has. */
-static int change_peer(struct wireguard *w, const uint8_t *key, uint32_t flags,
-                       const struct host_ip *address) {
+/* P NULL: removes the peer. */
+static int change_peer(struct wireguard *w, const void *key, const struct net__peer *p,
+                       enum endpoint which) {
     _Alignas(struct nlmsghdr) char buf[512];
     struct nlmsghdr *h = begin(buf, w->family, WG_CMD_SET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     struct nlattr *peers = mnl_attr_nest_start(h, WGDEVICE_A_PEERS);
     struct nlattr *peer = mnl_attr_nest_start(h, 0);
     mnl_attr_put(h, WGPEER_A_PUBLIC_KEY, NET_KEY_BYTES, key);
-    mnl_attr_put_u32(h, WGPEER_A_FLAGS, flags);
-    if (address) {
-        put_endpoint(h, address);
-        put_allowed(h, address);
+    mnl_attr_put_u32(h, WGPEER_A_FLAGS, p ? WGPEER_F_REPLACE_ALLOWEDIPS : WGPEER_F_REMOVE_ME);
+    if (p) {
+        if (which != ENDPOINT_KEEP) put_endpoint(h, p, which);
+        mnl_attr_put_u16(h, WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL,
+                         p->across_nat ? KEEPALIVE_S : 0);
+        put_allowed(h, &p->address);
     }
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, peers);
     return netlink_talk(&w->genl, h);
 }
 
-int wireguard_peer(struct wireguard *w, bool add, const struct net__peer *p) {
-    const uint8_t *key = (const uint8_t *) p->key;
-    return add ? change_peer(w, key, WGPEER_F_REPLACE_ALLOWEDIPS, &p->address)
-               : change_peer(w, key, WGPEER_F_REMOVE_ME, NULL);
+static int put_peer(struct wireguard *w, const struct net__peer *p, enum endpoint which) {
+    return net__is_encrypted(p) ? change_peer(w, p->key, p, which) : 0;
+}
+
+static int remove_peer(struct wireguard *w, const void *key) {
+    return change_peer(w, key, NULL, ENDPOINT_KEEP);
+}
+
+/* Returns P's entry in S, unless its key or its own address differs. */
+static const struct net__peer *same_peer(const struct net__state *s, const struct net__peer *p) {
+    const struct net__peer *q = net__state_peer(s, p->number);
+    bool same = q && memcmp(q->key, p->key, sizeof p->key) == 0 && q->host_v4 == p->host_v4 &&
+                memcmp(q->address.v6, p->address.v6, sizeof p->address.v6) == 0;
+    return same ? q : NULL;
+}
+
+int wireguard_change(struct wireguard *w, const struct net__state *old,
+                     const struct net__state *want) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < old->n_peers; i++) {
+        const struct net__peer *p = &old->peers[i];
+        if (net__is_encrypted(p) && !same_peer(want, p)) r = remove_peer(w, p->key);
+    }
+    for (size_t i = 0; r == 0 && i < want->n_peers; i++) {
+        const struct net__peer *p = &want->peers[i], *before = same_peer(old, p);
+        if (!before || memcmp(before, p, sizeof *p) != 0)
+            r = put_peer(w, p, before ? ENDPOINT_KEEP : ENDPOINT_PREFERRED);
+    }
+    return r;
+}
+
+/* A new peer starts a handshake at once. An existing one would use its dead session for another 15 s. */
+int wireguard_reconnect(struct wireguard *w, const struct net__peer *p, bool alternate) {
+    int r = p->across_nat ? remove_peer(w, p->key) : 0;
+    return r < 0 ? r : put_peer(w, p, alternate ? ENDPOINT_ALTERNATE : ENDPOINT_PREFERRED);
 }
 
 /* --- the way in for IPv6 --- */
@@ -271,9 +316,10 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
     if (r == 0 && v6) r = lead_in(rt);
     do {
         if (r == 0) r = look(w, l);
-        for (size_t i = 0; r == 0 && i < l->n; i++)
-            r = change_peer(w, l->strays[i], WGPEER_F_REMOVE_ME, NULL);
+        for (size_t i = 0; r == 0 && i < l->n; i++) r = remove_peer(w, l->strays[i]);
     } while (r == 0 && l->n == STRAYS_MAX);
+    for (size_t i = 0; r == 0 && i < want->n_peers; i++)
+        r = put_peer(w, &want->peers[i], l->present[i] ? ENDPOINT_KEEP : ENDPOINT_PREFERRED);
     return r < 0 ? err_set(err, r, "cannot make the device " WIREGUARD_DEVICE) : 0;
 }
 

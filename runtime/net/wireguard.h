@@ -22,11 +22,16 @@ void wireguard_fini(struct wireguard *w); /* leaves the device as it is */
 /* Loads or generates the key. -EOPNOTSUPP without kernel support. */
 must_use int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err);
 
-/* Creates the device if needed, and removes unknown peers. */
+/* Creates the device and the missing peers, and removes unknown peers. Existing peers keep their endpoints,
+ * which the kernel may have learned from their packets. */
 must_use int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
                               const struct net__state *want, struct err *err);
 must_use int wireguard_remove(struct netlink *rt);
-must_use int wireguard_peer(struct wireguard *w, bool add, const struct net__peer *p);
+/* Applies only the difference from the loaded state OLD. */
+must_use int wireguard_change(struct wireguard *w, const struct net__state *old,
+                              const struct net__state *want);
+/* See net_reconnect_peer. */
+must_use int wireguard_reconnect(struct wireguard *w, const struct net__peer *p, bool alternate);
 
 /* The bits that a private key has to have. */
 void wireguard__clamp(uint8_t key[static NET_KEY_BYTES]);

@@ -11,6 +11,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/session/path_faults.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/only_copy.h"
@@ -187,6 +188,34 @@ static int add_only_copies(const struct node *n, struct arena *a, Orlop__NodeInf
     return r;
 }
 
+static int add_links(const struct sched *s, const struct node *n, struct arena *a,
+                     Orlop__NodeInfo *m) {
+    const struct path_end from = path_end_of_inventory(n->name, n->inventory);
+    Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
+    size_t n_faults = path_faults_of(s->agents, n, faults), most = map_len(&s->state.nodes);
+    Orlop__NodeLink *links = arena_alloc(a, most * sizeof *links);
+    char text[NODE_PATH_TEXT_MAX];
+    void *value;
+    m->links = arena_alloc(a, most * sizeof *m->links);
+    if (!links || !m->links) return -ENOMEM;
+    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
+        const struct node *peer = value;
+        if (peer == n) continue;
+        const struct path_end to = path_end_of_inventory(peer->name, peer->inventory);
+        Orlop__NodeLink *l = &links[m->n_links];
+        orlop__node_link__init(l);
+        l->node = peer->name;
+        l->encrypted = from.wireguard && to.wireguard;
+        l->endpoint = arena_strdup(a, node_path_endpoint(&from, &to, text));
+        for (size_t k = 0; k < n_faults; k++)
+            if (faults[k].number == peer->number)
+                l->fault = arena_strdup(a, node_path_describe(&from, &to, &faults[k], text));
+        if (!l->endpoint || !l->fault) return -ENOMEM;
+        m->links[m->n_links++] = l;
+    }
+    return 0;
+}
+
 void api__node_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__NodeInspectRequest *r = (const void *) req;
     const struct node *n = state_node(&s->state, r->node);
@@ -199,7 +228,8 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     struct arena a;
     store_get_view(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
-    if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0)
+    if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0 ||
+        add_links(s, n, &a, &info) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_respond_pb(stream, &info.base);

@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/members.h"
+#include "proto/model/node_files.h"
 
 /* --- the leader's part ----------------------------------------------------------------------- */
 
@@ -290,6 +291,7 @@ static void look_where_we_are(struct cluster *c, const struct member *other) {
     host_of(c->address, host, &port);
     host_of(other->address, there, NULL);
     if (host_is_local(host) || !host_source_ip(there, &here)) return;
+    if (node_endpoint_load(c->dir).address) return; /* behind NAT, the address is never local */
     snprintf(moved, sizeof moved, host_is_v6(&here) ? "[%s]%s" : "%s%s", host_from_ip(&here, text),
              port);
     log_info("cluster.moved", "from=\"%s\" to=\"%s\"", c->address, moved);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/mem.h"
+#include "proto/model/node_path.h"
 #include "scheduler/session/agents.h"
 
 static void on_call_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
@@ -95,15 +96,16 @@ int node_call_splice(struct sched *s, const char *node, uint32_t method,
     return 0;
 }
 
-bool node_call_address(const struct sched *s, const char *node, uint32_t port,
+bool node_call_address(const struct sched *s, const char *client, const char *node, uint32_t port,
                        char ret[static HOST_MAX]) {
-    const struct node *n = state_node(&s->state, node);
+    const struct node *n = state_node(&s->state, node), *from = state_node(&s->state, client);
     char text[HOST_IP_MAX];
     *ret = 0;
     if (!n || !port || port > UINT16_MAX) return false;
-    struct host_ip ip = {.v4 = n->inventory->address};
-    if (n->inventory->address6.len == sizeof ip.v6)
-        memcpy(ip.v6, n->inventory->address6.data, sizeof ip.v6);
+    const struct path_end to = path_end_of_inventory(node, n->inventory);
+    const struct path_end own = from ? path_end_of_inventory(client, from->inventory) : to;
+    struct host_ip ip = to.address;
+    if (node_path_prefers_public(&own, &to)) ip.v4 = to.nat.address;
     if (!host_is_known(&ip)) return false;
     snprintf(ret, HOST_MAX, host_is_v6(&ip) ? "[%s]:%u" : "%s:%u", host_from_ip(&ip, text),
              (unsigned) port);

@@ -50,8 +50,8 @@ must_use int node_call_splice(struct sched *s, const char *node, uint32_t method
                               const ProtobufCMessage *request, struct bus_stream *client,
                               struct bus_stream **ret);
 
-/* Formats the address at which other nodes reach PORT on NODE. False, and "": there is none. */
-bool node_call_address(const struct sched *s, const char *node, uint32_t port,
+/* Formats the address at which the node CLIENT reaches PORT on NODE. False, and "": there is none. */
+bool node_call_address(const struct sched *s, const char *client, const char *node, uint32_t port,
                        char ret[static HOST_MAX]);
 
 /* A fan-out is an array of WIDTH handles, which bounds its concurrency. node_calls_fill passes free

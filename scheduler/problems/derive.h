@@ -41,6 +41,8 @@ struct node_facts {
     struct disk_space disk;
     int64_t clock_skew_ms; /* its clock minus the leader's */
     int64_t cert_until_s;
+    const Orlop__PathFault *path_faults;
+    size_t n_path_faults;
 };
 
 struct scheduler_facts {

@@ -2,10 +2,13 @@
 /* Problems of schedulers and nodes. */
 #include "derive.h"
 
+#include "proto/model/node_path.h"
+
 enum {
     DAY_S = 86400,
     RECONNECT_MS = 5000,    /* a new leader has not reached its peers yet */
     SKEW_CONFIRM_MS = 3000, /* a heartbeat that was delayed looks like a slow clock */
+    PATH_CONFIRM_MS = 3000, /* a node that has just returned still reports its old faults */
 };
 
 void problems_derive_schedulers(const struct problem_sink *to,
@@ -55,6 +58,27 @@ static void check_certificate(const struct problem_sink *to, const struct node *
                        n->name, (long long) (left_s / DAY_S));
 }
 
+/* One problem for each node and kind, which names the first peer. */
+static void check_paths(const struct problem_sink *to, const struct node *n,
+                        const struct node_facts *facts, Orlop__PathFault__Kind fault,
+                        enum problem_kind kind) {
+    const Orlop__PathFault *first = NULL;
+    char text[NODE_PATH_TEXT_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < facts->n_path_faults; i++)
+        if (facts->path_faults[i].kind == fault && count++ == 0) first = &facts->path_faults[i];
+    const struct node *peer = first ? state_node_numbered(n->state, first->number) : NULL;
+    if (!peer) return;
+    const struct path_end a = path_end_of_inventory(n->name, n->inventory);
+    const struct path_end b = path_end_of_inventory(peer->name, peer->inventory);
+    struct finding f = {.kind = kind,
+                        .node = n->name,
+                        .delay_ms = PATH_CONFIRM_MS,
+                        .remedy = node_path_remedy(&a, &b, first)};
+    problem_report(to, f, "%s%s", node_path_describe(&a, &b, first, text),
+                   count > 1 ? "; `orlop node inspect` lists more such links" : "");
+}
+
 void problems_derive_node(const struct problem_sink *to, const struct node *n,
                           const struct node_facts *facts) {
     const struct disk_space *d = &facts->disk;
@@ -69,4 +93,7 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);
+    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__NO_RESPONSE, PROBLEM_PATH_BLOCKED);
+    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__ONE_WAY, PROBLEM_PATH_ONE_WAY);
+    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__MTU, PROBLEM_PATH_MTU);
 }

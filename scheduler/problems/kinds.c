@@ -5,6 +5,7 @@ static const char free_disk[] =
     "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
 static const char retake_snapshot[] = "fix the cause, and check with `orlop snapshot create APP`; "
                                       "the next scheduled snapshot clears this";
+static const char check_network[] = "check the network between the nodes";
 static const char check_replicas[] = "fix the cause, then run `orlop up`";
 
 const struct problem_def problem_defs[PROBLEM__KINDS] = {
@@ -26,6 +27,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_NODE_CERTIFICATE] =
         {"node.certificate_expiring", PROBLEM_WARNING,
          "check the clock, the free disk space and the agent's log on NODE"},
+    [PROBLEM_PATH_BLOCKED] = {"node.path_blocked", PROBLEM_CRITICAL, check_network},
+    [PROBLEM_PATH_ONE_WAY] = {"node.path_one_way", PROBLEM_CRITICAL, check_network},
+    [PROBLEM_PATH_MTU] = {"node.path_mtu", PROBLEM_CRITICAL, check_network},
     [PROBLEM_UNAVAILABLE] = {"service.unavailable", PROBLEM_CRITICAL, check_replicas},
     [PROBLEM_DEGRADED] = {"service.degraded", PROBLEM_WARNING, check_replicas},
     [PROBLEM_UNSCHEDULABLE] = {"service.unschedulable", PROBLEM_WARNING,

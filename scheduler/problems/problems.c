@@ -11,6 +11,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/session/path_faults.h"
 
 enum {
     TAKEOVER_MS = 15000, /* a new leader resolves nothing before the nodes have reported to it */
@@ -114,7 +115,9 @@ static void derive_nodes(struct sched *s, const struct problem_sink *to) {
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         const struct agents_info info = agents_info_of(s->agents, n->name);
-        struct node_facts facts = {0};
+        Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
+        struct node_facts facts = {.path_faults = faults,
+                                   .n_path_faults = path_faults_of(s->agents, n, faults)};
         if (n->up || info.connected) {
             facts.disk = info.disk;
             facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "nat.h"
 #include "proto/base/host.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
@@ -14,7 +15,8 @@ static bool has_v6(const Orlop__Inventory *inv) {
 }
 
 static bool same_v4(const Orlop__Inventory *a, const Orlop__Inventory *b) {
-    return a->address && a->address == b->address;
+    return a->address && a->address == b->address && !nat_shares_address(a) &&
+           !nat_shares_address(b);
 }
 
 static bool same_v6(const Orlop__Inventory *a, const Orlop__Inventory *b) {
@@ -96,6 +98,9 @@ void address_claim(struct session *s) {
     for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         struct session *o = session_of(s->agents, n);
+        if (o && nat_shares_address(inv) && n->inventory->address == inv->address &&
+            !nat_shares_address(o->hello->inventory))
+            session_fail(o, -EAGAIN, "a node at another site has the same private address");
         if (!o || o == s || !(same_v4(inv, n->inventory) || same_v6(inv, n->inventory))) continue;
         struct host_ip other = origin(o); /* a system call: not for each of thousands */
         if ((is_from_v4(inv, &from) && same_v4(inv, n->inventory) &&

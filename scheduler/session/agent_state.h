@@ -4,6 +4,7 @@
 #define ORLOP_SCHEDULER_SESSION_AGENT_STATE_H
 
 #include "proto/base/disk.h"
+#include "proto/model/node_path.h"
 #include "scheduler/core/sched.h"
 #include "view_shared.h"
 
@@ -50,6 +51,12 @@ struct agents_proxy {
     char fault[ERR_TEXT_MAX];
 };
 
+/* A PathFault from the last heartbeat. */
+struct agents_path_fault {
+    uint32_t number, bytes;
+    Orlop__PathFault__Kind kind;
+};
+
 /* Since when the acknowledgement of IDX is outstanding. Distinguishes a busy node from one that is so slow that it
  * blocks the others. */
 struct agents_lag {
@@ -74,6 +81,8 @@ struct agent {
     int64_t collect_due_ms; /* monotonic: no garbage collection before then */
     struct agents_firewall firewall;
     struct agents_taken taken;
+    struct agents_path_fault path_faults[NODE_PATH_FAULTS_MAX];
+    size_t n_path_faults;
     struct agents_proxy proxy;
     struct ratelimit shares[AGENTS_SHARE__COUNT]; /* its rate limits */
     struct map crowded; /* tenants reported at their connection limit since crowded_ms */

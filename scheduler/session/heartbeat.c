@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "denials.h"
+#include "path_faults.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -179,6 +180,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->disk = disk_space_from_pb(h->disk);
     note_firewall(&g->firewall, h->firewall);
     note_taken(&g->taken, h);
+    path_faults_note(g, h);
     note_dates(g, h);
     note_proxy(&g->proxy, h->proxy);
     tell_crowded(s, h);

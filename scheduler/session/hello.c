@@ -6,6 +6,7 @@
 
 #include "address.h"
 #include "claims.h"
+#include "nat.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -150,6 +151,11 @@ static int check_claims(struct session *s, struct err *why) {
     const char *node = s->hello->node;
     Orlop__Inventory *said = s->hello->inventory;
     bool plain = agents__is_worker(s->agents, &peer);
+    if (!state_node(st, node) && map_len(&st->nodes) >= NODE_PATH_NODES_MAX)
+        return err_say(why, -ENOSPC, "the cluster has reached its limit of %d nodes",
+                       NODE_PATH_NODES_MAX);
+    if (nat_complete(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
+        return err_say(why, -ENOMEM, "out of memory");
     address_check(s);
     claims_check(st, node, !plain, &s->hello_arena, said);
     if (!plain) return 0;

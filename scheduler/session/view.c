@@ -54,6 +54,7 @@ static void open_part(struct build *b) {
     if (b->w.number) {
         b->w.address = b->r->node->inventory->address;
         b->w.address6 = b->r->node->inventory->address6;
+        b->w.nat = b->r->node->inventory->nat;
     }
     if (b->w.full)
         b->w.store = (ProtobufCBinaryData){sizeof b->r->node->store,
@@ -488,6 +489,8 @@ static void add_peer(struct build *b, const struct node *n) {
         out->number = n->number;
         out->address = n->inventory->address;
         out->address6 = n->inventory->address6;
+        out->nat = n->inventory->nat;
+        out->answers_probes = n->inventory->answers_probes;
     }
     add_addresses(b, out, n->inventory);
     b->bytes += orlop__view_peer__get_packed_size(out);

@@ -133,7 +133,8 @@ static void taker_free(struct taker *t) {
 static void tell(struct taker *t, uint32_t port) {
     Orlop__ImageSource m = ORLOP__IMAGE_SOURCE__INIT;
     char address[HOST_MAX];
-    node_call_address(t->image->sched, t->from->node, port, address); /* "": use the relay */
+    node_call_address(t->image->sched, t->node, t->from->node, port,
+                      address); /* "": use the relay */
     m.node = t->from->node;
     m.address = address;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};

@@ -72,7 +72,7 @@ static void on_offered(void *ctx, struct node_call *call, const void *message) {
     fetch.kind = ORLOP__PACK_ORDER__KIND__FETCH;
     fetch.node = b->source;
     fetch.address = address;
-    int r = m && node_call_address(b->sched, call->node, m->port, address)
+    int r = m && node_call_address(b->sched, b->o.node, call->node, m->port, address)
                 ? order_node(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
                 : begin_relay(b, "it has no address");
     if (r < 0) advance_transfer(b);

@@ -73,7 +73,7 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
     return 0;
 }
 
-void aview_egress_denials(struct aview *v, Orlop__Heartbeat *h) {
+void aview_report(struct aview *v, Orlop__Heartbeat *h) {
     (void) v;
     (void) h;
 }

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/network/avoid.h"
+
+#include "agent/network/desired.h"
+#include "proto/model/value.h"
+
+static bool covers(const Orlop__ViewRoute *r, uint32_t address) {
+    return r->prefix_len <= 32 && value_subnets_overlap(r->address, r->prefix_len, address, 32);
+}
+
+/* FAILED are the routes of N to unreachable nodes. A fixed address can lie within another node's block. */
+static bool is_unreachable(const struct core *c, const Orlop__ViewNetwork *n,
+                           const Orlop__ViewRoute *const *failed, size_t n_failed,
+                           const Orlop__Endpoint *e) {
+    const Orlop__ViewRoute *best = NULL;
+    for (size_t i = 0; i < n_failed && !best; i++)
+        if (covers(failed[i], e->address)) best = failed[i];
+    if (!best || astore_task(c->store, e->task)) return false;
+    for (size_t i = 0; i < n->n_routes; i++)
+        if (n->routes[i]->prefix_len > best->prefix_len && covers(n->routes[i], e->address))
+            best = n->routes[i];
+    return map_get(&c->unreachable, best->node) != NULL;
+}
+
+static void *copy_of(struct arena *a, const void *from, size_t size) {
+    return memcpy(core_must(arena_alloc(a, size)), from, size);
+}
+
+static Orlop__ViewService *filter(const struct core *c, Orlop__ViewService *s, struct arena *a) {
+    const Orlop__ViewNetwork *n = desired_net_network(c->store, s->network);
+    if (!n || s->n_endpoints < 2) return s;
+    auto_free const Orlop__ViewRoute **failed =
+        core_must(mem_array(n->n_routes + 1, sizeof *failed));
+    size_t n_failed = 0, serving = 0, avoided = 0;
+    for (size_t i = 0; i < n->n_routes; i++)
+        if (map_get(&c->unreachable, n->routes[i]->node)) failed[n_failed++] = n->routes[i];
+    if (!n_failed) return s;
+    Orlop__ViewService *copy = copy_of(a, s, sizeof *s);
+    copy->endpoints = copy_of(a, s->endpoints, s->n_endpoints * sizeof *s->endpoints);
+    for (size_t i = 0; i < s->n_endpoints; i++) {
+        const Orlop__Endpoint *e = s->endpoints[i];
+        if (!e->serving) continue;
+        serving++;
+        if (!is_unreachable(c, n, failed, n_failed, e)) continue;
+        copy->endpoints[i] = copy_of(a, e, sizeof *e);
+        copy->endpoints[i]->serving = false;
+        avoided++;
+    }
+    return avoided && avoided < serving ? copy : s;
+}
+
+bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size_t n,
+                       struct arena *storage) {
+    bool any = false;
+    arena_init(storage, SIZE_MAX / 2); /* the copies are smaller than the view */
+    for (size_t i = 0; map_len(&c->unreachable) && i < n; i++) {
+        Orlop__ViewService *s = filter(c, services[i], storage);
+        any |= s != services[i];
+        services[i] = s;
+    }
+    return any;
+}

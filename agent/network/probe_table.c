@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/network/probe_table.h"
+
+#include <stdlib.h>
+
+#include "proto/base/str.h"
+
+enum {
+    RECONNECT_ROUNDS = 4,
+    RECONNECT_CONFIRMED_ROUNDS = 10, /* a path that has worked gets more time */
+};
+
+void probe_table_init(struct probe_table *t, const struct probe_ops *ops, void *ctx) {
+    *t = (struct probe_table){.ops = ops, .ctx = ctx};
+    list_init(&t->idle);
+    list_init(&t->pending);
+    list_init(&t->failed);
+}
+
+void probe_table_fini(struct probe_table *t) {
+    mem_free(t->peers);
+}
+
+static int by_number(const void *a, const void *b) {
+    const struct probe_peer *x = a, *y = b;
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+struct probe_peer *probe_table_find(const struct probe_table *t, uint32_t number) {
+    const struct probe_peer key = {.number = number};
+    return t->n ? bsearch(&key, t->peers, t->n, sizeof key, by_number) : NULL;
+}
+
+static struct probe_peer *peer_at(struct list *entry) {
+    return list_entry(entry, struct probe_peer, queue);
+}
+
+static void move_to(struct list *queue, struct probe_peer *p) {
+    list_del(&p->queue);
+    list_add_tail(queue, &p->queue);
+}
+
+static size_t count_up_to(const struct list *queue, size_t limit) {
+    size_t n = 0;
+    for (const struct list *it = queue->next; it != queue && n < limit; it = it->next) n++;
+    return n;
+}
+
+static void set_fault(struct probe_table *t, struct probe_peer *p, Orlop__PathFault__Kind fault) {
+    t->changed |= p->fault != fault;
+    p->fault = fault;
+}
+
+static void send_probe(struct probe_table *t, struct probe_peer *p) {
+    t->ops->send(t->ctx, p, p->missed_full || !p->confirmed);
+    p->missed_full++;
+    p->missed_any++;
+    p->prompted = false;
+    if (p->notice_rounds) p->notice_rounds--;
+}
+
+/* Probes up to N idle peers. */
+static void start_probes(struct probe_table *t, size_t n) {
+    size_t room = PROBE_PENDING_MAX - count_up_to(&t->pending, PROBE_PENDING_MAX);
+    for (size_t i = 0; i < n && i < room && !list_empty(&t->idle); i++) {
+        struct probe_peer *p = peer_at(t->idle.next);
+        move_to(&t->pending, p);
+        send_probe(t, p);
+    }
+}
+
+/* Replaces the entries of QUEUE by their successors in T's new array. */
+static void carry_over(struct probe_table *t, struct list *queue) {
+    list_each_safe (it, queue) {
+        const struct probe_peer *old = peer_at(it);
+        struct probe_peer *p = probe_table_find(t, old->number);
+        if (p && !p->queue.next && str_eq(p->name, old->name) && p->encrypted == old->encrypted) {
+            *p = *old;
+            list_add_tail(it, &p->queue);
+            t->n_confirmed += p->confirmed;
+        }
+        list_del(it);
+    }
+}
+
+void probe_table_set_peers(struct probe_table *t, uint32_t own_number, struct probe_peer *peers,
+                           size_t n) {
+    struct probe_peer *old = t->peers;
+    size_t added = 0;
+    if (n > 1) qsort(peers, n, sizeof *peers, by_number);
+    t->own_number = own_number;
+    t->peers = peers;
+    t->n = n;
+    t->n_confirmed = 0;
+    t->changed = true;
+    carry_over(t, &t->idle);
+    carry_over(t, &t->pending);
+    carry_over(t, &t->failed);
+    mem_free(old);
+    for (size_t i = 0; i < n; i++) { /* each node starts at another peer, to spread the load */
+        struct probe_peer *p = &peers[(own_number + i) % n];
+        if (p->queue.next) continue;
+        list_add_head(&t->idle, &p->queue);
+        added++;
+    }
+    start_probes(t, added);
+}
+
+/* The two ends use different periods, or their handshakes could collide every time. */
+static void reconnect_if_due(struct probe_table *t, struct probe_peer *p) {
+    uint32_t first = p->confirmed ? RECONNECT_CONFIRMED_ROUNDS : RECONNECT_ROUNDS;
+    uint32_t offset = t->own_number < p->number;
+    first += offset;
+    if (p->missed_any < first || (p->missed_any - first) % (RECONNECT_ROUNDS + offset)) return;
+    if (!p->confirmed || p->missed_any > first) p->alternate = !p->alternate;
+    t->ops->reconnect(t->ctx, p);
+}
+
+static void retry(struct probe_table *t, struct probe_peer *p) {
+    if (p->missed_full >= PROBE_LIMIT) {
+        set_fault(t, p,
+                  p->missed_any < PROBE_LIMIT ? ORLOP__PATH_FAULT__KIND__MTU
+                  : p->notice_rounds          ? ORLOP__PATH_FAULT__KIND__ONE_WAY
+                                              : ORLOP__PATH_FAULT__KIND__NO_RESPONSE);
+        move_to(&t->failed, p);
+    }
+    reconnect_if_due(t, p);
+    send_probe(t, p);
+}
+
+bool probe_table_round(struct probe_table *t) {
+    bool overdue = !list_empty(&t->pending) || !list_empty(&t->failed);
+    for (size_t n = count_up_to(&t->failed, PROBE_BATCH); n > 0; n--)
+        retry(t, peer_at(t->failed.next));
+    list_each_safe (it, &t->pending) retry(t, peer_at(it));
+    start_probes(t, PROBE_BATCH);
+    return overdue;
+}
+
+void probe_table_response(struct probe_table *t, struct probe_peer *p, bool full_size) {
+    bool was_silent = p->missed_any >= PROBE_LIMIT && p->fault != ORLOP__PATH_FAULT__KIND__MTU;
+    p->missed_any = p->notice_rounds = 0;
+    /* Full-size probes that were lost together with the small ones say nothing about the MTU. */
+    if (!p->missed_full || (!full_size && !was_silent)) return;
+    p->missed_full = 0;
+    set_fault(t, p, ORLOP__PATH_FAULT__KIND__NONE);
+    list_del(&p->queue);
+    if (full_size)
+        list_add_tail(&t->idle, &p->queue);
+    else
+        list_add_head(&t->idle, &p->queue);
+    if (p->confirmed || !full_size) return;
+    p->confirmed = t->changed = true;
+    t->n_confirmed++;
+}
+
+void probe_table_notice(struct probe_table *t, struct probe_peer *p) {
+    p->notice_rounds = PROBE_LIMIT / 2;
+    if (p->prompted) return;
+    p->prompted = true;
+    if (p->missed_full) { /* the path may have just come up */
+        t->ops->send(t->ctx, p, false);
+    } else { /* the peer suspects a fault, so check our side next */
+        list_del(&p->queue);
+        list_add_head(&t->idle, &p->queue);
+    }
+}

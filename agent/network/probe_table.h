@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Decides which nodes to probe, and which paths have failed. No I/O and no clock: time is counted in rounds, so a
+ * stall of this node does not look like packet loss. A round's work does not depend on the number of peers.
+ *
+ *   idle --its turn--> pending --PROBE_LIMIT rounds without a response--> failed
+ *     ^------------------+----------- full-size response -------------------+
+ */
+#ifndef ORLOP_AGENT_NETWORK_PROBE_TABLE_H
+#define ORLOP_AGENT_NETWORK_PROBE_TABLE_H
+
+#include "agent.pb-c.h"
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+
+enum {
+    PROBE_BATCH = 4, /* idle peers per round, and as many failed ones */
+    PROBE_PENDING_MAX = 16,
+    PROBE_LIMIT = 12, /* with 10 % loss each way, 2 in a billion probes fail this often in a row */
+};
+
+struct probe_peer {
+    uint32_t number;
+    char name[64];
+    bool encrypted;
+
+    struct list queue;
+    Orlop__PathFault__Kind fault;
+    bool confirmed;         /* a full-size probe has succeeded at some time */
+    bool alternate;         /* use the peer's second endpoint */
+    bool prompted;          /* a notice has caused an extra probe since its last round */
+    uint32_t missed_full;   /* rounds since a full-size response */
+    uint32_t missed_any;    /* rounds since any response */
+    uint32_t notice_rounds; /* for which its last notice still counts */
+};
+
+struct probe_ops {
+    /* Send a full-size request. With DIAGNOSE, also a small request and a notice. */
+    void (*send)(void *ctx, const struct probe_peer *p, bool diagnose);
+    void (*reconnect)(void *ctx, const struct probe_peer *p);
+};
+
+struct probe_table {
+    const struct probe_ops *ops; /* these must not change the table */
+    void *ctx;
+    uint32_t own_number;
+    struct probe_peer *peers; /* sorted by number */
+    size_t n, n_confirmed;
+    struct list idle, pending, failed;
+    bool changed; /* a fault or n_confirmed has changed; the caller resets it */
+};
+
+void probe_table_init(struct probe_table *t, const struct probe_ops *ops, void *ctx);
+void probe_table_fini(struct probe_table *t);
+/* TAKES PEERS, which are zeroed except for their first three members. Known peers keep their state. Starts to probe
+ * new ones. */
+void probe_table_set_peers(struct probe_table *t, uint32_t own_number, struct probe_peer *peers,
+                           size_t n);
+struct probe_peer *probe_table_find(const struct probe_table *t, uint32_t number);
+
+/* Returns true if a response is overdue, so that the next round should come sooner. */
+bool probe_table_round(struct probe_table *t);
+void probe_table_response(struct probe_table *t, struct probe_peer *p, bool full_size);
+void probe_table_notice(struct probe_table *t, struct probe_peer *p);
+
+#endif
