@@ -18,6 +18,7 @@ enum {
     RULES_PROBLEMS = 8,        /* problems and events survive a change of leader */
     RULES_LEADER_ADMITS = 8,   /* Entry.admitted_idx replaces the policy checks in apply */
     RULES_EGRESS = 8,          /* egress policies and untrusted tenants */
+    RULES_MACVLAN = 8,         /* Network.macvlan */
     RULES_PARTIAL_RESTORE = 8, /* bind mounts and single paths in swaps; test restores */
     RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
     RULES_AUDIT = 8,           /* Entry.audit */
