@@ -269,8 +269,10 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     if (r < 0) log_error("snapshot.restore", "error=\"%s\"", err.text);
     if (!r && s->state.applied_idx > idx) r = -EBADMSG;
     state_observe(&s->state, observe, s);
-    if (!r) hang_up_removed(s);
-    return r;
+    if (r < 0) return r;
+    hang_up_removed(s);
+    sched__soon(s); /* no entry need follow the snapshot */
+    return 0;
 }
 
 /* --- leadership ------------------------------------------------------------------------------ */
