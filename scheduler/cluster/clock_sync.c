@@ -33,7 +33,7 @@ static void on_clock_set(void *ctx, int status, uint64_t idx) {
     (void) idx;
     s->setting_clock = false;
     if (status < 0) return; /* the next tick retries */
-    int64_t offset_ms = clock_unix_ms() - clock_mono_ms();
+    int64_t unix_ns = clock_unix_ns(), offset_ms = (unix_ns - clock_mono_ns()) / 1000000;
     log_warn("clock.set", "back_ms=%lld", (long long) (s->clock_offset_ms - offset_ms));
     s->clock_offset_ms = offset_ms;
     sched_plan_all(s); /* their wake-up times are in the old time */

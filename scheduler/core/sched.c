@@ -19,10 +19,15 @@ _Noreturn void sched_die(const char *why) {
 /* On the leader it runs with CLOCK_MONOTONIC and follows the wall clock forward; only an EntryClockSet takes it back.
  * A follower keeps no offset of its own, which would undo that entry when it becomes the leader. */
 int64_t sched_now_ms(struct sched *s) {
-    int64_t mono = clock_mono_ms(), unix_ms = clock_unix_ms();
-    if (!s->ready || mono + s->clock_offset_ms < unix_ms) s->clock_offset_ms = unix_ms - mono;
-    if (mono + s->clock_offset_ms < s->state.now_ms) s->clock_offset_ms = s->state.now_ms - mono;
-    return mono + s->clock_offset_ms;
+    /* The offset only grows. Reading in this order, and rounding it down, keeps it from drifting ahead. */
+    int64_t unix_ns = clock_unix_ns(), mono_ns = clock_mono_ns();
+    int64_t mono = mono_ns / 1000000, unix_ms = unix_ns / 1000000;
+    int64_t offset = (unix_ns - mono_ns) / 1000000;
+    if (!s->ready || s->clock_offset_ms < offset) s->clock_offset_ms = offset;
+    int64_t now = mono + s->clock_offset_ms > unix_ms ? mono + s->clock_offset_ms : unix_ms;
+    if (now >= s->state.now_ms) return now;
+    s->clock_offset_ms = s->state.now_ms - mono;
+    return s->state.now_ms;
 }
 
 /* --- proposals ------------------------------------------------------------------------------- */
