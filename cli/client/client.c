@@ -201,16 +201,23 @@ static void on_bus_closed(void *ctx) {
     c->gone = true;
 }
 
+/* libuv discards a signal that it has caught but not delivered yet. */
+static void close_signals(struct client *c) {
+    uv_ref((uv_handle_t *) &c->signals[0]);
+    uv_run(&c->loop, UV_RUN_NOWAIT);
+    for (unsigned i = 0; i < array_len(c->signals); i++)
+        uv_close((uv_handle_t *) &c->signals[i], NULL);
+}
+
 void client_close(struct client *c) {
     if (!c) return;
-    for (unsigned i = 0; c->has_signals && i < array_len(c->signals); i++)
-        uv_close((uv_handle_t *) &c->signals[i], NULL);
     timer_stop(&c->timer);
     if (c->bus)
         bus_close(c->bus, on_bus_closed, c);
     else
         c->gone = true;
     while (!c->gone) client_run_once(c);
+    if (c->has_signals) close_signals(c);
     while (uv_loop_close(&c->loop) == UV_EBUSY) client_run_once(c);
     failover_free(c->failover);
     ssh_transport_free(c->ssh);

@@ -17,7 +17,7 @@ services:
         - {path: ./shared, action: sync, target: /shared}
         - {path: ./src, action: sync, target: /app, ignore: [gen]}
         - {path: ./conf, action: sync+restart, target: /conf}
-        - {path: ./hook, action: sync+exec, target: /hook, exec: {command: ["sh", "-c", "cat /hook >/ran"]}}
+        - {path: ./hook, action: sync+exec, target: /hook, exec: {command: ["sh", "-c", "cat /hook >/ran; ! grep -q hang /hook || exec sleep inf"]}}
 YAML
 echo before >src/old
 echo hook >hook
@@ -69,12 +69,17 @@ ended() { ! kill -0 "$watcher" 2>/dev/null; }
 wait_until 60 ended || fail "watch does not end: $(cat "$test_dir/watch")"
 
 # Beside the logs; ^C ends both, and stops the app.
+rm "$test_dir/watch"
 "$ORLOP_BUILD/cli/orlop" compose up --watch >"$test_dir/watch" 2>&1 </dev/null &
 watcher=$!
 soon grep -q "Watch enabled" "$test_dir/watch"
 echo after >src/old
 soon in_both /app/old after
+soon grep -q "Attaching to" "$test_dir/watch"
+echo hang >hook
+soon orlop exec -T --index 1 web grep -q hang /ran
 kill -INT "$watcher"
+wait_until 60 ended || fail "up --watch does not end during sync+exec: $(cat "$test_dir/watch")"
 wait "$watcher"
 expect "^C" 130 $?
 expect "what runs after ^C" "" "$(orlop ps -q)"

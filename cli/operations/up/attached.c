@@ -190,6 +190,7 @@ static int finish(struct logview_hooks *b) {
         fprintf(stderr, "Aborting on container exit...\n");
     else
         return EXIT_OK;
+    x->a->before_stop(x->a->ctx);
     int r = stop(x, ORLOP__LIFE_VERB__LIFE_STOP);
     return r == EXIT_INTERRUPTED ? stop(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
 }

@@ -25,6 +25,8 @@ struct attached {
     const char *timeout;                  /* -t SECONDS; NULL: stop_grace_period */
     struct logview how;
     int64_t since_unix_ns;
+    void (*before_stop)(void *ctx);
+    void *ctx;
 };
 
 /* Returns an exit code. */

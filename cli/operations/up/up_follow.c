@@ -98,6 +98,11 @@ int up_check_attached(const struct up *up, const Orlop__App *app, const struct s
     return 0;
 }
 
+/* It could otherwise restart a container that is being stopped. */
+static void end_watcher(void *watcher) {
+    up_watch_end(watcher);
+}
+
 static int attach(struct cli *cli, struct up *up, const struct compose_project *p,
                   const struct args *args, const struct strv *started, const Orlop__App *app,
                   int64_t since_unix_ns) {
@@ -118,6 +123,8 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
     up->attached.end = up->any_exit      ? ATTACHED_ANY
                        : up->any_failure ? ATTACHED_FAILURE
                                          : ATTACHED_ALL;
+    up->attached.before_stop = end_watcher;
+    up->attached.ctx = &up->watcher;
     up->attached.stays = up->watch;
     up->attached.before = up->before;
     up->attached.how.short_names = mode_of(cli)->attaches;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -9,6 +10,8 @@
 #include "proto/base/fd.h"
 #include "proto/platform/os.h"
 #include "up.h"
+
+enum { RESIGNAL_MS = 50 };
 
 bool up_watch_stays(int code) {
     return code == EXIT_DEPLOYMENT || code == EXIT_FAILED;
@@ -52,7 +55,9 @@ void up_watch_go(struct up_watcher *w) {
 void up_watch_end(struct up_watcher *w) {
     if (!w->pid) return;
     fd_close(&w->go);
-    (void) kill(w->pid, SIGTERM);
-    while (waitpid(w->pid, NULL, 0) < 0 && errno == EINTR) continue;
+    do { /* during sync+exec, the watcher passes a signal on to the command */
+        (void) kill(w->pid, SIGTERM);
+        (void) poll(NULL, 0, RESIGNAL_MS);
+    } while (waitpid(w->pid, NULL, WNOHANG) == 0);
     w->pid = 0;
 }
