@@ -44,7 +44,7 @@ vm --copies "$dir/boot/$initrd" /bin/busybox sh -c 'busybox cp /bin/busybox /etc
 expect "what the guests left of the template" "template unchanged" "$(tail -n 1 "$dir/out")"
 expect "the image that they wrote over" "$image" "$(sha256sum <"$dir/image")"
 if grep -q "the image decides" "$dir/out"; then fail "a program of the image has run that nobody has asked for"; fi
-expect "kinds of devices: a link, a disk, the port" "0x0001 0x0002 0x0003" "$(head -n 3 "$dir/out" | cut -d ' ' -f 5- | xargs -n 1 | sort -u | xargs)"
+expect "kinds of devices: a link, a disk, the port, the balloon" "0x0001 0x0002 0x0003 0x0005" "$(head -n 3 "$dir/out" | cut -d ' ' -f 5- | xargs -n 1 | sort -u | xargs)"
 for field in 1 2 3 4; do
     values=$(head -n 3 "$dir/out" | cut -d ' ' -f "$field")
     expect "column $field of three machines: $values" 3 "$(sort -u <<<"$values" | grep -c .)"

@@ -373,9 +373,9 @@ static void test_network_create_takes_what_people_write_for_docker(void **state)
     assert_int_equal(verb(r, "network create --attachable --opt com.docker.network.bridge.name=br0 "
                              "-d overlay proxy"),
                      EXIT_FAILED);
-    assert_string_equal(r->err, "orlop: --opt com.docker.network.bridge.name has no effect: there "
+    assert_string_equal(r->err, "orlop: --attachable has no effect: apps join by name\n"
+                                "orlop: --opt com.docker.network.bridge.name has no effect: there "
                                 "is no bridge, so firewall rules must match the subnet instead\n"
-                                "orlop: --attachable has no effect: apps join by name\n"
                                 "orlop: proxy    aux= label=:\n");
 }
 

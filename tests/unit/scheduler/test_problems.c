@@ -224,7 +224,7 @@ static void test_crash_under_a_restart_policy(void **state) {
     state_observe(&sc.s, observe, leader.events);
     restart_after(0, "exited with code 0");
     restart_after(137, "out of memory: its limit was reached and the kernel killed it");
-    assert_string_equal(events_of(&leader), "task.restarted task.failed:137 task.restarted");
+    assert_string_equal(events_of(&leader), "task.restarted:0 task.failed:137 task.restarted:137");
     assert_string_equal(after("$ time +1000"), "web:service.oom_killed");
     assert_string_equal(after("$ time +600000"), "");
     restart_after(1,
