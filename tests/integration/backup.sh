@@ -106,6 +106,13 @@ for index in ../repository/index/*; do plain_restic cat index --no-lock --quiet 
     while read -r pack offset; do
         printf damaged | dd of="../repository/data/${pack::2}/$pack" bs=1 seek=$((offset + 16)) conv=notrunc status=none
     done
+import busybox
+expect_code 0 orlop -p other -f - up <<<'services: {a: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL}}'
+expect_code 1 orlop backup restore --yes --force "${repository[@]}"
+expect_match "a damaged object, and an app to lose" "nothing was changed, because notes .* is damaged" "$out"
+expect "apps after that" other "$(orlop app ls -q)"
+expect_code 0 orlop -p other down
+wait_until 60 orlop image rm busybox || fail "cannot remove the image"
 expect_code 1 orlop backup restore --yes "${repository[@]}"
 expect_match "a damaged object" "notes is not restored: .* is damaged" "$out"
 cp -a ../intact/. ../repository/data
@@ -135,5 +142,10 @@ expect_code 0 orlop backup setup
 expect_code 0 orlop backup run
 expect "backups" $((good + 3)) "$(orlop backup ls -q)"
 wait_until 60 lacks_problem "orlop backup" || fail "a problem remains: $(orlop status)"
+orlop exec -T db sh -c 'echo newer >/data/note' || fail "exec"
+expect_code 0 orlop backup restore --yes --force
+expect_match "a restore over existing apps" "notes: testing its data" "$out"
+expect "the file after it" again "$(cat "$data/note")"
+wait_until 60 backup_is_idle || fail "the restore does not end"
 expect_code 0 orlop backup disable
 expect "configured at the end" false "$(backup_field configured)"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Restores a whole cluster:
  *
- *   read the catalog -> plan -> load the images -> replace the state
+ *   read the catalog -> plan -> test the data -> load the images -> replace the state
  *     -> for each app: fetch a snapshot -> roll back to it -> delete it -> let the app start
  *
  * From the second line on, the replicated state decides each step, so any leader can continue. An app
@@ -26,10 +26,11 @@ enum { RECOVERY_POLL_MS = 100, RECOVERY_RELEASE_MS = 5000, RECOVERY_RETRY_MS = 6
 struct recovery {
     struct fetch_op fetch;
     struct restore_plan plan;
-    uint64_t incarnation; /* the lowest that the restored state can have */
-    size_t n_visited;     /* of the catalog's apps */
-    char *snapshot;       /* of the current app */
-    uint64_t swap_id;     /* of its rollback; 0: none was proposed */
+    uint64_t incarnation;         /* the lowest that the restored state can have */
+    size_t n_visited;             /* of the catalog's apps */
+    size_t test_app, test_upload; /* the next one to test */
+    char *snapshot;               /* of the current app */
+    uint64_t swap_id;             /* of its rollback; 0: none was proposed */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
     struct err failure; /* the first one */
@@ -231,6 +232,40 @@ static int load_images(struct backup_op *op) {
     return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
 }
 
+static int test_failed(struct backup_op *op) {
+    op->on_error = NULL;
+    return err_wrap(&op->err, op->err.code, "nothing was changed, because %s cannot be restored",
+                    op->catalog->apps[recovery_of(op)->test_app]->status->app);
+}
+
+static int test_next_upload(struct backup_op *op) {
+    struct recovery *x = recovery_of(op);
+    const Orlop__BackupCatalog *c = op->catalog;
+    op_release(op);
+    op->on_error = NULL;
+    for (; x->test_app < c->n_apps && x->test_upload == c->apps[x->test_app]->n_uploads;
+         x->test_app++)
+        x->test_upload = 0;
+    if (x->test_app == c->n_apps) return load_images(op);
+    op->on_error = test_failed;
+    char *app = op->request.app = c->apps[x->test_app]->status->app;
+    Orlop__BackupUpload *u = op->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
+    const char *node = restore_plan_lookup(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
+    node = arena_strdup(&op->arena, node ? node : u->node);
+    int r = node ? op_hold(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
+    if (r < 0) return r;
+    op_progress(op, "%s: testing its data on %s", app, node);
+    return op_call(op, node, NODE_STEP(DOWNLOAD), test_next_upload);
+}
+
+/* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
+ * lose, and there one damaged app must not hold up the others. */
+static int test_data(struct backup_op *op) {
+    if (!map_len(&op->sched->state.apps)) return load_images(op);
+    int r = make_plan(op);
+    return r < 0 ? r : test_next_upload(op);
+}
+
 /* --- requests -------------------------------------------------------------------------------- */
 
 /* The restore that Q repeats, or NULL. It may have finished after its client was interrupted. */
@@ -252,7 +287,7 @@ static int start_restore(struct backup_op *op) {
     if (m ? !m->n_apps : q->resume) return OP_DONE;
     op->detached = m != NULL;
     return m ? op_read_catalog(op, m->backup, restore_apps)
-             : op_read_catalog(op, q->backup, load_images);
+             : op_read_catalog(op, q->backup, test_data);
 }
 
 static void finish_restore(struct backup_op *op) {
