@@ -66,8 +66,8 @@ static const char *read_rule(const char *from, size_t len, struct egress_rule *r
     *ret = (struct egress_rule){.tcp = true, .udp = true};
     char *bracket = strchr(text, ']'), *ports = strchr(bracket ? bracket : text, ':');
     if (ports) *ports++ = 0;
-    if (ports && strchr(ports, ':')) return "IPv6 needs brackets, as in [2001:db8::/32]:443";
     if (ports && str_starts(ports, "//")) return "use HOST:PORT instead of a URL";
+    if (ports && strchr(ports, ':')) return "IPv6 needs brackets, as in [2001:db8::/32]:443";
     const char *error = parse_destination(text, ret);
     return error || !ports ? error : parse_ports(ports, ret);
 }
