@@ -191,6 +191,7 @@ struct network {
     uint64_t ver; /* log index of the last change that nodes must see */
     int64_t created_ms;
     Orlop__Network *def; /* standalone only: its definition, in `arena` */
+    Orlop__Macvlan *macvlan; /* one allocation; NULL: a routed network */
     char *left_by;       /* standalone only: its former app; NULL if a user created it */
     struct arena arena;
 };
