@@ -253,7 +253,7 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
     if (names_asker) q = asked;
     if (!names_asker && q->looks && redact_encoded_request(a, m->request, q) < 0)
         bus_fail(stream, -EBADMSG, "malformed request");
-    else if ((names_asker ? caller_wrap(a, peer, q) : scope_wrap(a, q)) < 0)
+    else if ((names_asker ? caller_wrap(a, peer, q) : caller_wrap_local(s, a, q)) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
@@ -319,8 +319,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     }
     renew_record_key(s, &peer);
     name_asker(stream, &asker, q);
-    memcpy(q->caller, asker.name, sizeof q->caller);
-    q->role = asker.role;
+    caller_identify(&asker, m, q);
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (is_answered_here(s, m))

@@ -45,8 +45,28 @@ static const char *identify(const struct sched *s, struct bus_stream *stream, co
         return role_name(q->role);
     }
     const char *node = *q->caller ? q->caller : forward_local_node(s, stream);
-    snprintf(user, USER_MAX, "local %.140s", node ? node : "leader");
+    snprintf(user, USER_MAX, "local %s%s%.100s", q->local_user, *q->local_user ? "@" : "",
+             node ? node : "leader");
     return role_name(ROLE_ADMIN);
+}
+
+/* Agents collect unused images with the method of `orlop image prune`. */
+static bool is_garbage_collection(const struct scope *q, const ProtobufCMessage *req) {
+    bool from_node =
+        (q->role == ROLE_NONE || q->role == ROLE_SCHEDULER) && !*q->local_user && !*q->task;
+    return from_node && req->descriptor == &orlop__image_prune_request__descriptor &&
+           ((const Orlop__ImagePruneRequest *) req)->until_roomy;
+}
+
+/* The tenant that the request acts for, or on. */
+static const char *affected_tenant(const struct scope *q, const ProtobufCMessage *req) {
+    const Orlop__TenantSetRequest *set = (const void *) req;
+    const char *name = q->tenant;
+    if (req->descriptor == &orlop__tenant_set_request__descriptor && set->wanted)
+        name = set->wanted->name;
+    if (req->descriptor == &orlop__tenant_remove_request__descriptor)
+        name = ((const Orlop__TenantRemoveRequest *) req)->name;
+    return strlen(name) < TENANT_NAME_MAX ? name : "";
 }
 
 static ProtobufCBinaryData pack(Orlop__AuditRecord *record) {
@@ -66,7 +86,8 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
     bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD;
     const char *action = changes ? action_of(m->number) : NULL;
     *ret = NULL;
-    if (!action || !s->ready || s->state.rules < RULES_AUDIT) return 0;
+    if (!action || !s->ready || s->state.rules < RULES_AUDIT || is_garbage_collection(q, req))
+        return 0;
     struct {
         Orlop__AuditRecord m;
         char user[USER_MAX], target[AUDIT_TARGET_MAX];
@@ -77,7 +98,7 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
     r->m.time_unix_ms = clock_unix_ms();
     r->m.role = (char *) (uintptr_t) identify(s, stream, q, r->user);
     r->m.user = r->user;
-    r->m.tenant = (char *) (uintptr_t) q->tenant;
+    r->m.tenant = (char *) (uintptr_t) affected_tenant(q, req);
     r->m.action = (char *) (uintptr_t) action;
     r->m.target = r->target;
     r->m.result = applied;

@@ -9,14 +9,16 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/identity/role.h"
 #include "proto/model/tenant.h"
 
 enum { VALUE_MAX = 100, ITEMS_MAX = 4 };
 
 static const char recorded[] =
-    " accept all app compare config content create dry_run force id mode name names network "
-    "networks node only path privileged registry remove replicas role service services set signal "
-    "slot snapshot subject task to undo verb vips volumes wanted webhook write ";
+    " accept action address all app backup compare config content create dry_run force id lost "
+    "mode name names network networks node only path privileged registry remove replicas role "
+    "service services set signal slot snapshot subject task to undo verb vips volumes wanted "
+    "webhook write ";
 
 struct writer {
     const struct state *state;
@@ -117,10 +119,20 @@ static void put_fields(struct writer *w, const ProtobufCMessage *m, bool lists) 
     }
 }
 
+/* With a tenant, the requested role is the one within that tenant. */
+static void put_token(struct writer *w, const Orlop__TokenCreateRequest *r) {
+    enum role granted = role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER;
+    put_field(w, "role", *r->tenant ? role_name(granted) : r->role);
+    put_enum(w, protobuf_c_message_descriptor_get_field_by_name(r->base.descriptor, "kind"),
+             (int) r->kind);
+}
+
 /* Lists come last, so that a long one cannot push the other fields out. */
 static void put_message(struct writer *w, const ProtobufCMessage *m) {
     if (m && m->descriptor == &orlop__app__descriptor) {
         put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
+    } else if (m && m->descriptor == &orlop__token_create_request__descriptor) {
+        put_token(w, (const void *) m);
     } else if (m) {
         put_fields(w, m, false);
         put_fields(w, m, true);
@@ -131,6 +143,7 @@ void audit_target(const struct state *s, const char *tenant, const ProtobufCMess
                   char ret[static AUDIT_TARGET_MAX]) {
     struct writer w = {.state = s, .tenant = tenant, .text = ret};
     put_message(&w, req);
+    if (!w.len) put_text(&w, "cluster");
     if (w.len == AUDIT_TARGET_MAX - 1) memset(ret + w.len - 3, '.', 3);
     ret[w.len] = 0;
 }

@@ -4,7 +4,20 @@
 #include <errno.h>
 
 #include "bus.pb-c.h"
+#include "proto/model/state_version.h"
+#include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
+
+static int wrap(struct arena *a, Orlop__ForMember *m, struct scope *q) {
+    m->method = q->method;
+    m->body = (ProtobufCBinaryData){q->len, (uint8_t *) (uintptr_t) q->body};
+    uint8_t *body = arena_alloc(a, protobuf_c_message_get_packed_size(&m->base));
+    if (!body) return -ENOMEM;
+    q->len = protobuf_c_message_pack(&m->base, body);
+    q->body = body;
+    q->method = ORLOP__METHOD__FOR_MEMBER;
+    return 0;
+}
 
 int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
@@ -12,14 +25,22 @@ int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     m.role = (char *) (uintptr_t) role_name(peer->role);
     m.id = peer->id;
     m.key = (ProtobufCBinaryData){sizeof peer->key, (uint8_t *) (uintptr_t) peer->key};
-    m.method = q->method;
-    m.body = (ProtobufCBinaryData){q->len, (uint8_t *) (uintptr_t) q->body};
-    uint8_t *body = arena_alloc(a, protobuf_c_message_get_packed_size(&m.base));
-    if (!body) return -ENOMEM;
-    q->len = protobuf_c_message_pack(&m.base, body);
-    q->body = body;
-    q->method = ORLOP__METHOD__FOR_MEMBER;
-    return 0;
+    return wrap(a, &m, q);
+}
+
+int caller_wrap_local(const struct sched *s, struct arena *a, struct scope *q) {
+    Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
+    int r = scope_wrap(a, q);
+    m.local_user = q->local_user;
+    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT ? r : wrap(a, &m, q);
+}
+
+void caller_identify(const struct bus_peer *peer, const struct method *m, struct scope *q) {
+    memcpy(q->caller, peer->name, sizeof q->caller);
+    q->role = peer->role;
+    bool is_local = peer->uid != (uid_t) -1 && peer->role == ROLE_NONE && !peer->bears;
+    if (is_local && !*q->task && m && m->effect == METHOD_WRITES && m->flow != FLOW_INTERNAL)
+        group_name_user(peer->uid, peer->pid, q->local_user, sizeof q->local_user);
 }
 
 int caller_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
@@ -27,13 +48,17 @@ int caller_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer,
     int r = roles_check(s, peer, NEED_PEER, why);
     if (r < 0) return r;
     const Orlop__ForMember *m = arena_unpack(a, &orlop__for_member__descriptor, q->body, q->len);
-    if (!m || strlen(m->name) >= sizeof peer->name || m->key.len != sizeof peer->key)
+    if (!m || strlen(m->name) >= sizeof peer->name ||
+        strlen(m->local_user) >= sizeof q->local_user ||
+        (!*m->local_user && m->key.len != sizeof peer->key))
         return err_say(why, -EBADMSG, "malformed request");
-    *peer = (struct bus_peer){.uid = (uid_t) -1, .role = role_of_name(m->role), .id = m->id};
-    memcpy(peer->name, m->name, strlen(m->name));
-    memcpy(peer->key, m->key.data, sizeof peer->key);
     q->method = m->method;
     q->body = m->body.data;
     q->len = m->body.len;
+    memcpy(q->local_user, m->local_user, strlen(m->local_user) + 1);
+    if (*m->local_user) return 0; /* a local user has the scheduler's own rights */
+    *peer = (struct bus_peer){.uid = (uid_t) -1, .role = role_of_name(m->role), .id = m->id};
+    memcpy(peer->name, m->name, strlen(m->name));
+    memcpy(peer->key, m->key.data, sizeof peer->key);
     return 0;
 }

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -80,6 +82,48 @@ bool group_has(uid_t uid) {
     auto_free char *group = read_text("/etc/group");
     auto_free char *passwd = read_text("/etc/passwd");
     return group && passwd && group_parse_member(group, passwd, uid);
+}
+
+/* Also true if the process has exited. After an upgrade, the link ends in " (deleted)". */
+static bool is_orlop_service(pid_t pid) {
+    char path[48], program[PATH_MAX] = "";
+    snprintf(path, sizeof path, "/proc/%d/exe", pid);
+    const char *name =
+        readlink(path, program, sizeof program - 1) > 0 ? strrchr(program, '/') : NULL;
+    return !name || str_starts(name, "/orlop-daemon") || str_starts(name, "/orlop-http") ||
+           str_starts(name, "/orlop-socket");
+}
+
+/* Root can forge this, as it can the audit log itself. */
+static void name_root(pid_t pid, char *ret, size_t size) {
+    static const char variable[] = "SUDO_USER=";
+    char path[48];
+    auto_free char *env = NULL;
+    size_t len = 0;
+    *ret = 0;
+    snprintf(path, sizeof path, "/proc/%d/environ", pid);
+    if (is_orlop_service(pid) || fd_read_file(AT_FDCWD, path, TEXT_MAX, &env, &len) < 0) return;
+    for (size_t i = 0; i < len; i += strlen(env + i) + 1)
+        if (str_starts(env + i, variable)) snprintf(ret, size, "%s", env + i + strlen(variable));
+    if (!*ret) snprintf(ret, size, "root");
+}
+
+static void name_uid(uid_t uid, char *ret, size_t size) {
+    auto_free char *passwd = read_text("/etc/passwd");
+    const char *user = passwd ? passwd : "";
+    while (*user && number(field(user, 2)) != (long) uid) user = next_line(user);
+    if (*user)
+        snprintf(ret, size, "%.*s", (int) strcspn(user, ":"), user);
+    else
+        snprintf(ret, size, "%u", uid);
+}
+
+void group_name_user(uid_t uid, pid_t pid, char *ret, size_t size) {
+    if (uid == 0)
+        name_root(pid, ret, size);
+    else
+        name_uid(uid, ret, size);
+    str_make_printable(ret, "");
 }
 
 void group_grant_access(const struct paths *p) {

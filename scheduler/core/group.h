@@ -12,6 +12,9 @@
 /* Gives the group access to api.sock, and search permission on RUN. */
 void group_grant_access(const struct paths *p);
 bool group_has(uid_t uid);
+/* Names the user of the local process PID: the one who ran sudo, the name of UID, or its number. "": the process is one of
+ * Orlop's own, such as the agent or a worker of docker.sock. */
+void group_name_user(uid_t uid, pid_t pid, char *ret, size_t size);
 
 /* Parse the contents of /etc/group and /etc/passwd. -1: no such group. */
 long group_parse_id(const char *group);

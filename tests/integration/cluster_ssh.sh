@@ -50,6 +50,9 @@ for m in 1 2 3; do wait_until 60 site_responds $m || fail "no response from m$m"
 
 echo "== contexts"
 expect_code 0 laptop orlop context create group --host ssh://gil@192.0.2.3
+expect_code 0 laptop orlop context create sudo --host ssh://ann@192.0.2.3
+for context in sudo group; do expect_code 0 laptop orlop --context $context token create; done
+expect_match "the users in the audit log" "^local ann@m[1-3],local gil@m[1-3]$" "$(laptop orlop audit --format json | jq -r '.[-2:] | map(.user) | join(",")')"
 refused 4 "in the group orlop" laptop orlop context create x --host ssh://bob@192.0.2.3
 sshd_stop 1
 expect_code 0 laptop orlop app ls # through another scheduler
