@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "app_history.h"
 #include "devices.h"
 #include "net.h"
 #include "preemption.h"
@@ -100,6 +101,7 @@ void state__free_app(struct app *a) {
     map_fini(&a->services);
     mem_free(a->origin);
     mem_free(a->files);
+    mem_free(a->log_nodes);
     mem_free(a->name);
     mem_free(a);
 }
@@ -307,6 +309,7 @@ static void free_task(struct task *t) {
 int state__delete_task(struct state *s, struct task *t) {
     int r = state__release(s, t);
     if (!r && t->node) r = state__tomb(s, TOMB_TASK, 0, t->id, t->node->name);
+    if (!r) r = app_history_record_deletion(t);
     if (r < 0) return r;
     if (!t->newer) t->service->newest[t->slot] = t->older; /* for the observer already */
     state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);

@@ -275,7 +275,9 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     buf_init(&answer, ANSWER_MAX);
     int r = check_tenant(s, e, why);
     s->admitted = e->admitted_idx != 0;
+    s->audit = e->audit;
     if (!r) r = write_of(s, e, &answer, why);
+    s->audit = (ProtobufCBinaryData){0};
     s->admitted = false;
     if (r == -ENOMEM) goto out;
     if (r == 0 && e->audit.len) emit_journal(s, e->audit);

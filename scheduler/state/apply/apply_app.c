@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
@@ -264,7 +265,7 @@ static int find_or_add(struct state *s, struct app *a, const char *name, struct 
     if (r < 0) return r;
     a->spec = spec_ref(p);
     *ret = a;
-    return 0;
+    return app_history_begin(a);
 }
 
 static int note(char **what, const char *text) {

@@ -10,6 +10,7 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/quota_bytes.h"
 
 static struct task *container(const struct state *s, const struct app *a, const char *name) {
@@ -71,6 +72,7 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
     a->spec = spec_ref(p);
     apply__note_usage(a);
     int r = state__push_history(a, old);
+    if (!r) r = app_history_record_revision(a);
     state__trim_history(a);
     return r;
 }

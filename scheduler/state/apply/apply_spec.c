@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -314,6 +315,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         apply__take_scales(s, a, old);
         if (s->rules >= RULES_LEADER_ADMITS) touch_changed_mtus(s, a, old);
         int r = state__push_history(a, old);
+        if (!r) r = app_history_record_revision(a);
         if (!r) r = STATE_FEATURES_CALL(revision_installed, s, a, old);
         if (!r && a->removing && s->rules >= RULES_ONEOFFS_STAY_GONE) r = drop_oneoffs(s, a);
         if (r < 0) return r;

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
@@ -49,7 +50,7 @@ static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *o
         out->history_revisions[i] = app->history[i]->revision;
     }
     out->n_history = out->n_history_revisions = app->n_history;
-    return 0;
+    return app_history_encode(app, a, out);
 }
 
 static Orlop__TaskAddress *address(struct arena *a, uint32_t network, uint32_t addr) {

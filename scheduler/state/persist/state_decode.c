@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
@@ -78,7 +79,8 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     if (check_logins(m->logins, m->n_logins, NULL) < 0)
         return BAD(err, "registry credentials are damaged");
     r = credentials_merge(NULL, m->logins, m->n_logins, &a->logins, err);
-    return r < 0 ? r : get_history(a, m, err);
+    if (r >= 0) r = get_history(a, m, err);
+    return r < 0 ? r : app_history_decode(a, m);
 }
 
 static int get_network(struct state *s, const Orlop__SnapshotNetwork *m, struct err *err) {

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Records who created each revision, and which nodes may retain logs of an app's deleted tasks. Part of apply; does
+ * nothing before RULES_HISTORY. */
+#ifndef ORLOP_SCHEDULER_STATE_APP_HISTORY_H
+#define ORLOP_SCHEDULER_STATE_APP_HISTORY_H
+
+#include "state.h"
+
+/* Call when A's newest revision has been replaced. The author comes from the entry's audit record. -ENOMEM. */
+must_use int app_history_record_revision(struct app *a);
+/* The same for a new app. Also sets its instance, so that it does not inherit the logs of a removed app of its name. */
+must_use int app_history_begin(struct app *a);
+must_use int app_history_record_deletion(const struct task *t);
+bool app_history_has_logs_on(const struct app *a, const struct node *n);
+
+/* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
+struct spec *app_history_at(const struct app *a, size_t index);
+
+/* Raft snapshots. Decode after A's revisions. -ENOMEM. */
+must_use int app_history_encode(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out);
+must_use int app_history_decode(struct app *a, const Orlop__SnapshotApp *m);
+
+#endif
