@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "revision.h"
+
+#include <string.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { SUMMARY_MAX = 64 << 10 };
+
+bool revisions_equal(const ProtobufCMessage *a, const ProtobufCMessage *b) {
+    size_t n, m;
+    auto_free uint8_t *x = pb_pack(a, &n);
+    auto_free uint8_t *y = pb_pack(b, &m);
+    return x && y && n == m && memcmp(x, y, n) == 0;
+}
+
+const Orlop__Service *revisions_service(const Orlop__App *app, const char *name) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, name)) return app->services[i];
+    return NULL;
+}
+
+static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
+    if (!a || !b) return a == b;
+    Orlop__Service x = *a; /* shallow: packed and dropped */
+    x.replicas = b->replicas;
+    return revisions_equal(&x.base, &b->base);
+}
+
+static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
+    Orlop__App x = *a, y = *b;
+    x.n_services = y.n_services = 0;
+    return revisions_equal(&x.base, &y.base);
+}
+
+bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (!same_service(revisions_service(a, services[i]), revisions_service(b, services[i])))
+            return true;
+    if (n) return false;
+    for (size_t i = 0; i < a->n_services; i++)
+        if (!same_service(a->services[i], revisions_service(b, a->services[i]->name))) return true;
+    return a->n_services != b->n_services || !same_rest(a, b);
+}
+
+/* A repeated field of App, and the field that identifies its items. */
+struct kind {
+    const char *noun, *field, *key;
+};
+
+static const struct kind kinds[] = {
+    {"network", "networks", "key"},
+    {"volume", "volumes", "key"},
+    {"secret", "secrets", "name"},
+    {"config", "configs", "name"},
+    {"credentials for", "logins", "registry"},
+};
+
+/* NULL: past the last one. */
+static const void *item_at(const Orlop__App *app, const struct kind *k, size_t i) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(app->base.descriptor, k->field);
+    size_t n = *(const size_t *) ((uintptr_t) app + f->quantifier_offset);
+    return i < n ? (*(ProtobufCMessage ***) ((uintptr_t) app + f->offset))[i] : NULL;
+}
+
+static const char *name_of(const ProtobufCMessage *item, const struct kind *k) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(item->descriptor, k->key);
+    return *(char **) ((uintptr_t) item + f->offset);
+}
+
+/* Most items keep their place, so index HINT is tried first. */
+static const void *find_item(const Orlop__App *app, const struct kind *k, const char *name,
+                             size_t hint) {
+    const ProtobufCMessage *item = item_at(app, k, hint);
+    if (item && str_eq(name_of(item, k), name)) return item;
+    for (size_t i = 0; (item = item_at(app, k, i)); i++)
+        if (str_eq(name_of(item, k), name)) return item;
+    return NULL;
+}
+
+static void add_change(struct buf *out, const struct kind *k, const ProtobufCMessage *item,
+                       const char *change) {
+    buf_printf(out, "%s%s %s %s", out->len ? ", " : "", k->noun, name_of(item, k), change);
+}
+
+static void describe_resources(const Orlop__App *before, const Orlop__App *after, struct buf *out) {
+    for (const struct kind *k = kinds; k < kinds + array_len(kinds); k++) {
+        const ProtobufCMessage *item;
+        for (size_t i = 0; (item = item_at(after, k, i)); i++) {
+            const ProtobufCMessage *old = find_item(before, k, name_of(item, k), i);
+            if (!old || !revisions_equal(old, item))
+                add_change(out, k, item, old ? "changed" : "new");
+        }
+        for (size_t i = 0; (item = item_at(before, k, i)); i++)
+            if (!find_item(after, k, name_of(item, k), i)) add_change(out, k, item, "removed");
+    }
+}
+
+/* "web changed, api=3, db new": from OLD to NEW. */
+static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
+    for (size_t i = 0; i < new->n_services; i++) {
+        const Orlop__Service *s = new->services[i], *was = revisions_service(old, s->name);
+        const char *comma = out->len ? ", " : "";
+        if (!was)
+            buf_printf(out, "%s%s new", comma, s->name);
+        else if (!same_service(was, s))
+            buf_printf(out, "%s%s changed", comma, s->name);
+        else if (was->replicas != s->replicas)
+            buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
+    }
+    for (size_t i = 0; i < old->n_services; i++)
+        if (!revisions_service(new, old->services[i]->name))
+            buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
+    describe_resources(old, new, out);
+    if (!out->len && !same_rest(old, new)) buf_puts(out, "app settings changed");
+}
+
+Orlop__RevisionInfo *revisions_summarize(const Orlop__App *before, const Orlop__App *app,
+                                         uint64_t revision, struct arena *a) {
+    Orlop__RevisionInfo *m = arena_alloc(a, sizeof *m);
+    Orlop__RevisionImage *images = arena_alloc(a, (app->n_services + 1) * sizeof *images);
+    if (!m || !images) return NULL;
+    orlop__revision_info__init(m);
+    m->revision = revision;
+    m->images = arena_alloc(a, (app->n_services + 1) * sizeof(void *));
+    for (size_t i = 0; m->images && i < app->n_services; i++) {
+        orlop__revision_image__init(&images[i]);
+        images[i].service = app->services[i]->name;
+        images[i].image = app->services[i]->image;
+        images[i].digest = app->services[i]->image_digest;
+        m->images[m->n_images++] = &images[i];
+    }
+    struct buf text;
+    buf_init(&text, SUMMARY_MAX);
+    if (before)
+        describe(before, app, &text);
+    else
+        buf_puts(&text, "oldest retained revision");
+    if (!text.len) buf_puts(&text, "retried");
+    m->changes = text.len ? arena_strdup(a, buf_str(&text)) : NULL;
+    buf_fini(&text);
+    return m->images && m->changes ? m : NULL;
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Compares and summarizes revisions of an app, for the scheduler and the client. Reports names, never values. No I/O. */
+#ifndef ORLOP_PROTO_MODEL_REVISION_H
+#define ORLOP_PROTO_MODEL_REVISION_H
+
+#include "history.pb-c.h"
+#include "proto/codec/arena.h"
+
+/* Without the memory to compare them, messages count as different. */
+bool revisions_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
+const Orlop__Service *revisions_service(const Orlop__App *app, const char *name); /* or NULL */
+/* Whether the N SERVICES (none: the whole apps) differ in more than replica counts. */
+bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n);
+/* Describes APP's images, which it borrows, and its changes since BEFORE (NULL: unknown). NULL: out of memory. */
+Orlop__RevisionInfo *revisions_summarize(const Orlop__App *before, const Orlop__App *app,
+                                         uint64_t revision, struct arena *a);
+
+#endif

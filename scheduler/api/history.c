@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "history.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "app_diff.h"
+#include "handlers.h"
+#include "proto/model/revision.h"
+#include "scheduler/state/app_history.h"
+#include "scheduler/state/update.h"
+
+static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
+                                  const char *name) {
+    const struct app *a = state_app(&s->state, name);
+    if (!a) bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(name));
+    return a;
+}
+
+static void respond(struct bus_stream *stream, const struct arena *arena,
+                    const ProtobufCMessage *m) {
+    if (m)
+        bus_respond_pb(stream, m);
+    else if (arena->over)
+        bus_fail(stream, -E2BIG, "the app's revisions are too large to compare");
+    else
+        bus_fail(stream, -ENOMEM, "out of memory");
+}
+
+/* The revision that served before an unfinished update, or else the newest that differs. */
+static uint64_t rollback_target(const struct app *a) {
+    uint64_t good = a->spec->revision;
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct spec *p = ((const struct service *) value)->update.good;
+        if (p && p->revision < good) good = p->revision;
+    }
+    if (good != a->spec->revision) return good;
+    for (size_t i = 0; i < a->n_history; i++)
+        if (revisions_differ(a->spec->app, a->history[i]->app, NULL, 0))
+            return a->history[i]->revision;
+    return 0;
+}
+
+static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
+    struct spec *p;
+    ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
+    for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
+        const struct spec *before = app_history_at(a, i + 1);
+        Orlop__RevisionInfo *m =
+            revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
+        if (!m) return false;
+        m->time_unix_ms = p->created_ms;
+        m->user = p->author;
+        ret->revisions[ret->n_revisions++] = m;
+    }
+    return ret->revisions != NULL;
+}
+
+void api__app_history(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const struct app *a = find_app(s, stream, ((const Orlop__AppHistoryRequest *) req)->app);
+    if (!a) return;
+    Orlop__AppHistory m = ORLOP__APP_HISTORY__INIT;
+    SCOPED_ARENA(arena, API_BUDGET_BYTES);
+    m.rollback_revision = rollback_target(a);
+    respond(stream, &arena, list_revisions(a, &arena, &m) ? &m.base : NULL);
+}
+
+/* REVISION 0 selects the newest one below LIMIT. */
+static const struct spec *find_revision(const struct app *a, struct bus_stream *stream,
+                                        uint64_t revision, uint64_t limit) {
+    const struct spec *p;
+    for (size_t i = 0; (p = app_history_at(a, i)); i++)
+        if (revision ? p->revision == revision : p->revision < limit) return p;
+    bus_fail(stream, -ENOENT,
+             "app %s has no revision %s%" PRIu64
+             "; 'orlop app history' lists the retained revisions",
+             tenant_bare(a->name), revision ? "" : "before ", revision ? revision : limit);
+    return NULL;
+}
+
+void api__app_diff(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__AppDiffRequest *r = (const void *) req;
+    const struct app *a = find_app(s, stream, r->app);
+    const struct spec *to = a ? find_revision(a, stream, r->to, UINT64_MAX) : NULL;
+    const struct spec *from = to ? find_revision(a, stream, r->from, to->revision) : NULL;
+    if (!from) return;
+    Orlop__AppDiff m = ORLOP__APP_DIFF__INIT;
+    SCOPED_ARENA(arena, API_BUDGET_BYTES);
+    m.from = from->revision;
+    m.to = to->revision;
+    int e = app_diff_compute(from->app, to->app, r->show_values && !r->without_values, &arena, &m);
+    respond(stream, &arena, e < 0 ? NULL : &m.base);
+}
+
+void api__removed_apps(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__AppInstances *r = (const void *) req;
+    Orlop__AppInstances m = ORLOP__APP_INSTANCES__INIT;
+    SCOPED_ARENA(arena, API_BUDGET_BYTES);
+    m.apps = arena_alloc(&arena, (r->n_apps + 1) * sizeof(void *));
+    for (size_t i = 0; m.apps && i < r->n_apps; i++) {
+        const struct app *a = state_app(&s->state, r->apps[i]->app);
+        if (!a || a->removing || a->instance != r->apps[i]->instance)
+            m.apps[m.n_apps++] = r->apps[i];
+    }
+    respond(stream, &arena, m.apps ? &m.base : NULL);
+}
