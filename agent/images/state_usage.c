@@ -83,7 +83,8 @@ static enum type type_of(const char *name) {
         enum type type;
     } known[] = {{"images", IMAGES},   {"build", BUILDS},     {"snapshots", SNAPSHOTS},
                  {"swaps", SNAPSHOTS}, {"memory", SNAPSHOTS}, {"raft", CLUSTER},
-                 {"agent", CLUSTER},   {"cluster", CLUSTER},  {"reserve", CLUSTER}};
+                 {"agent", CLUSTER},   {"cluster", CLUSTER},  {"reserve", CLUSTER},
+                 {"logs", LOGS}};
     for (size_t i = 0; i < array_len(known); i++)
         if (str_eq(known[i].name, name)) return known[i].type;
     return OTHER;

@@ -42,8 +42,10 @@ enum {
 struct source { /* one task of a request */
     struct request *request;
     char task[TASK_TEXT_MAX];
-    uint64_t container;        /* of a request with a tail */
-    struct log_reader *reader; /* NULL: its log is not there (yet) */
+    uint64_t container;            /* of a request with a tail */
+    struct log_reader *reader;     /* NULL: its log is not there (yet) */
+    struct selected_log *retained; /* NULL: the request listed the task */
+    bool unnamed;                  /* its next line must carry the name and revision */
     struct log_line head;
     size_t held; /* of the logs' HELD */
     bool has_head;
@@ -56,7 +58,8 @@ struct request {
     struct list node, in_ready;
     struct logs *logs;
     struct bus_stream *stream; /* NULL: closed */
-    bool follow, onlooker;
+    bool follow, onlooker, history;
+    struct log_selection selection;
     int64_t since, until, tail;
     struct source *sources;
     size_t n_sources;
@@ -109,6 +112,7 @@ static void maybe_free(struct request *q) {
     l->n_readers -= q->n_sources;
     for (size_t i = 0; i < q->n_sources; i++) log_reader_free(q->sources[i].reader);
     mem_free(q->sources);
+    mem_free(q->selection.v);
     l->held -= q->held;
     l->awake -= q->awake ? q->n_sources : 0;
     mem_free(q);
@@ -173,7 +177,7 @@ static void on_log_changed(struct logwatch_waiter *w) {
 /* What is written from now on wakes S: before it is found dry. */
 static int start_waiting(struct source *s) {
     struct request *q = s->request;
-    if (s->waiter.dir || !s->reader || !q->follow) return 0;
+    if (s->waiter.dir || !s->reader || !q->follow || s->retained) return 0;
     int r = logwatch_wait(q->logs->watch, &s->waiter, log_reader_dir(s->reader), on_log_changed);
     return r < 0 ? err_set(&q->err, r, "cannot wait for the log of task %s", s->task) : 0;
 }
@@ -195,6 +199,12 @@ static int open_reader(struct source *s, int64_t tail, struct err *err) {
     char dir[PATHS_FULL_MAX];
     snprintf(dir, sizeof dir, "%s/tasks/%s/log", q->logs->state, s->task);
     int r = log_reader_open(dir, q->since, tail, &s->reader, err);
+    if (r == -ENOENT && q->history) { /* in this order, because it may be moving */
+        snprintf(dir, sizeof dir, "%s/logs/%s", q->logs->state, s->task);
+        r = log_reader_open(dir, q->since, tail, &s->reader, err);
+    }
+    int64_t rotated = r == 0 && q->history ? log_reader_rotated_until(s->reader) : 0;
+    if (rotated > q->since && rotated > q->selection.expired_ns) q->selection.expired_ns = rotated;
     if (r == 0 && !q->follow) log_reader_stop_here(s->reader);
     if (r == 0) (void) log_reader_trim(s->reader, NULL);
     return r == -ENOENT ? 0 : r;
@@ -296,7 +306,8 @@ static int too_long(struct request *q) {
 static int advance(struct source *s) {
     struct request *q = s->request;
     if (s->done || s->has_head || s->dry) return 0;
-    bool live = q->follow && q->logs->ops->task_state(q->logs->ctx, s->task) == LOGS_TASK_LIVE;
+    bool live = q->follow && !s->retained &&
+                q->logs->ops->task_state(q->logs->ctx, s->task) == LOGS_TASK_LIVE;
     /* A task may have begun and ended since on_timer looked for its log. */
     struct err why = {0};
     int r = !s->reader && !live && q->follow ? open_reader(s, -1, &why) : 0;
@@ -328,6 +339,10 @@ static struct source *earliest(struct request *q, int *ret_error) {
     return first;
 }
 
+static size_t line_size(const struct source *s) {
+    return s->head.len + (s->unnamed ? RETENTION_NAME_MAX : 0);
+}
+
 static void add_line(struct logs *l, size_t n, struct source *s) {
     Orlop__LogLine *line = &l->lines[n];
     orlop__log_line__init(line);
@@ -338,9 +353,23 @@ static void add_line(struct logs *l, size_t n, struct source *s) {
     line->text.data = (uint8_t *) l->text + l->text_len;
     line->text.len = s->head.len;
     memcpy(line->text.data, s->head.text, s->head.len);
-    l->text_len += s->head.len;
+    l->text_len += line_size(s);
+    if (s->unnamed) {
+        line->name = s->retained->name;
+        line->revision = s->retained->revision;
+        s->unnamed = false;
+    }
     l->pointers[n] = line;
     s->has_head = false;
+}
+
+static int send_gaps(struct request *q) {
+    Orlop__LogBatch batch = ORLOP__LOG_BATCH__INIT;
+    batch.expired_unix_ns = q->selection.expired_ns;
+    batch.skipped_unix_ns = q->selection.skipped_ns;
+    q->selection.expired_ns = q->selection.skipped_ns = 0;
+    int r = bus_send_pb(q->stream, &batch.base);
+    return r < 0 ? r : 1;
 }
 
 /* Send the next batch, for which there is credit. The count of its lines, or an error. */
@@ -352,7 +381,7 @@ static int send_batch(struct request *q) {
     int error = 0;
     while (batch.n_lines < LOGS_BATCH_LINES) {
         struct source *s = earliest(q, &error);
-        if (!s || s->head.len > sizeof l->text - l->text_len) break;
+        if (!s || line_size(s) > sizeof l->text - l->text_len) break;
         add_line(l, batch.n_lines++, s);
     }
     if (batch.n_lines == 0) return error;
@@ -410,7 +439,7 @@ static void one_batch(struct request *q) {
         return; /* writable() comes */
     }
     wake(q);
-    int r = send_batch(q);
+    int r = q->selection.expired_ns || q->selection.skipped_ns ? send_gaps(q) : send_batch(q);
     if (r > 0 && ++q->turn % TURN_BATCHES) {
         list_add_head(&q->logs->ready, &q->in_ready);
         return;
@@ -504,10 +533,17 @@ static bool task_ok(const char *task) {
     return n > 0 && n < TASK_TEXT_MAX && strspn(task, "0123456789.") == n && task[0] != '.';
 }
 
-static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m) {
+static const char *app_of(const struct logs *l, const Orlop__LogsRequest *m) {
+    if (m->n_tasks) return l->ops->app(l->ctx, m->tasks[0]);
+    return m->n_retained ? m->retained[0]->app : "";
+}
+
+/* TAKES the selection's list. */
+static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m,
+                                   struct log_selection *selection) {
     struct request *q = mem_zalloc(sizeof *q);
     if (!q) return NULL;
-    q->sources = mem_array(m->n_tasks + 1, sizeof *q->sources);
+    q->sources = mem_array(m->n_tasks + selection->n + 1, sizeof *q->sources);
     if (!q->sources) {
         mem_free(q);
         return NULL;
@@ -524,12 +560,22 @@ static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m) 
         memcpy(q->sources[i].task, m->tasks[i], strlen(m->tasks[i]) + 1);
         if (q->tail >= 0) q->sources[i].container = l->ops->container(l->ctx, m->tasks[i]);
     }
+    q->history = m->history;
+    q->selection = *selection;
+    selection->v = NULL;
+    for (size_t i = 0; i < q->selection.n; i++) {
+        struct source *s = &q->sources[q->n_sources++];
+        *s = (struct source){.request = q, .retained = &q->selection.v[i], .unnamed = true};
+        snprintf(s->task, sizeof s->task, "%s", s->retained->task);
+        s->container = str_hash(s->retained->name, strlen(s->retained->name));
+    }
     list_init(&q->in_ready);
     return q;
 }
 
-static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest *m) {
-    struct request *q = request_new(l, m);
+static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest *m,
+                  struct log_selection *selection) {
+    struct request *q = request_new(l, m, selection);
     if (!q) {
         bus_fail(s, ENOMEM, "out of memory");
         return;
@@ -540,16 +586,15 @@ static void begin(struct logs *l, struct bus_stream *s, const Orlop__LogsRequest
     l->n_readers += q->n_sources;
     bus_stream_accept(s, &stream_ops, q);
     q->opening = true;
-    workq_queue(&l->threads, &q->job, m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "", open_all,
-                on_opened, q);
+    workq_queue(&l->threads, &q->job, app_of(l, m), open_all, on_opened, q);
     if (q->job.share.owner.set && !timer_active(&l->look))
         timer_repeat(&l->look, l->loop, REMOVED_LOOK_MS, REMOVED_LOOK_MS, on_look, l);
 }
 
 /* A tenant has an eighth of the readers, all of them three quarters. Who only looks at its logs takes none of these. */
-static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
-    const char *app = m->n_tasks ? l->ops->app(l->ctx, m->tasks[0]) : "";
-    size_t own = m->n_tasks, tenants = m->n_tasks;
+static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m, size_t n) {
+    const char *app = app_of(l, m);
+    size_t own = n, tenants = n;
     if (m->onlooker || !tenant_of(app).set) return false;
     list_each (it, &l->requests) {
         const struct request *q = list_entry(it, struct request, node);
@@ -560,16 +605,18 @@ static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m) {
     return own > LOGS_READERS_MAX / 8 || tenants > LOGS_READERS_MAX - LOGS_READERS_MAX / 4;
 }
 
-static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, int *ret_code) {
+static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, size_t n_retained,
+                           int *ret_code) {
     *ret_code = EINVAL;
     if (!m) return "the request for logs is malformed";
     if (m->n_tasks > LOGS_TASKS_MAX) return "too many containers in one logs request";
     *ret_code = EBUSY;
+    size_t n = m->n_tasks + n_retained;
     size_t most = LOGS_READERS_MAX - (m->onlooker ? LOGS_READERS_MAX / 8 : 0);
     /* Each reader may be a request of its own: with fewer of these, the shares would mean nothing. */
-    if (l->closing || l->n_requests >= LOGS_READERS_MAX || l->n_readers + m->n_tasks > most)
+    if (l->closing || l->n_requests >= LOGS_READERS_MAX || l->n_readers + n > most)
         return "too many log readers on this node; retry later";
-    if (exceeds_share(l, m)) return "the tenant has too many log readers on this node";
+    if (exceeds_share(l, m, n)) return "the tenant has too many log readers on this node";
     *ret_code = ENOENT;
     for (size_t i = 0; i < m->n_tasks; i++)
         if (!task_ok(m->tasks[i]) || l->ops->task_state(l->ctx, m->tasks[i]) == LOGS_TASK_UNKNOWN)
@@ -581,12 +628,14 @@ void logs_open(struct logs *l, struct bus_stream *s, const uint8_t *body, size_t
     struct arena arena;
     arena_init(&arena, REQUEST_BUDGET);
     const Orlop__LogsRequest *m = arena_unpack(&arena, &orlop__logs_request__descriptor, body, len);
-    int code;
-    const char *why = refusal(l, m, &code);
+    struct log_selection selection = {0};
+    int code = m && m->n_retained ? -l->ops->select_retained(l->ctx, m, &selection) : 0;
+    const char *why = code ? "out of memory" : refusal(l, m, selection.n, &code);
     if (why)
         bus_fail(s, code, "%s", why);
     else
-        begin(l, s, m);
+        begin(l, s, m, &selection);
+    mem_free(selection.v);
     arena_fini(&arena);
 }
 

@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "agent/logs/retention.h"
 #include "proto/base/err.h"
 #include "proto/bus/bus.h"
 
@@ -31,9 +32,11 @@ enum logs_task_state {
 
 struct logs_ops {
     enum logs_task_state (*task_state)(void *ctx, const char *task);
-    /* Returns the same ID for successive tasks of one container. */
+    /* Returns str_hash() of the container's name. */
     uint64_t (*container)(void *ctx, const char *task);
     const char *(*app)(void *ctx, const char *task); /* by its full name; "": not known */
+    /* Finds the logs of deleted tasks. Called only if Q has selectors. */
+    int (*select_retained)(void *ctx, const Orlop__LogsRequest *q, struct log_selection *ret);
 };
 
 struct logs;

@@ -59,4 +59,12 @@ must_use int logging_is_facility(const char *s, struct err *err);
 must_use int logging_is_format(const char *s, struct err *err);
 must_use int logging_is_tag(const char *s, struct err *err);
 
+/* Logs of replaced containers. */
+enum {
+    LOGGING_DAY_MS = 86400000,
+    LOGGING_RETENTION_DAYS = 7,
+    LOGGING_RETENTION_DAYS_MAX = 3650,
+    LOGGING_SEARCH_MAX = 256, /* that one request reads on a node */
+};
+
 #endif

@@ -28,6 +28,9 @@ int check__logging(const Orlop__Logging *l, struct err *err) {
     if (l->max_files > LIMIT_LOG_FILES)
         return err_say(err, -EINVAL, "logging: %u files; at most %d", l->max_files,
                        LIMIT_LOG_FILES);
+    if (l->retention_ms > (uint64_t) LOGGING_RETENTION_DAYS_MAX * LOGGING_DAY_MS)
+        return err_say(err, -EINVAL, "log_retention must be at most %d days",
+                       LOGGING_RETENTION_DAYS_MAX);
     if (!syslog && (*l->address || *l->facility || *l->format))
         return err_say(err, -EINVAL, "logging: syslog options require the syslog driver");
     if (!sends && *l->tag)

@@ -569,6 +569,18 @@ int log_reader_dir(const struct log_reader *r) {
     return r->dir;
 }
 
+int64_t log_reader_rotated_until(const struct log_reader *r) {
+    struct log_record first;
+    struct stat st;
+    uint32_t lowest = logfile__next_number(r, 0, NULL);
+    auto_fd int index = lowest > 1 ? open_file(r->dir, lowest, "idx") : -1;
+    if (index < 0) return 0;
+    if (pread(index, &first, sizeof first, 0) == sizeof first && log_record_ok(&first))
+        return first.time_unix_ns;
+    /* Nothing has been written since the rotation. */
+    return fstat(index, &st) == 0 ? st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec : 0;
+}
+
 static uint64_t size_if_removed(int fd) {
     struct stat st;
     return fd >= 0 && fstat(fd, &st) == 0 && st.st_nlink == 0 ? (uint64_t) st.st_size : 0;

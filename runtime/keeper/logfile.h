@@ -98,6 +98,8 @@ bool log_reader_missed(struct log_reader *r);
 /* Frees an idle reader's buffers and returns the bytes still held. LINE (optional) is moved and stays valid until
  * log_reader_next. */
 size_t log_reader_trim(struct log_reader *r, struct log_line *line);
+/* The time up to which rotation has deleted lines; 0: it has deleted none. */
+int64_t log_reader_rotated_until(const struct log_reader *r);
 /* Returns the size of deleted files that the reader keeps open. */
 uint64_t log_reader_removed(const struct log_reader *r);
 /* A message about the first damage that was met so far; NULL = none. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "handlers.h"
+#include "logs_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -23,53 +24,6 @@
 
 enum { MERGE_MS = 100, SEND_LINES = 256, SEND_BYTES = 256 << 10, BATCH_BUDGET = 32 << 20 };
 enum { NAMES_SHOWN = 3 };
-
-struct known { /* a task that is, or was, read */
-    char name[STATE_NAME_MAX];
-    int64_t last_ns;         /* of its newest line */
-    unsigned n_last, n_read; /* lines of that time; of those, still to come once more */
-    bool owed;               /* its node was away at first: its tail is still to come */
-    bool ended;              /* its stream has, in good order, or it needs none */
-    struct source *source;
-    struct known *next; /* of that source */
-};
-
-struct batch {
-    struct list link;
-    struct arena arena;
-    Orlop__LogBatch *m;
-    size_t next, len; /* len: on the wire, for the credit */
-};
-
-struct source {
-    struct list link;
-    struct logs *logs;
-    struct bus_stream *stream; /* NULL: closed */
-    char node[CHECK_NAME_MAX + 1];
-    struct known *tasks;
-    struct list batches;
-};
-
-struct logs {
-    struct list in_sched; /* log_readers */
-    size_t held;          /* of the scheduler's log_bytes */
-    bool dropped;
-    struct sched_waiter waiter;
-    struct sched *sched;
-    struct bus_stream *client; /* NULL: gone */
-    struct arena arena;        /* REQ */
-    Orlop__LogsRequest *req;
-    struct names names; /* of REQ */
-    bool in_app;        /* they were all of its app at first, and never come to mean another's */
-    struct map tasks;   /* id -> struct known */
-    struct map absent;  /* nodes that are down, and that the client was told of */
-    struct list sources;
-    struct tenant_id payer;
-    struct timer timer;
-    int64_t began_ns;
-    bool first;
-    struct err failed; /* the last node's error, when not following */
-};
 
 /* --- life ------------------------------------------------------------------------------------ */
 
@@ -95,6 +49,9 @@ static void release_tasks(struct source *src, bool ended) {
 }
 
 static void free_source(struct source *src) {
+    void *k;
+    for (size_t i = 0; map_next(&src->retained, &i, NULL, &k);) mem_free(k);
+    map_fini(&src->retained);
     release_tasks(src, true);
     list_each_safe (it, &src->batches) free_batch(src, list_entry(it, struct batch, link));
     list_del(&src->link);
@@ -282,6 +239,7 @@ static void end_if_done(struct logs *l) {
         if (src->stream || !list_empty(&src->batches)) return;
     }
     if (l->req->follow && !is_gone(l)) return;
+    if (logs__report_gaps(l) == -EAGAIN) return;
     if (l->failed.code)
         bus_fail(l->client, l->failed.code, "%s", l->failed.text);
     else
@@ -300,6 +258,7 @@ static void free_what_is_read(struct logs *l) {
 static void merge(struct logs *l, bool force) {
     bool wait = false;
     struct source *src;
+    if (l->client && l->req->follow && logs__report_gaps(l) == -EAGAIN) return;
     while (l->client && (src = earliest(l, force, &wait)) && !wait) {
         int r = send_run(l, src, next_of_others(l, src));
         if (r == -EAGAIN) return; /* writable() goes on */
@@ -329,6 +288,7 @@ static void client_writable(void *ctx, struct bus_stream *stream) {
 static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
     if (!t->node || (l->in_app && !str_eq(t->service->app->name, r->app))) return false;
+    if (r->revision && t->spec->revision != r->revision) return false;
     if (r->n_services) return names_match(&l->sched->state, r->app, &l->names, t);
     return !t->service->oneoff || jobs_run_of(t->service);
 }
@@ -396,18 +356,21 @@ static bool was_read(struct known *k, int64_t time_ns) {
     return false;
 }
 
-/* A node has lines of the tasks that it was asked for, and of no others. */
-static void name_lines(const struct source *src, struct batch *b) {
+/* Drops lines that the node was not asked for. */
+static void name_lines(struct source *src, struct batch *b) {
     Orlop__LogBatch *m = b->m;
     const struct known *last = NULL;
     char *name = NULL; /* the batch may outlive what is known of its tasks */
     size_t n = 0;
     for (size_t i = 0; i < m->n_lines; i++) {
         struct known *k = map_get(&src->logs->tasks, m->lines[i]->task);
+        if (!k) k = logs__retained_task(src, m->lines[i]);
         if (!k || k->source != src || was_read(k, m->lines[i]->time_unix_ns)) continue;
         if (k != last) name = arena_strdup(&b->arena, k->name);
         last = k;
         m->lines[i]->name = name ? name : m->lines[i]->task;
+        m->lines[i]->revision = k->revision;
+        m->lines[i]->replaced = k->replaced;
         m->lines[n++] = m->lines[i];
     }
     m->n_lines = n;
@@ -432,6 +395,7 @@ static void source_data(void *ctx, struct bus_stream *stream, const uint8_t *bod
     bus_stream_hold(stream);
     list_add_tail(&src->batches, &b->link);
     name_lines(src, b);
+    logs__record_gaps(l, b->m);
     count_bytes(l, (ssize_t) b->arena.used); /* short lines take three times their bytes */
     if (!b->m->n_lines) free_batch(src, b);
     merge(l, false);
@@ -488,7 +452,10 @@ static struct known *know(struct logs *l, const struct task *t) {
         mem_free(k);
         return NULL;
     }
+    const struct task *newest = state_newest(t->service, t->slot);
     state_task_name(t, k->name);
+    k->revision = t->spec->revision;
+    k->replaced = newest && !spec_is_alike(newest->def, t->def);
     k->ended = l->first && l->req->tail > 0 && rule_final(t) && has_tail_elsewhere(l, t);
     return k;
 }
@@ -544,6 +511,9 @@ static void add_new_tasks(struct source *src, const struct node *n, Orlop__LogsR
 static int open_source(struct logs *l, const struct node *n, struct task *only) {
     static const struct bus_stream_ops ops = {source_data, source_end, NULL, source_closed};
     struct bus_conn *conn = agents_conn(l->sched->agents, n->name);
+    Orlop__LogsRequest r = *l->req;
+    SCOPED_ARENA(selectors, API_BUDGET_BYTES);
+    if (!only && logs__select_retained(l, n, conn != NULL, &selectors, &r) < 0) return -ENOMEM;
     if (!conn) return put_off(l, n);
     struct known *k = only ? map_get(&l->tasks, only->id) : NULL;
     auto_free char **ids = mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
@@ -555,7 +525,7 @@ static int open_source(struct logs *l, const struct node *n, struct task *only) 
     src->logs = l;
     snprintf(src->node, sizeof src->node, "%s", n->name);
     list_init(&src->batches);
-    Orlop__LogsRequest r = *l->req;
+    src->reads_history = r.n_retained > 0;
     r.n_services = 0;
     r.tasks = ids;
     choose_lines(l, k, &r);
@@ -563,8 +533,9 @@ static int open_source(struct logs *l, const struct node *n, struct task *only) 
         add_task(src, k, only, &r);
     else
         add_new_tasks(src, n, &r);
-    int e = r.n_tasks ? bus_request_pb(conn, ORLOP__METHOD__LOGS, &r.base, &ops, src, &src->stream)
-                      : -ENOENT;
+    int e = r.n_tasks || r.n_retained
+                ? bus_request_pb(conn, ORLOP__METHOD__LOGS, &r.base, &ops, src, &src->stream)
+                : -ENOENT;
     if (e == 0) {
         list_add_tail(&l->sources, &src->link);
         return 0;
@@ -590,7 +561,7 @@ static int open_sources(struct logs *l) {
         struct task *t = due ? state_task(s, id) : NULL;
         if (t && !rule_forgotten(t) && wanted(l, t)) r = open_source(l, t->node, t);
     }
-    l->first = false;
+    l->first = l->searching = false;
     return r;
 }
 
@@ -652,7 +623,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         return;
     }
     Orlop__LogsRequest kept = *r; /* it goes to the nodes with each stream */
-    kept.n_tasks = kept.n_read = 0;
+    kept.n_tasks = kept.n_read = kept.n_retained = 0;
     kept.onlooker = s->for_onlooker;
     if (kept.onlooker || tenant_of(r->app).set) pb_forget_unknown(&kept.base);
     struct logs *l = mem_zalloc(sizeof *l);
@@ -668,6 +639,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     l->sched = s;
     l->client = stream;
     l->first = true;
+    l->searching = r->history;
     l->began_ns = clock_unix_ns();
     l->waiter.turn = turn;
     l->waiter.app = sched_payer(s, l->req->app);

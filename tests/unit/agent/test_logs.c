@@ -50,7 +50,7 @@ static const char *app(void *ctx, const char *task) {
     (void) ctx;
     return *task == '2' ? "acme@shop" : *task == '3' ? "shop" : t.app;
 }
-static const struct logs_ops logs_ops = {task_state, container, app};
+static const struct logs_ops logs_ops = {task_state, container, app, NULL};
 
 static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
     logs_open(t.logs, s, body, len);
