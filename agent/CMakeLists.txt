@@ -18,7 +18,7 @@ add_library(orlop_agent_env STATIC prepare/env.c)
 target_link_libraries(orlop_agent_env PUBLIC orlop_options orlop_base)
 
 # Logs and processes as streams of the bus; uses the keeper link of the library below.
-add_library(orlop_agent_streams STATIC exec/attach.c exec/copy.c exec/exec.c exec/io.c logs/logs.c logs/logwatch.c)
+add_library(orlop_agent_streams STATIC exec/attach.c exec/copy.c exec/exec.c exec/io.c logs/archive_files.c logs/logs.c logs/logwatch.c logs/retention.c)
 target_link_libraries(orlop_agent_streams PUBLIC orlop_options orlop_base orlop_proto orlop_bus
   orlop_agent_env orlop_agent_threads orlop_keeper_client orlop_logfile orlop_tree PkgConfig::libuv)
 
@@ -63,7 +63,7 @@ target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c s
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c
   snapshot/live.c snapshot/restore_path.c snapshot/sources.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
-target_sources(orlop_agent PRIVATE prepare/apparmor.c prepare/userns.c)
+target_sources(orlop_agent PRIVATE logs/archive.c prepare/apparmor.c prepare/userns.c)
 
 target_sources(orlop_agent PRIVATE backup/catalog.c backup/data.c backup/jobs.c backup/repository.c backup/tags.c)
 target_link_libraries(orlop_agent PUBLIC orlop_backup PRIVATE PkgConfig::jansson PkgConfig::libcrypto)

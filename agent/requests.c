@@ -13,6 +13,7 @@
 #include "agent/exec/exec.h"
 #include "agent/exec/port_forward.h"
 #include "agent/images/images.h"
+#include "agent/logs/archive.h"
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
 #include "agent/prepare/confine.h"
@@ -234,8 +235,9 @@ static enum logs_task_state task_state(void *ctx, const char *id) {
 
 static uint64_t container(void *ctx, const char *id) {
     struct agent *a = ctx;
-    char name[SPEC_NAME_MAX];
-    spec_task_name(rec_task(&a->core.rec, id)->st->spec, name);
+    char buf[SPEC_NAME_MAX];
+    const Orlop__TaskSpec *t = rec_task(&a->core.rec, id)->st->spec;
+    const char *name = *t->spec->container_name ? t->spec->container_name : spec_task_name(t, buf);
     return str_hash(name, strlen(name));
 }
 
@@ -244,8 +246,19 @@ static const char *app(void *ctx, const char *id) {
     return core_app_of(&a->core, id);
 }
 
-static const struct logs_ops logs_ops = {
-    .task_state = task_state, .container = container, .app = app};
+static int select_retained(void *ctx, const Orlop__LogsRequest *q, struct log_selection *ret) {
+    return log_archive_select(((struct agent *) ctx)->log_archive, q, ret);
+}
+
+static struct bus_conn *leader_conn(void *ctx) {
+    const struct agent *a = ctx;
+    return a->session ? asession_conn(a->session) : NULL;
+}
+
+static const struct logs_ops logs_ops = {.task_state = task_state,
+                                         .container = container,
+                                         .app = app,
+                                         .select_retained = select_retained};
 
 static bool may_write(void *ctx, const char *id) {
     return task_state(ctx, id) == LOGS_TASK_LIVE;
@@ -496,6 +509,7 @@ static int recall_images(struct agent *a) {
 
 int requests_new(struct agent *a) {
     int r = logs_new(a->core.loop, a->core.paths.state, &logs_ops, a, &a->logs);
+    if (r == 0) r = log_archive_new(&a->core, leader_conn, a, &a->log_archive);
     if (r == 0)
         r = log_forwards_new(a->core.loop, a->core.paths.state, &forward_ops, a, &a->forwards);
     if (r == 0) r = execs_new(a->core.loop, a->klink, &execs_ops, a, &a->execs);
@@ -512,6 +526,7 @@ void requests_close(struct agent *a) {
     agent_builds_close(&a->builds);
     execs_close(a->execs);
     logs_close(a->logs);
+    log_archive_free(steal_ptr(&a->log_archive));
     log_forwards_close(a->forwards);
     agent_images_free(a->image_requests);
     a->image_requests = NULL;
