@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <openssl/core_names.h>
 #include <openssl/decoder.h>
+#include <openssl/rand.h>
 #include <stdio.h>
 
 #include "openssl.h"
@@ -11,6 +12,7 @@
 #include "proto/validate/route.h"
 
 enum { LEAST_SECURITY_BITS = 112, MOST_RSA_BITS = 4096, COORDINATE_BYTES = 32 };
+enum { CLOCK_SKEW_S = 300, SELF_SIGNED_S = 365 * 86400 };
 enum { SITE_CHAIN_MAX = 10 }; /* fifty tiny ones would fit, and each takes milliseconds to read */
 
 openssl__auto(site_free_bio, BIO, BIO_free);
@@ -28,8 +30,35 @@ static X509 *next_certificate(BIO *in) {
     return cert__read_foreign(in, PEM_STRING_X509, ASN1_ITEM_rptr(X509));
 }
 
+/* OpenSSL silently skips a block that does not start at the beginning of a line. */
 static BIO *reader(const void *pem, size_t len) {
-    return len && len <= ROUTE_PEM_MAX ? BIO_new_mem_buf(pem, (int) len) : NULL;
+    static const char begin[] = "-----BEGIN ";
+    const char *at = pem;
+    BIO *out = len && len <= ROUTE_PEM_MAX ? BIO_new(BIO_s_secmem()) : NULL;
+    for (size_t n; out && len; at += n, len -= n) {
+        n = 1;
+        if ((uint8_t) *at <= ' ' || (uint8_t) *at > '~') continue;
+        while (n < len && at[n] != '\r' && at[n] != '\n' && (uint8_t) at[n] <= '~') n++;
+        const char *block = *at == '#' ? NULL : memmem(at + 1, n - 1, begin, strlen(begin));
+        if (block) n = (size_t) (block - at);
+        if (BIO_write(out, at, (int) n) <= 0 || BIO_write(out, "\n", 1) <= 0)
+            BIO_free(steal_ptr(&out));
+    }
+    return out;
+}
+
+static bool is_for_host(X509 *x, const char *host) {
+    return X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
+}
+
+static int explain_wrong_host(BIO *rest, const char *host, struct err *err) {
+    for (int i = 1; i < SITE_CHAIN_MAX; i++) {
+        auto_x509 X509 *x = next_certificate(rest);
+        if (x && is_for_host(x, host))
+            return err_say(err, -EINVAL,
+                           "the certificate for %.100s must be the first in the chain", host);
+    }
+    return err_say(err, -EINVAL, "the certificate is not for %.100s", host);
 }
 
 static int64_t seconds_of(const ASN1_TIME *t) {
@@ -45,11 +74,11 @@ int route_cert_inspect(const void *pem, size_t len, const char *host, struct sit
     auto_bio BIO *in = reader(pem, len);
     auto_x509 X509 *x = next_certificate(in);
     if (!x) return err_say(err, -EINVAL, "no PEM certificate found");
-    bool fits = X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL) == 1;
+    bool fits = is_for_host(x, host);
     *ret =
         (struct site_times){seconds_of(X509_get0_notBefore(x)), seconds_of(X509_get0_notAfter(x))};
     ERR_clear_error();
-    return fits ? 0 : err_say(err, -EINVAL, "the certificate is not for %.100s", host);
+    return fits ? 0 : explain_wrong_host(in, host, err);
 }
 
 static bool is_strong(X509 *x) {
@@ -174,6 +203,132 @@ int route_cert_read(const void *pem, size_t len, const char *host, struct site_t
     long n = BIO_get_mem_data(out, &text);
     r = buf_add(clean, text, (size_t) n);
     return r < 0 ? err_set(err, r, "cannot copy a certificate") : 0;
+}
+
+int route_cert_check_key(const void *pem, size_t len, struct err *err) {
+    auto_bio BIO *in = reader(pem, len);
+    auto_key EVP_PKEY *key = NULL;
+    int r = in ? read_site_key(in, &key, err) : err_say(err, -EINVAL, "no PEM key found");
+    ERR_clear_error();
+    return r;
+}
+
+const char *route_cert_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]) {
+    struct tm tm;
+    const time_t t = (time_t) unix_s;
+    *buf = 0;
+    if (gmtime_r(&t, &tm)) (void) strftime(buf, ROUTE_CERT_TIME_MAX, "%Y-%m-%d %H:%M UTC", &tm);
+    return buf;
+}
+
+static int check_validity(const X509 *x, const char *what, int64_t now_s, struct err *err) {
+    char at[ROUTE_CERT_TIME_MAX];
+    int64_t from_s = seconds_of(X509_get0_notBefore(x)),
+            until_s = seconds_of(X509_get0_notAfter(x));
+    if (until_s <= now_s)
+        return err_say(err, -EINVAL, "the %s expired on %s", what, route_cert_time(until_s, at));
+    if (from_s <= now_s + CLOCK_SKEW_S) return 0;
+    return err_say(err, -EINVAL, "the %s is not valid before %s", what,
+                   route_cert_time(from_s, at));
+}
+
+static bool has_issuer_url(const X509 *x) {
+    AUTHORITY_INFO_ACCESS *all = X509_get_ext_d2i(x, NID_info_access, NULL, NULL);
+    bool has = false;
+    for (int i = 0; i < sk_ACCESS_DESCRIPTION_num(all); i++)
+        has |= OBJ_obj2nid(sk_ACCESS_DESCRIPTION_value(all, i)->method) == NID_ad_ca_issuers;
+    AUTHORITY_INFO_ACCESS_free(all);
+    return has;
+}
+
+static bool has_certificate_block(BIO *in) {
+    static const char begin[] = "\n-----BEGIN CERTIFICATE-";
+    char *text = NULL;
+    size_t n = (size_t) BIO_get_mem_data(in, &text);
+    return n >= sizeof begin && (memcmp(text, begin + 1, strlen(begin + 1)) == 0 ||
+                                 memmem(text, n, begin, strlen(begin)));
+}
+
+/* Certificates above the issuer are not checked: clients ignore an expired cross-signature of a root that they trust. */
+static int check_chain_of(X509 *leaf, BIO *rest, int64_t now_s, bool need_issuer, struct err *err) {
+    auto_x509 X509 *issuer = NULL;
+    for (int n = 2; n <= SITE_CHAIN_MAX && has_certificate_block(rest); n++) {
+        auto_x509 X509 *x = next_certificate(rest);
+        if (!x)
+            return err_say(err, -EBADMSG, "certificate %d of the chain is truncated or damaged", n);
+        if (!issuer && X509_check_issued(x, leaf) == X509_V_OK) issuer = steal_ptr(&x);
+        need_issuer = true;
+    }
+    int r = check_validity(leaf, "certificate", now_s, err);
+    if (r < 0 || X509_get_extension_flags(leaf) & EXFLAG_SS) return r;
+    if (issuer) return check_validity(issuer, "issuer's certificate", now_s, err) < 0 ? -EINVAL : 1;
+    if (!need_issuer && !has_issuer_url(leaf)) return 0;
+    return err_say(err, -EINVAL,
+                   "the chain is incomplete: append the issuer's certificate, as in fullchain.pem");
+}
+
+int route_cert_check_chain(const void *pem, size_t len, int64_t now_s, bool need_issuer,
+                           struct err *err) {
+    auto_bio BIO *in = reader(pem, len);
+    auto_x509 X509 *leaf = next_certificate(in);
+    if (!leaf) return err_say(err, -EBADMSG, "no PEM certificate found");
+    int r = check_chain_of(leaf, in, now_s, need_issuer, err);
+    ERR_clear_error();
+    return r;
+}
+
+void route_cert_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]) {
+    auto_bio BIO *in = reader(pem, len);
+    auto_x509 X509 *x = next_certificate(in);
+    const ASN1_OCTET_STRING *key_id = x ? X509_get0_authority_key_id(x) : NULL;
+    uint8_t *serial = NULL;
+    int n = key_id ? i2d_ASN1_INTEGER(X509_get0_serialNumber(x), &serial) : 0;
+    struct buf id;
+    buf_init(&id, ROUTE_CERT_ID_MAX - 1);
+    if (n > 2) {
+        route_cert_base64url(&id, ASN1_STRING_get0_data(key_id),
+                             (size_t) ASN1_STRING_length(key_id));
+        buf_putc(&id, '.');
+        route_cert_base64url(&id, serial + 2, (size_t) n - 2); /* DER without tag and length */
+    }
+    snprintf(ret, ROUTE_CERT_ID_MAX, "%s", buf_error(&id) ? "" : buf_str(&id));
+    buf_fini(&id);
+    OPENSSL_free(serial);
+    ERR_clear_error();
+}
+
+static bool fill_self_signed(X509 *x, EVP_PKEY *key, const char *host, int64_t now_s) {
+    char alt_name[ROUTE_HOST_MAX + 8];
+    uint64_t serial;
+    uint32_t address;
+    snprintf(alt_name, sizeof alt_name, "%s:%s", str_to_ipv4(host, &address) ? "DNS" : "IP", host);
+    X509_EXTENSION *e = X509V3_EXT_conf_nid(NULL, NULL, NID_subject_alt_name, alt_name);
+    X509_NAME *name = X509_get_subject_name(x);
+    bool ok = e && RAND_bytes((uint8_t *) &serial, sizeof serial) == 1 &&
+              ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial | 1) &&
+              X509_set_version(x, X509_VERSION_3) && X509_add_ext(x, e, -1) &&
+              X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
+                                         (const uint8_t *) "Orlop self-signed", -1, -1, 0) &&
+              X509_set_issuer_name(x, name) &&
+              ASN1_TIME_set(X509_getm_notBefore(x), now_s - CLOCK_SKEW_S) &&
+              ASN1_TIME_set(X509_getm_notAfter(x), now_s + SELF_SIGNED_S) &&
+              X509_set_pubkey(x, key) && X509_sign(x, key, EVP_sha256()) > 0;
+    X509_EXTENSION_free(e);
+    return ok;
+}
+
+int route_cert_self_sign(const char *host, int64_t now_s, char *ret, size_t size) {
+    auto_key EVP_PKEY *key = EVP_EC_gen("P-256");
+    auto_x509 X509 *x = X509_new();
+    auto_bio BIO *out = BIO_new(BIO_s_secmem());
+    size_t n = 0;
+    bool ok = key && x && out && fill_self_signed(x, key, host, now_s) &&
+              PEM_write_bio_X509(out, x) &&
+              PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) &&
+              BIO_ctrl_pending(out) < size && BIO_read_ex(out, ret, size - 1, &n);
+    ret[n] = 0;
+    ERR_clear_error();
+    return ok ? 0 : -ENOMEM;
 }
 
 int route_cert_check_root(const char *pem, struct err *err) {

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "proto/identity/route_cert.h"
+#include "given_certificate.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -137,24 +137,12 @@ static int check_claim(const struct claims *c, const Orlop__Service *d, size_t a
                    *app->tenant ? tenant_bare(holder) : holder);
 }
 
-/* Not when it is applied: another OpenSSL might judge otherwise. */
-static int check_given(const struct claims *c, const Orlop__Route *r, struct err *why) {
-    ProtobufCBinaryData pem;
-    struct site_times times;
-    struct arena a;
-    arena_init(&a, SPEC_BUDGET_BYTES);
-    int e = routes_given_pem(c->spec, r, &a, &pem, why);
-    if (!e && pem.len) e = route_cert_read(pem.data, pem.len, r->host, &times, NULL, why);
-    if (pem.len) explicit_bzero(pem.data, pem.len);
-    arena_fini(&a);
-    return e < 0 && e != -ENOMEM ? err_wrap(why, e, "secret %.60s", r->certificate) : e;
-}
-
 static int take_routes_of(struct claims *c, const Orlop__Service *d, bool asked, struct err *why) {
     const Orlop__App *app = c->spec->app;
     int e = check_room_for(c, d->n_routes, why);
     for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
-    for (size_t i = 0; !e && asked && i < d->n_routes; i++) e = check_given(c, d->routes[i], why);
+    for (size_t i = 0; !e && asked && i < d->n_routes; i++)
+        e = given_certificate_admit(c->s, c->spec, d->routes[i], why);
     for (size_t i = 0; !e && i < d->n_routes; i++)
         e = note_claim(c, app->tenant, app->name, d->routes[i]);
     return e;
