@@ -10,6 +10,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/ipc/acme.h"
+#include "route_acme.h"
 #include "subcommand.h"
 
 #define LETS_ENCRYPT "https://acme-v02.api.letsencrypt.org/directory"
@@ -25,7 +26,8 @@ static const struct usage route_set_usage = {
     .examples =
         "orlop route set --node web1 --node web2 --acme letsencrypt --email me@example.org"};
 static const struct usage route_retry_usage = {
-    .line = "route retry", .summary = "Retry failed ACME certificate requests now."};
+    .line = "route retry",
+    .summary = "Retry failed ACME orders now, and ask the server which certificates to renew."};
 
 /* --- ls -------------------------------------------------------------------------------------- */
 
@@ -85,6 +87,7 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
 /* --- set, retry ------------------------------------------------------------------------------ */
 
 struct routing_wish {
+    struct route_acme_options acme;
     struct strv nodes;
     const char *server, *root, *email, *http, *https; /* NULL: as it is */
 };
@@ -136,6 +139,7 @@ static void say_routing(const Orlop__RouteListAnswer *m) {
     printf("ACME server: %s%s%s%s\n", *r->acme_server ? r->acme_server : "none",
            *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
            r->acme_email);
+    route_acme_print(r);
 }
 
 /* What a change has ended without being told to in so many words. */
@@ -168,8 +172,10 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     const Orlop__Routing was = *now->routing;
     if (!w || (r = take_wish(w, a, now->routing))) return r;
     q.wanted = now->routing;
+    if ((r = route_acme_apply(&w->acme, &was, a, &q))) return r;
     r = client_call_write(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
                           &answer);
+    if (!r) r = route_acme_confirm(c, q.wanted, a);
     if (!r) say_routing_losses(w, &was, q.wanted);
     return r;
 }
@@ -193,6 +199,7 @@ static int route_set(struct cli *cli, int argc, char **argv) {
          "CA certificate for verifying the ACME server, or 'none'"},
         {0, "email", "ADDRESS", OPT_TEXT, &w.email,
          "contact address for the ACME account, or 'none'"},
+        ROUTE_ACME_OPTS(w.acme),
         {0, "http-port", "PORT", OPT_TEXT, &w.http, "HTTP port of the proxies (default 80)"},
         {0, "https-port", "PORT", OPT_TEXT, &w.https, "HTTPS port of the proxies (default 443)"},
         {0}};
@@ -200,9 +207,11 @@ static int route_set(struct cli *cli, int argc, char **argv) {
     if (!r) mem_free(args.operands);
     if (!r) r = take_port("http-port", w.http, &port); /* wrong usage needs no connection */
     if (!r) r = take_port("https-port", w.https, &port);
-    bool any = w.nodes.n || w.server || w.root || w.email || w.http || w.https;
+    bool any = route_acme_given(&w.acme) || w.nodes.n || w.server || w.root || w.email || w.http ||
+               w.https;
     if (!r) r = run_routing(cli, any ? &w : NULL);
     strv_fini(&w.nodes);
+    strv_fini(&w.acme.domains);
     return args_exit(r);
 }
 

@@ -2,15 +2,21 @@
 #include "runtime/fetch/acme_client.h"
 
 #include <curl/curl.h>
+#include <openssl/hmac.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proto/base/backoff.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/identity/openssl.h"
 #include "proto/identity/route_cert.h"
 #include "runtime/fetch/trust.h"
 
 enum { ACME_BODY_MAX = 64 << 10, ACME_ANSWER_S = 30, ACME_NONCE_TRIES = 20, ES256_HALF = 32 };
+/* One order runs at a time, so longer waits are left to the scheduler. */
+enum { ACME_RETRIES = 4, ACME_RETRY_MIN_MS = 500, ACME_RETRY_MAX_MS = 60000 };
 
 #define PROBLEM_PREFIX "urn:ietf:params:acme:error:"
 
@@ -33,6 +39,11 @@ bool acme_refused(struct acme_client *t, const json_t *problem) {
                      more ? ": " : "", more ? more : "");
 }
 
+bool acme_error_is(const struct acme_client *t, const char *type) {
+    const char *urn = acme_text(t->json, "type");
+    return urn && str_starts(urn, PROBLEM_PREFIX) && str_eq(urn + strlen(PROBLEM_PREFIX), type);
+}
+
 /* --- HTTP ------------------------------------------------------------------------------------ */
 
 static size_t on_acme_body(char *data, size_t one, size_t n, void *ctx) {
@@ -44,6 +55,18 @@ static void keep_header(const struct acme_client *t, const char *name,
     struct curl_header *h = NULL;
     bool has = curl_easy_header(t->curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK;
     (void) snprintf(ret, ACME_URL_MAX, "%s", has ? h->value : "");
+}
+
+/* Not CURLINFO_RETRY_AFTER, which newer versions of libcurl limit to six hours. */
+static uint32_t read_retry_after(const struct acme_client *t) {
+    char text[ACME_URL_MAX];
+    uint64_t seconds = 0;
+    keep_header(t, "Retry-After", text);
+    if (*text && str_to_u64(text, UINT64_MAX, &seconds) < 0) {
+        int64_t left = (int64_t) curl_getdate(text, NULL) - clock_unix_ms() / 1000;
+        seconds = left > 0 ? (uint64_t) left : 0;
+    }
+    return seconds < ACME_RETRY_AFTER_MAX_S ? (uint32_t) seconds : ACME_RETRY_AFTER_MAX_S;
 }
 
 static void set_options(struct acme_client *t, const char *url, char *why) {
@@ -63,7 +86,7 @@ static void set_options(struct acme_client *t, const char *url, char *why) {
     if (root.len) (void) curl_easy_setopt(t->curl, CURLOPT_CAINFO_BLOB, &root);
 }
 
-/* True: there is an answer, whichever. BODY: NULL for GET. */
+/* Returns true for any response. BODY: NULL for GET. */
 static bool exchange(struct acme_client *t, const char *url, const char *body) {
     char why[CURL_ERROR_SIZE] = "";
     struct curl_slist *type = curl_slist_append(NULL, "Content-Type: application/jose+json");
@@ -75,6 +98,10 @@ static bool exchange(struct acme_client *t, const char *url, const char *body) {
     (void) curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, NULL);
     curl_slist_free_all(type);
     json_decref(steal_ptr(&t->json));
+    t->status = t->retry_after_s = 0;
+    *t->nonce = 0;
+    t->transient = code != CURLE_PEER_FAILED_VERIFICATION && code != CURLE_URL_MALFORMAT &&
+                   code != CURLE_UNSUPPORTED_PROTOCOL && code != CURLE_WRITE_ERROR;
     if (code == CURLE_PEER_FAILED_VERIFICATION)
         return acme_fail(t,
                          "the ACME server's own certificate is not trusted (%s): set its CA with "
@@ -86,6 +113,8 @@ static bool exchange(struct acme_client *t, const char *url, const char *body) {
     (void) curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &t->status);
     keep_header(t, "Replay-Nonce", t->nonce);
     keep_header(t, "Location", t->location);
+    t->retry_after_s = read_retry_after(t);
+    t->transient = t->status >= 500 || t->status == 408 || (t->status == 429 && t->retry_after_s);
     t->json = json_loadb(buf_str(&t->body), t->body.len, 0, NULL);
     return true;
 }
@@ -99,9 +128,23 @@ static bool keep_url(struct acme_client *t, const char *url, char ret[static ACM
     return acme_fail(t, "invalid ACME response: a URL is missing");
 }
 
+/* Waits before the retry that follows N earlier ones. Returns false if there is to be none. */
+static bool wait_to_retry(struct acme_client *t, unsigned n) {
+    int64_t ms = backoff_nth(n, ACME_RETRY_MIN_MS, ACME_RETRY_MAX_MS);
+    if (ms < (int64_t) t->retry_after_s * 1000) ms = (int64_t) t->retry_after_s * 1000;
+    if (!t->transient || clock_mono_ms() + ms > t->deadline_ms) return false;
+    if (!t->persistent && (n >= ACME_RETRIES || ms > ACME_RETRY_MAX_MS)) return false;
+    (void) poll(NULL, 0, (int) ms);
+    t->repeated = true;
+    return true;
+}
+
 bool acme_fetch(struct acme_client *t, const char *url) {
     char own[ACME_URL_MAX];
-    return keep_url(t, url, own) && exchange(t, own, NULL) && is_granted(t);
+    if (!keep_url(t, url, own)) return false;
+    for (unsigned retries = 0; !exchange(t, own, NULL) || !is_granted(t); retries++)
+        if (!wait_to_retry(t, retries)) return false;
+    return true;
 }
 
 /* --- signatures: RFC 7515 -------------------------------------------------------------------- */
@@ -161,33 +204,59 @@ static bool write_request(const struct acme_client *t, const char *url, const js
     return ok && !buf_error(out);
 }
 
+json_t *acme_account_binding(const struct acme_client *t, const char *url) {
+    const struct acme_order *o = t->order;
+    char jwk[ROUTE_CERT_JWK_MAX] = "", thumbprint[ROUTE_CERT_THUMBPRINT_MAX];
+    uint8_t mac[EVP_MAX_MD_SIZE];
+    unsigned mac_len = 0;
+    json_t *head = json_pack("{ssssss}", "alg", "HS256", "kid", o->eab_id, "url", url), *ret = NULL;
+    struct buf b;
+    buf_init(&b, ACME_BODY_MAX);
+    bool ok =
+        route_cert_account(o->account_key, jwk, thumbprint, NULL) == 0 && add_encoded(&b, head);
+    size_t dot = b.len;
+    buf_putc(&b, '.');
+    route_cert_base64url(&b, jwk, strlen(jwk));
+    size_t end = b.len;
+    ok = ok && HMAC(EVP_sha256(), o->eab_key, (int) o->eab_key_len, (const uint8_t *) b.data, end,
+                    mac, &mac_len);
+    if (ok) route_cert_base64url(&b, mac, mac_len);
+    if (ok && !buf_error(&b))
+        ret = json_pack("{ss%ss%ss}", "protected", b.data, dot, "payload", b.data + dot + 1,
+                        end - dot - 1, "signature", b.data + end);
+    buf_fini(&b);
+    json_decref(head);
+    return ret;
+}
+
 static bool post_once(struct acme_client *t, const char *url, const json_t *payload) {
     struct buf request;
-    if (!*t->nonce && !acme_fetch(t, t->nonce_url)) return false;
+    if (!*t->nonce && !(exchange(t, t->nonce_url, NULL) && is_granted(t))) return false;
     buf_init(&request, ACME_BODY_MAX);
     bool ok = write_request(t, url, payload, &request)
                   ? exchange(t, url, request.data)
                   : acme_fail(t, "a request to the ACME server cannot be signed");
     buf_fini(&request);
-    return ok;
+    return ok && is_granted(t);
 }
 
-/* Servers forget their nonces, and send another with the complaint. */
+/* A badNonce error carries a new nonce, so it is retried immediately. */
 bool acme_post(struct acme_client *t, const char *url, json_t *payload) {
     char own[ACME_URL_MAX];
-    bool ok = keep_url(t, url, own), stale = true;
-    for (int i = 0; ok && stale && i < ACME_NONCE_TRIES; i++) {
-        ok = post_once(t, own, payload);
-        const char *type = acme_text(t->json, "type");
-        stale = type && str_eq(type, PROBLEM_PREFIX "badNonce");
-    }
+    unsigned nonces = 0, retries = 0;
+    bool ok = keep_url(t, url, own);
+    t->repeated = false;
+    while (ok && !post_once(t, own, payload))
+        ok = acme_error_is(t, "badNonce") ? ++nonces < ACME_NONCE_TRIES
+                                          : wait_to_retry(t, retries++);
     json_decref(payload);
-    return ok && is_granted(t);
+    return ok;
 }
 
 bool acme_open(struct acme_client *t, const struct acme_order *order, char *refusal) {
     *t = (struct acme_client){.order = order, .curl = curl_easy_init()};
     t->refusal = refusal;
+    t->deadline_ms = clock_mono_ms() + acme_timeout_ms(order) - ACME_RETRY_MAX_MS;
     buf_init(&t->body, ACME_BODY_MAX);
     return t->curl || acme_fail(t, "out of memory");
 }

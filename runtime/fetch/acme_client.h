@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Signed requests to an ACME server: HTTPS only, no redirects, 64 KiB and 30 s per response. Single-threaded. */
+/* Signed requests to an ACME server: HTTPS only, no redirects, 64 KiB and 30 s per response. Single-threaded.
+ * Connection failures and the statuses 408, 429 and 5xx are retried with back-off, never before Retry-After. */
 #ifndef ORLOP_RUNTIME_FETCH_ACME_CLIENT_H
 #define ORLOP_RUNTIME_FETCH_ACME_CLIENT_H
 
@@ -14,9 +15,14 @@ struct acme_client {
     void *curl;
     char nonce_url[ACME_URL_MAX], nonce[ACME_URL_MAX];
     char account[ACME_URL_MAX]; /* account URL; while "", requests carry the public key */
+    int64_t deadline_ms;        /* monotonic; no retry starts later */
+    bool persistent;            /* retry until the deadline, instead of a few times */
 
     /* The last response. */
-    long status;
+    long status;            /* 0: there was none */
+    bool transient;         /* a retry may succeed */
+    bool repeated;          /* the server may have received the request more than once */
+    uint32_t retry_after_s; /* 0: none */
     struct buf body;
     json_t *json; /* NULL if the body is not JSON */
     char location[ACME_URL_MAX];
@@ -29,6 +35,11 @@ void acme_close(struct acme_client *t);
 bool acme_fetch(struct acme_client *t, const char *url);
 /* Takes ownership of PAYLOAD. NULL sends a POST-as-GET. */
 bool acme_post(struct acme_client *t, const char *url, json_t *payload);
+
+/* The externalAccountBinding for a request to the newAccount URL (RFC 8555, 7.3.4), or NULL. */
+json_t *acme_account_binding(const struct acme_client *t, const char *url);
+/* Whether the last response is an ACME error of TYPE, such as "badNonce". */
+bool acme_error_is(const struct acme_client *t, const char *type);
 
 /* Both record an error and return false. PROBLEM is an RFC 7807 object, or NULL. */
 bool acme_fail(struct acme_client *t, const char *fmt, ...) printf_like(2, 3);

@@ -18,6 +18,7 @@
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/acme.h"
 #include "runtime/fetch/bucket.h"
+#include "runtime/fetch/lego.h"
 #include "runtime/fetch/serve.h"
 #include "runtime/fetch/settings.h"
 #include "runtime/fetch/webhook.h"
@@ -86,9 +87,11 @@ static int serve_acme(void) {
     struct fetch_trust trust;
     struct err err = {0};
     if (recv(HELPER_CONTROL, &order, sizeof order, 0) != sizeof order) return 2;
-    int r = confine(NULL, 0, &trust, &err);
+    int solver = *order.dns.provider ? lego_start(&order, &err) : HELPER_CONTROL;
+    explicit_bzero(order.dns.credentials, sizeof order.dns.credentials);
+    int r = solver < 0 ? solver : confine(NULL, 0, &trust, &err);
     if (r == 0)
-        acme_get(&order, &result);
+        acme_get(&order, solver, &result);
     else
         (void) snprintf(result.refusal, sizeof result.refusal, "%s", err.text);
     _exit(send(HELPER_CONTROL, &result, sizeof result, MSG_NOSIGNAL) < 0);

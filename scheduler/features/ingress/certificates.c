@@ -13,7 +13,9 @@
 #include "proto/ipc/acme.h"
 #include "proto/model/state_version.h"
 #include "proto/platform/helper.h"
+#include "scheduler/features/ingress/state/acme_settings.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/session/agents.h"
 
 enum { CERTIFICATES_BUSY_MS = 100 };
@@ -21,7 +23,7 @@ enum { CERTIFICATES_BUSY_MS = 100 };
 struct certificate_order {
     struct acme_order asked;
     struct acme_result got;
-    uint64_t ver; /* of the settings that it is by */
+    uint64_t ver; /* of the settings that it uses */
     int64_t deadline_ms;
     struct helper client;
 };
@@ -48,99 +50,200 @@ static void certificate_proposed(void *ctx, int status, uint64_t idx) {
     c->proposing = false;
 }
 
-/* The client has read what strangers sent, and is believed no more than they are. */
-static void take_result(struct certificate_order *o, Orlop__EntryCertificate *e) {
-    struct acme_result *got = &o->got;
-    struct site_times t;
-    struct err err = {0};
-    got->pem[sizeof got->pem - 1] = got->refusal[sizeof got->refusal - 1] = 0;
-    str_make_printable(got->refusal, "");
-    e->refusal = got->refusal;
-    if (*got->refusal) return;
-    int r = route_cert_read(got->pem, strlen(got->pem), o->asked.host, &t, NULL, &err);
-    /* One that is to be renewed at once would be ordered without end. */
-    if (!r && (t.from_s < 0 || t.from_s > t.until_s ||
-               t.until_s - (t.until_s - t.from_s) / 3 <= clock_unix_ms() / 1000))
-        r = err_say(&err, -EINVAL, "most of its validity period has passed; check the clocks");
-    if (r < 0) {
-        snprintf(got->refusal, sizeof got->refusal, "the ACME server's certificate is unusable: %s",
-                 err.text);
-        return;
-    }
-    e->pem = (ProtobufCBinaryData){strlen(got->pem), (uint8_t *) got->pem};
-    e->from_unix_s = t.from_s;
-    e->until_unix_s = t.until_s;
+static void propose_certificate(struct certificates *c, Orlop__EntryCertificate *e) {
+    c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CERTIFICATE, e,
+                                     certificate_proposed, c) == 0;
 }
 
-/* FAULT: NULL, its result has come. */
+/* --- results, which are untrusted: the helper has parsed input from the network --------------- */
+
+static int check_issued(const struct state *s, const char *host, const char *pem,
+                        struct site_times *t, struct err *err) {
+    const Orlop__EntryCertificate *old = ingress_issued(s, host);
+    int64_t now_s = clock_unix_ms() / 1000;
+    int r = route_cert_read(pem, strlen(pem), host, t, NULL, err);
+    if (r < 0) return r;
+    /* A certificate that is already due for renewal would be ordered in a loop. */
+    if (t->from_s < 0 || t->from_s > t->until_s ||
+        t->until_s - (t->until_s - t->from_s) / 3 <= now_s)
+        return err_say(err, -EINVAL, "most of its validity period has passed; check the clocks");
+    int chain = old ? route_cert_check_chain(old->pem.data, old->pem.len, now_s, false, NULL) : -1;
+    return chain < 0 ? 0 : route_cert_check_chain(pem, strlen(pem), now_s, chain > 0, err);
+}
+
+static void record_order(struct certificates *c, Orlop__EntryCertificate *e) {
+    const struct state *s = &c->sched->state;
+    struct acme_result *got = &c->order->got;
+    struct site_times t = {0};
+    struct err err = {0};
+    if (!*got->refusal && check_issued(s, e->host, got->pem, &t, &err) < 0)
+        snprintf(got->refusal, sizeof got->refusal, "the ACME server's certificate is unusable: %s",
+                 err.text);
+    e->refusal = got->refusal;
+    if (*e->refusal) {
+        log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e->host);
+        if (s->rules >= RULES_ACME) e->retry_after_s = got->retry_after_s;
+        if (c->order->ver != ingress_ver(s)) return; /* the new settings are tried at once */
+    } else {
+        log_info("acme.given", "host=%s", e->host);
+        e->pem = (ProtobufCBinaryData){strlen(got->pem), (uint8_t *) got->pem};
+        e->from_unix_s = t.from_s;
+        e->until_unix_s = t.until_s;
+    }
+    propose_certificate(c, e);
+}
+
+static void record_window(struct certificates *c, Orlop__EntryCertificate *e) {
+    char at[ROUTE_CERT_TIME_MAX];
+    const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, e->host);
+    if (*c->order->got.refusal)
+        log_warn("acme.renewal_info", "host=%s err=\"request failed\" next=\"retry later\"",
+                 e->host);
+    if (!current || !(e->renew_unix_s = renewal_info_pick(current, &c->order->got))) return;
+    log_info("acme.renewal_info", "host=%s renew=\"%s\"", e->host,
+             route_cert_time(e->renew_unix_s, at));
+    propose_certificate(c, e);
+}
+
+/* FAULT is NULL if the result has arrived. */
 static void finish_order(struct certificates *c, const char *fault) {
     struct certificate_order *o = c->order;
+    struct acme_result *got = &o->got;
     Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
     e.host = o->asked.host;
     e.server = o->asked.server;
-    if (fault) snprintf(o->got.refusal, sizeof o->got.refusal, "%s", fault);
-    take_result(o, &e);
-    if (e.pem.len)
-        log_info("acme.given", "host=%s", e.host);
+    if (fault) snprintf(got->refusal, sizeof got->refusal, "%s", fault);
+    got->pem[sizeof got->pem - 1] = got->refusal[sizeof got->refusal - 1] = 0;
+    str_make_printable(got->refusal, "");
+    if (got->retry_after_s > ACME_RETRY_AFTER_MAX_S) got->retry_after_s = ACME_RETRY_AFTER_MAX_S;
+    if (o->asked.renewal_info)
+        record_window(c, &e);
     else
-        log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e.host);
-    /* A refusal of what people have changed meanwhile would keep the next try waiting. */
-    if (e.pem.len || o->ver == ingress_ver(&c->sched->state))
-        c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CERTIFICATE, &e,
-                                         certificate_proposed, c) == 0;
+        record_order(c, &e);
+    renewal_info_schedule(&c->renewal, e.host, got, clock_mono_ms());
     end_order(c);
 }
 
-static void look_at_order(struct certificates *c) {
-    struct certificate_order *o = c->order;
-    ssize_t n = recv(o->client.control, &o->got, sizeof o->got, MSG_DONTWAIT);
-    if (n == sizeof o->got)
-        finish_order(c, NULL);
-    else if (n >= 0 || errno != EAGAIN)
-        finish_order(c, "orlop-fetch exited without a response");
-    else if (clock_mono_ms() > o->deadline_ms)
-        finish_order(c, "the ACME order timed out after 3 minutes");
-}
+/* --- an order in progress -------------------------------------------------------------------- */
 
-static void begin_order(struct certificates *c, const char *host) {
-    const Orlop__StoredRouting *m = ingress_settings(&c->sched->state);
-    struct certificate_order *o = c->order = mem_zalloc(sizeof *o);
-    struct err err = {0};
-    if (!o) return;
-    struct acme_order *q = &o->asked;
-    o->ver = ingress_ver(&c->sched->state);
-    o->deadline_ms = clock_mono_ms() + ACME_ORDER_MS;
-    snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);
-    snprintf(q->root, sizeof q->root, "%s", m->routing->acme_root);
-    snprintf(q->email, sizeof q->email, "%s", m->routing->acme_email);
-    snprintf(q->host, sizeof q->host, "%s", host);
-    if (m->account_key.len) memcpy(q->account_key, m->account_key.data, m->account_key.len);
-    if (spawn_client(o, &err) < 0) finish_order(c, err.text);
-}
-
-/* The server's question may come to any of them. One that has a fault, or is down, is not waited for. */
+/* The CA's request may reach any proxy. Those that are down or have a fault are not awaited. */
 static bool proxies_can_answer(const struct sched *s) {
     const Orlop__Routing *r = ingress_settings(&s->state)->routing;
     bool any = false;
     for (size_t i = 0; i < r->n_nodes; i++) {
         const struct node *n = state_node(&s->state, r->nodes[i]);
         const struct agents_proxy *p = n && n->up ? agents_proxy_of(s->agents, n->name) : NULL;
-        bool knows = p && p->idx >= ingress_ver(&s->state);
+        bool knows = p && p->idx >= ingress_view_ver(&s->state);
         if (p && !knows && !*p->fault && n->inventory->rules >= RULES_ROUTES) return false;
         any |= knows;
     }
     return any;
 }
 
+/* Before RULES_ACME the proxies respond to every token. */
+static void publish_token(struct certificates *c) {
+    const struct state *s = &c->sched->state;
+    struct certificate_order *o = c->order;
+    Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
+    e.host = o->asked.host;
+    e.challenge_token = o->got.token;
+    if (s->rules >= RULES_ACME && !str_eq(ingress_settings(s)->challenge_token, o->got.token)) {
+        propose_certificate(c, &e);
+    } else if (proxies_can_answer(c->sched)) {
+        *o->got.token = 0;
+        (void) send(o->client.control, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT); /* recv sees an exit */
+    }
+}
+
+static void poll_order(struct certificates *c) {
+    struct certificate_order *o = c->order;
+    ssize_t n = recv(o->client.control, &o->got, sizeof o->got, MSG_DONTWAIT);
+    o->got.token[sizeof o->got.token - 1] = 0;
+    if (n == sizeof o->got && !acme_is_token(o->got.token))
+        finish_order(c, NULL);
+    else if (n != sizeof o->got && (n >= 0 || errno != EAGAIN))
+        finish_order(c, "orlop-fetch exited without a response");
+    else if (clock_mono_ms() > o->deadline_ms)
+        finish_order(c, "the ACME order timed out");
+    else if (*o->got.token)
+        publish_token(c);
+}
+
+/* --- starting an order ----------------------------------------------------------------------- */
+
+static struct certificate_order *new_order(struct certificates *c, const char *host) {
+    struct certificate_order *o = c->order = mem_zalloc(sizeof *o);
+    if (!o) return NULL;
+    o->ver = ingress_ver(&c->sched->state);
+    snprintf(o->asked.host, sizeof o->asked.host, "%s", host);
+    return o;
+}
+
+/* acme_settings_check has bounded the lengths. */
+static void add_order_secrets(const Orlop__StoredRouting *m, struct acme_order *q) {
+    snprintf(q->email, sizeof q->email, "%s", m->routing->acme_email);
+    snprintf(q->eab_id, sizeof q->eab_id, "%s", m->routing->acme_eab_id);
+    if (m->account_key.len) memcpy(q->account_key, m->account_key.data, m->account_key.len);
+    if ((q->eab_key_len = m->eab_key.len)) memcpy(q->eab_key, m->eab_key.data, m->eab_key.len);
+    if (!acme_settings_use_dns(m->routing, q->host)) return;
+    snprintf(q->dns.provider, sizeof q->dns.provider, "%s", m->routing->acme_dns->provider);
+    snprintf(q->dns.resolver, sizeof q->dns.resolver, "%s", m->routing->acme_dns->resolver);
+    if (m->dns_credentials.len)
+        memcpy(q->dns.credentials, m->dns_credentials.data, m->dns_credentials.len);
+}
+
+static void begin_order(struct certificates *c, const char *host, bool renewal_info) {
+    const Orlop__StoredRouting *m = ingress_settings(&c->sched->state);
+    const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, host);
+    struct certificate_order *o = new_order(c, host);
+    struct err err = {0};
+    if (!o) return;
+    struct acme_order *q = &o->asked;
+    q->renewal_info = renewal_info;
+    snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);
+    snprintf(q->root, sizeof q->root, "%s", m->routing->acme_root);
+    if (current) route_cert_id(current->pem.data, current->pem.len, q->current_id);
+    if (!renewal_info) add_order_secrets(m, q);
+    o->deadline_ms = clock_mono_ms() + acme_timeout_ms(q);
+    if (spawn_client(o, &err) < 0) finish_order(c, err.text);
+}
+
+/* Returns true if R needed a self-signed certificate. It is stored without a server, so an ACME order stays due. */
+static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Route *r) {
+    struct certificates *c = ctx;
+    if (!r->of_labels || !ingress_needs_certificate(svc, r)) return false;
+    const Orlop__StoredCertificate *old = ingress_certificate(&c->sched->state, r->host);
+    int64_t now_s = clock_unix_ms() / 1000;
+    /* A CA's certificate is never replaced: it may only seem expired, to a leader with a wrong clock. */
+    if (old && old->last->pem.len && (*old->last->server || old->last->until_unix_s > now_s))
+        return false;
+    struct certificate_order *o = new_order(c, r->host);
+    if (o && route_cert_self_sign(r->host, now_s, o->got.pem, sizeof o->got.pem) < 0) end_order(c);
+    return true;
+}
+
+static void start_next(struct certificates *c) {
+    const struct state *s = &c->sched->state;
+    const char *check = renewal_info_due(&c->renewal, s, clock_mono_ms());
+    if (s->rules >= RULES_ACME && routes_each(s, self_sign_if_needed, c)) {
+        if (c->order) finish_order(c, NULL);
+        return;
+    }
+    const char *host = ingress_next_due(s, clock_unix_ms(), c->turn);
+    if (host || check) begin_order(c, host ? host : check, !host);
+}
+
 static void poll_orders(void *ctx) {
     struct certificates *c = ctx;
     const struct sched *s = c->sched;
-    if (!s->ready) end_order(c);
-    if (c->order) {
-        look_at_order(c);
-    } else if (s->ready && !c->proposing && proxies_can_answer(s)) {
-        const char *host = ingress_next_due(&s->state, clock_unix_ms(), c->turn);
-        if (host) begin_order(c, host);
+    if (!s->ready) {
+        end_order(c);
+        renewal_info_reset(&c->renewal);
+    } else if (!c->proposing) {
+        if (c->order)
+            poll_order(c);
+        else if (proxies_can_answer(s))
+            start_next(c);
     }
     if (c->order || c->proposing)
         timer_start(&c->timer, s->loop, CERTIFICATES_BUSY_MS, poll_orders, c);
@@ -153,5 +256,6 @@ void certificates_tick(struct certificates *c, struct sched *s) {
 
 void certificates_close(struct certificates *c) {
     end_order(c);
+    renewal_info_reset(&c->renewal);
     timer_stop(&c->timer);
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Obtains and renews ACME certificates for routes, on the leader. Every second it checks what is due
- * (state/ingress_config.h), runs `orlop-fetch acme` (proto/ipc/acme.h) and proposes the certificate or error. Challenges are
- * stateless, so any proxy can respond. One order runs at a time, for up to ACME_ORDER_MS, and is killed if
- * leadership is lost. Loop thread only. */
+/* Obtains and renews the certificates of routes, on the leader. Every second it checks what is due
+ * (state/ingress_config.h, renewal_info.h), runs `orlop-fetch acme` (proto/ipc/acme.h) and proposes the result. The token of
+ * an HTTP challenge reaches the proxies through the log. One order runs at a time, and is killed if leadership is lost.
+ * Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 
 #include "proto/base/timer.h"
 #include "proto/model/tenant.h"
+#include "renewal_info.h"
 #include "scheduler/core/sched.h"
 
 struct certificate_order;
@@ -16,6 +17,7 @@ struct certificates {
     struct sched *sched;
     struct timer timer;              /* polls faster than the tick while an order is in progress */
     struct certificate_order *order; /* NULL: none in progress */
+    struct renewal_info renewal;
     bool proposing;
     char turn[TENANT_NAME_MAX]; /* tenant whose certificate was ordered last */
 };

@@ -93,7 +93,7 @@ const struct feature ingress_feature = {
     .service_progress = add_progress,
     .app_problems = derive_problems,
     .why_service = explain_routes,
-    .view_version = ingress_ver,
+    .view_version = ingress_view_ver,
     .view_node = view_proxy,
     .view_service = view_routes,
 };

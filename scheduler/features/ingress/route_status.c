@@ -3,9 +3,8 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
-#include "proto/base/clock.h"
+#include "certificate_status.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/state_version.h"
@@ -17,8 +16,6 @@
 #include "scheduler/session/serving.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-
-enum { ROUTE_MOMENT_MAX = 32, GIVEN_WARN_S = 14 * 86400 };
 
 /* --- proxies --------------------------------------------------------------------------------- */
 
@@ -47,57 +44,6 @@ static bool some_proxy_serves(const struct describe *d) {
 }
 
 /* --- one route ------------------------------------------------------------------------------- */
-
-static const char *moment_text(int64_t unix_s, char buf[static ROUTE_MOMENT_MAX]) {
-    struct tm tm;
-    const time_t t = (time_t) unix_s;
-    *buf = 0;
-    if (gmtime_r(&t, &tm)) (void) strftime(buf, ROUTE_MOMENT_MAX, "%Y-%m-%d %H:%M UTC", &tm);
-    return buf;
-}
-
-static char *given_trouble(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
-    char at[ROUTE_MOMENT_MAX];
-    struct site_times t;
-    struct err why = {0};
-    int64_t now_s = clock_unix_ms() / 1000;
-    const Orlop__Content *c = spec_secret(svc->app->spec, m->route->certificate);
-    if (!c || route_cert_inspect(c->data.data, c->data.len, m->route->host, &t, &why) < 0)
-        return describe_printf(d, "its certificate cannot be read: %s", why.text);
-    m->expires_unix_s = t.until_s;
-    if (t.from_s > now_s)
-        return describe_printf(d, "its certificate is not valid before %s",
-                               moment_text(t.from_s, at));
-    if (t.until_s > now_s + GIVEN_WARN_S) return NULL;
-    return describe_printf(
-        d, "its certificate %s %s: put a new one into secret %s, then `orlop up`",
-        t.until_s > now_s ? "expires" : "has expired", moment_text(t.until_s, at), c->name);
-}
-
-static char *acme_trouble(struct describe *d, Orlop__RouteInfo *m) {
-    char at[ROUTE_MOMENT_MAX], next[ROUTE_MOMENT_MAX];
-    const Orlop__StoredCertificate *c = ingress_certificate(d->s, m->route->host);
-    bool has = c && c->last->pem.len;
-    if (has) m->expires_unix_s = c->last->until_unix_s;
-    bool valid = m->expires_unix_s > clock_unix_ms() / 1000;
-    const char *how =
-        !has ? "it has no certificate"
-             : describe_printf(d, "its certificate %s %s", valid ? "expires" : "has expired",
-                               moment_text(m->expires_unix_s, at));
-    if (!how) return NULL;
-    if (!*ingress_settings(d->s)->routing->acme_server)
-        return describe_printf(d,
-                               "%s, and no ACME server is configured; run `orlop route set --acme "
-                               "letsencrypt`, or set the route's `certificate`",
-                               how);
-    if (c && c->refusals)
-        return describe_printf(d,
-                               "%s, and the last ACME order failed: %s; next attempt at %s, or run "
-                               "`orlop route retry`",
-                               how, c->last->refusal,
-                               moment_text(ingress_due_ms(d->s, m->route->host) / 1000, next));
-    return valid ? NULL : describe_printf(d, "%s: requesting one from the ACME server", how);
-}
 
 static bool gets_requests(const struct serving *v, const struct task *t) {
     Orlop__Endpoint e;
@@ -155,7 +101,6 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
 
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving) {
-    static char given[] = "given", acme[] = "acme", none[] = "none";
     static char nobody[] = "no container of the service is ready: requests get 503";
     Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
@@ -165,8 +110,7 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
     m->route = (Orlop__Route *) (uintptr_t) r;
     m->serving = serving;
     m->url = url_of(d, r);
-    char *tls = r->plain ? NULL : *r->certificate ? given_trouble(d, svc, m) : acme_trouble(d, m);
-    if (!r->plain) m->certificate = *r->certificate ? given : m->expires_unix_s ? acme : none;
+    char *tls = certificate_status(d, svc, m);
     char *trouble = route_trouble(d, svc, r);
     if (trouble || tls || !serving) m->trouble = trouble ? trouble : tls ? tls : nobody;
     return d->arena.exhausted ? NULL : m;
@@ -216,7 +160,7 @@ int64_t describe_certificate_end(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r) {
     Orlop__RouteInfo m = ORLOP__ROUTE_INFO__INIT;
     m.route = (Orlop__Route *) (uintptr_t) r;
-    if (!r->plain) (void) (*r->certificate ? given_trouble(d, svc, &m) : acme_trouble(d, &m));
+    (void) certificate_status(d, svc, &m);
     return m.expires_unix_s;
 }
 

@@ -14,7 +14,11 @@ int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     orlop__view_proxy__init(ret);
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
-    if (*m->routing->acme_server) ret->thumbprint = m->thumbprint;
+    /* A thumbprint without a token makes the proxy respond to every challenge. */
+    if (*m->routing->acme_server && (*m->challenge_token || node->state->rules < RULES_ACME)) {
+        ret->thumbprint = m->thumbprint;
+        ret->challenge_token = m->challenge_token;
+    }
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "acme_settings.h"
 #include "proto/base/backoff.h"
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
@@ -18,7 +19,7 @@ enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
 
 struct routing {
     Orlop__StoredRouting *m;
-    uint64_t ver;
+    uint64_t ver, view_ver;
     struct map certificates; /* host -> Orlop__StoredCertificate (rows.h), the oldest first */
 };
 
@@ -31,10 +32,11 @@ const Orlop__StoredRouting *ingress_settings(const struct state *s) {
                                    .https_port = ROUTE_HTTPS_PORT,
                                    .acme_server = none,
                                    .acme_root = none,
+                                   .acme_eab_id = none,
                                    .acme_email = none};
     static const Orlop__StoredRouting unsaid = {
         PROTOBUF_C_MESSAGE_INIT(&orlop__stored_routing__descriptor), .routing = &usual,
-        .thumbprint = none};
+        .thumbprint = none, .challenge_token = none};
     return s->routing ? s->routing->m : &unsaid;
 }
 
@@ -42,17 +44,15 @@ uint64_t ingress_ver(const struct state *s) {
     return s->routing ? s->routing->ver : 0;
 }
 
+uint64_t ingress_view_ver(const struct state *s) {
+    return s->routing ? s->routing->view_ver : 0;
+}
+
 bool ingress_is_proxy(const struct state *s, const char *node) {
     const Orlop__Routing *r = ingress_settings(s)->routing;
     for (size_t i = 0; i < r->n_nodes; i++)
         if (str_eq(r->nodes[i], node)) return true;
     return false;
-}
-
-static bool is_one_word(const char *s, size_t size) {
-    size_t n = 0;
-    while (s[n] > ' ' && s[n] < 0x7f) n++;
-    return !s[n] && n < size;
 }
 
 static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
@@ -64,27 +64,7 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
         (r->http_port ? r->http_port : ROUTE_HTTP_PORT) ==
             (r->https_port ? r->https_port : ROUTE_HTTPS_PORT))
         return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
-    if (!is_one_word(r->acme_server, ACME_URL_MAX) ||
-        (*r->acme_server && !str_starts(r->acme_server, "https://")))
-        return err_say(why, -EINVAL, "the ACME server's URL must begin with https://");
-    if (!is_one_word(r->acme_email, ACME_EMAIL_MAX) ||
-        (*r->acme_email && !strchr(r->acme_email, '@')))
-        return err_say(why, -EINVAL, "invalid e-mail address \"%.80s\"", r->acme_email);
-    if (strlen(r->acme_root) >= ACME_ROOT_MAX)
-        return err_say(why, -EINVAL, "the ACME server's root certificate exceeds %d KiB",
-                       ACME_ROOT_MAX >> 10);
-    if (m->account_key.len >= ACME_KEY_MAX || strlen(m->thumbprint) >= ROUTE_CERT_THUMBPRINT_MAX)
-        return err_say(why, -EINVAL, "invalid ACME account key");
-    return 0;
-}
-
-static Orlop__StoredRouting settings_of(const struct state *s, const Orlop__RouteSetRequest *r) {
-    Orlop__StoredRouting m = *ingress_settings(s);
-    m.routing = r->wanted;
-    if (m.account_key.len) return m;
-    m.account_key = r->account_key;
-    m.thumbprint = r->thumbprint;
-    return m;
+    return acme_settings_check(m, why);
 }
 
 static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, struct err *why) {
@@ -104,9 +84,13 @@ static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, st
 }
 
 int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
-    const Orlop__StoredRouting m = settings_of(s, r);
+    const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     if (r->wanted) pb_forget_unknown(&r->wanted->base);
     int e = check_wanted(s, &m, why);
+    if (!e && s->rules < RULES_ACME && (m.routing->acme_dns || m.eab_key.len))
+        e = err_say(why, -ENOTSUP,
+                    "some schedulers do not support DNS challenges and external account binding: "
+                    "upgrade them all first");
     if (e < 0 || !*m.routing->acme_root) return e;
     e = route_cert_check_root(m.routing->acme_root, why);
     return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
@@ -124,17 +108,18 @@ static int keep_settings(struct state *s, const Orlop__StoredRouting *m, struct 
     Orlop__StoredRouting *own = s->routing->m = row;
     if (!own->routing->http_port) own->routing->http_port = ROUTE_HTTP_PORT;
     if (!own->routing->https_port) own->routing->https_port = ROUTE_HTTPS_PORT;
-    s->routing->ver = s->applied_idx;
+    s->routing->view_ver = s->applied_idx;
     return 0;
 }
 
 int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
-    const Orlop__StoredRouting m = settings_of(s, r);
+    const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     char nodes[ERR_TEXT_MAX], text[ROUTING_TEXT_MAX];
     void *value;
     int e = check_wanted(s, &m, why);
     if (!e) e = keep_settings(s, &m, why);
     if (e < 0) return e;
+    s->routing->ver = s->applied_idx;
     for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
         ((Orlop__StoredCertificate *) value)->refusals = 0; /* the cause may be fixed */
     routes_touch(s, NULL);
@@ -151,15 +136,27 @@ const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const
     return s->routing ? map_get(&s->routing->certificates, host) : NULL;
 }
 
+const Orlop__EntryCertificate *ingress_issued(const struct state *s, const char *host) {
+    const Orlop__StoredCertificate *c = ingress_certificate(s, host);
+    const char *server = ingress_settings(s)->routing->acme_server;
+    return c && c->last->pem.len && *server && str_eq(c->last->server, server) ? c->last : NULL;
+}
+
+bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r) {
+    return !r->plain && !*r->certificate &&
+           routes_is_allowed(svc->app->state, svc->app->spec->app->tenant, r->host);
+}
+
 int64_t ingress_due_ms(const struct state *s, const char *host) {
     const Orlop__StoredCertificate *c = ingress_certificate(s, host);
-    if (!c) return 0;
-    const Orlop__EntryCertificate *last = c->last;
-    if (c->refusals)
-        return c->refused_unix_ms +
-               backoff_nth(c->refusals - 1, INGRESS_PAUSE_MS, INGRESS_PAUSE_MAX_MS);
-    if (!last->pem.len || !str_eq(last->server, ingress_settings(s)->routing->acme_server))
-        return 0;
+    if (c && c->refusals) {
+        int64_t ours_ms = backoff_nth(c->refusals - 1, INGRESS_PAUSE_MS, INGRESS_PAUSE_MAX_MS);
+        int64_t servers_ms = (int64_t) c->last->retry_after_s * 1000;
+        return c->refused_unix_ms + (servers_ms > ours_ms ? servers_ms : ours_ms);
+    }
+    const Orlop__EntryCertificate *last = ingress_issued(s, host);
+    if (!last) return 0;
+    if (last->renew_unix_s) return last->renew_unix_s * 1000;
     return last->until_unix_s * 1000 - (last->until_unix_s - last->from_unix_s) * 1000 / 3;
 }
 
@@ -180,7 +177,9 @@ static int by_turn(const char *turn, const char *a, const char *b) {
 static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
-    if (r->plain || *r->certificate || !routes_is_allowed(d->s, tenant, r->host)) return false;
+    if (!ingress_needs_certificate(svc, r) ||
+        !acme_settings_can_order(ingress_settings(d->s)->routing, r->host))
+        return false;
     int64_t ms = ingress_due_ms(d->s, r->host);
     if (!ms && *tenant) ms = d->now_ms; /* what serves already is renewed first */
     int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
@@ -208,9 +207,11 @@ static void free_certificate(void *row) {
 static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) {
     if (!e || e->pem.len > ROUTE_PEM_MAX || strlen(e->server) >= ACME_URL_MAX ||
         strlen(e->refusal) >= ACME_REFUSAL_MAX || e->from_unix_s < 0 ||
-        e->from_unix_s > e->until_unix_s || e->until_unix_s > ROUTING_LAST_S)
+        e->from_unix_s > e->until_unix_s || e->until_unix_s > ROUTING_LAST_S ||
+        e->renew_unix_s < 0 || e->renew_unix_s > ROUTING_LAST_S ||
+        (*e->challenge_token && !acme_is_token(e->challenge_token)))
         return err_say(why, -EINVAL, "a certificate is damaged");
-    return route_check_host(e->host, why);
+    return route_check_pattern(e->host, why);
 }
 
 static int keep_certificate(struct routing *r, const Orlop__StoredCertificate *m, struct err *why) {
@@ -247,21 +248,36 @@ static bool tell_certificate(void *ctx, struct service *svc, const Orlop__Route 
     const Orlop__EntryCertificate *e = ctx;
     char text[ROUTING_TEXT_MAX];
     if (!str_eq(r->host, e->host) || r->plain || *r->certificate) return false;
-    snprintf(text, sizeof text, "%s: %s", e->host, e->pem.len ? "given" : e->refusal);
+    snprintf(text, sizeof text, "%s: %s", e->host,
+             !e->pem.len  ? e->refusal
+             : *e->server ? "given"
+                          : "self-signed");
     state__emit(svc->app->state, CHANGE_CERTIFICATE, svc->app, svc, NULL, text);
     return true;
+}
+
+static int set_challenge_token(struct state *s, char *token, struct err *why) {
+    Orlop__StoredRouting m = *s->routing->m;
+    m.challenge_token = token;
+    return keep_settings(s, &m, why);
 }
 
 int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why) {
     if (!s->routing) return err_say(why, -ECANCELED, "no ACME server is configured");
     int r = check_certificate(e, why);
     if (r < 0) return r;
+    if (*e->challenge_token) return set_challenge_token(s, e->challenge_token, why);
     const Orlop__StoredCertificate *old = ingress_certificate(s, e->host);
+    if (e->renew_unix_s) {
+        if (old) old->last->renew_unix_s = e->renew_unix_s;
+        return 0;
+    }
     Orlop__StoredCertificate m = ORLOP__STORED_CERTIFICATE__INIT;
     Orlop__EntryCertificate last = !e->pem.len && old ? *old->last : *e;
     m.last = &last;
-    if (!e->pem.len) { /* the one of before goes on serving */
+    if (!e->pem.len) { /* the previous certificate stays in use */
         last.refusal = e->refusal;
+        last.retry_after_s = e->retry_after_s;
         m.refusals = old ? old->refusals + 1 : 1;
         m.refused_unix_ms = s->now_ms;
     }
@@ -287,6 +303,7 @@ int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) 
     if (!m->routing) return 0;
     int e = check_settings(m->routing, why);
     if (!e) e = keep_settings(s, m->routing, why);
+    if (!e) s->routing->ver = s->applied_idx;
     for (size_t i = 0; !e && i < m->n_certificates; i++) {
         const Orlop__StoredCertificate *c = m->certificates[i];
         bool timely = c->refused_unix_ms >= 0 && c->refused_unix_ms <= ROUTING_LAST_S * 1000;

@@ -19,11 +19,16 @@ enum {
 
 /* Never NULL, nor is its `routing`, whose ports are never 0. */
 const Orlop__StoredRouting *ingress_settings(const struct state *s);
-uint64_t ingress_ver(const struct state *s); /* idx of their last change */
+uint64_t ingress_ver(const struct state *s);      /* idx of their last change */
+uint64_t ingress_view_ver(const struct state *s); /* also counts a new challenge token */
 bool ingress_is_proxy(const struct state *s, const char *node);
 
 /* NULL if none was ever requested. Its `last` is never NULL. */
 const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host);
+/* HOST's certificate if the configured ACME server issued it, else NULL. */
+const Orlop__EntryCertificate *ingress_issued(const struct state *s, const char *host);
+/* Whether Orlop must provide the certificate for route R of SVC. */
+bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r);
 /* When to request or renew HOST's certificate, in Unix ms. */
 int64_t ingress_due_ms(const struct state *s, const char *host);
 /* A host that is due at NOW_MS (borrowed), or NULL. TURN (in and out) is the tenant served last. */

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "route_acme.h"
+
+#include <fcntl.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/ipc/acme.h"
+
+static char *text_or_none(struct arena *a, const char *text) {
+    return need(arena_strdup(a, str_eq(text, "none") ? "" : text));
+}
+
+static char *strip_space(char *text) {
+    text += strspn(text, " \t\r\n");
+    for (size_t n = strlen(text); n && strchr(" \t\r\n", text[n - 1]);) text[--n] = 0;
+    return text;
+}
+
+static char *strip_quotes(char *text) {
+    size_t n = strlen(text = strip_space(text));
+    if (n < 2 || !strchr("\"'", *text) || text[n - 1] != *text) return text;
+    text[n - 1] = 0;
+    return text + 1;
+}
+
+/* Prints an error and returns NULL on failure. */
+static char *read_secret_text(const char *file, struct arena *a) {
+    auto_free char *text = NULL;
+    size_t n = 0;
+    int r = fd_read_file(AT_FDCWD, str_eq(file, "-") ? "/dev/stdin" : file,
+                         (size_t) 4 * ACME_CREDENTIALS_MAX, &text, &n);
+    if (!r) r = text_to_utf8(&text, &n);
+    if (r >= 0) return need(arena_strdup(a, text));
+    (void) cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err_text(r));
+    return NULL;
+}
+
+/* Values are literal, unlike in Compose's env files: a password may contain $ or #. */
+static int read_dns_credentials(const char *file, struct arena *a, ProtobufCBinaryData *ret) {
+    char *rest = read_secret_text(file, a);
+    if (!rest) return EXIT_FAILED;
+    size_t size = strlen(rest) + 2, len = 0;
+    char *out = need(arena_alloc(a, size));
+    for (unsigned number = 1; rest; number++) {
+        char *value = strip_space(strsep(&rest, "\n"));
+        if (!*value || *value == '#') continue;
+        if (str_starts(value, "export ")) value += strlen("export ");
+        const char *name = strip_space(strsep(&value, "="));
+        if (!value) return cli_fail(EXIT_FAILED, "%s:%u: expected NAME=VALUE", file, number);
+        len += (size_t) snprintf(out + len, size - len, "%s=%s\n", name, strip_quotes(value));
+    }
+    *ret = (ProtobufCBinaryData){len, (uint8_t *) out};
+    return len ? 0 : cli_fail(EXIT_FAILED, "%s has no variables", file);
+}
+
+static int read_eab_key(const char *file, struct arena *a, ProtobufCBinaryData *ret) {
+    char *text = read_secret_text(file, a);
+    if (!text) return EXIT_FAILED;
+    text = strip_quotes(text);
+    size_t n = strcspn(text, "="), padded = (n + 3) / 4 * 4;
+    uint8_t *base64 = memset(need(arena_alloc(a, padded + 1)), '=', padded);
+    for (size_t i = 0; i < n; i++)
+        base64[i] = (uint8_t) (text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i]);
+    *ret = (ProtobufCBinaryData){n * 3 / 4, need(arena_alloc(a, padded + 1))};
+    if (n % 4 != 1 && !text[n + strspn(text + n, "=")] &&
+        EVP_DecodeBlock(ret->data, base64, (int) padded) > 0)
+        return 0;
+    return cli_fail(EXIT_FAILED, "%s must contain only the HMAC key, in base64url", file);
+}
+
+static int apply_dns_options(const struct route_acme_options *o, struct arena *a,
+                             Orlop__RouteSetRequest *q) {
+    Orlop__AcmeDns *dns = q->wanted->acme_dns;
+    if (o->provider) {
+        if (!dns) orlop__acme_dns__init(dns = need(arena_alloc(a, sizeof *dns)));
+        dns->provider = text_or_none(a, o->provider);
+        if (!*dns->provider) dns = NULL;
+        q->wanted->acme_dns = dns;
+    }
+    if (!o->credentials && !o->resolver && !o->domains.n) return 0;
+    if (!dns) return cli_fail(EXIT_FAILED, "no DNS provider is set: add --dns PROVIDER");
+    if (o->resolver) dns->resolver = text_or_none(a, o->resolver);
+    if (o->domains.n) {
+        dns->domains = o->domains.v;
+        dns->n_domains = o->domains.n == 1 && str_eq(o->domains.v[0], "none") ? 0 : o->domains.n;
+    }
+    return o->credentials ? read_dns_credentials(o->credentials, a, &q->dns_credentials) : 0;
+}
+
+bool route_acme_given(const struct route_acme_options *o) {
+    return o->provider || o->credentials || o->resolver || o->eab_id || o->eab_key || o->domains.n;
+}
+
+int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *old, struct arena *a,
+                     Orlop__RouteSetRequest *q) {
+    if (o->eab_id) {
+        q->wanted->acme_eab_id = text_or_none(a, o->eab_id);
+    } else if (*old->acme_eab_id && *old->acme_server &&
+               !str_eq(old->acme_server, q->wanted->acme_server)) {
+        fputs("orlop: clearing the previous ACME server's external account binding\n", stderr);
+        q->wanted->acme_eab_id = text_or_none(a, "");
+    }
+    int r = o->eab_key ? read_eab_key(o->eab_key, a, &q->eab_key) : 0;
+    return r ? r : apply_dns_options(o, a, q);
+}
+
+int route_acme_confirm(struct client *c, const Orlop__Routing *wanted, struct arena *a) {
+    Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
+    void *answer;
+    if (!wanted->acme_dns && !*wanted->acme_eab_id) return 0;
+    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &q.base,
+                        &orlop__route_list_answer__descriptor, a, &answer);
+    if (r) return r;
+    const Orlop__Routing *stored = ((const Orlop__RouteListAnswer *) answer)->routing;
+    if (stored && (stored->acme_dns || *stored->acme_eab_id)) return 0;
+    return cli_fail(EXIT_FAILED, "the scheduler is too old for --dns and --eab-id: upgrade it");
+}
+
+void route_acme_print(const Orlop__Routing *r) {
+    Orlop__AcmeDns *dns = r->acme_dns;
+    if (*r->acme_eab_id) {
+        str_make_printable(r->acme_eab_id, "");
+        printf("external account: %s\n", r->acme_eab_id);
+    }
+    if (!dns) return;
+    str_make_printable(dns->provider, "");
+    str_make_printable(dns->resolver, "");
+    printf("DNS challenge: %s, for wildcards", dns->provider);
+    for (size_t i = 0; i < dns->n_domains; i++) {
+        str_make_printable(dns->domains[i], "");
+        printf(", %s", dns->domains[i]);
+    }
+    printf("%s%s\n", *dns->resolver ? "; resolver: " : "", dns->resolver);
+}
