@@ -207,6 +207,15 @@ static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
     create_set(state, "FinishedAt", docker_stamp(0));
 }
 
+/* Traefik takes its default port from this list, which includes the image's EXPOSE. */
+static void add_unpublished_ports(json_t *ports, json_t *exposed) {
+    const char *name;
+    json_t *unused;
+    json_object_foreach(exposed, name, unused) {
+        if (!json_object_get(ports, name)) create_set(ports, name, json_null());
+    }
+}
+
 json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct docker_related *x,
                               json_t *image) {
     static const Orlop__Service none = ORLOP__SERVICE__INIT;
@@ -217,6 +226,8 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
     finish_variables(config, s);
     finish_mounts(j, s, x->app);
     add_image(config, s, image);
+    add_unpublished_ports(json_object_get(network, "Ports"),
+                          json_object_get(config, "ExposedPorts"));
     add_command(j, config);
     create_set(config, "OnBuild", json_null());
     finish_networks(network, a->info, s, x->app);
