@@ -32,6 +32,8 @@ target_link_options(test_snap_leader PRIVATE -Wl,--wrap=agents_conn,--wrap=bus_r
 set_source_files_properties(test_snap_leader.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_routing SOURCES test_routing.c LIBS orlop_scheduler_testlib)
 set_source_files_properties(test_routing.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_certificates SOURCES test_certificates.c LIBS orlop_scheduler_testlib orlop_scheduler orlop_identity PkgConfig::libcrypto)
+set_source_files_properties(test_certificates.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_scaling SOURCES test_scaling.c LIBS orlop_scheduler_testlib)
 target_sources(orlop_scheduler_testlib PRIVATE scenario_log.c scenario_owned.c scenario_periodic.c scenario_snapshot.c scenario_who.c)
 set_source_files_properties(test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
