@@ -9,6 +9,7 @@
 #include "agent/core/keeper_client.h"
 #include "agent/health/health.h"
 #include "agent/health/hooks.h"
+#include "agent/logs/archive.h"
 #include "agent/logs/forward.h"
 #include "agent/network/listen_check.h"
 #include "agent/network/view.h"
@@ -173,6 +174,7 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
 struct delete_job {
     struct agent *agent;
     char id[TASK_ID_MAX];
+    struct retained_log *log; /* NULL: deleted with the task */
     int status;
     struct err err;
 };
@@ -212,11 +214,17 @@ static void delete_forgotten(void *ctx, int status) {
 
 static void delete_run(void *ctx) {
     struct delete_job *j = ctx;
+    int r = j->log ? archive_files_store(j->agent->core.paths.state, j->log) : 0;
+    /* A removal must succeed on a full disk. */
+    if (r < 0 && r != -ENOENT)
+        log_warn("log.retain", "task=%s err=\"%s\" next=deleted", j->id, err_text(r));
+    if (r < 0) retained_log_free(steal_ptr(&j->log));
     j->status = cleanup_task(&j->agent->core.paths, j->id, &j->err);
 }
 
 static void delete_done(void *ctx) {
     struct delete_job *j = ctx;
+    log_archive_task_deleted(j->agent->log_archive, steal_ptr(&j->log));
     int r = j->status < 0 ? j->status : klink_forget(j->agent->klink, j->id, delete_forgotten, j);
     if (r < 0) delete_failed(j, r, j->status < 0 ? j->err.text : err_text(r));
 }
@@ -227,6 +235,7 @@ void actions_delete_files(struct agent *a, const char *task) {
     snprintf(j->id, sizeof j->id, "%s", task);
     const struct astore_task *st = astore_task(a->core.store, task); /* its row has let go of it */
     a->core.jobs++;                                                  /* until delete_end */
+    j->log = st ? log_archive_entry(st->spec) : NULL;
     core_queue(&a->core, CORE_REMOVALS, st ? st->spec->app : "", delete_run, delete_done, j);
 }
 

@@ -14,14 +14,9 @@
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"
-#include "cli/output/rows.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
 
-static const struct usage history_usage = {
-    .line = "app history [OPTIONS] [APP]",
-    .summary = "List an app's retained revisions, newest first, and what each one changed.",
-    .max = 1};
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
@@ -48,83 +43,6 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
     return r;
 }
 
-/* --- history --------------------------------------------------------------------------------- */
-
-/* "web changed, api=3, db new": from OLD (NULL: not known) to NEW. */
-static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
-    for (size_t i = 0; old && i < new->n_services; i++) {
-        const Orlop__Service *s = new->services[i], *was = revisions_service(old, s->name);
-        const char *comma = out->len ? ", " : "";
-        if (!was)
-            buf_printf(out, "%s%s new", comma, s->name);
-        else if (!revisions_same_service(was, s))
-            buf_printf(out, "%s%s changed", comma, s->name);
-        else if (was->replicas != s->replicas)
-            buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
-    }
-    for (size_t i = 0; old && i < old->n_services; i++)
-        if (!revisions_service(new, old->services[i]->name))
-            buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
-    if (old) app_changes_describe(old, new, out);
-    if (old && !out->len && !revisions_same_rest(old, new)) buf_puts(out, "app settings changed");
-}
-
-static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
-                                      {"Services", "services", NULL, COLUMN, NULL},
-                                      {"Changes", "changes", NULL, COLUMN, NULL},
-                                      {0}};
-
-static json_t *row(const Orlop__AppSpecAnswer *now, const Orlop__AppSpecAnswer *before) {
-    struct buf text;
-    buf_init(&text, 64 << 10);
-    describe(before ? before->app : NULL, now->app, &text);
-    if (!before) buf_puts(&text, "oldest retained revision");
-    json_t *j = need(json_pack("{s:I, s:I, s:s}", "revision", (json_int_t) now->revision,
-                               "services", (json_int_t) now->app->n_services, "changes",
-                               text.len ? buf_str(&text) : "retried"));
-    buf_fini(&text);
-    return j;
-}
-
-static int list(struct client *c, char *app, struct arena *a, json_t *ret) {
-    const Orlop__AppSpecAnswer *newest, *now, *before;
-    int r = get(c, app, 0, a, &newest);
-    if (r) return r;
-    now = newest;
-    for (size_t i = 1; i <= newest->n_kept && !r; i++) {
-        before = NULL;
-        if (i < newest->n_kept) r = get(c, app, newest->kept[i], a, &before);
-        if (!r) ensure(json_array_append_new(ret, row(now, before)) == 0);
-        now = before;
-    }
-    return r;
-}
-
-int app_history(struct cli *cli, int argc, char **argv) {
-    struct rows rows = {.usage = &history_usage, .fields = fields};
-    bool quiet = false;
-    auto_args struct args args = {0};
-    const struct opt opts[] = {
-        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only revision numbers"},
-        ROWS_FORMAT(&rows.format),
-        {0}};
-    int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
-    if (r) return args_exit(r);
-    auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
-    auto_client struct client *c = NULL;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    json_auto_t *all = need(json_array());
-    if (quiet) rows.only = "Revision";
-    r = rows_check(&history_usage, rows.format);
-    if (!r && !app) r = project_app(cli, false, &app);
-    if (!r) r = client_open(cli, &c);
-    if (!r) r = list(c, app, &a, all);
-    if (!r) r = rows_print(&rows, json_incref(all));
-    return r;
-}
-
-/* --- rollback -------------------------------------------------------------------------------- */
-
 static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
                               const struct args *names, struct arena *a) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
@@ -143,7 +61,8 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
-        if (!r && revisions_differ(newest->app, (*ret)->app, names)) return 0;
+        if (!r && revisions_differ(newest->app, (*ret)->app, names->operands, (size_t) names->n))
+            return 0;
     }
     if (r) return r;
     for (int i = 0; i < names->n; i++)
@@ -180,6 +99,7 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
             return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
                             (unsigned long long) old->revision, names->operands[i]);
     q.app = old->app;
+    q.skip_canary = true;
     q.remove_orphans = names->n == 0;
     q.only = names->operands;
     q.n_only = (size_t) names->n;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "app_history.h"
 #include "app_revisions.h"
 #include "cli/client/client.h"
 #include "cli/core/args.h"
@@ -41,6 +42,7 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
 static const struct cli_command verbs[] = {
     {"ls", "list the apps", app_ls},
     {"history", "list an app's revisions", app_history},
+    {"diff", "show the difference between two revisions", app_diff},
     {"rollback", "roll back to an older revision", app_rollback},
     {0}};
 

@@ -12,16 +12,20 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Show the logs of an app's containers.",
+    .summary =
+        "Show the logs of an app's containers. Logs of replaced containers are kept for\n"
+        "seven days, and are marked with their revision. With --follow or --tail, older ones\n"
+        "are included only if you select a time or revision.",
     .examples = "orlop logs -f --tail 20 web\n"
-                "orlop logs --since 10m shop-api-1",
+                "orlop logs --since 10m shop-api-1\n"
+                "orlop logs --revision 12 web",
     .max = -1,
 };
 
 struct options {
     bool follow;
     const char *since, *until, *tail, *format;
-    uint32_t index;
+    uint32_t index, revision;
     struct logview how;
 };
 
@@ -80,6 +84,8 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
         {0, "since", "TIME", OPT_TEXT, &o.since,
          "start at a timestamp (2026-01-31T12:00:00Z) or relative time (10m)"},
         {0, "until", "TIME", OPT_TEXT, &o.until, "stop at this time"},
+        {0, "revision", "REVISION", OPT_NUMBER, &o.revision,
+         "show only containers that this revision created"},
         {'n', "tail", "LINES", OPT_TEXT, &o.tail,
          "number of lines to show per container, or 'all' (default)"},
         {'t', "timestamps", NULL, OPT_FLAG, &o.how.stamps, "show timestamps"},
@@ -102,6 +108,10 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, args.n > 0, &app);
     if (!r && o.index) r = choose_replica(cli, o.index, app, &args, &replica);
     o.how.short_names = mode_of(cli)->attaches;
+    o.how.revisions = !mode_of(cli)->attaches;
+    q.revision = o.revision;
+    q.history =
+        o.since || o.until || o.revision || (o.how.revisions && !o.follow && q.tail == LOGVIEW_ALL);
     if (!r) {
         if (app) q.app = app;
         q.services = replica ? &replica : args.operands;

@@ -78,8 +78,28 @@ static void option(struct cf_manifest *m, Orlop__Logging *l, const char *key,
                                         : "");
 }
 
-void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *logging) {
-    if (!logging) return;
+static void retention(struct cf_manifest *m, Orlop__Logging *l, const struct cf_node *v) {
+    uint32_t days;
+    int64_t ns, ms = -1;
+    if (str_ends(v->s, "d") &&
+        str_to_u32(cf_strndup(m->c, v->s, strlen(v->s) - 1), UINT32_MAX, &days) == 0)
+        ms = (int64_t) days * LOGGING_DAY_MS;
+    else if (!cf_parse_duration(v->s, &ns) && ns >= 0)
+        ms = ns / 1000000;
+    l->has_retention = ms >= 0 && ms <= (int64_t) LOGGING_RETENTION_DAYS_MAX * LOGGING_DAY_MS;
+    if (l->has_retention)
+        l->retention_ms = (uint64_t) ms;
+    else
+        cf_issue(
+            m->c, v, "duration",
+            "log_retention must be a duration from 0 to %dd, such as 12h or 30d, not \"%.60s\"",
+            LOGGING_RETENTION_DAYS_MAX, v->s);
+}
+
+void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    const struct cf_node *logging = cf_get(service, "logging");
+    const struct cf_node *keep = cf_get(cf_get(service, "x-orlop"), "log_retention");
+    if (!logging && !keep) return;
     Orlop__Logging *l = cf_m_alloc(m, sizeof *l);
     orlop__logging__init(l);
     const char *driver = cf_get_str(logging, "driver");
@@ -88,5 +108,6 @@ void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     const struct cf_node *options = cf_get(logging, "options");
     for (uint32_t i = 0; options && i < options->n; i++)
         option(m, l, options->entries[i].key, options->entries[i].value);
+    if (keep) retention(m, l, keep);
     s->logging = l;
 }

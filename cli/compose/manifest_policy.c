@@ -160,5 +160,5 @@ void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     if (policy) add_restart_policy(m, s, policy); /* goes before the other */
     add_resources(m, s, n);
     add_ulimits(m, s, cf_get(n, "ulimits"));
-    cf_m_logging(m, s, cf_get(n, "logging"));
+    cf_m_logging(m, s, n);
 }

@@ -3,6 +3,7 @@
  * line arrives. After a leader change, each task's log resumes from its cursor. */
 #include "logview.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -40,6 +41,8 @@ struct view {
 struct partial {
     struct buf text;
     char *name;
+    uint64_t revision;
+    bool replaced;
     int64_t time_unix_ns; /* of its first part */
 };
 
@@ -67,8 +70,12 @@ static const char *shown_name(const struct view *l, const char *name) {
 }
 
 static void write_prefix(struct view *l, const Orlop__LogLine *line) {
-    char text[PREFIX_MAX];
+    char text[PREFIX_MAX], labelled[PREFIX_MAX / 2];
     const char *name = shown_name(l, line->name);
+    if (l->how.revisions && line->replaced) {
+        snprintf(labelled, sizeof labelled, "%.100s (rev %" PRIu64 ")", name, line->revision);
+        name = labelled;
+    }
     size_t n = strlen(name);
     if (n > l->width) l->width = n;
     int len = snprintf(text, sizeof text, "%s%-*.*s  | %s", l->color ? color_of(l, line->name) : "",
@@ -115,6 +122,8 @@ static void write_json(struct view *l, const char *key, const Orlop__LogLine *li
                                     "task", json_stringn(key, (size_t) (slash - key)), "stream",
                                     str_eq(slash, "/2") ? "stderr" : "stdout", "text",
                                     json_text((const char *) line->text.data, n - end)));
+    if (line->revision)
+        ensure(json_object_set_new(j, "revision", json_integer((json_int_t) line->revision)) == 0);
     if (!whole) ensure(json_object_set_new(j, "partial", json_true()) == 0);
     char *text = need(json_dumps(j, JSON_COMPACT | (l->tamed ? JSON_ENSURE_ASCII : 0)));
     sink_write(&l->sink, text, strlen(text));
@@ -153,6 +162,8 @@ static struct partial *partial_of(struct view *l, const char *key, const Orlop__
     if (p || !line->partial) return p;
     p = need(mem_zalloc(sizeof *p));
     p->name = need(mem_strdup(line->name));
+    p->revision = line->revision;
+    p->replaced = line->replaced;
     buf_init(&p->text, LINE_MAX_BYTES + (256 << 10));
     ensure(map_set(&l->partial, key, p) == 0);
     return p;
@@ -161,6 +172,8 @@ static struct partial *partial_of(struct view *l, const char *key, const Orlop__
 static void write_partial(struct view *l, const char *key, struct partial *p, bool whole) {
     Orlop__LogLine line = ORLOP__LOG_LINE__INIT;
     line.name = p->name;
+    line.revision = p->revision;
+    line.replaced = p->replaced;
     line.time_unix_ns = p->time_unix_ns;
     line.text.data = (uint8_t *) p->text.data;
     line.text.len = p->text.len;
@@ -201,6 +214,7 @@ static const ProtobufCMessage *rest(struct sink *s) {
     Orlop__LogsRead *all = need(arena_alloc(&l->arena, (n + 1) * sizeof *all));
     l->rest.read = need(arena_alloc(&l->arena, (n + 1) * sizeof *l->rest.read));
     l->rest.n_read = 0;
+    l->rest.history &= l->rest.tail == LOGVIEW_ALL; /* or logs beyond the tail would appear now */
     l->rest.tail = LOGVIEW_ALL;
     const char *task;
     void *place;
@@ -218,6 +232,11 @@ static void on_message(struct sink *s, const uint8_t *body, size_t len) {
     struct view *l = container_of(s, struct view, sink);
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__LogBatch *batch = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
+    if (batch && batch->n_lines && l->rest.revision && !batch->lines[0]->revision) {
+        fprintf(stderr,
+                "orlop: warning: the scheduler is too old for --revision; showing all revisions\n");
+        l->rest.revision = 0;
+    }
     for (size_t i = 0; batch && i < batch->n_lines; i++)
         if (!l->counts || is_new(l, batch->lines[i])) take_line(l, batch->lines[i]);
     for (size_t i = 0; batch && i < batch->n_notes; i++)

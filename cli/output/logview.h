@@ -16,6 +16,7 @@ struct logview {
     bool json;                    /* one object per line, with time, container and stream */
     bool to_stderr;               /* only without follow */
     bool short_names;             /* "web-1", without the app's */
+    bool revisions;               /* "web-1 (rev 3)" for replaced containers */
     struct logview_hooks *beside; /* optional hooks */
 };
 

@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib/cluster.sh"
 export ORLOP_TEST_SNAPSHOT_ENTRIES=16 ORLOP_HTTP=7380
 export ORLOP_CONFIG_DIR=$test_dir/config
+unset SUDO_USER
 cluster_new 3
 old=$(leader)
 at=$((old % 3 + 1))
@@ -17,7 +18,8 @@ echo hunter2 >value
 echo 'services: {web: {image: busybox, command: [sleep, inf], environment: {A: hunter2}, stop_grace_period: 0s}}' >compose.yaml
 
 expect_code 0 ask image import "$images/busybox.tar" busybox
-expect_code 0 ask tenant create acme --isolation any --tasks 3
+expect_code 0 ask image prune -f
+expect_code 0 on "$at" env SUDO_USER=alice orlop tenant create acme --isolation any --tasks 3
 expect_code 0 orlop context create ann --host "$(address $at)" --token "$(ask token create --tenant acme 2>/dev/null)"
 expect_code 0 orlop context create viewer --host "$(address $at)" --token "$(ask token create --role viewer 2>/dev/null)"
 expect_code 0 orlop --context ann secret create key value
@@ -30,13 +32,18 @@ wait_until 60 on "$at" curl -sf --noproxy '*' -H "Authorization: Bearer $token" 
     "http://127.0.0.1:$ORLOP_HTTP/api/v1/node-label" || fail "the HTTP API"
 
 ann=$(ask tenant inspect acme | jq -r ".people[0]")
-once "local m$at.admin..tenant-set.applied.name=acme .*tasks=3 .*create=true"
+once "local alice@m$at.admin.acme.tenant-set.applied.name=acme .*tasks=3 .*create=true"
 once "$ann.tenant.acme.content-create.applied.name=key"
 once "$ann.tenant.acme.app-apply.applied.app=shop"
 once "$ann.tenant.acme.exec.started.app=shop .*web.*"
-once "local m$old.admin.acme.app-scale.applied.app=shop service=web replicas=0"
+once "local root@m$old.admin.acme.app-scale.applied.app=shop service=web replicas=0"
 once ".*app-scale.*"
+once ".*acme.token-create.applied.role=tenant kind=join"
+once "local root@m$at.admin..image-prune.started.cluster"
+once ".*image-prune.*" # not the agent's garbage collection after the import
+expect "empty targets" "" "$(has '.*[|]')"
 once "token [0-9a-z]+.admin..node-label.applied.node=m1 key=zone"
+expect "the users in the app's history" "local root@m$old,$ann" "$(ask --tenant acme app history shop --format '{{.User}}' | paste -sd ,)"
 expect "secrets" "" "$(has '.*hunter2.*')"
 expect "one tenant's" acme "$(records --tenant acme | cut -d '|' -f 3 | uniq)"
 expect_match "the table" "^[-0-9]+T[:0-9]+Z +$ann +acme +app-apply +applied +app=shop" "$(ask audit --since 24h)"
@@ -49,8 +56,10 @@ expect_code 0 ask secret create later value
 expect_code 0 ask restore --force state.backup
 once ".*content-create.applied.name=later"
 once ".*restore.started.force=true"
-all=$(ask audit --format json)
-is_unchanged() { [ "$(ask audit --format json)" = "$all" ]; }
+everything() { ask audit --format json && ask --tenant acme app history shop; }
+all=$(everything)
+expect_match "the history after a restore" "Z +$ann " "$all"
+is_unchanged() { [ "$(everything)" = "$all" ]; }
 machine_kill "$old"
 wait_until 60 is_unchanged || fail "with a new leader: $(records)"
 for m in 1 2 3; do [ "$m" = "$old" ] || machine_kill "$m"; done

@@ -51,6 +51,7 @@ static void apply_old(struct call *c) {
     }
     q.request = call_request_id(c);
     q.app = r->old->app;
+    q.skip_canary = true;
     q.remove_orphans = !r->wish->n_services;
     q.only = r->wish->services;
     q.n_only = r->wish->n_services;
@@ -60,7 +61,8 @@ static void apply_old(struct call *c) {
 
 static void try_older(struct call *c) {
     struct rollback *r = c->data;
-    if (r->old && revisions_differ(r->newest->app, r->old->app, &r->names))
+    if (r->old &&
+        revisions_differ(r->newest->app, r->old->app, r->wish->services, r->wish->n_services))
         apply_old(c);
     else if (++r->tried < r->newest->n_kept)
         ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "app_history.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/client/client.h"
+#include "cli/client/open.h"
+#include "cli/core/args.h"
+#include "cli/core/duration.h"
+#include "cli/core/project.h"
+#include "cli/output/render.h"
+#include "cli/output/rows.h"
+#include "proto/base/mem.h"
+#include "proto/model/revision.h"
+
+enum { IMAGES_SHOWN = 3 };
+
+static const struct usage history_usage = {
+    .line = "app history [OPTIONS] [APP]",
+    .summary = "List an app's retained revisions, newest first: when and by whom each was\n"
+               "deployed, its new images, and its changes. 'orlop app diff' shows the details.",
+    .max = 1};
+static const struct usage diff_usage = {
+    .line = "app diff [OPTIONS] [APP]",
+    .summary = "Show the difference between two revisions. Environment values and command\n"
+               "arguments are redacted by default; the contents of secrets and configs always.",
+    .examples = "orlop app diff shop\n"
+                "orlop app diff shop --from 3 --to 7",
+    .max = 1};
+
+/* --- history --------------------------------------------------------------------------------- */
+
+static int get_revision(struct client *c, char *app, uint64_t revision, struct arena *a,
+                        const Orlop__AppSpecAnswer **ret) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    void *response;
+    q.app = app;
+    q.revision = revision;
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                        &response);
+    if (!r) *ret = response;
+    return r;
+}
+
+/* Schedulers of release 0.3 lack APP_HISTORY, and record no times or users. */
+static int history_from_revisions(struct client *c, char *app, struct arena *a,
+                                  Orlop__AppHistory *ret) {
+    const Orlop__AppSpecAnswer *newest;
+    int r = get_revision(c, app, 0, a, &newest);
+    if (r) return r;
+    ret->revisions = need(arena_alloc(a, (newest->n_kept + 1) * sizeof(void *)));
+    for (const Orlop__AppSpecAnswer *now = newest, *before; now; now = before) {
+        size_t i = ret->n_revisions++;
+        before = NULL;
+        if (i + 1 < newest->n_kept) r = get_revision(c, app, newest->kept[i + 1], a, &before);
+        ret->revisions[i] =
+            need(revisions_summarize(before ? before->app : NULL, now->app, now->revision, a));
+    }
+    return r;
+}
+
+static int get_history(struct client *c, char *app, struct arena *a, Orlop__AppHistory *ret) {
+    Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
+    struct err err = {0};
+    void *response;
+    q.app = app;
+    int r = client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q.base,
+                       &orlop__app_history__descriptor, a, &response, &err);
+    if (r == -ENOSYS) return history_from_revisions(c, app, a, ret);
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    *ret = *(Orlop__AppHistory *) response;
+    return 0;
+}
+
+static const Orlop__RevisionImage *image_of(const Orlop__RevisionInfo *m, const char *service) {
+    for (size_t i = 0; m && i < m->n_images; i++)
+        if (str_eq(m->images[i]->service, service)) return m->images[i];
+    return NULL;
+}
+
+/* The images that differ from BEFORE's. A tag that has moved is shown with the start of its digest. */
+static json_t *new_images(const Orlop__RevisionInfo *now, const Orlop__RevisionInfo *before) {
+    auto_strv struct strv names = {0};
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < now->n_images; i++) {
+        const Orlop__RevisionImage *m = now->images[i], *old = image_of(before, m->service);
+        bool same_tag = old && str_eq(old->image, m->image);
+        if (same_tag && str_eq(old->digest, m->digest)) continue;
+        auto_free char *name =
+            need(same_tag ? mem_printf("%s@%.19s", m->image, m->digest) : mem_strdup(m->image));
+        if (strv_has(&names, name)) continue;
+        ensure(strv_add(&names, name) == 0);
+        ensure(json_array_append_new(list, json_string(name)) == 0);
+    }
+    return list;
+}
+
+static json_t *show_images(json_t *value, const struct field_of *of) {
+    size_t n = json_array_size(value);
+    struct buf text;
+    (void) of;
+    buf_init(&text, 64 << 10);
+    for (size_t i = 0; i < n && i < IMAGES_SHOWN; i++)
+        buf_printf(&text, "%s%s", i ? ", " : "", json_string_value(json_array_get(value, i)));
+    if (n > IMAGES_SHOWN) buf_printf(&text, " and %zu more", n - IMAGES_SHOWN);
+    json_t *shown = json_string(n ? buf_str(&text) : "-");
+    buf_fini(&text);
+    return shown;
+}
+
+/* In the form that `logs --since` accepts. */
+static json_t *show_time(json_t *value, const struct field_of *of) {
+    char stamp[DURATION_STAMP_MAX];
+    int64_t ms = json_integer_value(value);
+    (void) of;
+    return ms ? json_sprintf("%.19sZ", duration_stamp(ms * 1000000, stamp))
+              : json_string("unknown");
+}
+
+static json_t *show_user(json_t *value, const struct field_of *of) {
+    (void) of;
+    return json_string_length(value) ? json_incref(value) : json_string("unknown");
+}
+
+static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NULL},
+                                      {"Time", "time_unix_ms", show_time, COLUMN, NULL},
+                                      {"User", "user", show_user, COLUMN, NULL},
+                                      {"Services", "services", NULL, COLUMN, NULL},
+                                      {"NewImages", "new_images", show_images, COLUMN, NULL},
+                                      {"Changes", "changes", NULL, COLUMN, NULL},
+                                      {0}};
+
+static json_t *history_rows(const Orlop__AppHistory *h) {
+    json_t *all = need(json_array());
+    for (size_t i = 0; i < h->n_revisions; i++) {
+        const Orlop__RevisionInfo *m = h->revisions[i];
+        const Orlop__RevisionInfo *before = i + 1 < h->n_revisions ? h->revisions[i + 1] : NULL;
+        json_t *row = need(render_json_of(&m->base));
+        ensure(json_object_set_new(row, "services", json_integer((json_int_t) m->n_images)) == 0);
+        ensure(json_object_set_new(row, "new_images", new_images(m, before)) == 0);
+        ensure(json_array_append_new(all, row) == 0);
+    }
+    return all;
+}
+
+int app_history(struct cli *cli, int argc, char **argv) {
+    struct rows rows = {.usage = &history_usage, .fields = fields};
+    bool quiet = false;
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only revision numbers"},
+        ROWS_FORMAT(&rows.format),
+        {0}};
+    int r = args_parse(cli, &history_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__AppHistory history = ORLOP__APP_HISTORY__INIT;
+    if (quiet) rows.only = "Revision";
+    r = rows_check(&history_usage, rows.format);
+    if (!r && !app) r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = get_history(c, app, &a, &history);
+    return r ? r : rows_print(&rows, history_rows(&history));
+}
+
+/* --- diff ------------------------------------------------------------------------------------ */
+
+static void print_change(char sign, char *path, char *value) {
+    str_make_printable(path, "");
+    str_make_printable(value, "");
+    printf("%c %s: %s\n", sign, path, value);
+}
+
+static void print_diff(const Orlop__AppDiff *d) {
+    char redacted[] = "(redacted)";
+    printf("--- revision %" PRIu64 "\n+++ revision %" PRIu64 "\n", d->from, d->to);
+    for (size_t i = 0; i < d->n_changes; i++) {
+        const Orlop__AppChange *m = d->changes[i];
+        if (!str_eq(m->kind, "added"))
+            print_change('-', m->path, m->redacted ? redacted : m->before);
+        if (!str_eq(m->kind, "removed"))
+            print_change('+', m->path, m->redacted ? redacted : m->after);
+    }
+    if (d->truncated)
+        fprintf(stderr, "orlop: only the first %zu changes are shown\n", d->n_changes);
+}
+
+int app_diff(struct cli *cli, int argc, char **argv) {
+    uint32_t from = 0, to = 0;
+    bool values = false, json = false;
+    const char *format = NULL;
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {0, "from", "REVISION", OPT_NUMBER, &from, "old revision (default: the one before --to)"},
+        {0, "to", "REVISION", OPT_NUMBER, &to, "new revision (default: the newest)"},
+        {0, "show-values", NULL, OPT_FLAG, &values,
+         "show environment values and arguments, except to viewers"},
+        {0, "format", "text|json", OPT_TEXT, &format, "output format"},
+        {0}};
+    int r = args_parse(cli, &diff_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    json = format && str_eq(format, "json");
+    if (format && !json && !str_eq(format, "text"))
+        return args_error(&diff_usage, "--format: '%s' is neither text nor json", format);
+    auto_free char *app = args.n ? need(mem_strdup(args.operands[0])) : NULL;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__AppDiffRequest q = ORLOP__APP_DIFF_REQUEST__INIT;
+    void *response;
+    if (!app) r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (r) return r;
+    q.app = app;
+    q.from = from;
+    q.to = to;
+    q.show_values = values;
+    r = client_call(c, ORLOP__HISTORY_METHOD__APP_DIFF, &q.base, &orlop__app_diff__descriptor, &a,
+                    &response);
+    if (r) return r;
+    if (json) return render_json(render_json_of(response));
+    print_diff(response);
+    return 0;
+}
