@@ -198,6 +198,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->spec = (Orlop__Service *) (uintptr_t) t->def->def;
     out->addresses = v;
     out->n_addresses = t->n_addresses;
+    out->app_instance = t->service->app->instance;
     out->assigned_idx = t->assigned_idx;
     out->root = (char *) (uintptr_t) task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
