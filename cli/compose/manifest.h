@@ -51,7 +51,7 @@ void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
 void cf_m_ports(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 bool cf_m_limits(struct cf_manifest *m, Orlop__Resources *r,
                  const struct cf_node *service); /* true if any is set */
-void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *logging);
+void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after cf_m_policies. */
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

@@ -547,6 +547,8 @@ static const struct cf_key orlop_keys[] = {
      .why = "preempts lower-priority containers if no node has capacity"},
     {"prefer", LIST, DOES, .why = "soft constraints, or `service == NAME`"},
     {"avoid", LIST, DOES, .why = "the opposite of `prefer`"},
+    {"log_retention", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "how long the logs of replaced containers are kept (default `7d`)"},
     {"suspend_after", DURATION, DOES,
      .why = "saves a micro-VM to disk after this idle time; a connection or `exec` resumes it"},
     {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,

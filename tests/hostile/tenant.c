@@ -14,6 +14,7 @@
 #include "backup.pb-c.h"
 #include "cli/client/client.h"
 #include "cli/client/context.h"
+#include "history.pb-c.h"
 #include "http.pb-c.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
@@ -234,6 +235,9 @@ static const struct row {
     ROW(ROUTE_SET, route_set_request),
     ROW(ROUTE_LIST, route_list_request),
     ROW(APP_OUTLINE, app_spec_request),
+    ROW_OF(HISTORY_METHOD, APP_HISTORY, app_history_request),
+    ROW_OF(HISTORY_METHOD, APP_DIFF, app_diff_request),
+    ROW_OF(HISTORY_METHOD, REMOVED_APPS, app_instances),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),
     ROW(TENANT_LIST, tenant_list_request),
