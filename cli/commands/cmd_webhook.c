@@ -17,7 +17,8 @@ enum { WEBHOOK_KEY_BYTES = 32, WEBHOOK_LINE_MAX = 4096 };
 static const struct usage add_usage = {
     .line = "webhook add [OPTIONS] NAME URL|-",
     .summary = "Send events to URL, signed with a secret that is shown only once. If the URL\n"
-               "contains a password, pass - to read it from stdin.",
+               "contains a password, pass - to read it from stdin. Slack and Discord get a chat\n"
+               "message instead: by default for each problem and each finished update.",
     .examples = "orlop webhook add pager https://hooks.example.org/orlop --kind node.down",
     .min = 2,
     .max = 2};
@@ -65,6 +66,30 @@ static void print_secret(const ProtobufCBinaryData *key) {
     explicit_bzero(text, sizeof text);
 }
 
+static const char *format_of_url(const char *url) {
+    if (str_starts(url, "https://hooks.slack.com/services/")) return "slack";
+    if (!str_starts(url, "https://discord.com/api/") &&
+        !str_starts(url, "https://discordapp.com/api/"))
+        return "standard";
+    return str_ends(url, "/slack") ? "slack" : "discord";
+}
+
+/* Without a filter, every container start would post to the channel. */
+static int set_format(Orlop__StoredWebhook *w, const char *format) {
+    static char slack[] = "slack", discord[] = "discord";
+    static char problems[] = "problem.*", updates[] = "service.update";
+    static char *chat_kinds[] = {problems, updates};
+    if (!format) format = format_of_url(w->url);
+    if (str_eq(format, "standard")) return 0;
+    if (!str_eq(format, slack) && !str_eq(format, discord))
+        return args_error(&add_usage, "--payload: '%s' is not standard, slack or discord", format);
+    w->format = str_eq(format, slack) ? slack : discord;
+    if (w->n_kinds) return 0;
+    w->kinds = chat_kinds;
+    w->n_kinds = array_len(chat_kinds);
+    return 0;
+}
+
 static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
     auto_client struct client *c = NULL;
@@ -78,7 +103,7 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     Orlop__StoredWebhook w = ORLOP__STORED_WEBHOOK__INIT;
     uint8_t key[WEBHOOK_LINE_MAX];
     struct strv kinds = {0};
-    const char *secret_file = NULL;
+    const char *secret_file = NULL, *format = NULL;
     auto_free char *url = NULL;
     auto_args struct args args = {0};
     const struct opt opts[] = {
@@ -86,6 +111,8 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
          "send only these event kinds: node.down, 'task.*' (repeatable)"},
         {0, "app", "APP", OPT_TEXT, &w.app,
          "send only this app's events; TENANT@APP, or TENANT@ for a whole tenant"},
+        {0, "payload", "FORMAT", OPT_TEXT, &format,
+         "standard, slack or discord (default: detected from the URL)"},
         {0, "secret-file", "FILE", OPT_TEXT, &secret_file,
          "read the signing secret from this file instead of generating one"},
         {0}};
@@ -101,9 +128,10 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     ensure(os_random(key, WEBHOOK_KEY_BYTES) == 0);
     if (str_eq(args.operands[1], "-")) r = read_line("-", &url);
     w.url = url ? url : args.operands[1];
+    if (!r) r = set_format(&w, format);
     if (!r && secret_file) r = read_secret(secret_file, &w.secret);
     if (!r) r = add_webhook(cli, &w);
-    if (!r && !secret_file) print_secret(&w.secret);
+    if (!r && !secret_file && !*w.format) print_secret(&w.secret);
     explicit_bzero(key, sizeof key);
     strv_fini(&kinds);
     return r;
@@ -122,6 +150,7 @@ static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},
                                       {"Dropped", "dropped", NULL, COLUMN, NULL},
                                       {"LastAttempt", "last_unix_ms", rows_age, COLUMN, NULL},
                                       {"Result", "last_result", NULL, COLUMN, NULL},
+                                      {"Payload", "format", NULL, COLUMN_NONE, NULL},
                                       {"CreatedAt", "created_unix_ms", rows_age, COLUMN_NONE, NULL},
                                       {0}};
 

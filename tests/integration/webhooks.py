@@ -2,7 +2,7 @@
 """webhooks.py ADDRESS PORT FOLDER [CERT KEY]: receives for webhooks.sh.
 
 A request for /NAME/... is held against FOLDER/NAME.secret, and is a line of FOLDER/NAME.got: status, id, whether the signature is
-right, type, app, name, sender. FOLDER/NAME.status is the answer; without it 204."""
+right, type, app, name, sender. FOLDER/NAME.status is the answer; without it 204. A chat message goes to FOLDER/NAME.chat."""
 import base64
 import hmac
 import http.server
@@ -26,6 +26,11 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         file = Path(sys.argv[3], self.path.split("/")[1]).with_suffix
         body = self.rfile.read(int(self.headers["Content-Length"]))
         event = json.loads(body)
+        if "type" not in event:
+            file(".chat").write_bytes(body)
+            self.send_response(204)
+            self.end_headers()
+            return
         status = int(file(".status").read_text()) if file(".status").exists() else 204
         signed = "signed" if self.is_signed(file(".secret").read_text(), body) else "FORGED"
         assert self.headers["Content-Type"] == "application/json"

@@ -66,6 +66,22 @@ echo 410 >nets.status
 network four
 await nets "3 0 1 HTTP 410; dropped"
 
+echo "== Slack and Discord; a secret with a BOM and CRLF"
+expect_code 2 ask webhook add x "$url" --payload irc
+add slack --payload slack --app chat --kind app.applied
+add discord --payload discord --app chat --kind app.applied
+expect "printed secrets" "" "$(cat slack.secret discord.secret)"
+cp shop.secret bom.secret
+printf '\xef\xbb\xbf%s\r\n' "$(cat bom.secret)" >bom.txt
+expect_code 0 ask webhook add bom "$url/bom" --app chat --kind app.applied --secret-file bom.txt
+expect_code 0 ask -p chat up -d
+for name in slack discord bom; do await $name "1 0 0 HTTP 204"; done
+expect_match "Slack's text" "^app.applied chat" "$(jq -r .text slack.chat)"
+expect_match "Discord's content" "^app.applied chat" "$(jq -r .content discord.chat)"
+add quiet --payload slack --app none
+expect "the default kinds" "slack problem.* service.update" "$(ask webhook ls --filter name=quiet --format json | jq -r '.[0] | .format, .kinds[]' | xargs)"
+expect_code 0 ask webhook rm slack discord bom quiet
+
 echo "== TLS"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=receiver -addext "subjectAltName=IP:$(address 254)" \
     -keyout key.pem -out cert.pem 2>/dev/null || fail "openssl"

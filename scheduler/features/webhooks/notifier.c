@@ -53,7 +53,7 @@ static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number,
         const Orlop__StoredWebhook *to = delivery_webhook(one);
         bool is_older = e->idx && e->idx < to->created_idx;
         if (gap || (!is_older && webhooks_wants(to, e->kind, e->app)))
-            delivery_add(one, payload_new(e, id));
+            delivery_add(one, payload_new(e, id, to->format));
     }
 }
 

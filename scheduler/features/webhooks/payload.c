@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "payload.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -53,10 +54,57 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
     buf_puts(b, "}}");
 }
 
-struct webhook_payload *payload_new(const Orlop__Event *e, const char *id) {
+/* "[critical] problem.opened shop/web: TEXT", and the remedy on a second line. The limits keep the text below Discord's
+ * 2000 characters and, once it is escaped, below WEBHOOK_BODY_MAX. */
+static void describe_event(struct buf *b, const Orlop__Event *e) {
+    bool opened = str_eq(e->kind, "problem.opened");
+    if (opened) buf_printf(b, "[%.16s] ", e->severity);
+    buf_printf(b, "%.32s", e->kind);
+    if (*e->app) buf_printf(b, " %.130s", e->app);
+    if (*e->service) buf_printf(b, "/%.64s", e->service);
+    if (*e->name && !str_eq(e->name, tenant_bare(e->app))) buf_printf(b, " %.130s", e->name);
+    if (*e->text) buf_printf(b, ": %.600s", e->text);
+    if (opened && *e->remedy) buf_printf(b, "\n%.300s", e->remedy);
+}
+
+/* Event text can come from a container, so it must not become a mention or a disguised link. */
+static void escape_markup(struct buf *b, const char *text, bool slack) {
+    for (; *text; text++) {
+        if (slack && *text == '&')
+            buf_puts(b, "&amp;");
+        else if (slack && (*text == '<' || *text == '>'))
+            buf_puts(b, *text == '<' ? "&lt;" : "&gt;");
+        else if (!slack && *text == '`') /* would end the code block */
+            buf_putc(b, '\'');
+        else
+            buf_putc(b, *text);
+    }
+}
+
+static void put_chat_body(struct buf *b, const Orlop__Event *e, bool slack) {
+    struct buf plain, text;
+    buf_init(&plain, WEBHOOK_BODY_MAX);
+    buf_init(&text, WEBHOOK_BODY_MAX);
+    describe_event(&plain, e);
+    if (!slack) buf_puts(&text, "```\n");
+    escape_markup(&text, buf_str(&plain), slack);
+    if (!slack) buf_puts(&text, "\n```");
+    buf_puts(b, slack ? "{\"text\":" : "{\"content\":");
+    put_string(b, buf_str(&text), text.len);
+    buf_puts(b, slack ? ",\"mrkdwn\":false,\"unfurl_links\":false,\"unfurl_media\":false}"
+                      : ",\"allowed_mentions\":{\"parse\":[]}}");
+    if (buf_error(&plain) || buf_error(&text)) b->error = -ENOMEM;
+    buf_fini(&plain);
+    buf_fini(&text);
+}
+
+struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const char *format) {
     struct buf b;
     buf_init(&b, WEBHOOK_BODY_MAX - 1);
-    put_body(&b, e);
+    if (*format)
+        put_chat_body(&b, e, str_eq(format, "slack"));
+    else
+        put_body(&b, e);
     struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
     if (l) l->of_tenant = tenant_of(e->app).set;

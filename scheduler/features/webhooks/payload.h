@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Webhook payloads in the Standard Webhooks format, their signatures and the retry policy. No I/O. */
+/* Webhook payloads in the Standard Webhooks, Slack or Discord format, their signatures and the retry policy. No I/O. */
 #ifndef ORLOP_SCHEDULER_FEATURES_WEBHOOKS_PAYLOAD_H
 #define ORLOP_SCHEDULER_FEATURES_WEBHOOKS_PAYLOAD_H
 
@@ -16,8 +16,8 @@ struct webhook_payload {
     char body[];
 };
 
-/* E has its app's full name. NULL: out of memory. mem_free. */
-struct webhook_payload *payload_new(const Orlop__Event *e, const char *id);
+/* E has its app's full name. FORMAT is a StoredWebhook.format. NULL: out of memory. mem_free. */
+struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const char *format);
 
 /* Builds the signed request for an attempt at NOW_S. False: out of memory. */
 must_use bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,

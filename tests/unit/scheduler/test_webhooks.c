@@ -82,7 +82,7 @@ static void test_a_letter_is_json_and_signed(void **state) {
     e.text = "a\"\\\n\xc3";
     e.exited = true;
     e.exit_code = 3;
-    auto_free struct webhook_payload *l = payload_new(&e, "msg_1");
+    auto_free struct webhook_payload *l = payload_new(&e, "msg_1", "");
     assert_true(payload_post(l, &m, 1700000000, &post));
     assert_string_equal(
         post.body,
@@ -91,6 +91,35 @@ static void test_a_letter_is_json_and_signed(void **state) {
         "\"container\":\"\",\"image\":\"\",\"text\":\"a\\\"\\\\\\u000a?\",\"exit_code\":3}}");
     assert_string_equal(post.headers[2],
                         "webhook-signature: v1,JnlKG50DpkV6fvjpaeZNlJ2x+Wk1XppCQ9qKN3ZdkDE=");
+}
+
+static void test_chat_messages_contain_no_markup(void **state) {
+    Orlop__Event e = ORLOP__EVENT__INIT;
+    char longest[3000] = "";
+    (void) state;
+    e.kind = "problem.opened";
+    e.severity = "critical";
+    e.app = "shop";
+    e.service = "web";
+    e.text = "<!channel> & ```";
+    e.remedy = "orlop why";
+    auto_free struct webhook_payload *slack = payload_new(&e, "msg_1", "slack");
+    assert_string_equal(
+        slack->body,
+        "{\"text\":\"[critical] problem.opened shop/web: &lt;!channel&gt; &amp; ```\\u000aorlop "
+        "why\",\"mrkdwn\":false,\"unfurl_links\":false,\"unfurl_media\":false}");
+    auto_free struct webhook_payload *discord = payload_new(&e, "msg_1", "discord");
+    assert_string_equal(discord->body,
+                        "{\"content\":\"```\\u000a[critical] problem.opened shop/web: <!channel> & "
+                        "'''\\u000aorlop why\\u000a```\",\"allowed_mentions\":{\"parse\":[]}}");
+
+    memset(longest, '&', sizeof longest - 1);
+    e.app = e.service = e.text = e.remedy = longest;
+    e.name = longest + 1;
+    auto_free struct webhook_payload *escaped = payload_new(&e, "msg_1", "slack");
+    auto_free struct webhook_payload *cut = payload_new(&e, "msg_1", "discord");
+    assert_non_null(escaped);
+    assert_true(strlen(cut->body) < 2000);
 }
 
 static void test_pauses_grow_and_end(void **state) {
@@ -117,7 +146,7 @@ static void test_the_queue_is_bounded(void **state) {
     (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
     struct delivery_queue *c = delivery_new(&loop, &m);
-    for (int i = 0; i < DELIVERY_QUEUE_MAX + 5; i++) delivery_add(c, payload_new(&e, "msg_1"));
+    for (int i = 0; i < DELIVERY_QUEUE_MAX + 5; i++) delivery_add(c, payload_new(&e, "msg_1", ""));
     delivery_stats(c, &info);
     delivery_close(c);
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -133,11 +162,11 @@ static void test_tenants_push_out_no_event_of_the_cluster(void **state) {
     (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
     struct delivery_queue *c = delivery_new(&loop, &m);
-    struct webhook_payload *tried = payload_new(&e, "msg_1");
+    struct webhook_payload *tried = payload_new(&e, "msg_1", "");
     delivery_add(c, tried);
-    delivery_add(c, payload_new(&e, "down"));
+    delivery_add(c, payload_new(&e, "down", ""));
     e.app = "acme@shop";
-    for (int i = 0; i < DELIVERY_QUEUE_MAX; i++) delivery_add(c, payload_new(&e, "msg_2"));
+    for (int i = 0; i < DELIVERY_QUEUE_MAX; i++) delivery_add(c, payload_new(&e, "msg_2", ""));
     assert_string_equal(list_entry(tried->link.next, struct webhook_payload, link)->id, "down");
     delivery_close(c);
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -149,6 +178,7 @@ int main(void) {
         cmocka_unit_test(test_they_are_few_from_rules_7_on_and_in_the_snapshot),
         cmocka_unit_test(test_filters_and_the_host),
         cmocka_unit_test(test_a_letter_is_json_and_signed),
+        cmocka_unit_test(test_chat_messages_contain_no_markup),
         cmocka_unit_test(test_pauses_grow_and_end),
         cmocka_unit_test(test_the_queue_is_bounded),
         cmocka_unit_test(test_tenants_push_out_no_event_of_the_cluster),

@@ -91,6 +91,13 @@ int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r, str
     int e = may_add(s, r, why);
     if (e < 0) return e;
     pb_forget_unknown(&r->webhook->base);
+    const char *format = r->webhook->format;
+    if (*format && !str_eq(format, "slack") && !str_eq(format, "discord"))
+        return err_say(why, -EINVAL, "unknown webhook format \"%.32s\"", format);
+    if (*format && s->rules < RULES_CHAT_WEBHOOKS)
+        return err_say(
+            why, -ENOTSUP,
+            "some schedulers do not support Slack and Discord webhooks: upgrade them all first");
     return check_webhook(s, r->webhook, why);
 }
 
