@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/traffic/meters.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/base/vec.h"
+#include "proto/model/tenant.h"
+#include "proto/validate/route.h"
+
+struct step_counts {
+    int64_t step; /* the time in units of REQUEST_STEP_MS */
+    uint32_t requests, errors;
+    uint64_t latency_ms;
+};
+
+struct route_meter {
+    struct service_meter *service;
+    uint64_t round;
+    struct request_counts total;
+    struct revision_counts revisions[REQUEST_REVISIONS];
+    struct step_counts steps[REQUEST_STEPS];
+};
+
+struct task_revision {
+    uint32_t address;
+    uint64_t revision;
+};
+
+struct service_meter {
+    char *app, *name;
+    struct map routes; /* host and path -> struct route_meter */
+    VEC(struct task_revision) tasks;
+    int64_t canary_id;
+    /* The oldest revision of the canaries; 0: none has served. A canary that crashes leaves the view's list before its
+     * failed requests are logged, so requests are told apart by revision. */
+    uint64_t canary_from;
+    Orlop__CanaryCounts canary;
+};
+
+static uint64_t revision_at(const struct service_meter *s, uint32_t address) {
+    for (size_t i = 0; i < s->tasks.n; i++)
+        if (s->tasks.v[i].address == address) return s->tasks.v[i].revision;
+    return 0;
+}
+
+/* --- the view -------------------------------------------------------------------------------- */
+
+static void *get_or_add(struct map *m, const char *key, size_t size) {
+    void *value = key ? map_get(m, key) : NULL;
+    if (!key || value || !(value = mem_zalloc(size))) return value;
+    if (map_set(m, key, value) == 0) return value;
+    mem_free(value);
+    return NULL;
+}
+
+static int set_traffic(struct service_meter *s, const Orlop__ViewTraffic *m) {
+    s->tasks.n = 0;
+    for (size_t i = 0; i < m->n_addresses && i < m->n_revisions; i++)
+        if (vec_push(&s->tasks, (struct task_revision){m->addresses[i], m->revisions[i]}) < 0)
+            return -ENOMEM;
+    if (s->canary_id != m->canary_id) {
+        s->canary_id = m->canary_id;
+        s->canary_from = 0;
+        orlop__canary_counts__init(&s->canary);
+    }
+    for (size_t i = 0; i < m->n_canaries; i++) {
+        uint64_t revision = revision_at(s, m->canaries[i]);
+        if (!s->canary_from || revision < s->canary_from) s->canary_from = revision;
+    }
+    return 0;
+}
+
+void meters_begin(struct meters *m) {
+    m->round++;
+    map_fini(&m->ids);
+}
+
+int meters_add(struct meters *m, const Orlop__ViewService *s) {
+    static const Orlop__ViewTraffic from_older_leader = ORLOP__VIEW_TRAFFIC__INIT;
+    auto_free char *key = mem_printf("%s %s", s->app, s->service);
+    struct service_meter *service = get_or_add(&m->services, key, sizeof *service);
+    if (!service) return -ENOMEM;
+    if (!service->app) service->app = mem_strdup(s->app);
+    if (!service->name) service->name = mem_strdup(s->service);
+    if (!service->app || !service->name) return -ENOMEM;
+    for (size_t i = 0; i < s->n_routes; i++) {
+        char id[ROUTE_KEY_MAX];
+        const Orlop__Route *r = s->routes[i]->route;
+        if (!r) continue;
+        auto_free char *name = mem_printf("%s%s", r->host, r->path);
+        struct route_meter *route = get_or_add(&service->routes, name, sizeof *route);
+        if (!route || map_set(&m->ids, route_key(r, id), route) < 0) return -ENOMEM;
+        route->service = service;
+        route->round = m->round;
+    }
+    return set_traffic(service, s->traffic ? s->traffic : &from_older_leader);
+}
+
+void meters_end(struct meters *m) {
+    const char *key, *name;
+    void *value, *route;
+    for (size_t i = 0; map_next(&m->services, &i, &key, &value);) {
+        struct service_meter *s = value;
+        for (size_t k = 0; map_next(&s->routes, &k, &name, &route);)
+            if (((struct route_meter *) route)->round != m->round)
+                mem_free(map_del(&s->routes, name));
+        if (map_len(&s->routes)) continue;
+        map_fini(&s->routes);
+        mem_free(s->tasks.v);
+        mem_free(s->app);
+        mem_free(s->name);
+        mem_free(map_del(&m->services, key));
+    }
+}
+
+void meters_fini(struct meters *m) {
+    meters_begin(m);
+    meters_end(m);
+    map_fini(&m->services);
+}
+
+/* --- counting -------------------------------------------------------------------------------- */
+
+static bool is_server_error(const struct request_line *line) {
+    return request_class(line->status) == REQUEST_CLASS_5XX;
+}
+
+static void count_step(struct route_meter *r, const struct request_line *line) {
+    int64_t step = line->time_ms / REQUEST_STEP_MS;
+    struct step_counts *c = &r->steps[step % REQUEST_STEPS];
+    if (c->step != step) *c = (struct step_counts){.step = step};
+    c->requests++;
+    c->errors += is_server_error(line);
+    c->latency_ms += line->latency_ms;
+}
+
+static void count_canary(struct service_meter *s, uint64_t revision,
+                         const struct request_line *line) {
+    if (!s->canary_from || !revision || !line->status) return;
+    if (revision >= s->canary_from) {
+        s->canary.new_requests++;
+        s->canary.new_errors += is_server_error(line);
+    } else {
+        s->canary.old_requests++;
+        s->canary.old_errors += is_server_error(line);
+        s->canary.redispatched += line->redispatched;
+    }
+}
+
+bool meters_count(struct meters *m, const char *id, const struct request_line *line,
+                  struct request_owner *ret) {
+    char server[STR_IPV4_MAX];
+    uint32_t address;
+    struct route_meter *r = map_get(&m->ids, id);
+    if (!r) return false;
+    *ret = (struct request_owner){r->service->app, r->service->name, 0};
+    if (span_copy(line->server, server, sizeof server) && str_to_ipv4(server, &address) == 0)
+        ret->revision = revision_at(r->service, address);
+    request_counts_add(&r->total, line->status, line->latency_ms, line->bytes);
+    count_step(r, line);
+    count_canary(r->service, ret->revision, line);
+    struct revision_counts *c = revision_counts_get(r->revisions, ret->revision);
+    if (c) {
+        request_counts_add(&c->counts, line->status, line->latency_ms, line->bytes);
+        c->last_ms = line->time_ms;
+    }
+    return true;
+}
+
+/* --- reports --------------------------------------------------------------------------------- */
+
+static void encode_history(const struct route_meter *r, int64_t until_ms, struct arena *a,
+                           Orlop__RouteStats *out) {
+    int64_t first = until_ms / REQUEST_STEP_MS - (REQUEST_STEPS - 1);
+    uint64_t(*lists)[REQUEST_STEPS] = arena_alloc(a, 3 * sizeof *lists);
+    if (!lists) return;
+    out->step_requests = lists[0];
+    out->step_errors = lists[1];
+    out->step_latency_sum_ms = lists[2];
+    out->n_step_requests = out->n_step_errors = out->n_step_latency_sum_ms = REQUEST_STEPS;
+    for (const struct step_counts *c = r->steps; c < r->steps + REQUEST_STEPS; c++) {
+        int64_t i = c->step - first;
+        if (!c->requests || i < 0 || i >= REQUEST_STEPS) continue;
+        out->step_requests[i] = c->requests;
+        out->step_errors[i] = c->errors;
+        out->step_latency_sum_ms[i] = c->latency_ms;
+    }
+}
+
+static Orlop__RouteStats *encode_route(struct route_meter *r, const char *name, int64_t until_ms,
+                                       struct arena *a) {
+    Orlop__RouteStats *m = arena_alloc(a, sizeof *m);
+    if (!m) return NULL;
+    orlop__route_stats__init(m);
+    m->app = r->service->app;
+    m->service = r->service->name;
+    m->route = arena_strdup(a, name);
+    m->total = request_counts_encode(&r->total, a);
+    revision_counts_encode(r->revisions, a, m);
+    if (until_ms) encode_history(r, until_ms, a, m);
+    return m;
+}
+
+Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int64_t until_ms,
+                                   struct arena *a) {
+    Orlop__RouteStatsList list = ORLOP__ROUTE_STATS_LIST__INIT;
+    const char *name;
+    void *value, *route;
+    list.routes = arena_alloc(a, ROUTES_MAX * sizeof *list.routes);
+    for (size_t i = 0; list.routes && map_next(&m->services, &i, NULL, &value);) {
+        const struct service_meter *s = value;
+        if (app && !(*tenant_bare(app) ? str_eq(app, s->app) : tenant_same(app, s->app))) continue;
+        for (size_t k = 0; list.n_routes < ROUTES_MAX && map_next(&s->routes, &k, &name, &route);)
+            list.routes[list.n_routes++] = encode_route(route, name, until_ms, a);
+    }
+    return list;
+}
+
+Orlop__NodeCanaries meters_canaries(const struct meters *m, struct arena *a) {
+    Orlop__NodeCanaries list = ORLOP__NODE_CANARIES__INIT;
+    void *value;
+    list.canaries = arena_alloc(a, (map_len(&m->services) + 1) * sizeof *list.canaries);
+    for (size_t i = 0; list.canaries && map_next(&m->services, &i, NULL, &value);) {
+        struct service_meter *s = value;
+        Orlop__NodeCanary *c = s->canary_id ? arena_alloc(a, sizeof *c) : NULL;
+        if (!c) continue;
+        orlop__node_canary__init(c);
+        c->app = s->app;
+        c->service = s->name;
+        c->id = s->canary_id;
+        c->counts = &s->canary;
+        list.canaries[list.n_canaries++] = c;
+    }
+    return list;
+}

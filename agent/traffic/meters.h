@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Counts this node's requests by route and revision, in memory. A route's counters last while the view has it. No I/O
+ * or locking. */
+#ifndef ORLOP_AGENT_TRAFFIC_METERS_H
+#define ORLOP_AGENT_TRAFFIC_METERS_H
+
+#include "agent.pb-c.h"
+#include "agent/traffic/request_line.h"
+#include "proto/base/map.h"
+#include "proto/model/request_counts.h"
+
+/* Zeroed: empty. */
+struct meters {
+    struct map services; /* "APP SERVICE" -> struct service_meter */
+    struct map ids;      /* a route's name in HAProxy's log -> struct route_meter */
+    uint64_t round;
+};
+
+/* To apply a view, call meters_begin, then meters_add for each service with routes, then meters_end. */
+void meters_begin(struct meters *m);
+must_use int meters_add(struct meters *m, const Orlop__ViewService *s); /* copies from S; -ENOMEM */
+void meters_end(struct meters *m);
+void meters_fini(struct meters *m);
+
+/* Borrows from the meters until the next view. */
+struct request_owner {
+    const char *app, *service;
+    uint64_t revision; /* 0: no known container got the request */
+};
+/* False: there is no route ID. */
+bool meters_count(struct meters *m, const char *id, const struct request_line *line,
+                  struct request_owner *ret);
+
+/* Both results borrow from M, and a failure marks A exhausted. APP is a full name, or "TENANT@" or "" for all apps of
+ * that owner, or NULL for all. The history ends at UNTIL_MS; 0: no history. */
+Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int64_t until_ms,
+                                   struct arena *a);
+Orlop__NodeCanaries meters_canaries(const struct meters *m, struct arena *a);
+
+#endif

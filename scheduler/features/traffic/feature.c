@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The traffic feature: request metrics and logs of routes. */
+#include <errno.h>
+
+#include "api.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/features/ingress/state/routes.h"
+
+void traffic_ask_proxies(struct gather *g, uint32_t method, const ProtobufCMessage *req,
+                         const ProtobufCMessageDescriptor *response) {
+    const Orlop__Routing *routing = ingress_settings(&g->sched->state)->routing;
+    for (size_t i = 0; i < routing->n_nodes && i < ROUTE_NODES_MAX; i++)
+        gather_add(g, routing->nodes[i]);
+    gather_send(g, method, req, response);
+}
+
+const Orlop__Route *traffic_route_of(const struct state *s, const Orlop__RouteStats *m) {
+    const struct service *svc = state_service(s, m->app, m->service);
+    const struct spec_service *def = svc ? routes_def(svc) : NULL;
+    for (size_t i = 0; def && i < def->def->n_routes; i++) {
+        const Orlop__Route *r = def->def->routes[i];
+        if (str_starts(m->route, r->host) && str_eq(m->route + strlen(r->host), r->path)) return r;
+    }
+    return NULL;
+}
+
+static int view_revisions(const struct service *svc, const struct node *node, struct arena *a,
+                          Orlop__ViewService *out) {
+    size_t n = 1;
+    (void) node;
+    if (!out->n_routes) return 0;
+    list_each (it, &svc->tasks) n++;
+    Orlop__ViewTraffic *m = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__view_traffic__init(m);
+    m->addresses = arena_alloc(a, n * sizeof *m->addresses);
+    m->revisions = arena_alloc(a, n * sizeof *m->revisions);
+    if (!m->addresses || !m->revisions) return -ENOMEM;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        for (size_t i = 0; t->holds && i < t->n_addresses; i++) {
+            if (t->addresses[i].network != out->network) continue;
+            m->addresses[m->n_addresses++] = t->addresses[i].address;
+            m->revisions[m->n_revisions++] = t->spec->revision;
+            break;
+        }
+    }
+    out->traffic = m;
+    return 0;
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__TRAFFIC_METHOD__ROUTE_STATS, .handler = api__route_stats},
+    {ORLOP__TRAFFIC_METHOD__ROUTE_LOGS, .handler = api__route_logs},
+    {0},
+};
+
+const struct feature traffic_feature = {
+    .methods = methods,
+    .view_service = view_revisions,
+};

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ROUTE_STATS: sums the counters of all route nodes. */
+#include <errno.h>
+
+#include "api.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/request_counts.h"
+#include "scheduler/state/names.h"
+
+struct route_sum {
+    Orlop__RouteStats out;
+    struct request_counts total;
+    struct revision_counts revisions[REQUEST_REVISIONS];
+    uint64_t requests[REQUEST_STEPS], errors[REQUEST_STEPS], latency_ms[REQUEST_STEPS];
+};
+
+struct stats_call {
+    Orlop__RouteStatsRequest request;
+    struct map sums; /* "APP SERVICE ROUTE" -> struct route_sum, in the arena */
+    char *missing[ROUTE_NODES_MAX];
+    size_t n_missing;
+};
+
+static struct route_sum *sum_for(struct gather *g, const Orlop__RouteStats *m) {
+    struct stats_call *call = g->ctx;
+    auto_free char *key = mem_printf("%s %s %s", m->app, m->service, m->route);
+    if (!key) return NULL;
+    struct route_sum *sum = map_get(&call->sums, key);
+    if (sum) return sum;
+    sum = arena_alloc(&g->arena, sizeof *sum);
+    if (!sum || map_set(&call->sums, key, sum) < 0) return NULL;
+    orlop__route_stats__init(&sum->out);
+    sum->out.app = arena_strdup(&g->arena, tenant_bare(m->app));
+    sum->out.service = arena_strdup(&g->arena, m->service);
+    sum->out.route = arena_strdup(&g->arena, m->route);
+    return sum;
+}
+
+static void add_steps(uint64_t sum[static REQUEST_STEPS], const uint64_t *v, size_t n) {
+    for (size_t i = 0; i < n && i < REQUEST_STEPS; i++) sum[i] += v[i];
+}
+
+static void add_stats(struct route_sum *sum, const Orlop__RouteStats *m) {
+    request_counts_merge(&sum->total, m->total);
+    for (size_t i = 0; i < m->n_revisions; i++) {
+        const Orlop__RevisionStats *from = m->revisions[i];
+        struct revision_counts *to = revision_counts_get(sum->revisions, from->revision);
+        if (!to) continue;
+        request_counts_merge(&to->counts, from->total);
+        if (from->last_unix_ms > to->last_ms) to->last_ms = from->last_unix_ms;
+    }
+    add_steps(sum->requests, m->step_requests, m->n_step_requests);
+    add_steps(sum->errors, m->step_errors, m->n_step_errors);
+    add_steps(sum->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
+}
+
+static void on_node_stats(struct gather *g, const char *node, const void *message) {
+    struct stats_call *call = g->ctx;
+    const Orlop__RouteStatsList *list = message;
+    if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
+    for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
+        const Orlop__RouteStats *m = list->routes[i];
+        if (!names_app(call->request.app, m->app) || !traffic_route_of(&g->sched->state, m))
+            continue;
+        struct route_sum *sum = sum_for(g, m);
+        if (sum)
+            add_stats(sum, m);
+        else
+            g->arena.exhausted = true;
+    }
+}
+
+static Orlop__RouteStats *encode_sum(struct route_sum *sum, bool history, struct arena *a) {
+    Orlop__RouteStats *m = &sum->out;
+    m->total = request_counts_encode(&sum->total, a);
+    revision_counts_encode(sum->revisions, a, m);
+    m->step_requests = sum->requests;
+    m->step_errors = sum->errors;
+    m->step_latency_sum_ms = sum->latency_ms;
+    m->n_step_requests = m->n_step_errors = m->n_step_latency_sum_ms = history ? REQUEST_STEPS : 0;
+    return m;
+}
+
+static void respond_stats(struct gather *g) {
+    struct stats_call *call = g->ctx;
+    Orlop__RouteStatsList m = ORLOP__ROUTE_STATS_LIST__INIT;
+    void *sum;
+    m.routes = arena_alloc(&g->arena, (map_len(&call->sums) + 1) * sizeof *m.routes);
+    for (size_t i = 0; m.routes && map_next(&call->sums, &i, NULL, &sum);)
+        m.routes[m.n_routes++] = encode_sum(sum, call->request.history, &g->arena);
+    m.step_ms = REQUEST_STEP_MS;
+    m.first_unix_ms =
+        (call->request.now_unix_ms / REQUEST_STEP_MS - (REQUEST_STEPS - 1)) * REQUEST_STEP_MS;
+    m.missing_nodes = call->missing;
+    m.n_missing_nodes = call->n_missing;
+    if (g->arena.exhausted)
+        bus_fail(g->client, -ENOMEM, "out of memory");
+    else
+        bus_respond_pb(g->client, &m.base);
+}
+
+static void stats_call_fini(struct gather *g) {
+    map_fini(&((struct stats_call *) g->ctx)->sums);
+}
+
+void api__route_stats(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct gather_ops ops = {sizeof(struct stats_call), on_node_stats, respond_stats,
+                                          stats_call_fini};
+    const Orlop__RouteStatsRequest *q = (const void *) req;
+    struct gather *g = gather_open(s, stream, q->app, &ops);
+    if (!g) return;
+    struct stats_call *call = g->ctx;
+    orlop__route_stats_request__init(&call->request);
+    call->request.app = arena_strdup(&g->arena, q->app);
+    call->request.history = q->history;
+    call->request.now_unix_ms = clock_unix_ms();
+    traffic_ask_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &call->request.base,
+                        &orlop__route_stats_list__descriptor);
+}
