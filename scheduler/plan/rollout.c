@@ -16,6 +16,7 @@
 
 #include "assign.h"
 #include "preempt.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
@@ -222,11 +223,18 @@ static enum room room_after(struct work *w, const struct task *t, struct err *wh
     return preempt_is_spent(w->p, w->svc) ? ROOM_UNKNOWN : plan__room(w->p, t, why);
 }
 
+/* A canary release may start more replicas than `parallelism`, but must not stop more. */
+static uint64_t unavailable_limit(const struct service *svc, uint64_t budget) {
+    uint32_t parallelism = canary_is_active(svc) ? update_config(svc)->parallelism : 0;
+    return parallelism && parallelism < budget ? parallelism : budget;
+}
+
 /* What is to follow T, which serves, goes where there is room for it. */
 static void replace(struct work *w, const struct task *t, const struct task *newest,
                     uint64_t most) {
     bool both = update_can_overlap(t, NULL);
-    if (both ? w->doubled >= most : *away_of(w) >= most) return;
+    uint64_t most_away = unavailable_limit(w->svc, most);
+    if (both ? w->doubled >= most : *away_of(w) >= most_away) return;
     struct err why = {0};
     switch (room_after(w, t, &why)) {
     case ROOM_BESIDE:
@@ -234,7 +242,7 @@ static void replace(struct work *w, const struct task *t, const struct task *new
         plan__create(w->p, w->svc, t->slot, newest);
         return;
     case ROOM_INSTEAD:
-        if ((*away_of(w))++ >= most) return;
+        if ((*away_of(w))++ >= most_away) return;
         if (both)
             plan__drain_alone(w->p, t);
         else

@@ -2,6 +2,7 @@
 #include "serving.h"
 
 #include "proto/model/microvm.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/rules.h"
 
 struct serving serving_of(const struct service *svc, const struct node *n) {
@@ -36,7 +37,7 @@ static bool has_watched_ports(const struct task *t) {
 
 /* That it runs says little: a program may take a while until it answers. */
 static bool is_known_to_answer(const struct task *t) {
-    return !t->status.failures && !t->status.n_silent_ports &&
+    return !t->status.failures && !t->status.n_silent_ports && !canary_is_unproven(t) &&
            (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY || has_watched_ports(t));
 }
 

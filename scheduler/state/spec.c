@@ -178,6 +178,7 @@ int spec_hash_service(const struct spec *p, struct spec_service *out) {
     bare.choice = NULL;
     bare.schedule = NULL;
     bare.autoscale = NULL;
+    bare.canary = NULL;
     bare.snapshot = NULL;
     bare.n_routes = 0;
     bare.unread_labels = NULL;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "canary.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
@@ -169,6 +170,7 @@ bool update_is_stable(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
     if (!rule_ready(t)) return false;
     if (rule_final(t)) return true; /* completed */
     bool silent = update_is_silent(t);
+    if (!silent && canary_is_active(t->service)) return false;
     int64_t at = t->ready_ms + (silent ? UPDATE_SILENT_MS : monitor_ms(t, now_ms));
     if (now_ms >= at) return !silent;
     if (silent && at > now_ms + 1000) at = now_ms + 1000; /* that it listens is no event */
@@ -362,6 +364,7 @@ static bool has_failed(const struct state *s, const struct task *t) {
 
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                        const struct task *but) {
+    if (canary_is_active(svc)) return canary_replicas(svc);
     const Orlop__UpdateConfig *how = update_config(svc);
     uint64_t most = how->parallelism ? how->parallelism : UINT32_MAX;
     bool goes_on = failure_action(svc) == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE;
@@ -378,6 +381,7 @@ Orlop__UpdatePhase update_next(const struct service *svc, const struct update_co
     uint32_t replicas = rule_active(svc);
     if (c->away && c->away >= replicas) return svc->update.phase; /* nobody is left to judge */
     replicas -= c->away;
+    if (c->failed && canary_is_active(svc)) return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     bool back = svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     Orlop__UpdateConfig__Action action = failure_action(svc);
     uint64_t allowed = (uint64_t) update_config(svc)->max_failure_permille * replicas;

@@ -119,6 +119,12 @@ static void add_route(struct manifest_text *m, Orlop__Service *s, const char *ho
     s->routes = append(m, s->routes, s->n_routes++, r);
 }
 
+static void add_canary(struct manifest_text *m, Orlop__Service *s, const char *percent) {
+    s->canary = make(m, &orlop__canary__descriptor);
+    s->canary->percent = number(percent);
+    s->canary->duration_ms = 300000;
+}
+
 static Orlop__Resources *resources(struct manifest_text *m, Orlop__Service *s) {
     if (!s->resources) s->resources = make(m, &orlop__resources__descriptor);
     return s->resources;
@@ -205,6 +211,8 @@ static bool option_of_cluster(struct manifest_text *m, Orlop__Service *s, const 
                               const char *value) {
     if (str_eq(key, "secret"))
         add_secret(m, s, value);
+    else if (str_eq(key, "canary"))
+        add_canary(m, s, value);
     else if (str_eq(key, "route") || str_eq(key, "labelled"))
         add_route(m, s, value, str_eq(key, "labelled"));
     else

@@ -505,6 +505,25 @@ static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *pee
     return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
 }
 
+static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phase,
+                   struct update_count *c) {
+    int r = 0;
+    if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
+        update_end(svc);
+    } else {
+        r = enter_phase(s, svc, phase, c);
+        if (!r && *c->reason) r = update_set_reason(svc, c->reason);
+    }
+    if (r < 0) return r;
+    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+    state__touch_service(s, svc);
+    char text[UPDATE_REASON_MAX + 40];
+    snprintf(text, sizeof text, "%s%s%s", phase_word(svc->update.phase), *c->reason ? ": " : "",
+             c->reason);
+    state__emit(s, CHANGE_UPDATE, svc->app, svc, NULL, text);
+    return 0;
+}
+
 int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why) {
     struct service *svc;
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
@@ -519,18 +538,11 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
         rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
         return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
-    if (e->phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
-        update_end(svc);
-    } else {
-        r = enter_phase(s, svc, e->phase, &c);
-        if (!r && *c.reason) r = update_set_reason(svc, c.reason);
-    }
-    if (r < 0) return r;
-    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-    state__touch_service(s, svc);
-    char text[UPDATE_REASON_MAX + 40];
-    snprintf(text, sizeof text, "%s%s%s", phase_word(svc->update.phase), *c.reason ? ": " : "",
-             c.reason);
-    state__emit(s, CHANGE_UPDATE, svc->app, svc, NULL, text);
-    return 0;
+    return step_to(s, svc, e->phase, &c);
+}
+
+int apply__update_revert(struct state *s, struct service *svc, const char *reason) {
+    struct update_count c = {0};
+    snprintf(c.reason, sizeof c.reason, "%s", reason);
+    return step_to(s, svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, &c);
 }

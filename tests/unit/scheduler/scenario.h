@@ -31,6 +31,7 @@
  *   clock DATE TIME                 the leader's wall clock jumps there, in UTC
  *   tick [twice|lost]               what it does once a second; by two leaders; by one that dies before the log has it
  *   job APP SVC    history APP SVC  a run by hand; those that are kept
+ *   canary APP promote|abort
  *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
  *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots

@@ -43,6 +43,16 @@ static void run_by_hand(struct scenario *sc, char **w) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_JOB_RUN, &r);
 }
 
+static void decide_canary(struct scenario *sc, char **w) {
+    Orlop__CanaryDecideRequest r = ORLOP__CANARY_DECIDE_REQUEST__INIT;
+    Orlop__RequestId id;
+    scenario__request_id(sc, &id);
+    r.request = &id;
+    r.app = w[1];
+    r.action = w[2];
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CANARY_DECIDE, &r);
+}
+
 static void history(struct scenario *sc, const struct service *job) {
     struct describe d = {.s = &sc->s, .acked_idx = UINT64_MAX, .now_ms = sc->now_ms};
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
@@ -102,6 +112,8 @@ bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
         tick(sc, n == 1 ? 1 : str_eq(w[1], "twice") ? 2 : 0);
     else if (str_eq(c, "job"))
         run_by_hand(sc, w);
+    else if (str_eq(c, "canary"))
+        decide_canary(sc, w);
     else if (str_eq(c, "history"))
         history(sc, state_service(&sc->s, w[1], w[2]));
     else if (str_eq(c, "load"))

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The canary feature: tells the proxies how to split requests, and promotes or reverts the release. */
+#include "reports.h"
+#include "scheduler/api/describe.h"
+#include "scheduler/api/why.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/state/canary.h"
+#include "scheduler/state/names.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
+#include "verdict.h"
+
+struct canary_cursor {
+    size_t next_app, next_service;
+    void *app;
+};
+
+/* Iterates over the services that are in their canary stage. */
+static const struct service *next_canary(const struct state *s, struct canary_cursor *at) {
+    do {
+        const struct app *a = at->app;
+        void *svc;
+        while (a && a->spec->has_routes && map_next(&a->services, &at->next_service, NULL, &svc))
+            if (canary_is_active(svc) && rule_wanted(svc)) return svc;
+        at->next_service = 0;
+    } while (map_next(&s->apps, &at->next_app, NULL, &at->app));
+    return NULL;
+}
+
+/* Whether T gets a part of the share. */
+static bool canary_serves(const struct task *t) {
+    return rule_serving(t) && rule_current(t) && !update_is_silent(t);
+}
+
+/* When the stage ends; 0: no new task serves. A task that restarts begins its time again. */
+static int64_t canary_until_ms(const struct service *svc) {
+    int64_t first = INT64_MAX;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->ready_ms < first && canary_serves(t)) first = t->ready_ms;
+    }
+    if (first == INT64_MAX) return 0;
+    if (first < svc->update.since_ms) first = svc->update.since_ms;
+    return first + (int64_t) canary_config(svc)->duration_ms;
+}
+
+/* --- the decision ---------------------------------------------------------------------------- */
+
+static void judge(struct sched *s, const struct service *svc) {
+    char reason[VERDICT_REASON_MAX] = "no node serves routes";
+    const struct canary_tally tally = canary_reports_sum(feature_data(s, &canary_feature), svc);
+    int64_t until_ms = canary_until_ms(svc);
+    bool finished = until_ms && sched_now_ms(s) >= until_ms && !tally.missing;
+    enum verdict verdict = ingress_settings(&s->state)->routing->n_nodes
+                               ? verdict_decide(&tally.counts, finished, reason)
+                               : VERDICT_PROMOTE;
+    if (verdict == VERDICT_WAIT) return;
+    Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
+    e.app = svc->app->name;
+    e.service = svc->name;
+    e.id = canary_id(svc);
+    e.promote = verdict == VERDICT_PROMOTE;
+    e.reason = reason;
+    /* The next tick retries, and apply ignores a duplicate. */
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_CANARY_VERDICT, &e, NULL, NULL);
+}
+
+static void stop_canaries(struct sched *s) {
+    canary_reports_clear(feature_data(s, &canary_feature));
+}
+
+static void tick_canaries(struct sched *s, bool may_plan) {
+    struct canary_cursor at = {0};
+    bool any = false;
+    for (const struct service *svc; s->ready && (svc = next_canary(&s->state, &at)); any = true)
+        if (may_plan) judge(s, svc);
+    if (any)
+        canary_reports_poll(feature_data(s, &canary_feature), s);
+    else
+        stop_canaries(s);
+}
+
+/* --- the proxies' view ----------------------------------------------------------------------- */
+
+static int view_canary(const struct service *svc, const struct node *node, struct arena *a,
+                       Orlop__ViewService *out) {
+    Orlop__ViewTraffic *m = out->traffic;
+    const Orlop__Canary *config = m ? canary_config(svc) : NULL;
+    (void) node;
+    if (!config) return 0;
+    m->canary_percent = config->percent;
+    if (!canary_is_active(svc)) return 0;
+    m->canary_id = canary_id(svc);
+    m->canaries = arena_alloc(a, (m->n_addresses + 1) * sizeof *m->canaries);
+    if (!m->canaries) return -ENOMEM;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        for (size_t i = 0; t->holds && i < t->n_addresses; i++)
+            if (t->addresses[i].network == out->network && canary_serves(t))
+                m->canaries[m->n_canaries++] = t->addresses[i].address;
+    }
+    return 0;
+}
+
+/* --- status ---------------------------------------------------------------------------------- */
+
+static bool old_revision_serves(const struct service *svc) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_serving(t) && !rule_current(t)) return true;
+    }
+    return false;
+}
+
+/* The text does not count down, because `up` prints a line for each change. */
+static char *describe_stage(struct describe *d, const struct service *svc) {
+    const Orlop__Canary *config = canary_config(svc);
+    int64_t until_ms = canary_until_ms(svc);
+    if (!until_ms) return describe_printf(d, "waiting for a new replica");
+    const char *missing =
+        d->sched && d->now_ms >= until_ms
+            ? canary_reports_sum(feature_data(d->sched, &canary_feature), svc).missing
+            : NULL;
+    if (missing)
+        return describe_printf(d, "waiting for the request counts of route node %s", missing);
+    unsigned long long seconds = config->duration_ms / 1000;
+    char time[32];
+    snprintf(time, sizeof time, seconds % 60 ? "%llu s" : "%llu min",
+             seconds % 60 ? seconds : seconds / 60);
+    if (!old_revision_serves(svc))
+        return describe_printf(
+            d, "serving all requests for %s, with no old replica to compare with", time);
+    return describe_printf(d, "serving %u%% of requests for %s", config->percent, time);
+}
+
+static int add_canary_status(struct describe *d, const struct service *svc,
+                             Orlop__ServiceStatus *out) {
+    if (!canary_is_active(svc) || !canary_until_ms(svc)) return 0;
+    const char *stage = describe_stage(d, svc);
+    out->canary = true;
+    out->detail =
+        stage ? describe_printf(d, "the canary is %s; see `orlop canary ls`", stage) : NULL;
+    return out->detail ? 0 : -ENOMEM;
+}
+
+static void explain_canary(struct why *w, const struct service *svc) {
+    const char *stage = canary_is_active(svc) ? describe_stage(&w->d, svc) : NULL;
+    if (stage) why_printf(w, "%s: the canary is %s; see `orlop canary ls`", svc->name, stage);
+}
+
+static Orlop__CanaryInfo *describe_canary(struct describe *d, const struct service *svc) {
+    const struct canary_tally tally =
+        canary_reports_sum(feature_data(d->sched, &canary_feature), svc);
+    Orlop__CanaryInfo *m = arena_alloc(&d->arena, sizeof *m);
+    if (!m) return NULL;
+    orlop__canary_info__init(m);
+    m->app = svc->app->spec->app->name;
+    m->service = svc->name;
+    m->revision = svc->app->spec->revision;
+    m->old_revision = svc->update.good->revision;
+    m->percent = canary_config(svc)->percent;
+    m->until_unix_ms = canary_until_ms(svc);
+    m->counts = tally.known ? arena_copy(&d->arena, &tally.counts.base) : NULL;
+    m->state = describe_stage(d, svc);
+    return m->state ? m : NULL;
+}
+
+static void list_canaries(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__CanaryListRequest *q = (const void *) req;
+    Orlop__CanaryInfo *list[ROUTES_MAX];
+    Orlop__CanaryList m = ORLOP__CANARY_LIST__INIT;
+    struct canary_cursor at = {0};
+    struct describe d;
+    bool ok = true;
+    describe_init(&d, s);
+    m.canaries = list;
+    for (const struct service *svc;
+         ok && m.n_canaries < ROUTES_MAX && (svc = next_canary(&s->state, &at));)
+        if (names_app(q->app, svc->app->name))
+            ok = (list[m.n_canaries++] = describe_canary(&d, svc)) != NULL;
+    if (ok)
+        bus_respond_pb(stream, &m.base);
+    else
+        describe_fail(&d, stream);
+    arena_fini(&d.arena);
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__TRAFFIC_METHOD__CANARY_LIST, .handler = list_canaries},
+    {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, .entry = ORLOP__ENTRY__WHAT_CANARY_DECIDE},
+    {0},
+};
+
+const struct feature canary_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct canary_reports),
+    .stop = stop_canaries,
+    .tick = tick_canaries,
+    .service_status = add_canary_status,
+    .why_service = explain_canary,
+    .view_service = view_canary,
+};

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "verdict.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    MIN_ERRORS = 5,
+    MIN_ODDS_RATIO = 2,
+    /* The test is repeated every second, so its level is far below the usual 1 in 20. */
+    CHANCE_ONE_IN = 10000,
+    /* Beyond MIN_ODDS_RATIO each term is less than half of the previous one. */
+    TERMS_MAX = 200,
+};
+#define MIN_RATE_INCREASE 0.01
+
+/* Sums the hypergeometric probabilities of the 2x2 tables with the same totals and a larger A, relative to that of
+ * (A B; C D). */
+static double relative_tail(double a, double b, double c, double d) {
+    double term = 1, sum = 0;
+    for (int i = 0; i < TERMS_MAX && i < b && i < c && sum < 1e12; i++) {
+        term *= (b - i) * (c - i) / ((a + i + 1) * (d + i + 1));
+        sum += term;
+    }
+    return sum;
+}
+
+/* The difference must be large, and significant by Fisher's exact test, which also holds for few requests. */
+static bool is_clearly_worse(const Orlop__CanaryCounts *m) {
+    if (m->new_errors < MIN_ERRORS || !m->old_requests) return false;
+    double a = (double) m->new_errors, b = (double) m->new_requests - a;
+    double c = (double) m->old_errors, d = (double) m->old_requests - c;
+    if (a / (a + b) - c / (c + d) < MIN_RATE_INCREASE || a * d < MIN_ODDS_RATIO * b * c)
+        return false;
+    return (1 + relative_tail(a, b, c, d)) * CHANCE_ONE_IN < relative_tail(b, a, d, c);
+}
+
+enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
+                            char reason[static VERDICT_REASON_MAX]) {
+    /* The proxy retries on an old replica, so an unreachable canary causes no 5xx. */
+    if (finished && !c->new_requests && c->redispatched) {
+        snprintf(reason, VERDICT_REASON_MAX,
+                 "the canary accepted no connection on its route's port");
+        return VERDICT_REVERT;
+    }
+    snprintf(reason, VERDICT_REASON_MAX,
+             "the canary returned 5xx for %" PRIu64 " of %" PRIu64
+             " requests, the old revision for %" PRIu64 " of %" PRIu64,
+             c->new_errors, c->new_requests, c->old_errors, c->old_requests);
+    if (is_clearly_worse(c)) return VERDICT_REVERT;
+    return finished ? VERDICT_PROMOTE : VERDICT_WAIT;
+}
