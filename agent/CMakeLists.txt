@@ -55,6 +55,8 @@ target_sources(orlop_agent PRIVATE exec/port_forward.c images/builds.c network/e
 target_sources(orlop_agent PRIVATE network/avoid.c network/probes.c)
 target_sources(orlop_agent_core PRIVATE network/probe_table.c usage/ring.c)
 target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
+target_sources(orlop_agent PRIVATE traffic/log_writer.c traffic/request_pipe.c traffic/traffic.c)
+target_sources(orlop_agent_core PRIVATE traffic/meters.c traffic/request_line.c traffic/request_log.c traffic/weights.c)
 
 target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapshot/dirs.c snapshot/snapshots.c snapshot/quiesce.c snapshot/swap.c
   snapshot/gc.c)

@@ -23,6 +23,7 @@ struct agent {
     struct ports *ports;    /* published ports */
     struct aroutes *routes; /* the ingress proxy */
     struct places *places;  /* helpers for mounts that can hang */
+    struct traffic *traffic;
     struct health *health;
     struct oom *oom;
     struct disk_rates *disk_rates;

@@ -24,6 +24,7 @@
 #include "agent/snapshot/snapshots.h"
 #include "agent/snapshot/transfer.h"
 #include "agent/task/actions.h"
+#include "agent/traffic/traffic.h"
 #include "agent/usage/counters.h"
 #include "agent/usage/fs_diff.h"
 #include "agent/usage/history.h"
@@ -523,6 +524,7 @@ int requests_new(struct agent *a) {
 
 void requests_close(struct agent *a) {
     history_close(steal_ptr(&a->history));
+    traffic_close(steal_ptr(&a->traffic));
     agent_builds_close(&a->builds);
     execs_close(a->execs);
     logs_close(a->logs);
@@ -558,7 +560,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         history_answer(a->history, s, body, len);
         return;
     case ORLOP__METHOD__NODE_COUNTERS:
-        counters_serve(&a->core, s, body, len);
+        counters_serve(&a->core, traffic_meters(a->traffic), s, body, len);
         return;
     case ORLOP__METHOD__PORT_FORWARD:
         port_forward_open(&a->core, &a->port_forwards, s, body, len);
@@ -583,6 +585,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
                                method, body, len))
             return;
         if (snap_transfer_request(a->snapshots, a->image_requests, s, method, body, len)) return;
+        if (traffic_request(a->traffic, s, method, body, len)) return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
         bus_fail(s, ENOSYS, "this node does not support method %u", method);
     }

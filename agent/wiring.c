@@ -17,6 +17,7 @@
 #include "agent/task/actions.h"
 #include "agent/task/live_update.h"
 #include "agent/task/vm_startup.h"
+#include "agent/traffic/traffic.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -200,6 +201,7 @@ static void view_applied(void *ctx, uint64_t idx) {
     relink_widen_all(&a->core, a->view);
     if (aview_has_rechecked(a->view))
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
+    if (a->traffic) traffic_view(a->traffic);
     aroutes_view(a->routes, idx);
 }
 
@@ -219,6 +221,7 @@ int wiring_new(struct agent *a, const struct asession_ops *ops) {
     char path[PATHS_FULL_MAX];
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
+    if (r == 0) r = traffic_new(c, &a->traffic);
     if (r == 0) r = aroutes_new(c, &routes_ops, a, &a->routes);
     if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
     if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);

@@ -13,6 +13,7 @@
 #include "agent/core/pending_call.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
+#include "agent/traffic/meters.h"
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -232,6 +233,8 @@ struct counters_call {
     struct core *core;
     struct pending_call call;
     struct counters counters;
+    const struct meters *routes;
+    char of[TENANT_FULL_MAX]; /* "<tenant>@"; "": all */
 };
 
 static void free_call(struct counters_call *k) {
@@ -239,14 +242,21 @@ static void free_call(struct counters_call *k) {
     mem_free(k);
 }
 
-static void send_counters(struct bus_stream *s, struct counters *c) {
+static void send_counters(struct bus_stream *s, struct counters_call *k) {
+    enum { ROUTES_BYTES = 8 << 20 };
+    SCOPED_ARENA(a, ROUTES_BYTES);
+    const Orlop__RouteStatsList routes = meters_stats(k->routes, *k->of ? k->of : NULL, 0, &a);
+    struct counters *c = &k->counters;
     Orlop__NodeCounters m = ORLOP__NODE_COUNTERS__INIT;
     Orlop__ContainerCounters *all = arena_alloc(&c->arena, (c->n + 1) * sizeof *all);
     m.containers = arena_alloc(&c->arena, (c->n + 1) * sizeof *m.containers);
-    if (!all || !m.containers) {
+    if (!all || !m.containers || a.exhausted) {
         bus_fail(s, ENOMEM, "out of memory");
         return;
     }
+    m.routes = routes.routes;
+    m.n_routes = routes.n_routes;
+    for (size_t i = 0; i < m.n_routes; i++) m.routes[i]->n_revisions = 0;
     m.values = c->node;
     m.n_values = NODE_COUNTER__COUNT;
     for (size_t i = 0; i < c->n; i++) {
@@ -268,7 +278,7 @@ static void run_call(void *ctx) {
 static void call_done(void *ctx) {
     struct counters_call *k = ctx;
     struct bus_stream *s = pending_call_finish(&k->call);
-    if (s) send_counters(s, &k->counters);
+    if (s) send_counters(s, k);
     free_call(k);
 }
 
@@ -290,8 +300,8 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
     return r;
 }
 
-void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
-    char of[TENANT_FULL_MAX];
+void counters_serve(struct core *c, const struct meters *routes, struct bus_stream *s,
+                    const uint8_t *body, size_t len) {
     struct err why = {0};
     struct counters_call *k = mem_zalloc(sizeof *k);
     if (!k) {
@@ -299,11 +309,12 @@ void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, s
         return;
     }
     k->core = c;
-    if (open_call(k, body, len, of, &why) < 0) {
+    k->routes = routes;
+    if (open_call(k, body, len, k->of, &why) < 0) {
         bus_fail(s, why.code, "%s", why.text);
         free_call(k);
         return;
     }
     pending_call_accept(&k->call, s);
-    core_queue(c, CORE_QUERIES, of, run_call, call_done, k);
+    core_queue(c, CORE_QUERIES, k->of, run_call, call_done, k);
 }

@@ -44,6 +44,8 @@ void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, cha
                          const char *cgroup);
 
 /* NODE_COUNTERS */
-void counters_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len);
+struct meters;
+void counters_serve(struct core *c, const struct meters *routes, struct bus_stream *s,
+                    const uint8_t *body, size_t len);
 
 #endif

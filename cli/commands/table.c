@@ -14,6 +14,7 @@ const struct cli_command cli_commands[] = {
     {"ls", "list the running apps and their Compose files", cmd_ls},
     {"app", "list apps, show their history, roll one back", cmd_app},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
+    {"canary", "list, promote or abort canary releases", cmd_canary},
     {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},
     {"clone", "run a copy of an app, with its data", cmd_clone},
     {"move", "move a service to another node, with its volumes", cmd_move},

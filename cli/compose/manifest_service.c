@@ -292,5 +292,6 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     cf_m_snapshot(m, s, n);
     cf_m_routes(m, s, n);
     cf_m_egress(m, s, n);
+    cf_m_canary(m, s, n);
     cf_m_isolation(m, s, n);
 }

@@ -486,6 +486,13 @@ static const struct cf_key scale_keys[] = {
 };
 static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
 
+static const struct cf_key canary_keys[] = {
+    {"share", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "the new revision's share of requests, up to `50%` (default `10%`)"},
+    {"duration", DURATION, DOES, .why = "time until it is promoted (default `5m`)"},
+};
+static const struct cf_table canary_table = {KEYS(canary_keys), .closed = true};
+
 static const struct cf_key snapshot_keys[] = {
     {"before", .type = &t_command, .item = &i_text, DOES,
      .why = "command run in each container first; if it fails, the snapshot fails"},
@@ -537,6 +544,8 @@ static const struct cf_key orlop_keys[] = {
     {"keep", INT, .flags = CF_KEEP, DOES,
      .why = "how many successful runs to keep, and as many failed runs (default 3)"},
     {"scale", OBJECT(scale_table), DOES, .why = "enables autoscaling"},
+    {"canary", OBJECT(canary_table), .flags = CF_KEEP, DOES,
+     .why = "tries each new revision on a share of the route's requests"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
     {"backup", BOOL, .flags = CF_KEEP, DOES,
      .why = "`false` excludes the service's data from cluster backups"},

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "check_canary.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -614,6 +615,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r && s->replicas > LIMIT_REPLICAS)
         r = err_say(err, -EINVAL, "%u replicas; at most %d", s->replicas, LIMIT_REPLICAS);
     if (!r) r = check__periodic(refs, s, err);
+    if (!r && s->canary) r = check_canary(s->canary, err);
     if (!r) r = check__snapshot(refs, s, err);
     if (!r) r = check_environment(s, err);
     if (!r) r = check_machine(s, err);

@@ -23,6 +23,7 @@
 #include "rpc.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
+#include "traffic.pb-c.h"
 
 enum { DEPTH = 4, PATIENCE_MS = 5000 };
 
@@ -234,6 +235,11 @@ static const struct row {
     ROW(JOB_LIST, job_list_request),
     ROW(ROUTE_SET, route_set_request),
     ROW(ROUTE_LIST, route_list_request),
+    ROW_OF(TRAFFIC_METHOD, ROUTE_STATS, route_stats_request),
+    ROW_OF(TRAFFIC_METHOD, ROUTE_LOGS, route_logs_request),
+    ROW_OF(TRAFFIC_METHOD, CANARY_LIST, canary_list_request),
+    ROW_OF(TRAFFIC_METHOD, CANARY_DECIDE, canary_decide_request),
+    ROW_OF(TRAFFIC_METHOD, NODE_CANARIES, empty),
     ROW(APP_OUTLINE, app_spec_request),
     ROW_OF(HISTORY_METHOD, APP_HISTORY, app_history_request),
     ROW_OF(HISTORY_METHOD, APP_DIFF, app_diff_request),
@@ -346,6 +352,7 @@ int main(int argc, char **argv) {
     (void) setvbuf(stdout, NULL, _IOLBF, 0);
     return try_all(&orlop__method__descriptor, argc, argv) ||
            try_all(&orlop__images_method__descriptor, argc, argv) ||
+           try_all(&orlop__traffic_method__descriptor, argc, argv) ||
            try_all(&orlop__problems_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv) ||

@@ -113,6 +113,7 @@ static int keep_definitions(struct client *c, const struct up *up, Orlop__App *a
         was->replicas = s->replicas;
         was->schedule = s->schedule;
         was->autoscale = s->autoscale;
+        was->canary = s->canary;
         was->routes = s->routes;
         was->n_routes = s->n_routes;
         was->unread_labels = s->unread_labels;

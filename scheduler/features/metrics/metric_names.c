@@ -92,6 +92,44 @@ static const struct exposition_column of_routes[] = {{"orlop_route_certificate_e
                                                       .at = 0},
                                                      {0}};
 
+#define STATUS_CLASS(n)                                                                            \
+    { "orlop_route_requests_total", NULL, NULL, .at = M_CLASS + (n), .label = "code=\"" #n "xx\"" }
+#define LATENCY_BUCKET(n, bound)                                                                   \
+    {                                                                                              \
+        "orlop_route_latency_seconds", NULL, NULL,                                                 \
+            .at = M_LATENCY + (n), .label = "le=\"" bound "\"", .suffix = "_bucket"                \
+    }
+
+static const struct exposition_column of_requests[] = {
+    {"orlop_route_requests_total", "counter",
+     "Requests by status class; none: the client left first.", .at = M_CLASS,
+     .label = "code=\"none\""},
+    STATUS_CLASS(1),
+    STATUS_CLASS(2),
+    STATUS_CLASS(3),
+    STATUS_CLASS(4),
+    STATUS_CLASS(5),
+    {"orlop_route_latency_seconds", "histogram", "Time until the response headers.",
+     .at = M_LATENCY, .label = "le=\"0.005\"", .suffix = "_bucket"},
+    LATENCY_BUCKET(1, "0.01"),
+    LATENCY_BUCKET(2, "0.025"),
+    LATENCY_BUCKET(3, "0.05"),
+    LATENCY_BUCKET(4, "0.1"),
+    LATENCY_BUCKET(5, "0.25"),
+    LATENCY_BUCKET(6, "0.5"),
+    LATENCY_BUCKET(7, "1"),
+    LATENCY_BUCKET(8, "2.5"),
+    LATENCY_BUCKET(9, "5"),
+    LATENCY_BUCKET(10, "10"),
+    LATENCY_BUCKET(11, "+Inf"),
+    {"orlop_route_latency_seconds", NULL, NULL, .at = M_LATENCY_SUM, .millionths = true,
+     .suffix = "_sum"},
+    {"orlop_route_latency_seconds", NULL, NULL, .at = M_LATENCY + REQUEST_BUCKETS - 1,
+     .suffix = "_count"},
+    {"orlop_route_response_bytes_total", "counter", "Bytes sent to clients.",
+     .at = M_RESPONSE_BYTES},
+    {0}};
+
 static const struct exposition_column of_snapshots[] = {
     {"orlop_snapshot_last_success_timestamp_seconds", "gauge",
      "When the last scheduled snapshot was taken; 0 if there is none.", .at = 0},
@@ -198,6 +236,7 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},
     [METRICS_OF_SERVICES] = {.columns = of_services, .n_values = M__SERVICE},
     [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},
+    [METRICS_OF_REQUESTS] = {.columns = of_requests, .n_values = M__REQUESTS},
     [METRICS_OF_SNAPSHOTS] = {.columns = of_snapshots, .n_values = 1},
     [METRICS_OF_COPIES] = {.columns = of_copies, .n_values = 1},
     [METRICS_OF_VERIFICATIONS] = {.columns = of_verifications, .n_values = 1},

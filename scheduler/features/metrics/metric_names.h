@@ -6,6 +6,7 @@
 
 #include "exposition.h"
 #include "proto/model/counters.h"
+#include "proto/model/request_counts.h"
 #include "scheduler/core/sched.h"
 
 enum metric_table {
@@ -20,6 +21,7 @@ enum metric_table {
     METRICS_OF_NODES,
     METRICS_OF_SERVICES,
     METRICS_OF_ROUTES,
+    METRICS_OF_REQUESTS,
     METRICS_OF_SNAPSHOTS,
     METRICS_OF_COPIES,
     METRICS_OF_VERIFICATIONS,
@@ -52,6 +54,13 @@ enum {
     M_STOPPING,
     M_ENDED,
     M__SERVICE
+};
+enum {
+    M_CLASS,
+    M_LATENCY = M_CLASS + REQUEST_CLASSES,
+    M_LATENCY_SUM = M_LATENCY + REQUEST_BUCKETS,
+    M_RESPONSE_BYTES,
+    M__REQUESTS
 };
 enum { M_RESTARTS, M_HEALTHY, M__TASK };
 enum { M_ANSWERS = NODE_COUNTER__COUNT, M__AGENT };

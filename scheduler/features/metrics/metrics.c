@@ -14,10 +14,12 @@
 #include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/route_status.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/features/snapshots/snap_health.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/traffic/api.h"
 #include "scheduler/features/webhooks/notifier.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rules.h"
@@ -255,6 +257,35 @@ static void add_containers(struct gather *g, const char *node, const Orlop__Node
     map_fini(&told);
 }
 
+static void set_request_values(int64_t *v, const Orlop__RequestCounts *m) {
+    struct request_counts c = {0};
+    uint64_t within = 0;
+    request_counts_merge(&c, m);
+    for (size_t i = 0; i < REQUEST_CLASSES; i++) v[M_CLASS + i] = (int64_t) c.statuses[i];
+    for (size_t i = 0; i < REQUEST_BUCKETS; i++) {
+        within += c.latencies[i];
+        v[M_LATENCY + i] = (int64_t) within;
+    }
+    v[M_LATENCY_SUM] = (int64_t) (c.latency_sum_ms * 1000);
+    v[M_RESPONSE_BYTES] = (int64_t) c.response_bytes;
+}
+
+static void add_requests(struct gather *g, const char *node, const Orlop__NodeCounters *m) {
+    const struct state *s = &g->sched->state;
+    struct index added = {0};
+    for (size_t i = 0; i < m->n_routes && !g->arena.exhausted; i++) {
+        const Orlop__Route *r = traffic_route_of(s, m->routes[i]);
+        struct app *a = r ? state_app(s, m->routes[i]->app) : NULL;
+        if (!a || !is_seen(g, a) || index_get(&added, (uintptr_t) r)) continue;
+        if (index_set(&added, (uintptr_t) r, a) < 0) g->arena.exhausted = true;
+        int64_t *v = ADD_ROW(g, METRICS_OF_REQUESTS, "tenant", a->spec->app->tenant, "app",
+                             a->spec->app->name, "service", m->routes[i]->service, "host", r->host,
+                             "path", r->path, "node", node);
+        if (v) set_request_values(v, m->routes[i]->total);
+    }
+    index_fini(&added);
+}
+
 static void counters_heard(struct gather *g, const char *node, const void *message) {
     const struct scrape *x = g->ctx;
     const Orlop__NodeCounters *m = message;
@@ -264,6 +295,15 @@ static void counters_heard(struct gather *g, const char *node, const void *messa
     for (size_t i = 0; !*x->of && i < m->n_values && i < NODE_COUNTER__COUNT; i++)
         v[i] = m->values[i];
     add_containers(g, node, m);
+    if (ingress_is_proxy(&g->sched->state, node)) add_requests(g, node, m);
+}
+
+static bool serves_own_routes(const struct gather *g, const struct node *n) {
+    void *value;
+    if (!ingress_is_proxy(n->state, n->name)) return false;
+    for (size_t i = 0; map_next(&n->state->apps, &i, NULL, &value);)
+        if (((const struct app *) value)->spec->has_routes && is_seen(g, value)) return true;
+    return false;
 }
 
 /* A tenant hears of no node that has nothing of its own. */
@@ -275,7 +315,7 @@ static void take_node(struct gather *g, const struct node *n) {
         add_task(g, t);
         asked = true;
     }
-    if (asked) gather_add(g, n->name);
+    if (asked || serves_own_routes(g, n)) gather_add(g, n->name);
 }
 
 /* --- the request ------------------------------------------------------------------------------ */

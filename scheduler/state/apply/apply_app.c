@@ -12,6 +12,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -330,6 +331,7 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
         credentials_fini(&logins);
         return e;
     }
+    if (r->skip_canary) canary_skip(a);
     state__emit(s, CHANGE_APP_APPLIED, a, NULL, NULL, NULL);
     return answer_apply(s, a, r, true, &logins, answer);
 }

@@ -66,6 +66,7 @@ static Orlop__SnapshotUpdate *update(struct arena *a, const struct update *u) {
     if (!m) return NULL;
     m->phase = u->phase;
     m->fallback = u->fallback;
+    m->promoted = u->promoted;
     m->good_revision = u->good ? u->good->revision : 0;
     m->good_from = u->good_from;
     if (u->reason) m->reason = u->reason;

@@ -126,6 +126,7 @@ static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struc
         return BAD(err, "the update of service %s is damaged", svc->name);
     svc->update.phase = m->phase;
     svc->update.fallback = m->fallback;
+    svc->update.promoted = m->promoted;
     svc->update.good = good ? spec_ref(good) : NULL;
     svc->update.good_from = m->good_from;
     svc->update.since_ms = m->since_unix_ms;

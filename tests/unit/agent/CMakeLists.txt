@@ -25,6 +25,8 @@ orlop_unit_test(test_agent_usage SOURCES test_usage.c streams.c world.c LIBS orl
 target_link_options(test_agent_usage PRIVATE -Wl,--wrap=cgroup_read_usage -Wl,--wrap=cgroup_read_stats
   -Wl,--wrap=cgroup_list_processes -Wl,--wrap=process_open)
 orlop_unit_test(test_agent_hour SOURCES test_hour.c LIBS orlop_agent_core)
+orlop_unit_test(test_agent_traffic SOURCES test_traffic.c LIBS orlop_agent_core)
+set_source_files_properties(test_traffic.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_agent_costs SOURCES test_costs.c streams.c world.c LIBS orlop_agent)
 target_link_options(test_agent_costs PRIVATE -Wl,--wrap=strcmp -Wl,--wrap=astore_volumes_gone
   -Wl,--wrap=cleanup_attempt -Wl,--wrap=net_link_exists -Wl,--wrap=net_link_delete -Wl,--wrap=core_event

@@ -48,6 +48,7 @@ orlop_unit_test(test_admission SOURCES test_admission.c LIBS orlop_scheduler_tes
 target_link_options(test_admission PRIVATE -Wl,--wrap=bus_stream_accept,--wrap=bus_send,--wrap=bus_end,--wrap=bus_fail)
 set_source_files_properties(test_admission.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_many SOURCES test_many.c LIBS orlop_test_state orlop_scheduler)
+orlop_unit_test(test_canary_verdict SOURCES test_canary_verdict.c LIBS orlop_scheduler)
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
 orlop_unit_test(test_exposition SOURCES test_exposition.c LIBS orlop_scheduler)
 orlop_unit_test(test_webhooks SOURCES test_webhooks.c LIBS orlop_scheduler PkgConfig::libuv)
