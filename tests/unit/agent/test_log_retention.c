@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/logs/archive_files.h"
 #include "proto/base/mem.h"
