@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/ipc/acme.h"
 #include "route_acme.h"
+#include "route_traffic.h"
 #include "subcommand.h"
 
 #define LETS_ENCRYPT "https://acme-v02.api.letsencrypt.org/directory"
@@ -226,6 +227,8 @@ static int route_retry(struct cli *cli, int argc, char **argv) {
 
 static const struct cli_command route_verbs[] = {
     {"ls", "list routes and their certificates", route_ls},
+    {"logs", "show the request log of an app", cmd_route_logs},
+    {"stats", "show requests, errors and latency by revision", cmd_route_stats},
     {"set", "set the proxy nodes and the ACME server", route_set},
     {"retry", "retry failed certificate requests", route_retry},
     {0}};
