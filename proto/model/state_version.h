@@ -27,6 +27,7 @@ enum {
     RULES_PAGE_TABLES = 8,     /* large micro-VMs reserve memory for their page tables */
     RULES_HISTORY = 8,         /* authors of revisions, and where logs are retained */
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
+    RULES_ROUTE_OPTIONS = 8,   /* Route.options, wildcard hosts, upstream proxies */
     RULES_BACKUPS = 8,         /* EntryBackup */
     RULES_ACME = 8,    /* DNS challenges, account binding, renewal times, challenge tokens */
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
