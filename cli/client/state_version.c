@@ -18,5 +18,8 @@ int client_check_app_supported(struct client *c, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++)
         if (*app->services[i]->egress)
             return client_require_state_version(c, RULES_EGRESS, "`x-orlop.egress`");
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i]->canary)
+            return client_require_state_version(c, RULES_CANARY, "`x-orlop.canary`");
     return 0;
 }

@@ -5,9 +5,11 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
+#include "cli/client/state_version.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/model/state_version.h"
 #include "proto/platform/os.h"
 #include "subcommand.h"
 
@@ -94,6 +96,8 @@ static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
+    if (!r && *w->format)
+        r = client_require_state_version(c, RULES_CHAT_WEBHOOKS, "Slack and Discord webhooks");
     if (r) return r;
     q.webhook = w;
     return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base);
