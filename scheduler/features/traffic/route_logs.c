@@ -57,8 +57,18 @@ static void on_node_logs(struct gather *g, const char *node, const void *message
         call->missing[call->merged.n_missing_nodes++] = name;
 }
 
+/* A removed app or service may still have a log, so a name is wrong only if nothing is found. */
 static void respond_logs(struct gather *g) {
-    bus_respond_pb(g->client, &((struct logs_call *) g->ctx)->merged.base);
+    const struct logs_call *call = g->ctx;
+    const Orlop__RouteLogsRequest *q = &call->request;
+    const struct app *a = state_app(&g->sched->state, q->app);
+    bool empty = !call->merged.n_requests && !call->merged.n_missing_nodes;
+    if (empty && !a)
+        bus_fail(g->client, -ENOENT, "there is no app %.64s", tenant_bare(q->app));
+    else if (empty && *q->service && !map_get(&a->services, q->service))
+        bus_fail(g->client, -ENOENT, "no such service: %s", q->service);
+    else
+        bus_respond_pb(g->client, &call->merged.base);
 }
 
 static int check_logs_request(const Orlop__RouteLogsRequest *q, struct err *why) {
