@@ -92,6 +92,7 @@ async function breakAndRollBack() {
   await page.getByRole("img", { name: /^Memory in the last hour: peak/ }).waitFor();
   await examine(page, "overview", "dark");
   await press(page, "Roll back web");
+  await see(dialog, "services.web.entrypoint");
   await press(dialog, "Roll back");
   await page.getByRole("region", { name: "Needs attention" }).waitFor({ state: "detached" });
   await go(page, "apps/shop");

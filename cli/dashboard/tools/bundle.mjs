@@ -54,7 +54,7 @@ const built = await require("esbuild").build({
   jsx: "automatic",
   jsxImportSource: "preact",
   loader: { ".woff2": "file" },
-  assetNames: "inter",
+  assetNames: "geist",
   legalComments: "none",
   plugins: [xtermWithoutInlineStyles, loadedLater],
 });

@@ -6,6 +6,8 @@ export interface Line {
   key: number;
   task: string;
   name: string;
+  revision: number;
+  replaced: boolean;
   unixMs: number;
   stderr: boolean;
   text: string;
@@ -21,9 +23,11 @@ const UNPRINTABLE = /\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0a-\x1f\x7f\u202a-\u202
 export const printable = (text: string) => text.replace(UNPRINTABLE, "");
 const bounded = (text: string) => (text.length > LINE_MAX ? `${text.slice(0, LINE_MAX)}…` : text);
 
+export const labelOf = (line: Line | LogLine) => (line.replaced ? `${line.name} (rev ${line.revision})` : line.name);
+
 export function withLines(old: Line[], more: LogLine[]): Line[] {
   const lines = [...old];
-  for (const { task, name, stream, text, time_unix_ns } of more) {
+  for (const { task, name, revision, replaced, stream, text, time_unix_ns } of more) {
     const last = lines.at(-1);
     const stderr = stream === 2;
     const open = !text.endsWith("\n");
@@ -31,7 +35,17 @@ export function withLines(old: Line[], more: LogLine[]): Line[] {
       lines[lines.length - 1] = { ...last, open, text: bounded(last.text + printable(text)) };
     } else {
       const key = (last?.key ?? 0) + 1;
-      lines.push({ key, task, name, stderr, open, unixMs: time_unix_ns / 1e6, text: bounded(printable(text)) });
+      lines.push({
+        key,
+        task,
+        name,
+        revision,
+        replaced,
+        stderr,
+        open,
+        unixMs: time_unix_ns / 1e6,
+        text: bounded(printable(text)),
+      });
     }
   }
   return lines.slice(-LINES_MAX);

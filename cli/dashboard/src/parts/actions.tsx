@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// All actions of the dashboard except deploying.
+// All actions of the dashboard except deploying, rollbacks and canaries.
 import { call } from "../link/api";
 import type { LifeVerb, NodeInfo } from "../link/messages";
 import type { Service } from "../model/cluster";
@@ -57,22 +57,6 @@ export const scale = ({ app, service, replicas }: Service): Action => ({
   },
 });
 
-export function rollback(app: string, service?: Service): Action {
-  const subject = service?.service ?? app;
-  const to = service?.good_revision
-    ? `revision ${service.good_revision}, which served before`
-    : "the revision that served before an update failed, or else to the newest that differs";
-  return {
-    verb: "Roll back",
-    subject,
-    question: `This rolls back to ${to}. Volume data is unchanged.`,
-    async run() {
-      const answer = await call("rollback", { app, services: service ? [subject] : [] });
-      return `${subject}: ${answer.changed ? "rolling back to" : "already matches"} revision ${answer.as_revision}`;
-    },
-  };
-}
-
 export const runJob = ({ app, service }: Service): Action => ({
   verb: "Run",
   subject: service,
@@ -83,7 +67,7 @@ export const runJob = ({ app, service }: Service): Action => ({
 export const remove = (app: string): Action => ({
   verb: "Remove",
   subject: app,
-  question: "Its containers and revisions are deleted. This cannot be undone.",
+  question: "Its containers, logs and revisions are deleted. This cannot be undone.",
   danger: true,
   fields: (
     <label class="check">

@@ -22,7 +22,7 @@ const MEMORY: Scale = { words: bytes, least: 1 << 20, binary: true };
 const NETWORK: Scale = { words: (n) => `${bytes(n)}/s`, least: 1024, binary: true };
 const FRESH = 3; // the newest points may still be on their way
 
-function Chart({ title, scale, seconds, lines }: Props) {
+export function Chart({ title, scale, seconds, lines }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [chart, setChart] = useState<ReturnType<typeof plot>>();
   const [at, setAt] = useState<number>();

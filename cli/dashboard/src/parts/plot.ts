@@ -19,15 +19,21 @@ function topOf(most: number, { least, binary }: Scale) {
   return steps.find((step) => step >= needed) ?? needed;
 }
 
+/** A value between two gaps has no line, so it is drawn as a dot. */
+function isolatedPoints(chart: uPlot, series: number) {
+  const known = Array.from(chart.data[series] ?? [], (value) => typeof value === "number");
+  return known.flatMap((is, i) => (is && !known[i - 1] && !known[i + 1] ? [i] : []));
+}
+
 /** POINT hears which one the pointer is at. */
 export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: number | undefined) => void) {
   const color = (name: string) => () => getComputedStyle(box).getPropertyValue(name);
-  const axis = { stroke: color("--muted"), font: "11px Inter, sans-serif", ticks: { show: false } };
+  const axis = { stroke: color("--muted"), font: "11px Geist, sans-serif", ticks: { show: false } };
   const line = (i: number): uPlot.Series => ({
     stroke: color(`--line-${i}`),
     fill: () => `${color(`--line-${i}`)()}1c`,
     width: 1.5,
-    points: { show: false },
+    points: { show: false, size: 4, fill: color(`--line-${i}`), filter: isolatedPoints },
   });
   const time = (all: number[]) => all.map((s) => clock(s * 1000).slice(0, all.some((t) => t % 60) ? 8 : 5));
   const chart = new uPlot(

@@ -11,7 +11,8 @@ import { printable } from "../model/lines";
 import { href } from "../model/location";
 import { ofService, remedies, type Tone } from "../model/status";
 import { ActionButton } from "./action";
-import { restart, rollback, scale } from "./actions";
+import { restart, scale } from "./actions";
+import { rollback } from "./rollback";
 
 const LINES_MAX = 8;
 const LATE_MS = 50; // as in cli/output/exit_logs.c

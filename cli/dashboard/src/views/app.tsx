@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-// One app: its services with their rollouts, and its containers, logs and events.
+// One app: its services with their rollouts, and its containers, logs, revisions, job runs and events.
 import { type Cluster, type Container, groupBy, type Service } from "../model/cluster";
 import { ago, number, port, sentence } from "../model/format";
 import { href, useQuery } from "../model/location";
 import { hasEnded, isUnhealthy, ofApp, ofContainer, ofService } from "../model/status";
 import { ActionButton } from "../parts/action";
-import { remove, restart, rollback, runJob, scale, start, stop } from "../parts/actions";
+import { remove, restart, runJob, scale, start, stop } from "../parts/actions";
 import { Bar, Choice, Head, State, Tabs } from "../parts/basics";
+import { Canaries } from "../parts/canaries";
 import { Charts } from "../parts/charts";
 import { Logs } from "../parts/logs";
+import { rollback } from "../parts/rollback";
 import { Routes } from "../parts/routes";
 import { Tiles } from "../parts/tiles";
 import { WhyService } from "../parts/why";
 import { ContainerList } from "./containers";
 import { EventList } from "./events";
+import { Jobs } from "./jobs";
 import { Missing } from "./missing";
+import { Revisions } from "./revisions";
 
 function Rollout({ service: s }: { service: Service }) {
   const parts: [string, number][] = [
@@ -72,6 +76,9 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
   const ofServices = groupBy(containers, ({ service }) => service);
   const to = (part: string) => href(["apps", name, part], { service: only });
   const names = services.map(({ service }): [string, string] => [service, service]);
+  if (only && !services.some(({ service }) => service === only)) names.push([only, only]); // a job's run
+  const jobs: [string, string][] = services.some((s) => s.schedule) ? [["Jobs", href(["apps", name, "jobs"])]] : [];
+  const news = [app.revision, ...services.map(({ ready }) => ready)].join();
   const choice = <Choice name="service" label="Service" options={[["", "All services"], ...names]} />;
   return (
     <>
@@ -91,6 +98,8 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
           ["Services", href(["apps", name])],
           ["Containers", to("containers")],
           ["Logs", to("logs")],
+          ["Revisions", href(["apps", name, "revisions"])],
+          ...jobs,
           ["Events", href(["apps", name, "events"])],
         ]}
       />
@@ -102,8 +111,12 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
               <ServiceRow key={s.service} s={s} containers={ofServices.get(s.service) ?? []} cluster={cluster} />
             ))}
           </div>
-          <Routes app={name} news={[app.revision, ...services.map(({ ready }) => ready)].join()} />
-          <Charts of={{ app: name }} />
+          {services.some((s) => !s.settled) && <Canaries app={name} news={news} />}
+          <Routes app={name} news={news} />
+          <section aria-labelledby="usage">
+            <h2 id="usage">Resource usage</h2>
+            <Charts of={{ app: name }} />
+          </section>
         </>
       )}
       {tab === "containers" && (
@@ -117,6 +130,8 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
           {choice}
         </Logs>
       )}
+      {tab === "revisions" && <Revisions app={name} current={app.revision} />}
+      {tab === "jobs" && <Jobs app={name} />}
       {tab === "events" && <EventList app={name} />}
     </>
   );

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+// Pure functions for revisions, their traffic, and log searches.
+import type { AppHistory, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
+import { count, number } from "./format";
+import type { Status } from "./status";
+
+/** The revision to offer first; 0 if there is none. For one service, it is the last before that service changed. */
+export function rollbackTarget({ revisions, rollback_revision }: AppHistory, service = "", good = 0) {
+  if (!service) return rollback_revision;
+  if (revisions.slice(1).some(({ revision }) => revision === good)) return good;
+  const changed = revisions.findIndex(({ changes }) => changes.split(", ").includes(`${service} changed`));
+  return changed < 0 ? rollback_revision : (revisions[changed + 1]?.revision ?? 0);
+}
+
+export function errorRate(requests: number, errors: number): Status {
+  if (!requests) return { tone: "idle", word: "no requests" };
+  if (!errors) return { tone: "good", word: `${count(requests, "request")}, no 5xx` };
+  const share = (100 * errors) / requests;
+  const word = `${count(requests, "request")}, ${number(errors)} with 5xx (${Number(share.toPrecision(3))} %)`;
+  return { tone: share < 1 ? "warn" : "bad", word };
+}
+
+export function errorRateOf(counts: (RequestCounts | undefined)[]) {
+  const sum = (of: (c: RequestCounts) => number) => counts.reduce((n, c) => n + (c ? of(c) : 0), 0);
+  return errorRate(
+    sum((c) => c.requests),
+    sum((c) => c.statuses[5] ?? 0),
+  );
+}
+
+/** Sums all routes. The last step is still in progress, so it has no rate yet. A latency of -1 is unknown. */
+export function trafficSeries({ routes, first_unix_ms, step_ms }: RouteStatsList) {
+  const steps = Array.from({ length: Math.max(1, ...routes.map((r) => r.step_requests.length)) - 1 }, (_, i) => i);
+  const sum = (key: "step_requests" | "step_errors" | "step_latency_sum_ms", i: number) =>
+    routes.reduce((n, route) => n + (route[key][i] ?? 0), 0);
+  return {
+    seconds: steps.map((i) => (first_unix_ms + (i + 1) * step_ms) / 1000),
+    requests: steps.map((i) => (1000 * sum("step_requests", i)) / step_ms),
+    errors: steps.map((i) => (1000 * sum("step_errors", i)) / step_ms),
+    latency: steps.map((i) => (sum("step_requests", i) ? sum("step_latency_sum_ms", i) / sum("step_requests", i) : -1)),
+  };
+}
+
+export interface LogPeriod {
+  /** A number of hours, "all" or "custom". "" is the live view. */
+  period: string;
+  since: string;
+  until: string;
+  revision: string;
+}
+
+const TIME_MAX_MS = 9e12; // in nanoseconds, this still fits 64 bits
+const nanoseconds = (ms: number) => Math.min(Math.max(Math.round(ms) || 0, 0), TIME_MAX_MS) * 1e6;
+
+export function logSearch({ period, since, until, revision }: LogPeriod, now: number): Partial<LogsRequest> {
+  const custom = period === "custom";
+  const start = custom ? Date.parse(since) : Number(period) && now - Number(period) * 3_600_000;
+  return {
+    history: true,
+    tail: -1,
+    since_unix_ns: nanoseconds(start) || 1, // expired logs are reported only for a search with a time
+    until_unix_ns: custom ? nanoseconds(Date.parse(until)) : 0,
+    revision: (period && Number(revision)) || 0,
+  };
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// Request metrics of an app's routes.
+import { useMemo } from "preact/hooks";
+import type { RequestCounts, RouteStatsList } from "../link/messages";
+import { count, number } from "../model/format";
+import { trafficSeries } from "../model/history";
+import { Chart } from "./charts";
+import type { Scale } from "./plot";
+
+const RATE: Scale = { words: (n) => `${Number(n.toPrecision(3))}/s`, least: 1 };
+const LATENCY: Scale = { words: (n) => `${Number(n.toPrecision(3))} ms`, least: 10 };
+
+export const missingNodes = (stats?: RouteStatsList) =>
+  stats?.missing_nodes.length
+    ? `request counts are incomplete: no response from ${stats.missing_nodes.join(", ")}`
+    : "";
+
+export function Totals({ of: { requests, statuses, p50_ms, p95_ms, p99_ms } }: { of: RequestCounts }) {
+  const classes = statuses.flatMap((n, i) => (n ? [`${i ? `${i}xx` : "no response"}: ${number(n)}`] : []));
+  const latency = requests ? [`p50 ${p50_ms} ms, p95 ${p95_ms} ms, p99 ${p99_ms} ms`] : [];
+  return <p class="muted">{[count(requests, "request"), ...classes, ...latency].join("  ·  ")}</p>;
+}
+
+export function TrafficCharts({ stats }: { stats: RouteStatsList }) {
+  const { seconds, requests, errors, latency } = useMemo(() => trafficSeries(stats), [stats]);
+  return (
+    <div class="charts">
+      <Chart title="Requests" scale={RATE} seconds={seconds} lines={[["", requests]]} />
+      <Chart title="5xx responses" scale={RATE} seconds={seconds} lines={[["", errors]]} />
+      <Chart title="Mean latency" scale={LATENCY} seconds={seconds} lines={[["", latency]]} />
+    </div>
+  );
+}
