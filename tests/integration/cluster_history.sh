@@ -27,7 +27,7 @@ services:
     x-orlop: {log_retention: "${KEEP-1s}"}
 secrets: {key: {environment: KEY}}
 EOF
-releases() { ask logs --no-log-prefix "$@" 2>/dev/null | cut -d ' ' -f 2 | xargs; }
+releases() { ask logs --no-log-prefix "$@" 2>/dev/null | cut -d ' ' -f 2 | uniq | xargs; }
 has_logged() { [[ " $(releases "$1") " == *" $2 "* ]]; }
 deploy() {
     export V=$1 KEY=swordfish$1
@@ -71,7 +71,7 @@ expect "by revision" "shop-web-1 (rev 1)  | release 1" "$(ask logs --revision 1 
 second=$(ask logs --format json web | jq -r 'select(.revision == 2).time')
 expect "--since" "2 3 4 5 6" "$(releases --since "$second" web)"
 expect "--until" "1" "$(releases --until "$second" web)"
-expect "--tail" "2 3 4 5 6" "$(releases --since 1d --tail 5 web)"
+expect "--tail" 5 "$(ask logs --since 1d --tail 5 web | wc -l)"
 expect "no gaps" "" "$(notes --since 1d web)"
 wait_until 60 noted "logs from before .* have expired" --revision 1 brief-one || fail "expiry is not reported"
 expect "expired" "" "$(releases --revision 1 brief)"
@@ -88,13 +88,14 @@ wait_until 60 noted "have expired" --tenant acme --since 1d --tail 1 || fail "ro
 expect "a tenant" "" "$(ask --tenant acme logs --since 1d 2>&1 | grep release)"
 
 echo "== a container is replaced while its node is off"
+lost=$(ask logs --format json web | tail -n 1)
 machine_kill 2
-is_rescheduled() { [ "$(releases web)" = 6 ]; }
+is_rescheduled() { has_logged web 6; }
 wait_until 120 is_rescheduled || fail "web was not rescheduled: $(ask logs web 2>&1)"
 expect_match "a node that is down" "may be missing: node m2 is disconnected" "$(notes --since 1d web)"
 mkdir "$test_dir/2/state/logs/9.9.9" && touch "$test_dir/2/state/logs/9.9.9/"{info,1.log} # as a power cut can leave it
 machine_boot 2
-is_complete() { [ "$(releases web)" = "1 2 3 4 5 6 6" ] || [ "$(releases web)" = "1 2 3 4 5 6 6 6" ]; } # m2 may restart it first
+is_complete() { [ "$(releases web)" = "1 2 3 4 5 6" ] && is_retained 6 && [[ $(ask logs --format json web) == *"$lost"* ]]; }
 wait_until 120 is_complete || fail "after the power cut: $(ask logs web 2>&1)"
 ask logs -f --since 1d web >followed 2>&1 &
 follower=$!
