@@ -191,6 +191,16 @@ static bool flatten(const Orlop__App *app, struct arena *a, struct map *ret) {
 
 /* --- comparing ------------------------------------------------------------------------------- */
 
+/* Viewers can read labels, since proxies are configured by them. But a diff is often pasted into a ticket. */
+static bool is_credential_label(const char *path) {
+    static const char *const words[] = {"auth",   "requestheaders", "password",
+                                        "secret", "token",          "key"};
+    const char *label = strstr(path, "labels.");
+    for (size_t i = 0; label && i < array_len(words); i++)
+        if (strcasestr(label, words[i])) return true;
+    return false;
+}
+
 static bool mark_secrets(const Orlop__App *app, struct arena *a, const struct map *settings) {
     Orlop__App redacted;
     struct map visible = {0};
@@ -199,7 +209,8 @@ static bool mark_secrets(const Orlop__App *app, struct arena *a, const struct ma
     for (size_t i = 0; map_next(settings, &i, NULL, &value);) {
         struct setting *one = value;
         const struct setting *shown = map_get(&visible, one->path);
-        one->secret |= !shown || !str_eq(shown->value, one->value);
+        one->secret |=
+            !shown || !str_eq(shown->value, one->value) || is_credential_label(one->path);
     }
     map_fini(&visible);
     return ok;

@@ -14,7 +14,7 @@ services:
     image: busybox
     command: [sh, -c, "echo release $$V; exec sleep inf"]
     environment: {V: $V, PASSWORD: hunter$V}
-    labels: {version: v$V}
+    labels: {version: v$V, proxy.basicAuth.users: hunter$V}
     stop_signal: SIGKILL
     restart: always
     network_mode: none
