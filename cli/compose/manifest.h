@@ -11,8 +11,9 @@ struct cf_manifest {
     struct arena *a;
     const struct cf_node *model;
     Orlop__App *app;
-    struct cf_node *visited;   /* services already followed for volumes_from */
-    struct cf_node *published; /* "tcp/80" -> list of the host addresses it is published on */
+    struct cf_node *visited;     /* services already followed for volumes_from */
+    struct cf_node *published;   /* "tcp/80" -> list of the host addresses it is published on */
+    struct cf_node *middlewares; /* cache of traefik_find_middleware */
 };
 
 void *cf_m_alloc(struct cf_manifest *m, size_t n);     /* zeroed */
