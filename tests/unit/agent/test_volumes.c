@@ -175,7 +175,7 @@ static void test_a_disk_is_made_under_no_name(void **state) {
     auto_fd int lease = open(fresh, O_RDONLY | O_CLOEXEC);
     assert_int_equal(fcntl(lease, F_SETLEASE, F_RDLCK), 0);
     assert_int_equal(pthread_create(&thread, NULL, give_and_tell, name), 0);
-    assert_int_equal(sigwaitinfo(&io, NULL), SIGIO);
+    assert_int_equal(TEMP_FAILURE_RETRY(sigwaitinfo(&io, NULL)), SIGIO); /* SIGCHLD of mkfs */
     (void) unlink(fresh);
     int linked = symlink("../of-the-node", fresh);
     (void) fcntl(lease, F_SETLEASE, F_UNLCK);
