@@ -25,6 +25,7 @@ flags=(-target arm64-apple-macos13 -std=gnu17 -nostdlibinc -isystem "$sdk/includ
     -isystem "$build/generated/proto" -I "$tree" -I "$tree/proto/platform/darwin" -Wall -Werror -DORLOP_VERSION='"0"')
 clang-22 "${flags[@]}" -x c-header "$tree/proto/platform/darwin/compat.h" -o compat.pch
 flags+=(-include-pch compat.pch)
+clang-tidy-22 --quiet --warnings-as-errors='*' "$tree"/proto/platform/darwin/*.c -- "${flags[@]}"
 if [ -z "${ORLOP_FULL-}" ]; then
     xargs -a sources clang-22 "${flags[@]}" -fintegrated-cc1 -fsyntax-only
 else
