@@ -263,7 +263,10 @@ static int test_next_upload(struct backup_op *op) {
 static int test_data(struct backup_op *op) {
     if (!map_len(&op->sched->state.apps)) return load_images(op);
     int r = make_plan(op);
-    return r < 0 ? r : test_next_upload(op);
+    if (r < 0) return r;
+    op->repository->node_password = recovery_of(op)->plan.repository->node_password;
+    op->repository->node_key_id = recovery_of(op)->plan.repository->node_key_id;
+    return test_next_upload(op);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */

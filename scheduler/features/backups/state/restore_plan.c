@@ -298,6 +298,7 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     m->settings->repository->url = p->request->repository->url;
     m->settings->repository->credentials = p->request->repository->credentials;
     m->settings->repository->n_credentials = p->request->repository->n_credentials;
+    p->repository = m->settings->repository;
     m->record->failures = 0;
     m->record->n_apps = 0;
     if (c->info->complete) m->record->success = c->info->number;

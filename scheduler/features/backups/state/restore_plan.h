@@ -18,7 +18,8 @@ struct restore_plan {
     /* Results, in the arena */
     Orlop__BackupPlan plan;
     Orlop__Snapshot *state;
-    ProtobufCBinaryData packed; /* the same */
+    ProtobufCBinaryData packed;          /* the same */
+    Orlop__BackupRepository *repository; /* with the nodes' key */
 };
 
 /* SAVED is the backup's packed Snapshot. */
