@@ -4,13 +4,39 @@
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/docker.sh"
 . "$test_root/tests/lib/dockerd.sh"
+. "$test_root/tests/lib/registry.sh"
+test_cleanup() { dockerd_stop; registry_stop_all; }
 [ -d "$unpacked" ] || unfetched
 DOCKER_HOST=unix://$test_dir/dockerd.sock
 node_start >/dev/null
 refused() { # PATTERN
     expect_code 1 orlop migrate "$store"
     expect_match "the reason" "$1" "${out//$'\n'/ }"
-    expect "Docker's container" "$store-a-1" "$(docker ps --format '{{.Names}}')"
+    expect "Docker's container" true "$(docker inspect -f '{{.State.Running}}' "$store-a-1")"
+}
+
+# Faults of the containerd store: a running container's image is gone, or `docker save` omits its layers.
+damaged_images() {
+    local image=127.0.0.1:5000/app:1 store=damaged
+    mkdir damaged && cd damaged || exit 1
+    echo "services: {a: {image: '$image', command: [/bin/busybox, sleep, 1d], stop_signal: SIGKILL}}" >compose.yaml
+    build() { echo "$1" >../root/version && tar -C ../root -c . | quiet docker import - "$image" || exit 1; }
+    build 1
+    quiet docker compose up -d --pull never
+    quiet in_dockerd ctr --address /run/docker/containerd/containerd.sock --namespace moby images rm "$image"
+    build 2
+    refused "run 'docker compose up -d --force-recreate'"
+    quiet docker compose up -d --force-recreate --pull never
+
+    registry_start registry 5000
+    docker save "$image" >whole.tar && mkdir parts bin && tar -C parts -xf whole.tar || fail "docker save"
+    find parts -size +100k -delete
+    printf '#!/bin/bash\n[[ " $* " != *" save "* ]] || exec tar -C %q -c .\nexec %q "$@"\n' "$PWD/parts" "$(type -P docker)" >bin/docker
+    chmod +x bin/docker
+    PATH=$PWD/bin:$PATH refused "cannot copy the image"
+    quiet skopeo copy --insecure-policy --preserve-digests --dest-tls-verify=false oci-archive:whole.tar "docker://$image"
+    PATH=$PWD/bin:$PATH expect_code 0 orlop migrate damaged
+    expect "the pulled image" 2 "$(orlop exec -T a /bin/busybox cat /version </dev/null)"
 }
 
 for store in classic containerd; do
@@ -51,6 +77,7 @@ END
     expect "containers in Docker" "" "$(docker ps -q)"
     expect_code 0 orlop migrate --undo "$store"
     expect "back in Docker" named "$(docker exec "$store-a-1" /bin/busybox cat /data/x)"
+    [ $store = classic ] || damaged_images
     dockerd_stop
     rm -rf "$test_dir/dockerd"
 done

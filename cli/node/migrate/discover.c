@@ -104,7 +104,7 @@ static int read_things(const struct engine *e, json_t *found) {
     int r = engine_json(e, "image inspect", ids, &images);
     if (r)
         (void) cli_fail(EXIT_FAILED, "a rebuild can remove the image of a running container: run "
-                                     "'docker compose up -d', then retry");
+                                     "'docker compose up -d --force-recreate', then retry");
     if (!r) r = engine_all(e, "network ls -q --no-trunc", "network inspect", &networks);
     if (!r) r = engine_all(e, "volume ls -q", "volume inspect", &volumes);
     keep_by(found, "Images", images, "Id");

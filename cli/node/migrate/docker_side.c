@@ -171,11 +171,15 @@ int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret) {
 }
 
 int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_s) {
+    enum {
+        LIST_LAG_S = 10
+    }; /* `docker ps` can still list a container after `docker stop` returns */
     bool stack = schema_flag(steps, "Stack"), runs = true;
     int r = stack ? park_stack(e, steps, true) : stop_project(e, steps);
+    if (!stack) wait_s = LIST_LAG_S;
     int64_t until_ms = clock_mono_ms() + (int64_t) wait_s * 1000;
     while (!r && !(r = docker_side_runs(e, steps, &runs)) && runs) {
-        if (!stack || (wait_s && clock_mono_ms() > until_ms))
+        if (wait_s && clock_mono_ms() > until_ms)
             return cli_fail(EXIT_FAILED, "containers of %s still run in Docker",
                             schema_text(steps, "Name"));
         (void) poll(NULL, 0, LOOK_MS);

@@ -9,6 +9,7 @@
 
 #include "cli/client/open.h"
 #include "cli/images/image_import.h"
+#include "cli/images/image_pull.h"
 #include "inventory.h"
 #include "runtime/fs/copy_tree.h"
 #include "runtime/linux/anonymous_volume.h"
@@ -210,13 +211,40 @@ static int copy_image(struct asker *k, const struct engine *e, const char *name,
     if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_PRINT_NOTHING);
     client_close(c);
     int ended = engine_end(&save, "save");
-    if (r == EXIT_FAILED)
-        (void) cli_fail(EXIT_FAILED,
-                        "cannot copy the image %s; the app still runs in Docker. If 'docker save' "
-                        "omits layers, pass a file with -f that names the image as NAME@DIGEST, so "
-                        "that Orlop pulls it",
-                        name);
     return r ? r : ended;
+}
+
+/* REFERENCE is NAME@DIGEST, so the registry cannot supply a newer image. */
+static int pull_as(struct asker *k, const char *reference, const char *name) {
+    const struct image_pull what = {.name = reference, .platform = ""};
+    Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
+    const Orlop__ImageInfo *pulled;
+    struct client *c = NULL;
+    bool fresh;
+    fprintf(stderr, "%s: pulling %s instead\n", schema_text(k->steps, "Name"), reference);
+    int r = client_open(k->cli, &c);
+    if (!r) r = image_pull_run(c, &what, &k->arena, &pulled, &fresh);
+    client_close(c);
+    if (r) return r;
+    q.name = pulled->digest;
+    q.to = text_in(k, name);
+    return ask_orlop(k, ORLOP__METHOD__IMAGE_TAG, &q.base, NULL,
+                     &orlop__image_tag_answer__descriptor, NULL);
+}
+
+/* With the containerd store, `docker save` can omit layers that another image has unpacked. */
+static int provide_image(struct asker *k, const struct engine *e, const json_t *found,
+                         const char *name, json_t *id) {
+    const json_t *image = json_object_get(json_object_get(found, "Images"), json_string_value(id));
+    json_t *each;
+    size_t i;
+    int r = copy_image(k, e, name, id);
+    json_array_foreach(json_object_get(image, "RepoDigests"), i, each) {
+        if (r && r != EXIT_INTERRUPTED && json_is_string(each))
+            r = pull_as(k, json_string_value(each), name);
+    }
+    if (!r || r == EXIT_INTERRUPTED) return r;
+    return cli_fail(EXIT_FAILED, "cannot copy the image %s; the app still runs in Docker", name);
 }
 
 static int pull_missing(struct asker *k, const char *image) {
@@ -271,7 +299,7 @@ int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *fo
     size_t i;
     int r = 0;
     json_object_foreach(json_object_get(steps, "Images"), name, each) {
-        if (!r) r = copy_image(&k, e, name, each);
+        if (!r) r = provide_image(&k, e, found, name, each);
     }
     json_array_foreach(json_object_get(steps, "Pull"), i, each) {
         if (!r) r = pull_missing(&k, json_string_value(each));
