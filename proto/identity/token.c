@@ -42,6 +42,7 @@ void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]) {
 /* TEXT without the blanks and line breaks that files, mails and terminals put into it. */
 static void join(const char *text, char ret[static TOKEN_TEXT_MAX]) {
     size_t n = 0;
+    if (str_starts(text, "\xef\xbb\xbf")) text += 3; /* a byte order mark */
     for (; *text && n + 1 < TOKEN_TEXT_MAX; text++)
         if (!strchr(" \t\r\n", *text)) ret[n++] = *text;
     ret[n] = 0;

@@ -23,6 +23,7 @@ static void read_token(const char *text) {
     if (token_parse(text, &t, NULL) < 0) return;
     token_print(&t, again);
     const char *printed = again;
+    if (strncmp(text, "\xef\xbb\xbf", 3) == 0) text += 3;
     for (; *text; text++) /* blanks and line breaks mean nothing */
         if (!strchr(" \t\r\n", *text)) ensure(*text == *printed++);
     ensure(!*printed);

@@ -119,6 +119,8 @@ static void test_token_reads_as_written(void **state) {
     assert_memory_equal(&t, &back, sizeof t);
     auto_free char *saved = mem_printf(" %.20s\r\n %s\r\n", text, text + 20);
     assert_int_equal(token_parse(saved, &back, NULL), 0);
+    auto_free char *with_bom = mem_printf("\xef\xbb\xbf%s", text);
+    assert_int_equal(token_parse(with_bom, &back, NULL), 0);
     assert_memory_equal(&t, &back, sizeof t);
     static const char *const wrong[] = {"", "orlop-", "orlop-ab-cd", "SWMTKN-1-xyz"};
     struct err err = {0};
