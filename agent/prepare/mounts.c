@@ -275,6 +275,7 @@ static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *e
             ? volumes_make(dir, anonymous ? "" : m->in->task->app, root, mount->target, err)
             : volumes_make_limited(m->in->paths, dir, m->in->task->app, root, mount->target,
                                    v->size_bytes, err);
+    if (r >= 0 && !anonymous && !v->external) volumes_save_labels(dir, v);
     return r < 0 ? r : add_data(m, mount, dir, err);
 }
 

@@ -147,17 +147,38 @@ int volumes_make_disk(const char *dir, const char *app, char path[static VOLUMES
 
 /* ---- by hand ---- */
 
-int volumes_made(int dirfd, const char *dir, struct arena *a,
-                 const Orlop__VolumeCreateRequest **ret) {
+static int read_definition(int dirfd, const char *dir, const char *file, struct arena *a,
+                           const Orlop__VolumeCreateRequest **ret) {
     char path[VOLUMES_PATH_MAX + 8];
     auto_free char *bytes = NULL;
     size_t n;
     *ret = NULL;
-    snprintf(path, sizeof path, "%s/made", dir);
+    snprintf(path, sizeof path, "%s/%s", dir, file);
     int r = fd_read_file(dirfd, path, VOLUMES_MADE_BYTES, &bytes, &n);
     if (r < 0) return r == -ENOENT ? 0 : r;
     *ret = arena_unpack(a, &orlop__volume_create_request__descriptor, bytes, n);
     return *ret ? 0 : a->exhausted ? -ENOMEM : -EBADMSG;
+}
+
+int volumes_made(int dirfd, const char *dir, struct arena *a,
+                 const Orlop__VolumeCreateRequest **ret) {
+    return read_definition(dirfd, dir, "made", a, ret);
+}
+
+/* Not in `made`, which marks a volume as created manually. */
+void volumes_save_labels(const char *dir, const Orlop__Volume *v) {
+    Orlop__VolumeCreateRequest m = ORLOP__VOLUME_CREATE_REQUEST__INIT;
+    char path[VOLUMES_PATH_MAX + 8];
+    size_t n;
+    snprintf(path, sizeof path, "%s/labels", dir);
+    if (!v->n_labels || access(path, F_OK) == 0) return;
+    m.labels = v->labels;
+    m.n_labels = v->n_labels;
+    auto_free uint8_t *bytes = pb_pack(&m.base, &n);
+    struct volume_lock lock;
+    if (!bytes || n > VOLUMES_MADE_BYTES || volume_lock(&lock, dir, NULL) < 0) return;
+    (void) !fd_replace_file(AT_FDCWD, path, bytes, n, 0600);
+    volume_unlock(&lock);
 }
 
 bool volumes_is_made(const char *volumes_dir, const char *name) {
@@ -211,6 +232,7 @@ static int read_info(int dirfd, const char *name, struct volumes_info *v) {
     arena_init(&v->arena, VOLUMES_MADE_BUDGET);
     if (volumes_made(dirfd, name, &v->arena, &v->made) < 0)
         v->made = NULL; /* a damaged one is listed, and refused where it is used */
+    if (!v->made) (void) read_definition(dirfd, name, "labels", &v->arena, &v->made);
     struct statx sx;
     bool born =
         statx(dirfd, name, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &sx) == 0 && sx.stx_mask & STATX_BTIME;

@@ -49,6 +49,8 @@ must_use int volumes_made(int dirfd, const char *dir, struct arena *a,
                           const Orlop__VolumeCreateRequest **ret);
 
 bool volumes_is_made(const char *volumes_dir, const char *name); /* by `volume create` */
+/* Stores the labels of V for volumes_list, once. A failure must not prevent a start, and the next one retries. */
+void volumes_save_labels(const char *dir, const Orlop__Volume *v);
 
 struct volumes_info {
     char *name, *app;
