@@ -20,6 +20,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
+#include "runtime/linux/dns_port.h"
 
 enum { SOCKETS_MAX = 1 << 16, LINE_BYTES = 512 };
 enum { TCP_LISTENING = 0x0a, UDP_UNCONNECTED = 0x07, COMM_MAX = 32 };
@@ -62,11 +63,13 @@ bool port_owner__read(struct port_owner_table *t, const char *file, unsigned sta
     if (!f) return errno == ENOENT; /* without IPv6 it has no table */
     while (whole && fgets(line, sizeof line, f)) {
         struct port_owner_socket s = {0};
-        unsigned st;
-        int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %*u %*u %" SCNu64,
-                       s.at, &s.port, &st, &s.inode);
-        if (n == 4 && st != state && state == TCP_LISTENING) break;
-        if (n == 4 && st == state && s.inode) whole = t->n < SOCKETS_MAX && vec_push(t, s) == 0;
+        unsigned st, uid;
+        int n = sscanf(line, " %*u: %32[0-9A-F]:%x %*[0-9A-F]:%*x %x %*s %*s %*s %u %*u %" SCNu64,
+                       s.at, &s.port, &st, &uid, &s.inode);
+        if (n != 5) continue;
+        if (st != state && state == TCP_LISTENING) break;
+        if (s.port == DNS_PORT_NUMBER && uid == DNS_PORT_OWNER) continue;
+        if (st == state && s.inode) whole = t->n < SOCKETS_MAX && vec_push(t, s) == 0;
     }
     whole = whole && !ferror(f);
     (void) fclose(f);
