@@ -40,3 +40,13 @@ struct prepared *prepared_new(void) {
     prepared_free(p);
     return NULL;
 }
+
+const struct prepare_network *prepare_primary_network(const struct prepare_network *v, size_t n) {
+    const struct prepare_network *internal = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (*v[i].macvlan_parent) continue;
+        if (!v[i].internal) return &v[i];
+        if (!internal) internal = &v[i];
+    }
+    return internal;
+}

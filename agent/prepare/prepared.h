@@ -18,11 +18,16 @@ struct prepare_network {
     uint32_t id, address, gateway, prefix_len;
     uint32_t vips, vips_len; /* subnet of the service VIPs */
     bool internal;
-    uint32_t mtu;                /* 0: the default */
-    uint64_t mac;                /* 0: derived from the address */
-    uint64_t bytes;              /* per second in each direction; 0: unlimited */
-    char interface[IF_NAMESIZE]; /* "": named by position */
+    uint32_t mtu;                     /* 0: the default */
+    uint64_t mac;                     /* 0: derived from the address */
+    uint64_t bytes;                   /* per second in each direction; 0: unlimited */
+    char interface[IF_NAMESIZE];      /* "": named by position */
+    char macvlan_parent[IF_NAMESIZE]; /* "": a routed network */
+    uint32_t macvlan_mode;
 };
+
+/* The network through which a task reaches its node, DNS and VIPs; NULL: none. */
+const struct prepare_network *prepare_primary_network(const struct prepare_network *v, size_t n);
 
 struct microvm_node;
 
