@@ -38,7 +38,8 @@ struct relink_job {
 static size_t keep_missing(Orlop__SandboxLink **links, size_t n) {
     size_t missing = 0;
     for (size_t i = 0; i < n; i++)
-        if (!net_link_exists(links[i]->host_name)) links[missing++] = links[i];
+        if (!*links[i]->macvlan_parent && !net_link_exists(links[i]->host_name))
+            links[missing++] = links[i];
     return missing;
 }
 

@@ -4,12 +4,7 @@
 #include <string.h>
 
 #include "proto/base/str.h"
-
-static const struct prepare_network *first_outer(const struct prepare_input *in) {
-    for (size_t i = 0; i < in->n_networks; i++)
-        if (!in->networks[i].internal) return &in->networks[i];
-    return in->n_networks ? &in->networks[0] : NULL;
-}
+#include "proto/model/macvlan.h"
 
 static void put_own(const char *address, const char *host, const char *domain, struct buf *b) {
     if (*domain) {
@@ -35,12 +30,13 @@ static void put_extra(const Orlop__Service *s, const struct prepare_network *n, 
 void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf *b) {
     char text[STR_IPV4_MAX], other[SPEC_HOSTNAME_MAX];
     const Orlop__Service *s = in->task->spec;
-    const struct prepare_network *n = first_outer(in);
+    const struct prepare_network *n = prepare_primary_network(in->networks, in->n_networks);
     buf_puts(b, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
                 "fe00::0\tip6-localnet\nff00::0\tip6-mcastprefix\n"
                 "ff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
     for (size_t i = 0; i < in->n_networks; i++)
-        put_own(str_from_ipv4(in->networks[i].address, text), hostname, s->domainname, b);
+        if (!str_eq(in->networks[i].interface, MACVLAN_DNS_INTERFACE))
+            put_own(str_from_ipv4(in->networks[i].address, text), hostname, s->domainname, b);
     if (in->n_networks == 0) put_own("127.0.1.1", hostname, s->domainname, b);
     for (size_t i = 0; in->network_of && i < in->n_networks; i++)
         put_own(str_from_ipv4(in->networks[i].address, text), spec_hostname(in->network_of, other),
@@ -93,7 +89,7 @@ static bool has_ndots(const Orlop__Service *s) {
 void etc_resolv_conf(const struct prepare_input *in, const char *of_node, struct buf *b) {
     char text[STR_IPV4_MAX];
     const Orlop__Service *s = in->task->spec;
-    const struct prepare_network *n = first_outer(in);
+    const struct prepare_network *n = prepare_primary_network(in->networks, in->n_networks);
     bool in_node_network = str_eq(s->network_mode, "host");
     if (in->network_of && !s->n_dns_search && !s->n_dns_options) s = in->network_of->spec;
     if (in_node_network) put_lines_of_node(s, of_node, b);

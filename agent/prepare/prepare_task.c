@@ -255,6 +255,7 @@ static int confine(struct prepare *p, struct err *err) {
     spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
     spec->host_ipc = str_eq(s->ipc_mode, "host");
     spec->host_cgroup = s->host_cgroup;
+    spec->system_paths_unconfined = s->system_paths_unconfined;
     spec->extra_groups = s->group_add;
     spec->n_extra_groups = s->n_group_add;
     spec->extra_group_names = s->group_names;
@@ -344,7 +345,9 @@ static Orlop__SandboxLink *make_link(struct arena *a, const char *sandbox, size_
     l->mac = n->mac;
     l->mtu = n->mtu;
     l->bytes = n->bytes;
-    return l->host_name && l->name ? l : NULL;
+    l->macvlan_parent = arena_strdup(a, n->macvlan_parent);
+    l->macvlan_mode = n->macvlan_mode;
+    return l->host_name && l->name && l->macvlan_parent ? l : NULL;
 }
 
 Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
@@ -357,9 +360,11 @@ Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
         links[i]->default_route = !networks[i].internal && !routed;
         routed = routed || links[i]->default_route;
     }
-    if (links && n && !routed) { /* no way out, but to the services of its networks */
-        links[0]->route = networks[0].vips;
-        links[0]->route_prefix_len = networks[0].vips_len;
+    const struct prepare_network *primary = prepare_primary_network(networks, n);
+    Orlop__SandboxLink *to_node = links && primary ? links[primary - networks] : NULL;
+    if (to_node && !to_node->default_route) {
+        to_node->route = primary->vips;
+        to_node->route_prefix_len = primary->vips_len;
     }
     return links;
 }

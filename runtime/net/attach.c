@@ -15,6 +15,8 @@
 #include <linux/sockios.h>
 #include <linux/veth.h>
 #include <net/if.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -345,6 +347,17 @@ static void add_routes(struct attach_batch *b, const Orlop__SandboxLink *l, int 
         add_route(b, index, l->route, l->route_prefix_len, l->gateway);
 }
 
+/* Without ARP the kernel would address a broadcast to the link's own MAC address (multicast.h). */
+static int enable_broadcast(int netlink, const Orlop__SandboxLink *l, int index, struct err *err) {
+    static const struct mac everyone = {{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+    struct attach_batch b;
+    attach_batch_init(&b);
+    add_neighbour(&b, index, INADDR_BROADCAST, everyone);
+    if (l->prefix_len < 31)
+        add_neighbour(&b, index, l->address | ~net_mask(l->prefix_len), everyone);
+    return attach_batch_run(&b, netlink, err);
+}
+
 static int set_up_inside(int netlink, const Orlop__SandboxLink *l, struct err *err) {
     int index = index_of(netlink, l->name, err);
     if (index < 0) return index;
@@ -356,9 +369,87 @@ static int set_up_inside(int netlink, const Orlop__SandboxLink *l, struct err *e
     if (l->gateway) add_neighbour(&b, index, l->gateway, host_mac(l->address));
     if (l->gateway) add_routes(&b, l, index);
     int r = attach_batch_run(&b, netlink, err);
+    if (r == 0 && l->gateway) r = enable_broadcast(netlink, l, index, err);
     /* A guest would hold itself back. */
     return r == 0 && l->bytes && !l->device ? hold_back(netlink, index, l->bytes, err) : r;
 }
+
+/* --- macvlan --- */
+
+/* Under its unique host name: some kernels reject a name that the host also has. */
+static int make_macvlan(int host, const Orlop__SandboxLink *l, struct err *err) {
+    int parent = index_of(host, l->macvlan_parent, NULL);
+    if (parent < 0)
+        return err_say(err, parent, "macvlan parent: this node has no interface %s",
+                       l->macvlan_parent);
+    auto_fd int netns = own_namespace(err);
+    if (netns < 0) return netns;
+    struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
+    struct mac mac = task_mac(l);
+    struct attach_batch b;
+    attach_batch_init(&b);
+    attach_batch_add(&b, "create the macvlan device", RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &head,
+                     sizeof head);
+    attach_attr_str(&b, IFLA_IFNAME, l->host_name);
+    attach_attr_u32(&b, IFLA_LINK, (uint32_t) parent);
+    attach_attr_u32(&b, IFLA_NET_NS_FD, (uint32_t) netns);
+    attach_attr(&b, IFLA_ADDRESS, &mac, sizeof mac);
+    if (l->mtu) attach_attr_u32(&b, IFLA_MTU, l->mtu);
+    size_t info = attach_nest(&b, IFLA_LINKINFO);
+    attach_attr_str(&b, IFLA_INFO_KIND, "macvlan");
+    size_t data = attach_nest(&b, IFLA_INFO_DATA);
+    attach_attr_u32(&b, IFLA_MACVLAN_MODE, l->macvlan_mode);
+    attach_nest_end(&b, data);
+    attach_nest_end(&b, info);
+    return attach_batch_run(&b, host, err);
+}
+
+static int enable_setting(const char *family, const char *link, const char *setting,
+                          struct err *err) {
+    char path[96];
+    snprintf(path, sizeof path, "/proc/sys/net/%s/conf/%s/%s", family, link, setting);
+    int r = fd_write_file(AT_FDCWD, path, "1");
+    return r < 0 && r != -ENOENT ? err_set(err, r, "cannot write %s", path) : 0;
+}
+
+/* The kernel deletes the previous container's device, which has the same MAC address, asynchronously. */
+static int bring_macvlan_up(int inside, const Orlop__SandboxLink *l, int index, struct err *err) {
+    enum { TRIES = 500, RETRY_MS = 20 };
+    for (int i = 0; i < TRIES; i++) {
+        struct attach_batch b;
+        attach_batch_init(&b);
+        add_up(&b, index, 0);
+        int r = attach_batch_run(&b, inside, NULL);
+        if (r != -EADDRINUSE) return r < 0 ? err_set(err, r, "cannot bring the link up") : 0;
+        (void) poll(NULL, 0, RETRY_MS);
+    }
+    return err_say(err, -EADDRINUSE, "its MAC address is already in use on %s", l->macvlan_parent);
+}
+
+static int attach_macvlan(int host, int inside, const Orlop__SandboxLink *l, struct err *err) {
+    int r = make_macvlan(host, l, err);
+    int index = r < 0 ? r : index_of(inside, l->host_name, err);
+    if (index < 0) return index;
+    struct ifinfomsg head = {.ifi_family = AF_UNSPEC, .ifi_index = index};
+    Orlop__SandboxLink on_link = *l;
+    on_link.gateway = 0; /* the subnet is reached directly */
+    struct attach_batch b;
+    attach_batch_init(&b);
+    attach_batch_add(&b, "rename the link", RTM_SETLINK, 0, &head, sizeof head);
+    attach_attr_str(&b, IFLA_IFNAME, l->name);
+    add_address(&b, &on_link, index);
+    r = attach_batch_run(&b, inside, err);
+    /* Switches must learn that the address has moved, and router advertisements must not add a public one. */
+    if (r == 0) r = enable_setting("ipv4", l->name, "arp_notify", err);
+    if (r == 0) r = enable_setting("ipv6", l->name, "disable_ipv6", err);
+    if (r == 0) r = bring_macvlan_up(inside, l, index, err);
+    if (r < 0 || !l->default_route) return r;
+    attach_batch_init(&b);
+    add_route(&b, index, 0, 0, l->gateway);
+    return attach_batch_run(&b, inside, err);
+}
+
+/* --- all links --- */
 
 static int bring_lo_up(int netlink, struct err *err) {
     struct attach_batch b;
@@ -392,6 +483,7 @@ static int attach_one(const struct attach_host *host, int inside, const Orlop__S
                       struct err *err) {
     int r = check_link(l, err);
     if (r == 0 && l->tap) return set_up_tap(host->netlink, l, err);
+    if (r == 0 && *l->macvlan_parent) return attach_macvlan(host->netlink, inside, l, err);
     if (r == 0 && l->device) {
         r = move_device(host->netlink, l, err);
     } else if (r == 0) {
@@ -421,6 +513,7 @@ int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     if (inside < 0) return err_set(err, inside, "cannot open rtnetlink");
     for (size_t i = 0; i < n; i++) {
         const Orlop__SandboxLink *l = links[i];
+        if (*l->macvlan_parent) continue;
         struct attach_batch b;
         attach_batch_init(&b);
         add_route(&b, 0, l->address & net_mask(l->prefix_len), l->prefix_len, l->gateway);
