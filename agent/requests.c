@@ -24,6 +24,7 @@
 #include "agent/snapshot/snapshots.h"
 #include "agent/snapshot/transfer.h"
 #include "agent/task/actions.h"
+#include "agent/task/preflight.h"
 #include "agent/traffic/traffic.h"
 #include "agent/usage/counters.h"
 #include "agent/usage/fs_diff.h"
@@ -561,6 +562,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__NODE_COUNTERS:
         counters_serve(&a->core, traffic_meters(a->traffic), s, body, len);
+        return;
+    case ORLOP__METHOD__NODE_PREFLIGHT:
+        preflight_serve(&a->core, a->ports, a->places, s, body, len);
         return;
     case ORLOP__METHOD__PORT_FORWARD:
         port_forward_open(&a->core, &a->port_forwards, s, body, len);

@@ -32,15 +32,20 @@ static const char *word_of(Orlop__DryRunChange__What what) {
 
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__DryRunRequest checked = *q;
+    checked.preflight = true;
     void *answer;
-    int r = client_call(c, ORLOP__METHOD__DRY_RUN, &q->base, &orlop__dry_run_answer__descriptor, &a,
-                        &answer);
+    int r = client_call(c, ORLOP__METHOD__DRY_RUN, &checked.base,
+                        &orlop__dry_run_answer__descriptor, &a, &answer);
     const Orlop__DryRunAnswer *m = r ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
         bool placed = !str_empty(e->node);
         dry_run_print("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
                       placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
+        if (*e->unchecked) dry_run_print("Container", e->name, "Not checked: %s", e->unchecked);
+        if (*e->error) dry_run_print("Container", e->name, "Error: %s", e->error);
+        if (*e->error) r = EXIT_FAILED;
     }
     return r;
 }

@@ -11,6 +11,7 @@
 #include "proto/base/map.h"
 #include "proto/base/str.h"
 #include "proto/model/device_kinds.h"
+#include "proto/model/macvlan.h"
 #include "proto/model/template.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
@@ -66,6 +67,7 @@ int check_network(const Orlop__Network *n, struct err *err) {
     int r = value_resource(n->key, err);
     if (!r) r = value_resource(n->name, err);
     if (!r && *n->subnet) r = value_subnet(n->subnet, err);
+    if (!r && n->macvlan) r = macvlan_check_network(n, err);
     if (r < 0) return err_wrap(err, r, "network %.255s", n->key);
     r = check_ranges(n, err);
     if (r < 0 || !*n->gateway) return r;

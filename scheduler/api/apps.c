@@ -20,6 +20,7 @@
 #include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
@@ -102,7 +103,9 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     static const char nowhere[] = "";
     struct err why = {0};
     Orlop__App app;
-    int e = admit_app(s, r.app, r.only, r.n_only, &why);
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    int e = macvlan_admit_app(&s->state, &r.app, &arena, &why);
+    if (e == 0) e = admit_app(s, r.app, r.only, r.n_only, &why);
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
@@ -124,7 +127,9 @@ void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     char *const only[] = {(char *) (uintptr_t) tenant_bare(r.service)};
     struct err why = {0};
     Orlop__App app;
-    int e = admit_app(s, r.app, only, array_len(only), &why);
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    int e = macvlan_admit_app(&s->state, &r.app, &arena, &why);
+    if (e == 0) e = admit_app(s, r.app, only, array_len(only), &why);
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;

@@ -396,7 +396,7 @@ static bool fill_vips(struct describe *d, const struct service *svc, Orlop__Serv
     out->vips = arena_alloc(&d->arena, (svc->n_vips + 1) * sizeof *out->vips);
     for (size_t i = 0; out->vips && i < svc->n_vips; i++) {
         const struct network *n = state_network(d->s, svc->vips[i].network);
-        if (!n || !svc->vips[i].address) continue;
+        if (!n || n->macvlan || !svc->vips[i].address) continue;
         Orlop__KeyValue *v = out->vips[out->n_vips++] = fresh(d, &orlop__key_value__descriptor);
         if (!v) return false;
         v->key = n->name;

@@ -4,6 +4,7 @@
 
 #include "describe.h"
 #include "handlers.h"
+#include "preflight.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -13,6 +14,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
@@ -188,10 +190,11 @@ static void took_turn(struct sched_dry_runs *d, const char *app, int64_t began_n
 
 /* It copies the whole state, and nobody is served meanwhile: tenants take turns. */
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__DryRunRequest *request = (const void *) req;
     Orlop__AppApplyRequest apply;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     char key[TENANT_FULL_MAX];
-    const char *app = entry_of(s, stream, (const void *) req, &apply, &e, key);
+    const char *app = entry_of(s, stream, request, &apply, &e, key);
     if (!app) {
         bus_fail(stream, -EINVAL, "the dry run request is empty");
         return;
@@ -204,7 +207,8 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct err why = {0};
     struct state copy;
     bool applies = e.what_case == ORLOP__ENTRY__WHAT_APP_APPLY;
-    int r = 0;
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    int r = applies ? macvlan_admit_app(&s->state, &apply.app, &arena, &why) : 0;
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &why);
     if (applies) microvm_set_reservations(apply.app, s->state.rules);
@@ -222,7 +226,9 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         y.after = state_app(&copy, app);
         r = fill(&y, &s->state);
     }
-    if (r == 0)
+    if (r == 0 && y.after && y.m.n_changes && request->preflight)
+        preflight_respond(s, stream, &copy, y.after, &y.m);
+    else if (r == 0)
         bus_respond_pb(stream, &y.m.base);
     else
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);

@@ -76,6 +76,7 @@ static Orlop__NetworkInfo *describe(const struct state *s, struct arena *a, cons
     m->subnet = arena_strdup(a, subnet);
     m->gateway = arena_strdup(a, str_from_ipv4(n->gateway, address));
     m->internal = n->internal;
+    m->macvlan = n->macvlan;
     m->created_unix_ms = n->created_ms;
     const Orlop__Network *def = net_definition(n);
     if (def) {

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
+#include "proto/model/macvlan.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 
@@ -115,6 +116,7 @@ int net_subnet_free(const struct state *s, uint32_t subnet, uint32_t prefix_len,
 bool net_is_compatible(const struct state *s, const struct network *n, const Orlop__Network *def) {
     uint32_t subnet, prefix_len;
     if (!str_eq(n->name, def->name) || n->internal != def->internal) return false;
+    if (!macvlan_equal(n->macvlan, def->macvlan)) return false;
     if (!*def->subnet)
         return ((n->subnet ^ s->pools.networks) & net_mask(s->pools.networks_len)) == 0;
     return str_to_cidr4(def->subnet, &subnet, &prefix_len) == 0 && subnet == n->subnet &&
@@ -347,6 +349,7 @@ void net_free_network(struct network *n) {
     blocks_fini(n);
     arena_fini(&n->arena);
     mem_free(n->left_by);
+    mem_free(n->macvlan);
     mem_free(n->tenant);
     mem_free(n->key);
     mem_free(n->name);
@@ -401,6 +404,7 @@ int net_create(struct state *s, struct app *a, const char *tenant, const Orlop__
     if (add(s, a, n, tenant, def->key, def->name) < 0 ||
         map_set(&s->network_names, state__network_key(tenant, def->name, name), n) < 0)
         return -ENOMEM;
+    if (def->macvlan && !(n->macvlan = macvlan_copy(def->macvlan))) return -ENOMEM;
     *ret = n;
     return hold(s, 0, subnet);
 }
@@ -419,6 +423,7 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
     const char *tenant = a ? a->spec->app->tenant : m->tenant;
     if (add(s, a, n, tenant, m->key, m->name) < 0) return -ENOMEM;
     if (!a && net_define(n, m->definition, m->left_by) < 0) return -ENOMEM;
+    if (m->macvlan && !(n->macvlan = macvlan_copy(m->macvlan))) return -ENOMEM;
     n->created_ms = m->created_unix_ms;
     n->subnet = m->subnet;
     n->prefix_len = m->prefix_len;

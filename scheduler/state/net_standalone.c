@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "net.h"
+#include "net_macvlan.h"
 #include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -104,7 +105,8 @@ int net_may_create(const struct state *s, const Orlop__NetworkCreateRequest *r, 
     if (!r->network) return err_say(why, -EINVAL, "the request has no network");
     Orlop__Network def = *r->network;
     def.key = def.name;
-    return check_new(s, r->tenant, &def, why);
+    int e = macvlan_admit_network(s, r->tenant, &def, why);
+    return e < 0 ? e : check_new(s, r->tenant, &def, why);
 }
 
 int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r, struct err *why) {

@@ -120,6 +120,14 @@ static bool runs_on(const struct task *t) {
            t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
 }
 
+static bool has_macvlan(const struct state *s, const struct spec *p) {
+    for (size_t i = 0; i < p->app->n_networks; i++) {
+        const struct network *n = state_network_of(s, p, p->app->networks[i]->key);
+        if (n && n->macvlan) return true;
+    }
+    return false;
+}
+
 static int check_running(const struct state *s, const struct task *t, const struct spec *p,
                          struct err *why) {
     const struct spec_service *def = spec_find(p, t->service->name);
@@ -137,6 +145,10 @@ static int check_running(const struct state *s, const struct task *t, const stru
     if (*def->def->egress && s->rules >= RULES_EGRESS)
         return err_say(why, -EBUSY,
                        "%s has an egress policy, and can be changed only while it is stopped",
+                       t->service->name);
+    if (has_macvlan(s, p) || has_macvlan(s, t->spec))
+        return err_say(why, -EBUSY,
+                       "%s uses a macvlan network, and can be changed only while it is stopped",
                        t->service->name);
     for (size_t i = 0; !r && i < p->app->n_networks; i++)
         if (!p->app->networks[i]->external)

@@ -236,6 +236,13 @@ static bool includes(const Orlop__AppApplyRequest *r, const char *service) {
     return false;
 }
 
+/* Unlike other one-shot services, a `pre_start` step does not run with every `up`. */
+static bool is_completed_step(const struct state *s, const struct service *svc,
+                              const struct spec_service *def) {
+    return s->rules >= RULES_PRE_START && *def->def->pre_start_of &&
+           state__has_fact(svc, def->hash);
+}
+
 uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
     static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
     uint32_t all = 0;
@@ -243,6 +250,7 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
         struct life l = {.s = s, .r = &none};
         uint32_t n = 0;
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
+        if (is_completed_step(s, l.svc, &a->spec->services[i])) continue;
         uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
         for (l.slot = 1; l.slot <= replicas; l.slot++) {
             l.newest = container(s, l.svc, l.slot);

@@ -260,6 +260,7 @@ static Orlop__SnapshotNetwork *network(struct arena *a, const struct state *s,
     m->prefix_len = n->prefix_len;
     m->gateway = n->gateway;
     m->internal = n->internal;
+    m->macvlan = n->macvlan;
     m->next_host = n->next_host;
     m->retired = n->retired;
     m->nameless = state_network_named(s, n->tenant, n->name) != n;

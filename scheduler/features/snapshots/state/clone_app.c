@@ -323,6 +323,9 @@ static int rename_services(struct renaming *c, struct err *why) {
 
 /* In a network that others have, too, it would answer to the original's names, and use the original's neighbours. */
 static void rename_network(struct renaming *c, Orlop__Network *n) {
+    if (n->macvlan)
+        note_change(c, "the clone uses a private network instead of macvlan network %s", n->key);
+    n->macvlan = NULL;
     if (n->external)
         note_change(c, "the clone uses a private network instead of external network %s", n->name);
     if (*n->subnet) note_change(c, "network %s gets a new subnet instead of %s", n->key, n->subnet);

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "preflight.h"
+
+#include <errno.h>
+
+#include "bus.pb-c.h"
+#include "describe.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/microvm.h"
+#include "scheduler/fanout/node_call.h"
+#include "scheduler/state/net_standalone.h"
+
+enum { NODES_MAX = 64, TIMEOUT_MS = 20000, RESPONSE_BYTES = 1 << 20 };
+
+struct node_check {
+    struct preflight *of;
+    const char *node;
+    struct strv services; /* in the order of the request */
+    struct node_call *call;
+    bool responded;
+};
+
+struct preflight {
+    struct bus_stream *stream;
+    struct arena arena;
+    Orlop__DryRunAnswer *plan;
+    struct node_check nodes[NODES_MAX];
+    size_t n_nodes, pending;
+};
+
+static void preflight_free(struct preflight *p) {
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        node_call_cancel(p->nodes[i].call);
+        strv_fini(&p->nodes[i].services);
+    }
+    arena_fini(&p->arena);
+    mem_free(p);
+}
+
+static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    (void) stream, (void) err;
+    preflight_free(ctx);
+}
+
+static void finish(struct preflight *p) {
+    static const struct bus_stream_ops detached = {0};
+    bus_stream_accept(p->stream, &detached, NULL);
+    bus_respond_pb(p->stream, &p->plan->base);
+    preflight_free(p);
+}
+
+/* --- findings --- */
+
+static bool starts(const Orlop__DryRunChange *c) {
+    return *c->node && (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__CREATED ||
+                        c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED ||
+                        c->what == ORLOP__DRY_RUN_CHANGE__WHAT__STARTED);
+}
+
+/* TEXT may come from an untrusted node. */
+static char *keep_text(struct preflight *p, const char *text) {
+    static char no_memory[] = "out of memory";
+    struct err bounded;
+    (void) err_say(&bounded, -EINVAL, "%s", text);
+    str_make_printable(bounded.text, "");
+    char *copy = arena_strdup(&p->arena, bounded.text);
+    return copy ? copy : no_memory;
+}
+
+static void set_unchecked(const struct node_check *n, const char *reason) {
+    char *text = keep_text(n->of, reason);
+    for (size_t i = 0; i < n->of->plan->n_changes; i++) {
+        Orlop__DryRunChange *c = n->of->plan->changes[i];
+        if (starts(c) && str_eq(c->node, n->node) && strv_has(&n->services, c->service))
+            c->unchecked = text;
+    }
+}
+
+static void set_error(const struct node_check *n, const char *service, const char *error) {
+    char *text = keep_text(n->of, error);
+    for (size_t i = 0; i < n->of->plan->n_changes; i++) {
+        Orlop__DryRunChange *c = n->of->plan->changes[i];
+        if (starts(c) && str_eq(c->node, n->node) && str_eq(c->service, service)) c->error = text;
+    }
+}
+
+static void on_response(void *ctx, struct node_call *call, const void *message) {
+    struct node_check *n = ctx;
+    const Orlop__PreflightResponse *m = message;
+    (void) call;
+    n->responded = m && m->n_errors == n->services.n;
+    for (size_t i = 0; n->responded && i < n->services.n; i++)
+        if (*m->errors[i]) set_error(n, n->services.v[i], m->errors[i]);
+}
+
+static void on_done(void *ctx, const struct node_call *call, const struct err *err) {
+    struct node_check *n = ctx;
+    if (!n->responded)
+        set_unchecked(n, call->timed_out        ? "the node did not respond"
+                         : err->code == -ENOSYS ? "the node runs an older release"
+                         : err->code            ? err->text
+                                                : "the node's response is invalid");
+    if (--n->of->pending == 0) finish(n->of);
+}
+
+/* --- requests --- */
+
+static char *volume_option(const Orlop__Volume *v, const char *key) {
+    for (size_t i = 0; v && i < v->n_options; i++)
+        if (str_eq(v->options[i]->key, key)) return v->options[i]->value;
+    return NULL;
+}
+
+/* The host path that M mounts, or NULL. */
+static char *host_path(const struct spec *spec, const Orlop__Service *s, const Orlop__Mount *m) {
+    if (m->kind == ORLOP__MOUNT__KIND__BIND)
+        return m->is_socket || docker_socket_is(s, m) ? NULL : m->source;
+    const Orlop__Volume *v =
+        m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(spec, m->source) : NULL;
+    const char *type = volume_option(v, "type");
+    return str_empty(type) || str_eq(type, "none") ? volume_option(v, "device") : NULL;
+}
+
+/* Only what the node checks: it may never run the service, so it gets no environment or mount options. */
+static Orlop__Service *reduce(const struct spec *spec, const Orlop__Service *from,
+                              struct arena *a) {
+    Orlop__Service *s = arena_alloc(a, sizeof *s);
+    Orlop__Mount *mounts = arena_alloc(a, (from->n_mounts + 1) * sizeof *mounts);
+    Orlop__Mount **list = arena_alloc(a, (from->n_mounts + 1) * sizeof *list);
+    if (!s || !mounts || !list) return NULL;
+    orlop__service__init(s);
+    s->name = from->name;
+    s->privileged = from->privileged;
+    s->resources = from->resources;
+    s->ports = from->ports, s->n_ports = from->n_ports;
+    s->networks = from->networks, s->n_networks = from->n_networks;
+    s->devices = from->devices, s->n_devices = from->n_devices;
+    if (!microvm_wanted(from)) s->sysctls = from->sysctls, s->n_sysctls = from->n_sysctls;
+    s->mounts = list;
+    for (size_t i = 0; i < from->n_mounts; i++) {
+        mounts[i] = *from->mounts[i];
+        mounts[i].source = host_path(spec, from, from->mounts[i]);
+        if (mounts[i].source) list[s->n_mounts++] = &mounts[i];
+    }
+    return s;
+}
+
+static int add_networks(const struct state *after, const struct spec *spec,
+                        Orlop__PreflightRequest *q, struct arena *a) {
+    Orlop__Network *all = arena_alloc(a, (spec->app->n_networks + 1) * sizeof *all);
+    q->networks = arena_alloc(a, (spec->app->n_networks + 1) * sizeof *q->networks);
+    if (!all || !q->networks) return -ENOMEM;
+    for (size_t i = 0; i < spec->app->n_networks; i++) {
+        char *key = spec->app->networks[i]->key;
+        const struct network *n = state_network_of(after, spec, key);
+        const Orlop__Network *definition = n ? net_definition(n) : NULL;
+        if (!definition) continue;
+        all[i] = *definition;
+        all[i].key = key;
+        all[i].n_labels = 0;
+        q->networks[q->n_networks++] = &all[i];
+    }
+    return 0;
+}
+
+static int send_request(struct sched *s, const struct state *after, const struct app *app,
+                        struct node_check *n) {
+    static const struct node_call_ops ops = {.type = &orlop__preflight_response__descriptor,
+                                             .decode_bytes = RESPONSE_BYTES,
+                                             .response = on_response,
+                                             .done = on_done};
+    Orlop__PreflightRequest q = ORLOP__PREFLIGHT_REQUEST__INIT;
+    struct arena a;
+    arena_init(&a, DESCRIBE_BUDGET_BYTES);
+    q.app = app->name;
+    q.services = arena_alloc(&a, (n->services.n + 1) * sizeof *q.services);
+    int r = q.services ? add_networks(after, app->spec, &q, &a) : -ENOMEM;
+    for (size_t i = 0; r == 0 && i < n->services.n; i++) {
+        q.services[q.n_services++] =
+            reduce(app->spec, spec_find(app->spec, n->services.v[i])->def, &a);
+        if (!q.services[i]) r = -ENOMEM;
+    }
+    if (r == 0)
+        r = node_call_start(s, n->node, ORLOP__METHOD__NODE_PREFLIGHT, &q.base, &ops, n, &n->call);
+    if (r == 0) node_call_set_timeout(s, n->call, TIMEOUT_MS);
+    arena_fini(&a);
+    return r;
+}
+
+static void add_container(struct preflight *p, Orlop__DryRunChange *c) {
+    static char too_many[] = "a dry run checks at most 64 nodes", no_memory[] = "out of memory";
+    size_t i = 0;
+    while (i < p->n_nodes && !str_eq(p->nodes[i].node, c->node)) i++;
+    if (i == NODES_MAX) {
+        c->unchecked = too_many;
+        return;
+    }
+    if (i == p->n_nodes) p->nodes[p->n_nodes++] = (struct node_check){.of = p, .node = c->node};
+    struct strv *services = &p->nodes[i].services;
+    if (!strv_has(services, c->service) && strv_add(services, c->service) < 0)
+        c->unchecked = no_memory;
+}
+
+void preflight_respond(struct sched *s, struct bus_stream *stream, const struct state *after,
+                       const struct app *app, const Orlop__DryRunAnswer *plan) {
+    static const struct bus_stream_ops client_ops = {.closed = on_client_closed};
+    size_t len;
+    auto_free uint8_t *packed = pb_pack(&plan->base, &len);
+    struct preflight *p = packed ? mem_zalloc(sizeof *p) : NULL;
+    if (p) {
+        arena_init(&p->arena, DESCRIBE_BUDGET_BYTES);
+        p->plan = arena_unpack(&p->arena, &orlop__dry_run_answer__descriptor, packed, len);
+    }
+    if (!p || !p->plan) {
+        if (p) preflight_free(p);
+        bus_fail(stream, -ENOMEM, "out of memory");
+        return;
+    }
+    p->stream = stream;
+    bus_stream_accept(stream, &client_ops, p);
+    for (size_t i = 0; i < p->plan->n_changes; i++) {
+        Orlop__DryRunChange *c = p->plan->changes[i];
+        if (starts(c) && spec_find(app->spec, c->service)) add_container(p, c);
+    }
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        int r = send_request(s, after, app, &p->nodes[i]);
+        if (r == 0)
+            p->pending++;
+        else
+            set_unchecked(&p->nodes[i], r == -ENOTCONN ? "the node is not connected" : err_text(r));
+    }
+    if (!p->pending) finish(p);
+}
