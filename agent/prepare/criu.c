@@ -19,6 +19,7 @@ static const char *find_obstacle(const Orlop__TaskSpec *task) {
     if (s->tty) return "`tty`";
     if (s->init) return "`init`";
     if (s->privileged) return "`privileged`";
+    if (s->system_paths_unconfined) return "`systempaths=unconfined`";
     if (s->n_devices || s->n_device_requests) return "devices";
     if (*s->userns_mode) return "a user namespace";
     if (*s->apparmor) return "an AppArmor profile";

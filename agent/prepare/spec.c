@@ -94,6 +94,13 @@ static const struct template_values *own_names(const Orlop__TaskSpec *task, stru
     return &o->values;
 }
 
+static bool is_unset(const Orlop__Service *s, const char *key, size_t len) {
+    for (size_t i = 0; i < s->n_unset_environment; i++)
+        if (strncmp(s->unset_environment[i], key, len) == 0 && !s->unset_environment[i][len])
+            return true;
+    return false;
+}
+
 static int merge_env(struct arena *a, const Orlop__TaskSpec *task, const struct image_config *image,
                      struct spec_merged *m, struct err *err) {
     const Orlop__Service *s = task->spec;
@@ -111,6 +118,7 @@ static int merge_env(struct arena *a, const Orlop__TaskSpec *task, const struct 
         const char *e = image->env.v[i];
         size_t len = key_length(e);
         if (len == 0 || !e[len]) continue; /* "K" without "=": Docker drops it, too */
+        if (is_unset(s, e, len)) continue;
         char *copy = arena_strdup(a, e);
         if (!copy) return err_set(err, -ENOMEM, "cannot build the container's environment");
         m->env[m->n_env++] = copy;

@@ -21,5 +21,8 @@ int client_check_app_supported(struct client *c, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++)
         if (app->services[i]->canary)
             return client_require_state_version(c, RULES_CANARY, "`x-orlop.canary`");
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (app->networks[i]->macvlan)
+            return client_require_state_version(c, RULES_MACVLAN, "macvlan");
     return 0;
 }

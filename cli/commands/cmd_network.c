@@ -7,12 +7,14 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/state_version.h"
 #include "cli/compose/network_options.h"
 #include "cli/core/args.h"
 #include "cli/docker/inspect.h"
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "subcommand.h"
 
 static const struct usage create_usage = {
@@ -60,10 +62,14 @@ static bool is_word(const char *s, const char *a, const char *b, const char *c) 
     return !s || str_eq(s, a) || str_eq(s, b) || str_eq(s, c);
 }
 
+static bool is_macvlan(const struct creation *k) {
+    return k->driver && str_eq(k->driver, "macvlan");
+}
+
 /* Why not, or NULL. */
 static const char *unsupported(const struct creation *k, const char *name) {
-    if (!is_word(k->driver, "bridge", "overlay", "default"))
-        return "--driver: only bridge and overlay are supported";
+    if (!is_word(k->driver, "bridge", "overlay", "default") && !is_macvlan(k))
+        return "--driver: only bridge, overlay and macvlan are supported";
     if (!is_word(k->scope, "local", "swarm", "global"))
         return "--scope must be local, swarm or global";
     if (!is_word(k->ipam_driver, "default", "", "") || k->ipam_options.n)
@@ -113,6 +119,8 @@ static char **addresses(const struct strv *aux, struct arena *a) {
 
 static int create(struct cli *cli, const struct creation *k, char *name, struct arena *a) {
     Orlop__Network n = ORLOP__NETWORK__INIT;
+    Orlop__Macvlan macvlan = ORLOP__MACVLAN__INIT;
+    if (is_macvlan(k)) n.macvlan = &macvlan;
     n.name = n.key = name;
     n.internal = k->internal;
     if (k->subnets.n) n.subnet = k->subnets.v[0];
@@ -125,6 +133,7 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     auto_client struct client *c = NULL;
     int r = apply_options(k, &n, a);
     if (!r) r = client_open(cli, &c);
+    if (!r && n.macvlan) r = client_require_state_version(c, RULES_MACVLAN, "macvlan");
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;
@@ -138,8 +147,8 @@ static int network_create(struct cli *cli, int argc, char **argv) {
     struct creation k = {0};
     struct args args;
     const struct opt opts[] = {
-        {'d', "driver", "bridge|overlay", OPT_TEXT, &k.driver,
-         "both select Orlop's built-in driver"},
+        {'d', "driver", "DRIVER", OPT_TEXT, &k.driver,
+         "bridge or overlay (the same), or macvlan with --subnet and -o parent=INTERFACE"},
         {0, "subnet", "CIDR", OPT_LIST, &k.subnets,
          "subnet (default: allocated from the cluster's pool)"},
         {0, "gateway", "ADDRESS", OPT_LIST, &k.gateways,
@@ -178,8 +187,8 @@ static int network_create(struct cli *cli, int argc, char **argv) {
 /* What `network create` calls it. */
 static json_t *driver(json_t *value, const struct field_of *of) {
     (void) value;
-    (void) of;
-    return need(json_string("overlay"));
+    return need(
+        json_string(json_is_object(json_object_get(of->row, "macvlan")) ? "macvlan" : "overlay"));
 }
 
 static const struct field fields[] = {

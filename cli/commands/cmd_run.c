@@ -10,12 +10,14 @@
 #include "cli/client/open.h"
 #include "cli/client/route_compat.h"
 #include "cli/client/state_version.h"
+#include "cli/compose/pre_start.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "cli/operations/containers/oneoff.h"
 #include "cli/operations/up/app_images.h"
 #include "cli/operations/up/client_binds.h"
 #include "cli/operations/up/deploy.h"
+#include "cli/operations/up/image_volumes.h"
 #include "cli/output/console.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
@@ -160,11 +162,13 @@ static int start_others(struct run *x) {
     for (size_t i = 0; !r && i < x->app->n_services; i++) {
         const Orlop__Service *s = x->app->services[i];
         if (x->what.no_deps || str_eq(s->name, x->what.service)) continue;
+        if (str_eq(s->pre_start_of, x->what.service)) continue;
         ensure(strv_add(&only, s->name) == 0);
     }
     size_t others = only.n;
     if (!r && !known) {
         Orlop__Service *s = need(service_of(x->app, x->what.service));
+        pre_start_skip(x->app, s);
         s->replicas = 0;
         s->schedule = NULL;
         s->autoscale = NULL;
@@ -199,6 +203,9 @@ static void take_images(const Orlop__App *from, Orlop__App *to) {
 static int create(struct run *x, char **ret_name) {
     Orlop__AppRunRequest q = ORLOP__APP_RUN_REQUEST__INIT;
     take_images(x->app, x->own);
+    Orlop__Service *s = need(service_of(x->own, x->what.service));
+    image_volumes_copy(need(service_of(x->app, s->name)), s, &x->arena);
+    pre_start_skip(x->own, s);
     q.app = x->own;
     q.service = x->created = oneoff_make(&x->what, x->own, &x->arena, ret_name);
     int r = client_check_app_supported(x->client, x->own);

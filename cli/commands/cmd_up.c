@@ -6,6 +6,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/compose/pre_start.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"
@@ -100,6 +101,7 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     int r = select_services(args, up->no_deps, p, &only);
     if (!r && compose_to_manifest(p, a, &app) < 0) r = EXIT_MANIFEST;
     compose_print_issues(p, stderr); /* warnings, too; those of the load have been printed */
+    if (!r) ensure(pre_start_select(app, &only) == 0);
     if (!r) r = apply_scale(&up->scale, app);
     if (!r) r = up_check_attached(up, app, &only);
     ensure(compose_inactive(p, &keep) == 0);

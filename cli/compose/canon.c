@@ -25,6 +25,13 @@ struct cf_node *cf_canon_none(struct compose_project *c, const struct cf_node *n
     return NULL;
 }
 
+struct cf_node *cf_canon_per_replica(struct compose_project *c, const struct cf_node *n,
+                                     const struct cf_key *k) {
+    const struct cf_node *flag = cf_canon_bool(c, n, k);
+    if (cf_is(flag, CF_BOOL) && flag->b) c->per_replica = n;
+    return NULL;
+}
+
 /* ---- strings ---- */
 
 const char *cf_host_path(struct compose_project *c, const char *path, const struct cf_node *n) {

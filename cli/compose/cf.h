@@ -126,6 +126,8 @@ struct compose_project {
     char path[CF_PATH];             /* cf_path() writes it */
     struct cf_node *relative_binds; /* service -> target -> source; NULL: none */
     const struct cf_node *whole;    /* finished model, for looking up issue paths */
+    const struct cf_node
+        *per_replica; /* a `per_replica: true`, which the model omits; NULL: none */
 
     size_t pending_len;
     char *pending;                              /* heap: the secret being read */

@@ -103,6 +103,8 @@ must_use int compose_inactive(const struct compose_project *p, struct strv *ret)
 /* Lists the services with network priorities, whose network order is significant. -ENOMEM. */
 must_use int compose_ranked(const struct compose_project *p, struct strv *ret);
 bool compose_has_volume(const struct compose_project *p, const char *key);
+/* Item I of SERVICE's `volumes_from`, such as "db:ro"; NULL after the last. */
+const char *compose_volumes_from(const struct compose_project *p, const char *service, size_t i);
 /* After compose_to_manifest: the source of SERVICE's bind mount at TARGET, if the file gives it relative to the project
  * or to the home directory; otherwise NULL. */
 const char *compose_relative_bind(const struct compose_project *p, const char *service,

@@ -107,7 +107,8 @@ static void network_options(struct cf_manifest *m, Orlop__Network *net, const st
     for (uint32_t i = 0; map && i < map->n; i++) {
         const struct cf_entry *e = &map->entries[i];
         const char *why;
-        enum network_option result = network_option_apply(net, e->key, e->value->s, &why);
+        enum network_option result =
+            network_option_apply(net, e->key, cf_m_text(m, e->value->s), &why);
         if (result == NETWORK_OPTION_IGNORED)
             cf_warn(m->c, e->value, "ignored", "the option has no effect: %s", why);
         if (result == NETWORK_OPTION_REFUSED)
@@ -120,6 +121,9 @@ static void add_network(struct cf_manifest *m, const char *key, const struct cf_
     Orlop__Network *net = cf_m_alloc(m, sizeof *net);
     orlop__network__init(net);
     refuse_in_network(m, n);
+    const char *driver = cf_get_str(n, "driver");
+    if (driver && str_eq(driver, "macvlan") && !cf_get_bool(n, "external"))
+        orlop__macvlan__init(net->macvlan = cf_m_alloc(m, sizeof *net->macvlan));
     network_options(m, net, cf_get(n, "driver_opts"));
     net->key = cf_m_text(m, key);
     net->name = cf_m_text(m, cf_get_str(n, "name"));
@@ -169,6 +173,7 @@ static void volume_options(struct cf_manifest *m, Orlop__Volume *v, const struct
     for (uint32_t i = 0; options && i < options->n; i++) {
         const struct cf_entry *e = &options->entries[i];
         size_t k = 0;
+        if (str_empty(e->value->s)) continue; /* templates leave unused options empty */
         if (str_eq(e->key, "size")) {
             volume_size(m, v, e->value);
             continue;
@@ -225,6 +230,7 @@ static void refuse_extensions(struct compose_project *c, const struct cf_node *m
 
 static void convert(struct compose_project *c, void *arg) {
     struct cf_manifest *m = arg;
+    size_t errors = c->n_errors;
     m->published = cf_new(c, CF_MAP, NULL);
     m->app = cf_m_alloc(m, sizeof *m->app);
     orlop__app__init(m->app);
@@ -239,6 +245,7 @@ static void convert(struct compose_project *c, void *arg) {
     for (uint32_t i = 0; i < services->n; i++) {
         cf_m_service(m, services->entries[i].key, services->entries[i].value);
     }
+    if (c->n_errors == errors) cf_m_pre_start(m);
 }
 
 static void no_services(struct compose_project *c, const struct cf_node *services) {

@@ -56,6 +56,8 @@ void cf_m_logging(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
 void cf_m_policies(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after cf_m_policies. */
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+/* Validates and normalizes a schedule; "" for NULL. */
+char *cf_m_schedule(struct cf_manifest *m, const struct cf_node *text);
 /* Loads the time zone NAME. */
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
@@ -87,5 +89,7 @@ Orlop__SeccompProfile *cf_m_seccomp(struct cf_manifest *m, const struct cf_node 
                                     const char *path);
 Orlop__SeccompProfile *cf_m_seccomp_of(struct cf_manifest *m, const struct cf_node *document);
 void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node *service);
+/* Appends the steps. Call after converting all services of the model. */
+void cf_m_pre_start(struct cf_manifest *m);
 
 #endif

@@ -166,6 +166,20 @@ static void add_gpus(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     for (uint32_t i = 0; ids && i < ids->n; i++) add_id(m, s, ids->items[i], kind);
 }
 
+/* NVIDIA's runtime chooses GPUs by this variable, which CUDA images set to "all". */
+static void add_visible_gpus(struct cf_manifest *m, Orlop__Service *s,
+                             const struct cf_node *service) {
+    const struct cf_node *visible =
+        cf_get(cf_get(service, "environment"), "NVIDIA_VISIBLE_DEVICES");
+    const char *list = cf_is(visible, CF_STR) ? visible->s : "all";
+    if (str_eq(list, "void") || str_eq(list, "none")) return;
+    while (*(list += strspn(list, ", "))) {
+        size_t n = strcspn(list, ", ");
+        add_id(m, s, cf_new_str(m->c, cf_strndup(m->c, list, n), visible), DEVICE_KIND_NVIDIA);
+        list += n;
+    }
+}
+
 /* ---- generic_resources ---- */
 
 /* The CDI kind that a resource stands for: "" for any GPU, NULL if it is only counted. */
@@ -226,4 +240,6 @@ void cf_m_devices(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     each(m, s, cf_get(n, "gpus"), add_gpus);
     each(m, s, cf_get(cf_get(resources, "reservations"), "devices"), add_gpus);
     each(m, s, cf_get(cf_get(resources, "reservations"), "generic_resources"), add_generic);
+    const char *runtime = cf_get_str(n, "runtime");
+    if (runtime && str_eq(runtime, "nvidia") && !s->n_device_requests) add_visible_gpus(m, s, n);
 }

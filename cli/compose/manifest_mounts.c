@@ -204,6 +204,12 @@ static void add_from(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     }
 }
 
+const char *compose_volumes_from(const struct compose_project *p, const char *service, size_t i) {
+    const struct cf_node *list =
+        cf_get(cf_get(cf_get(p->model, "services"), service), "volumes_from");
+    return list && i < list->n ? list->items[i]->s : NULL;
+}
+
 /* ---- secrets and configs ---- */
 
 static uint32_t id_of(struct cf_manifest *m, const struct cf_node *use, const char *key) {
@@ -278,6 +284,16 @@ static void docker_api(struct cf_manifest *m, Orlop__Service *s, const struct cf
                 "{docker_api: app}`");
 }
 
+static void use_api_socket(struct cf_manifest *m, Orlop__Service *s,
+                           const struct cf_node *service) {
+    static const char path[] = "/var/run/docker.sock";
+    if (!cf_get_bool(service, "use_api_socket") || has_target(s, path)) return;
+    Orlop__Mount *mount = new_mount(m, s, service, path);
+    mount->kind = ORLOP__MOUNT__KIND__BIND;
+    mount->source = mount->target;
+    mount->create_host_path = mount->is_socket = true;
+}
+
 void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct {
         const char *key;
@@ -290,6 +306,7 @@ void cf_m_mounts(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
             lists[k].add(m, s, list->items[i]);
         }
     }
+    use_api_socket(m, s, service);
     docker_api(m, s, service);
     const struct cf_node *secrets = cf_get(service, "secrets"),
                          *configs = cf_get(service, "configs");

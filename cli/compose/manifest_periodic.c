@@ -52,9 +52,10 @@ static const char *normalize_schedule(struct cf_manifest *m, const char *text) {
     return s;
 }
 
-static char *read_schedule(struct cf_manifest *m, const struct cf_node *text) {
+char *cf_m_schedule(struct cf_manifest *m, const struct cf_node *text) {
     struct schedule when;
     struct err err;
+    if (!text) return cf_m_text(m, "");
     const char *s = normalize_schedule(m, text->s);
     if (str_starts(s, "CRON_TZ=") || str_starts(s, "TZ="))
         cf_issue(m->c, text, "value", "move the time zone to the `timezone` key");
@@ -79,7 +80,7 @@ static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
         if (cf_get(x, beside[i]))
             cf_issue(m->c, cf_get(x, beside[i]), "required", "this key requires `schedule`");
     if (!text) return;
-    char *when = read_schedule(m, text);
+    char *when = cf_m_schedule(m, text);
     if (s->replicas != 1)
         cf_issue(m->c, replicas_of(service), "conflict",
                  "each run of a job is one container: remove the replica count");

@@ -36,13 +36,16 @@ static char *apparmor_profile(struct cf_manifest *m, const struct cf_node *n, co
 
 static void security(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const char *privileges = option(n->s, "no-new-privileges"), *seccomp = option(n->s, "seccomp"),
-               *apparmor = option(n->s, "apparmor"), *label = option(n->s, "label");
+               *apparmor = option(n->s, "apparmor"), *label = option(n->s, "label"),
+               *paths = option(n->s, "systempaths");
     if (privileges && str_eq(privileges, "false"))
         s->new_privileges = true;
     else if (seccomp && str_eq(seccomp, "unconfined"))
         s->seccomp_unconfined = true;
     else if (seccomp && !str_eq(seccomp, "default") && !str_eq(seccomp, "builtin"))
         s->seccomp_profile = cf_m_seccomp(m, n, seccomp);
+    else if (paths && str_eq(paths, "unconfined"))
+        s->system_paths_unconfined = true;
     else if (apparmor && str_eq(apparmor, "unconfined"))
         s->apparmor_unconfined = true;
     else if (apparmor)
@@ -128,10 +131,6 @@ void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     s->host_cgroup = cgroup && str_eq(cgroup, "host");
     cf_m_devices(m, s, n);
     userns_mode(m, s, n);
-    const char *runtime = cf_get_str(n, "runtime");
-    if (runtime && str_eq(runtime, "nvidia") && !s->n_device_requests)
-        cf_refuse(m->c, cf_get(n, "runtime"),
-                  "`runtime: nvidia` gives no GPU by itself: write `gpus: all`");
     for (uint32_t i = 0; options && i < options->n; i++) security(m, s, options->items[i]);
     sysctls(m, s, cf_get(n, "sysctls"));
     groups(m, s, cf_get(n, "group_add"));

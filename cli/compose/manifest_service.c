@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Converts one service to its manifest form. */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "manifest.h"
@@ -90,6 +91,13 @@ static const char *prefixed_interface(struct cf_manifest *m, const Orlop__Servic
     return cf_printf(m->c, "%s%u", prefix, number);
 }
 
+/* Templates use 00:00:00:00:00:00 as a placeholder for "any". */
+static char *mac_address(struct cf_manifest *m, const struct cf_node *n) {
+    const char *text = cf_get_str(n, "mac_address");
+    uint64_t mac;
+    return cf_m_text(m, text && str_to_mac(text, &mac) == 0 && mac == 0 ? "" : text);
+}
+
 static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *key,
                         const struct cf_node *n) {
     Orlop__ServiceNetwork *net = cf_m_alloc(m, sizeof *net);
@@ -98,7 +106,7 @@ static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *ke
     cf_m_texts(m, cf_get(n, "aliases"), &net->aliases, &net->n_aliases);
     more_aliases(m, s, net);
     net->ipv4_address = cf_m_text(m, cf_get_str(n, "ipv4_address"));
-    net->mac_address = cf_m_text(m, cf_get_str(n, "mac_address"));
+    net->mac_address = mac_address(m, n);
     net->interface_name = cf_m_text(m, cf_get_str(n, "interface_name"));
     if (!*net->interface_name) net->interface_name = cf_m_text(m, prefixed_interface(m, s, key));
     const struct cf_node *by_name = cf_get(n, "use_service_name_alias");
@@ -258,6 +266,21 @@ static void add_hooks(struct cf_manifest *m, const struct cf_node *list, Orlop__
     }
 }
 
+static int compare_names(const void *a, const void *b) {
+    return strcmp(*(char *const *) a, *(char *const *) b);
+}
+
+static void environment(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *map) {
+    cf_m_pairs(m, map, &s->environment, &s->n_environment);
+    for (uint32_t i = 0; map && i < map->n; i++)
+        if (map->entries[i].value->kind == CF_NULL)
+            CF_M_ADD(m, s->unset_environment, s->n_unset_environment,
+                     cf_m_text(m, map->entries[i].key));
+    /* Reordering the file must not recreate containers. */
+    if (s->n_unset_environment)
+        qsort(s->unset_environment, s->n_unset_environment, sizeof(char *), compare_names);
+}
+
 void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node *n) {
     Orlop__Service *s = cf_m_alloc(m, sizeof *s);
     orlop__service__init(s);
@@ -267,7 +290,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     simple(m, s, n);
     words(m, cf_get(n, "command"), &s->has_command, &s->command, &s->n_command);
     words(m, cf_get(n, "entrypoint"), &s->has_entrypoint, &s->entrypoint, &s->n_entrypoint);
-    cf_m_pairs(m, cf_get(n, "environment"), &s->environment, &s->n_environment);
+    environment(m, s, cf_get(n, "environment"));
     cf_m_pairs(m, cf_get(n, "labels"), &s->labels, &s->n_labels);
     cf_m_pairs(m, cf_get(n, "annotations"), &s->annotations, &s->n_annotations);
     add_hooks(m, cf_get(n, "post_start"), &s->post_start, &s->n_post_start);
@@ -277,7 +300,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     networks(m, s, cf_get(n, "networks"));
     if (cf_m_uses_bridge(n)) add_network(m, s, COMPOSE_BRIDGE, NULL);
     if (s->n_networks && !*s->networks[0]->mac_address)
-        s->networks[0]->mac_address = cf_m_text(m, cf_get_str(n, "mac_address"));
+        s->networks[0]->mac_address = mac_address(m, n);
     dependencies(m, s, cf_get(n, "depends_on"));
     extra_hosts(m, s, cf_get(n, "extra_hosts"));
     external_links(m, s, cf_get(n, "external_links"));

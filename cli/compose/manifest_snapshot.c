@@ -64,14 +64,6 @@ static void note_project_directory(struct cf_manifest *m, Orlop__Service *s) {
     if (!name || strchr(name, '/')) policy_of(m, s)->project_directory = cf_m_text(m, c->directory);
 }
 
-static char *read_schedule(struct cf_manifest *m, const struct cf_node *text) {
-    struct schedule when;
-    struct err err;
-    if (text && schedule_parse(text->s, NULL, &when, &err) < 0)
-        cf_issue(m->c, text, "value", "%s", err.text);
-    return cf_m_text(m, text ? text->s : NULL);
-}
-
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct cf_node *own = cf_get(service, "x-orlop"), *x = cf_get(own, "snapshot");
     const struct cf_node *text = cf_get(x, "schedule"), *keep = cf_get(x, "keep"),
@@ -84,11 +76,11 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     p->after = snapshot_hook(m, cf_get(x, "after"));
     cf_m_texts(m, cf_get(x, "copies"), &p->copies, &p->n_copies);
     read_binds(m, s, cf_get(x, "binds"));
-    p->verify = read_schedule(m, cf_get(x, "verify"));
+    p->verify = cf_m_schedule(m, cf_get(x, "verify"));
     if (!text && (keep || (zone && !*p->verify)))
         cf_issue(m->c, keep ? keep : zone, "required", "this key requires a snapshot `schedule`");
     if (!text && !*p->verify) return;
-    p->schedule = read_schedule(m, text);
+    p->schedule = cf_m_schedule(m, text);
     p->zone = cf_m_zone(m, zone);
     if (text && !read_keep(m, keep ? keep->s : "7d", p))
         cf_issue(m->c, keep, "value",

@@ -37,8 +37,12 @@ static const char *set_mtu(Orlop__Network *n, const char *value) {
 }
 
 /* Returns why the option is refused, or NULL. */
-static const char *apply(Orlop__Network *n, const char *key, const char *value) {
+static const char *apply(Orlop__Network *n, const char *key, char *value) {
     uint32_t address;
+    if (n->macvlan && (str_eq(key, "parent") || str_eq(key, "macvlan_mode"))) {
+        *(str_eq(key, "parent") ? &n->macvlan->parent : &n->macvlan->mode) = value;
+        return NULL;
+    }
     for (size_t i = 0; i < array_len(fixed); i++)
         if (str_eq(key, fixed[i].key))
             return has_value(value, fixed[i].value) ? NULL : fixed[i].why;
@@ -54,7 +58,7 @@ static const char *apply(Orlop__Network *n, const char *key, const char *value) 
     return "Orlop's network driver has no such option";
 }
 
-enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
+enum network_option network_option_apply(Orlop__Network *n, const char *key, char *value,
                                          const char **ret_why) {
     *ret_why = "there is no bridge, so firewall rules must match the subnet instead";
     if (str_eq(key, BRIDGE "name")) return NETWORK_OPTION_IGNORED;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The options of Docker's bridge driver: a network's `driver_opts`, or `network create --opt`. Pure. */
+/* The options of Docker's bridge and macvlan drivers: a network's `driver_opts`, or `network create --opt`. Pure. */
 #ifndef ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
 #define ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
 
@@ -15,8 +15,8 @@ enum network_option {
     NETWORK_OPTION_REFUSED,
 };
 
-/* Applies one option to N. *RET_WHY is a static explanation, unless the option was applied. */
-enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
+/* Applies one option to N, which may keep VALUE. *RET_WHY is a static explanation, unless the option was applied. */
+enum network_option network_option_apply(Orlop__Network *n, const char *key, char *value,
                                          const char **ret_why);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "load.h"
+#include "pre_start.h"
 
 static const char *trimmed(struct compose_project *c, const char *s, size_t n) {
     for (; n && *s == ' '; n--) s++;
@@ -94,7 +95,9 @@ int compose_services(const struct compose_project *c, struct strv *ret) {
 
 int compose_inactive(const struct compose_project *c, struct strv *ret) {
     int r = add_names(c->inactive, ret);
-    return r < 0 ? r : add_names(c->unselected, ret);
+    if (r == 0) r = cf_pre_start_names(c->inactive, ret);
+    if (r == 0) r = add_names(c->unselected, ret);
+    return r < 0 ? r : cf_pre_start_names(c->unselected, ret);
 }
 
 const char *cf_inactive_profiles(struct compose_project *c) {

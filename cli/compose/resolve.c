@@ -75,6 +75,8 @@ void cf_resolve_env(struct compose_project *c, struct cf_node *model) {
 const char *cf_volume_device(struct compose_project *c, const struct cf_node *volume) {
     const struct cf_node *options = cf_get(volume, "driver_opts"), *at = cf_get(options, "device");
     const char *type = cf_get_str(options, "type");
+    if (cf_is(at, CF_STR) && !*at->s && str_empty(cf_get_str(options, "o")))
+        return at->s; /* unused */
     if (!cf_is(at, CF_STR) || *at->s == '/' || !(str_empty(type) || str_eq(type, "none")))
         return cf_get_str(options, "device");
     return cf_path_expand(c, cf_host_path(c, at->s, at));

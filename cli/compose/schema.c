@@ -113,8 +113,7 @@ static const struct cf_type t_external = {K(CF_BOOL) | K(CF_STR) | K(CF_MAP),
                                           .canon = cf_canon_external};
 static const struct cf_type t_flags_list = {K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_texts, false};
 static const struct cf_type t_extends = {K(CF_STR) | K(CF_MAP), .canon = cf_canon_none};
-/* The canonical form has no such key; what it belongs to is refused as a whole. */
-static const struct cf_type t_dropped = {K(CF_BOOL) | K(CF_STR), .canon = cf_canon_none};
+static const struct cf_type t_per_replica = {K(CF_BOOL) | K(CF_STR), .canon = cf_canon_per_replica};
 static const struct cf_type t_include = {K(CF_SEQ), .canon = cf_canon_none};
 
 static const struct cf_key i_text = {"", TEXT};
@@ -403,13 +402,14 @@ static const struct cf_key hook_keys[] = {
 static const struct cf_table hook_table = {KEYS(hook_keys)};
 static const struct cf_key i_hook = {"", OBJECT(hook_table)};
 static const struct cf_key pre_start_keys[] = {
-    {"command", .type = &t_command, .item = &i_text},
-    {"image", TEXT},
-    {"user", TEXT},
-    {"privileged", FLAG},
-    {"working_dir", TEXT},
-    {"environment", .type = &t_env, .item = &i_text, .value = &i_scalar},
-    {"per_replica", .type = &t_dropped},
+    {"command", .type = &t_command, .item = &i_text, DOES},
+    {"image", TEXT, DOES, .fine = value_image},
+    {"user", TEXT, DOES, .fine = value_user},
+    {"privileged", FLAG, DOES},
+    {"working_dir", TEXT, DOES, .fine = value_path},
+    {"environment", .type = &t_env, .item = &i_text, .value = &i_scalar, DOES,
+     .fine = value_variable},
+    {"per_replica", .type = &t_per_replica}, /* see cf_m_pre_start */
 };
 static const struct cf_table pre_start_table = {KEYS(pre_start_keys)};
 static const struct cf_key i_pre_start = {"", OBJECT(pre_start_table)};
@@ -450,7 +450,7 @@ static const struct cf_key network_use_keys[] = {
     {"ipv6_address", TEXT, REFUSES("containers have IPv4 addresses only")},
     {"link_local_ips", LIST, .flags = CF_UNIQUE, .identity = cf_id_text,
      REFUSES("containers cannot reach 169.254.0.0/16")},
-    {"mac_address", TEXT, DOES, .fine = value_mac,
+    {"mac_address", TEXT, DOES, .fine = value_mac_or_zero,
      .why = "need not be unique, because each container has its own link"},
     {"driver_opts", OPTIONS, REFUSES("use `sysctls` or `interface_name`")},
     {"priority", .type = &t_int_number, DOES},
@@ -633,7 +633,7 @@ static const struct cf_key service_keys[] = {
     {"links", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES,
      .why = "not needed for name resolution; an alias is visible to the whole network"},
     {"logging", .type = &t_logging, .table = &logging_table, DOES},
-    {"mac_address", TEXT, DOES, .fine = value_mac},
+    {"mac_address", TEXT, DOES, .fine = value_mac_or_zero},
     {"mem_limit", SIZE, DOES},
     {"mem_reservation", .type = &t_size_int, DOES},
     {"mem_swappiness", .type = &t_int, .flags = CF_KEEP, .min = -1, .max = 100, DOES,
@@ -656,8 +656,10 @@ static const struct cf_key service_keys[] = {
     {"ports", .type = &t_ports, .flags = CF_UNIQUE, .item = &i_port, .identity = cf_id_port, DOES},
     {"post_start", OBJECTS(i_hook), DOES,
      .why = "a failed hook stops the container, and `restart` applies"},
-    {"pre_start", OBJECTS(i_pre_start),
-     REFUSES("use a separate service, and `depends_on` with service_completed_successfully")},
+    {"pre_start", OBJECTS(i_pre_start), DOES,
+     .why =
+         "each step is a one-shot service, SERVICE-pre_start-N; it shares named volumes and bind "
+         "mounts, but not anonymous volumes. `per_replica` is not supported"},
     {"pre_stop", OBJECTS(i_hook), DOES, .why = "counts against `stop_grace_period`"},
     {"profiles", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"provider", OBJECT(provider_table), REFUSES("Orlop does not run provider plugins")},
@@ -669,7 +671,7 @@ static const struct cf_key service_keys[] = {
     {"restart", TEXT, DOES},
     {"runtime", TEXT,
      ONLY("Orlop's built-in runtime replaces runc; microvm means `isolation: microvm`; nvidia "
-          "needs `gpus` or a device reservation",
+          "adds the GPUs in the service's NVIDIA_VISIBLE_DEVICES, by default all",
           "runc", "io.containerd.runc.v2", "nvidia", "microvm")},
     {"scale", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"secrets", .type = &t_uses, .item = &i_use, .identity = cf_id_secret,
@@ -677,7 +679,7 @@ static const struct cf_key service_keys[] = {
     {"security_opt", LIST, .flags = CF_UNIQUE,
      PARTLY("no-new-privileges (default true); seccomp: unconfined or a file (system calls of "
             "other architectures are always denied); apparmor: unconfined or a profile loaded on "
-            "the node")},
+            "the node; systempaths=unconfined")},
     {"stop_grace_period", DURATION, DOES},
     {"stop_signal", TEXT, DOES, .fine = value_signal},
     {"storage_opt", OPTIONS,
@@ -685,14 +687,15 @@ static const struct cf_key service_keys[] = {
     {"sysctls", KEYVALUE, PARTLY("only sysctls in the container's own namespaces")},
     {"tmpfs", TEXTS, .flags = CF_UNIQUE, .identity = cf_id_text, DOES},
     {"ulimits", .type = &t_ulimits, .value = &i_ulimit, DOES, .fine = value_ulimit},
-    {"use_api_socket", BOOL, REFUSES("mount /var/run/docker.sock instead")},
+    {"use_api_socket", BOOL, DOES,
+     .why = "mounts /var/run/docker.sock; registry credentials are not copied"},
     {"user", TEXT, DOES, .fine = value_user},
     {"userns_mode", TEXT, ONLY("Orlop chooses the ID mapping", "auto", "host")},
     {"uts", TEXT, ONLY("containers cannot share a UTS namespace", "host")},
     {"volumes", .type = &t_volumes, .flags = CF_UNIQUE, .item = &i_volume, .identity = cf_id_volume,
      DOES},
     {"volumes_from", LIST, .flags = CF_UNIQUE,
-     PARTLY("only from services in the file; excludes volumes declared by the image")},
+     PARTLY("only from services in the file; the HTTP API omits volumes declared by the image")},
     {"working_dir", TEXT, DOES, .fine = value_path},
     {"x-orlop", OBJECT(orlop_table), DOES},
 };
@@ -723,10 +726,12 @@ static const struct cf_table ipam_table = {KEYS(ipam_keys)};
 static const struct cf_key network_keys[] = {
     {"name", TEXT, DOES, .fine = value_resource},
     {"driver", TEXT,
-     ONLY("bridge and overlay mean Orlop's own network", "bridge", "overlay", "default")},
+     ONLY("bridge and overlay mean Orlop's own network", "bridge", "overlay", "default",
+          "macvlan")},
     {"driver_opts", OPTIONS,
      PARTLY("Docker's options for the MTU, the default host address of ports and the interface "
-            "prefix, and others at their default values; the bridge's name is ignored")},
+            "prefix, and others at their default values; the bridge's name is ignored; parent and "
+            "macvlan_mode for macvlan")},
     {"ipam", OBJECT(ipam_table), DOES},
     {"external", EXTERNAL, DOES, .why = "created by another app or by `orlop network create`"},
     {"internal", FLAG, DOES},

@@ -109,6 +109,7 @@ struct cf_node *cf_canon(struct compose_project *c, const struct cf_node *n,
 #define CF_CANON(name)                                                                             \
     struct cf_node *name(struct compose_project *c, const struct cf_node *n, const struct cf_key *k)
 CF_CANON(cf_canon_none);
+CF_CANON(cf_canon_per_replica);
 CF_CANON(cf_canon_text);
 CF_CANON(cf_canon_bool);
 CF_CANON(cf_canon_int);

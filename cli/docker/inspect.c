@@ -277,11 +277,12 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
         create_set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
                    json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
                              json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
-    return need(json_pack(
-        "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name", n->name, "Id",
-        n->name, "Created", docker_stamp(n->created_unix_ms), "Scope", "swarm", "Driver", "overlay",
-        "Internal", (int) n->internal, "IPAM", "Config", "Subnet", n->subnet, "Gateway", n->gateway,
-        "Containers", containers, "Labels", docker_pairs(n->labels, n->n_labels)));
+    return need(json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name",
+                          n->name, "Id", n->name, "Created", docker_stamp(n->created_unix_ms),
+                          "Scope", "swarm", "Driver", n->macvlan ? "macvlan" : "overlay",
+                          "Internal", (int) n->internal, "IPAM", "Config", "Subnet", n->subnet,
+                          "Gateway", n->gateway, "Containers", containers, "Labels",
+                          docker_pairs(n->labels, n->n_labels)));
 }
 
 json_t *docker_node(const Orlop__NodeInfo *n) {

@@ -85,6 +85,10 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     create_push(json_object_get(json_object_get(j, "IPAM"), "Config"), addresses);
     create_set(j, "Created", docker_stamp(n->created_unix_ms));
     create_set(j, "Internal", json_boolean(n->internal));
+    if (n->macvlan) {
+        create_set(j, "Driver", json_string("macvlan"));
+        create_set(json_object_get(j, "Options"), "parent", json_string(n->macvlan->parent));
+    }
     create_set(j, "Labels", json_incref(labels));
     create_set(j, "Containers", json_incref(json_object_get(own, "Containers")));
     finish_containers(json_object_get(own, "Containers"), n);

@@ -6,6 +6,7 @@
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
+#include "cli/compose/pre_start.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "image_pull.h"
@@ -64,8 +65,10 @@ static int move_all(struct cli *cli, struct how *h, const struct args *args,
     for (size_t i = 0; !r && i < app->n_services; i++) {
         bool named = !args->n || h->deps;
         for (int k = 0; k < args->n; k++)
-            named |= str_eq(args->operands[k], app->services[i]->name);
-        if (named) r = move_one(c, h, p, app->services[i], &done, &a);
+            named |= str_eq(args->operands[k], app->services[i]->name) ||
+                     str_eq(args->operands[k], app->services[i]->pre_start_of);
+        if (named && !pre_start_image_owner(app, app->services[i]))
+            r = move_one(c, h, p, app->services[i], &done, &a);
     }
     return r;
 }

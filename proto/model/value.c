@@ -211,6 +211,11 @@ int value_mac(const char *s, struct err *err) {
                    s);
 }
 
+int value_mac_or_zero(const char *s, struct err *err) {
+    uint64_t mac;
+    return str_to_mac(s, &mac) == 0 && mac == 0 ? 0 : value_mac(s, err);
+}
+
 int value_interface(const char *s, struct err *err) {
     static const char good[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
     static const char *const taken[] = {"lo", "all", "default"}; /* the last two by sysctls */

@@ -38,7 +38,8 @@ must_use int value_address(const char *s, struct err *err);
 must_use int value_ipv4(const char *s, struct err *err);
 /* Does not check for conflicts with nodes or other networks. */
 must_use int value_subnet(const char *s, struct err *err);
-must_use int value_mac(const char *s, struct err *err);          /* unicast only */
+must_use int value_mac(const char *s, struct err *err); /* unicast only */
+must_use int value_mac_or_zero(const char *s, struct err *err);
 must_use int value_interface(const char *s, struct err *err);    /* the name of a network device */
 must_use int value_host_address(const char *s, struct err *err); /* or "host-gateway" */
 

@@ -83,6 +83,7 @@ static int check_lists(const Orlop__Service *s, struct err *err) {
         {s->n_command, "command arguments"},
         {s->n_entrypoint, "entrypoint arguments"},
         {s->n_environment, "environment variables"},
+        {s->n_unset_environment, "unset environment variables"},
         {s->n_ports, "ports"},
         {s->n_expose, "exposed ports"},
         {s->n_mounts, "mounts"},
@@ -480,6 +481,7 @@ static const char *confines_less(const Orlop__Service *s) {
         {adds_capability(s), "cap_add beyond the default"},
         {s->seccomp_unconfined || s->seccomp_profile, "another seccomp profile"},
         {*s->apparmor, "an AppArmor profile"},
+        {s->system_paths_unconfined, "systempaths=unconfined"},
     };
 #define REFUSE(kind, key, service, sandbox, min, max, monitor, has, what)                          \
     if (has) return what;

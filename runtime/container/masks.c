@@ -124,7 +124,7 @@ int masks__apply(struct child *c, struct err *err) {
     /* In a user namespace, root owns none of these files, so their permissions suffice. */
     bool each_entry = c->spec->guard_proc && !c->process.first_id;
     int r = each_entry ? guard_proc(c, &empty, err) : 0;
-    bool usual = !c->spec->privileged;
+    bool usual = !c->spec->privileged && !c->spec->system_paths_unconfined;
     for (size_t i = 0; usual && !each_entry && r == 0 && i < array_len(read_only); i++)
         r = make_read_only(c->root, read_only[i], err);
     for (size_t i = 0; c->spec->guard_proc && r == 0 && i < array_len(masked_for_tenants); i++)

@@ -157,7 +157,13 @@ void docker_create_network(struct call *c) {
     Orlop__Network n = ORLOP__NETWORK__INIT;
     if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
-    if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
+    Orlop__Macvlan macvlan = ORLOP__MACVLAN__INIT;
+    if (driver && str_eq(driver, "macvlan")) {
+        const json_t *options = json_object_get(c->body, "Options");
+        macvlan.parent = call_text(c, schema_text(options, "parent"));
+        macvlan.mode = call_text(c, schema_text(options, "macvlan_mode"));
+        n.macvlan = &macvlan;
+    } else if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
         call_refuse(c, 400, "Driver: unsupported network driver %s", driver);
         return;
     }

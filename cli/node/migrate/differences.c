@@ -229,6 +229,8 @@ static void compare_rights(const struct compared *x) {
     if (str_eq(schema_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
     if (str_eq(seccomp, "unconfined")) rest.seccomp_unconfined = false;
     if (*seccomp) rest.seccomp_profile = NULL;
+    const json_t *masked = json_object_get(host, "MaskedPaths");
+    if (json_is_array(masked) && !json_array_size(masked)) rest.system_paths_unconfined = false;
     if (rest.oom_score_adj >= schema_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
     if (rest.logging && str_eq(rest.logging->driver, inventory_text(host, "LogConfig.Type")))
         rest.logging = NULL;

@@ -216,7 +216,14 @@ static void plan_network(const struct migration_input *in, const Orlop__Network 
     if (n->external && !inventory_has(json_object_get(in->ours, "Networks"), n->name))
         create_set(part(p, "Networks"), n->name,
                    json_pack("{s:b}", "Internal", schema_flag(its, "Internal")));
-    if (*driver && !str_eq(driver, "bridge") && !str_eq(driver, "overlay"))
+    bool on_lan = str_eq(driver, "macvlan");
+    if (on_lan && !n->macvlan && (!n->external || json_object_get(part(p, "Networks"), n->name)))
+        inventory_note(
+            &p->notes,
+            "the network %s uses the driver macvlan and becomes an ordinary network, unless you "
+            "create it with 'orlop network create -d macvlan' and it is external",
+            n->name);
+    if (*driver && !on_lan && !str_eq(driver, "bridge") && !str_eq(driver, "overlay"))
         inventory_note(&p->notes,
                        "the network %s uses the driver %s and becomes an ordinary network", n->name,
                        driver);

@@ -6,6 +6,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/project.h"
+#include "image_volumes.h"
 #include "proto/model/bind_image.h"
 
 static const Orlop__Service *find(const Orlop__App *app, const char *name) {
@@ -15,12 +16,13 @@ static const Orlop__Service *find(const Orlop__App *app, const char *name) {
 }
 
 /* Whether an image is another one now is not the question. */
-static void take_images(Orlop__App *app, const Orlop__App *runs) {
+static void take_images(Orlop__App *app, const Orlop__App *runs, struct arena *a) {
     for (size_t i = 0; i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
         const Orlop__Service *was = find(runs, s->name);
         if (!was) continue;
         if (str_eq(s->image, was->image)) s->image_digest = was->image_digest;
+        image_volumes_copy(was, s, a);
         for (size_t k = 0; k < s->n_mounts && k < was->n_mounts; k++)
             if (str_starts(was->mounts[k]->source, BIND_IMAGE_PREFIX) &&
                 str_eq(s->mounts[k]->target, was->mounts[k]->target))
@@ -64,7 +66,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor, a,
                    &answer, NULL) < 0)
         return;
-    take_images(app, ((const Orlop__AppSpecAnswer *) answer)->app);
+    take_images(app, ((const Orlop__AppSpecAnswer *) answer)->app, a);
     client_request_id(c, &id);
     ensure(compose_inactive(p, &keep) == 0);
     ensure(compose_ranked(p, &ranked) == 0);

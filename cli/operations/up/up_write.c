@@ -9,6 +9,7 @@
 #include "cli/client/dry_run.h"
 #include "cli/client/route_compat.h"
 #include "cli/client/state_version.h"
+#include "cli/compose/pre_start.h"
 #include "cli/output/render.h"
 #include "deploy.h"
 #include "orphans.h"
@@ -65,6 +66,7 @@ static void choose_recreated(const struct up *up, const struct args *args, const
     if (!up->force_recreate) up_find_failed(before, app, only, ret);
     for (int i = 0; up->force_recreate && i < args->n; i++)
         ensure(strv_add(ret, args->operands[i]) == 0);
+    if (up->force_recreate) ensure(pre_start_select(app, ret) == 0);
     for (size_t i = 0; up->recreate_deps && i < only->n; i++)
         if (!up_is_named(args, only->v[i]) && !strv_has(ret, only->v[i]))
             ensure(strv_add(ret, only->v[i]) == 0);
@@ -129,7 +131,8 @@ void up_leave_orphans(const Orlop__AppStatusAnswer *before, const Orlop__App *ap
     for (size_t i = 0; i < app->n_services; i++)
         ensure(strv_add(&file, app->services[i]->name) == 0);
     orphans_find(before, &file, ret);
-    for (size_t i = 0; ret->n && !only->n && i < app->n_services; i++)
+    if (!ret->n || only->n) return;
+    for (size_t i = 0; i < app->n_services; i++)
         ensure(strv_add(only, app->services[i]->name) == 0);
 }
 

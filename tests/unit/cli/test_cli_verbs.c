@@ -382,7 +382,7 @@ static void test_network_create_takes_what_people_write_for_docker(void **state)
 static void test_network_create_refuses_what_it_cannot_do(void **state) {
     struct rig *r = *state;
     static const char *const bad[][2] = {
-        {"-d macvlan x", "--driver: only bridge and overlay"},
+        {"-d ipvlan x", "--driver: only bridge, overlay and macvlan"},
         {"--ipv6 x", "IPv4 addresses only"},
         {"--subnet fd00::/64 x", "IPv4 addresses only"},
         {"--subnet 10.5.0.0/24 --subnet 10.6.0.0/24 x", "only one subnet"},

@@ -191,3 +191,9 @@ secrets: {s: {file: a.env}}
 ---
 services:
   mapped: {image: x, userns_mode: auto, security_opt: ["apparmor=unconfined"]}
+---
+services:
+  a:
+    image: x
+    use_api_socket: true
+    pre_start: [{command: [x], image: y, user: "5", privileged: true, working_dir: /w, environment: {A: a}}]

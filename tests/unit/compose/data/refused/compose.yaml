@@ -32,6 +32,6 @@ services:
   beside: {image: x, network_mode: "service:fine", ipc: "service:fine", ports: ["1:1"], shm_size: 1m, sysctls: {net.core.somaxconn: 5}}
   lost: {image: x, network_mode: "container:another-app-1", pid: "pod:x"}
 networks:
-  n: {driver: macvlan, attachable: true, enable_ipv6: true, driver_opts: {parent: eth0}}
+  n: {driver: ipvlan, attachable: true, enable_ipv6: true, driver_opts: {parent: eth0}}
 volumes:
   logs: {driver: nfs}
