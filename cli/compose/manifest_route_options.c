@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "manifest_route_options.h"
+
+#include "proto/validate/route.h"
+
+char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name) {
+    if (name && !cf_get(cf_get(m->model, "secrets"), name->s))
+        cf_issue(m->c, name, "undefined-secret", "the route refers to undefined secret %.100s",
+                 name->s);
+    return cf_m_text(m, name ? name->s : NULL);
+}
+
+static bool is_not_false(const struct cf_node *map, const char *key) {
+    return !cf_get(map, key) || cf_get_bool(map, key);
+}
+
+static Orlop__RouteMaintenance *load_maintenance(struct cf_manifest *m,
+                                                 const struct cf_node *route) {
+    if (!cf_get_bool(route, "maintenance")) return NULL;
+    Orlop__RouteMaintenance *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_maintenance__init(ret);
+    ret->page = cf_m_text(m, cf_get_str(route, "maintenance_page"));
+    cf_m_texts(m, cf_get(route, "maintenance_allow"), &ret->allow, &ret->n_allow);
+    return ret;
+}
+
+static Orlop__RouteRateLimit *load_rate_limit(struct cf_manifest *m, const struct cf_node *n) {
+    if (!n) return NULL;
+    Orlop__RouteRateLimit *ret = cf_m_alloc(m, sizeof *ret);
+    const struct cf_node *burst = cf_get(n, "burst");
+    uint64_t period_ms = cf_get(n, "period") ? cf_m_ms(m, n, "period") : 1000;
+    orlop__route_rate_limit__init(ret);
+    ret->requests = (uint32_t) cf_m_amount(m, cf_get(n, "requests"), "requests", UINT32_MAX);
+    ret->period_ms = period_ms < UINT32_MAX ? (uint32_t) period_ms : UINT32_MAX;
+    ret->burst = burst ? (uint32_t) cf_m_amount(m, burst, "burst", UINT32_MAX) : ret->requests;
+    return ret;
+}
+
+static Orlop__RouteRedirect *load_redirect(struct cf_manifest *m, const struct cf_node *n) {
+    if (!n) return NULL;
+    Orlop__RouteRedirect *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_redirect__init(ret);
+    ret->to = cf_m_text(m, cf_get_str(n, "to"));
+    ret->keep_path = is_not_false(n, "keep_path");
+    ret->permanent = cf_get_bool(n, "permanent");
+    return ret;
+}
+
+static Orlop__RouteBasicAuth *load_basic_auth(struct cf_manifest *m, const struct cf_node *n) {
+    if (!n) return NULL;
+    Orlop__RouteBasicAuth *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_basic_auth__init(ret);
+    cf_m_texts(m, cf_get(n, "users"), &ret->users, &ret->n_users);
+    ret->secret = cf_m_route_secret(m, cf_get(n, "secret"));
+    ret->realm = cf_m_text(m, cf_get_str(n, "realm"));
+    ret->user_header = cf_m_text(m, cf_get_str(n, "user_header"));
+    return ret;
+}
+
+Orlop__RouteForwardAuth *cf_m_forward_auth(struct cf_manifest *m, const char *url) {
+    if (!url || !str_starts(url, "http://")) return NULL;
+    const char *authority = url + strlen("http://");
+    size_t n = strcspn(authority, "/");
+    char *port = cf_m_text(m, cf_strndup(m->c, authority, n));
+    Orlop__RouteForwardAuth *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_forward_auth__init(ret);
+    ret->service = strsep(&port, ":");
+    ret->port = ROUTE_HTTP_PORT;
+    ret->path = cf_m_text(m, authority[n] ? authority + n : "/");
+    return !port || str_to_u32(port, UINT16_MAX, &ret->port) == 0 ? ret : NULL;
+}
+
+static Orlop__RouteForwardAuth *load_forward_auth(struct cf_manifest *m, const struct cf_node *n) {
+    if (!n) return NULL;
+    Orlop__RouteForwardAuth *ret = cf_m_forward_auth(m, cf_get_str(n, "url"));
+    if (ret)
+        cf_m_texts(m, cf_get(n, "copy_headers"), &ret->copy_headers, &ret->n_copy_headers);
+    else
+        cf_issue(m->c, n, "value", "`url` must have the form http://SERVICE[:PORT][/PATH]");
+    return ret;
+}
+
+static Orlop__RouteSticky *default_sticky(struct cf_manifest *m, const Orlop__Route *r) {
+    char key[ROUTE_KEY_MAX];
+    Orlop__RouteSticky *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_sticky__init(ret);
+    /* Routes of one host must not overwrite each other's cookies. */
+    route_key(r, key);
+    ret->cookie =
+        cf_m_text(m, cf_printf(m->c, "orlop_%08x", (uint32_t) str_hash(key, strlen(key))));
+    ret->secure = !r->plain && r->http != ORLOP__ROUTE__HTTP__SERVE;
+    ret->http_only = true;
+    ret->same_site = cf_m_text(m, "Lax");
+    return ret;
+}
+
+Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Route *r,
+                                        const struct cf_node *n) {
+    const struct cf_node *allow = cf_get(n, "allow");
+    Orlop__RouteOptions *o = cf_m_alloc(m, sizeof *o);
+    orlop__route_options__init(o);
+    cf_m_texts(m, allow, &o->allow, &o->n_allow);
+    if (allow && !o->n_allow) cf_issue(m->c, allow, "value", "`allow` needs at least one address");
+    o->maintenance = load_maintenance(m, n);
+    o->rate_limit = load_rate_limit(m, cf_get(n, "rate_limit"));
+    o->redirect = load_redirect(m, cf_get(n, "redirect"));
+    o->basic_auth = load_basic_auth(m, cf_get(n, "basic_auth"));
+    o->forward_auth = load_forward_auth(m, cf_get(n, "forward_auth"));
+    if (cf_get_bool(n, "strip_prefix") && *r->path)
+        CF_M_ADD(m, o->strip_prefixes, o->n_strip_prefixes, r->path);
+    o->add_prefix = cf_m_text(m, cf_get_str(n, "add_prefix"));
+    cf_m_pairs(m, cf_get(n, "request_headers"), &o->request_headers, &o->n_request_headers);
+    cf_m_pairs(m, cf_get(n, "response_headers"), &o->response_headers, &o->n_response_headers);
+    if (cf_get_bool(n, "sticky")) o->sticky = default_sticky(m, r);
+    return protobuf_c_message_get_packed_size(&o->base) ? o : NULL;
+}
