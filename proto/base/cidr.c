@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <sys/socket.h>
 
 #include "mem.h"
@@ -55,6 +56,36 @@ struct cidr cidr_of_ipv4(uint32_t address) {
     return c;
 }
 
+struct cidr cidr_of_ipv6(const void *bytes) {
+    struct cidr c = {.prefix_len = 128, .v6 = true};
+    memcpy(c.bytes, bytes, sizeof c.bytes);
+    return c;
+}
+
+struct cidr cidr_subnet(const struct cidr *c, unsigned prefix_len) {
+    struct cidr subnet = *c;
+    subnet.prefix_len = (uint8_t) prefix_len;
+    for (unsigned bit = prefix_len; bit < 8 * sizeof c->bytes; bit++)
+        subnet.bytes[bit / 8] &= (uint8_t) ~(0x80u >> bit % 8);
+    return subnet;
+}
+
+const char *cidr_text(const struct cidr *c, char ret[static CIDR_TEXT_MAX]) {
+    inet_ntop(c->v6 ? AF_INET6 : AF_INET, c->bytes, ret, CIDR_TEXT_MAX);
+    size_t n = strlen(ret);
+    if (c->prefix_len < (c->v6 ? 128 : 32))
+        snprintf(ret + n, CIDR_TEXT_MAX - n, "/%u", c->prefix_len);
+    return ret;
+}
+
+int cidr_compare(const void *a, const void *b) {
+    return memcmp(a, b, sizeof(struct cidr));
+}
+
+bool cidr_overlaps(const struct cidr *a, const struct cidr *b) {
+    return cidr_contains(a, b) || cidr_contains(b, a);
+}
+
 bool cidr_has_host_bits(const struct cidr *c) {
     for (unsigned bit = c->prefix_len; bit < 8 * sizeof c->bytes; bit++)
         if (c->bytes[bit / 8] & (0x80u >> bit % 8)) return true;
@@ -70,7 +101,7 @@ bool cidr_contains(const struct cidr *outer, const struct cidr *inner) {
 
 bool cidr_is_public(const struct cidr *c) {
     for (size_t i = 0; i < array_len(non_public); i++)
-        if (cidr_contains(&non_public[i], c) || cidr_contains(c, &non_public[i])) return false;
+        if (cidr_overlaps(&non_public[i], c)) return false;
     return true;
 }
 

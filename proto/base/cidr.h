@@ -16,7 +16,17 @@ struct cidr {
 /* Parses ADDRESS or ADDRESS/LENGTH. Host bits are kept. */
 bool cidr_parse(const char *text, struct cidr *ret);
 struct cidr cidr_of_ipv4(uint32_t address); /* host byte order */
+struct cidr cidr_of_ipv6(const void *bytes);
+/* Returns the range of PREFIX_LEN bits that contains C's address. */
+struct cidr cidr_subnet(const struct cidr *c, unsigned prefix_len);
 
+/* Writes ADDRESS/LENGTH, or only the address if the prefix has the full length. Returns RET. */
+enum { CIDR_TEXT_MAX = 52 };
+const char *cidr_text(const struct cidr *c, char ret[static CIDR_TEXT_MAX]);
+
+/* For qsort and bsearch: by address, then by prefix length. */
+int cidr_compare(const void *a, const void *b);
+bool cidr_overlaps(const struct cidr *a, const struct cidr *b);
 bool cidr_has_host_bits(const struct cidr *c);
 bool cidr_contains(const struct cidr *outer, const struct cidr *inner);
 

@@ -19,6 +19,7 @@ enum {
     RULES_LEADER_ADMITS = 8,   /* Entry.admitted_idx replaces the policy checks in apply */
     RULES_EGRESS = 8,          /* egress policies and untrusted tenants */
     RULES_MACVLAN = 8,         /* Network.macvlan */
+    RULES_IPV6 = 8,            /* Network.ipv6 and ServiceNetwork.ipv6_address */
     RULES_PRE_START = 8,       /* `up` does not repeat completed pre_start steps */
     RULES_PARTIAL_RESTORE = 8, /* bind mounts and single paths in swaps; test restores */
     RULES_USERNS = 8,          /* Tenant.userns, and placement by Inventory.user_namespaces */
