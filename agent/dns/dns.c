@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
+#include "runtime/linux/dns_port.h"
 
 enum { PORT = 53 };
 
@@ -31,9 +32,10 @@ static int bound_socket(int type, uint32_t address, int *ret) {
     auto_fd int fd = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int on = 1;
     if (fd < 0) return -errno;
+    dns_port_share(fd);
     if (setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on) < 0) return -errno;
-    /* For TCP: connections of an earlier agent may still be in TIME_WAIT. For UDP it would let two
-     * agents share the port in silence. */
+    /* For TCP: connections of an earlier agent may still be in TIME_WAIT. For UDP it would let any
+     * program share the port. */
     if (type == SOCK_STREAM && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0)
         return -errno;
     struct sockaddr_in a = {
@@ -64,6 +66,7 @@ static struct dns_listener *listener_at(const struct agent_dns *d, uint32_t gate
 }
 
 static int listen_for(struct agent_dns *d, const Orlop__ViewNetwork *n) {
+    if (n->macvlan) return 0; /* its gateway is the LAN's router */
     struct dns_listener *l = listener_at(d, n->gateway);
     int r = l ? 0 : listener_bind(d, n->gateway, &l);
     if (r < 0) return r;
@@ -90,7 +93,7 @@ static int listen_error(uint32_t gateway, int r, struct err *err) {
 static bool still_wanted(const struct dns_listener *l, Orlop__ViewNetwork *const *networks,
                          size_t n) {
     for (size_t i = 0; i < n; i++)
-        if (networks[i]->gateway == l->gateway) return true;
+        if (!networks[i]->macvlan && networks[i]->gateway == l->gateway) return true;
     return false;
 }
 
@@ -103,6 +106,8 @@ static void take_pair(void *arg, int *udp, int *tcp) {
     struct dns_listener *l;
     if (getsockname(*udp, (struct sockaddr *) &a, &len) < 0 || a.sin_family != AF_INET) return;
     uint32_t gateway = ntohl(a.sin_addr.s_addr);
+    dns_port_share(*udp); /* an older release may have bound them */
+    dns_port_share(*tcp);
     if (!listener_at(d, gateway))
         (void) dns_listener_new(d, gateway, udp, tcp, &l); /* or bound anew */
 }

@@ -58,7 +58,7 @@ struct items {
 
 struct place {
     uint32_t id, subnet, mask, gateway;
-    bool internal;
+    bool internal, macvlan;
     char name[64]; /* the network's; "" if it is longer than a label */
 };
 
@@ -260,6 +260,7 @@ static void add_place(struct dns_table *t, const Orlop__ViewNetwork *v) {
                                               .subnet = v->subnet & mask,
                                               .mask = mask,
                                               .gateway = v->gateway,
+                                              .macvlan = v->macvlan != NULL,
                                               .internal = v->internal};
     if (strlen(v->name) < sizeof t->places->name)
         memcpy(t->places[t->n_places - 1].name, v->name, strlen(v->name));
@@ -464,6 +465,11 @@ static bool look(const struct dns_table *t, uint32_t network, uint32_t asker, st
     s->app = o->app;
     s->service = o->service;
     add_networks_of_task(t, o->task, s);
+    if (p->internal && s->n > 1 &&
+        s->places[1]->macvlan) { /* prefer LAN addresses to those of the DNS network */
+        s->places[0] = s->places[1];
+        s->places[1] = p;
+    }
     return true;
 }
 
@@ -544,7 +550,7 @@ static const struct owner *find_backwards(const struct dns_table *t, const struc
     for (size_t i = 0; i < t->n_places; i++) {
         const struct place *p = &t->places[i];
         const struct owner *o = find_owner(t, p->id, address);
-        *ret_ours = *ret_ours || o || (address & p->mask) == p->subnet;
+        *ret_ours = *ret_ours || o || (!p->macvlan && (address & p->mask) == p->subnet);
         for (size_t k = 0; o && k < s->n; k++)
             if (s->places[k] == p) return o;
     }
@@ -587,6 +593,6 @@ enum dns_verdict dns_table_answer(const struct dns_table *t, uint32_t network, u
 
 bool dns_table_is_gateway(const struct dns_table *t, uint32_t address) {
     for (size_t i = 0; i < t->n_places; i++)
-        if (t->places[i].gateway == address) return true;
+        if (!t->places[i].macvlan && t->places[i].gateway == address) return true;
     return false;
 }

@@ -238,6 +238,11 @@ static void leave(struct buf *out, const struct net_config *cfg) {
     "    meta l4proto udp meta iifgroup & 0xffff0000 != 0x4f520000 oifgroup @ours " SOURCE_IS_OURS \
     " drop\n"
 
+/* Conntrack cannot match the reply to a broadcast or multicast ping (multicast.h) with its request. */
+#define REPLIES_TO_BROADCAST                                                                       \
+    "    ct state invalid icmp type echo-reply iifgroup @ours oifgroup @ours oifgroup != "         \
+    "@tenants ip saddr . ip daddr @samenet accept\n"
+
 /* Who may pass through the host. What has been answered was judged when it began: first, for it is
  * nearly every packet. What conntrack cannot place would pass with the address of a task where the
  * other side knows a VIP, and be answered by a reset that ends the connection. */
@@ -270,7 +275,7 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
                "%s" NO_FORGED_DATAGRAMS "    ct state established,related accept\n"
                "    iifgroup != @ours oifgroup != @ours iifname . oifname @uplink_self accept\n"
                "    iifgroup != @ours oifgroup != @ours meta nfproto ipv4 iifname @uplink drop\n"
-               "    iifgroup != @ours oifgroup != @ours accept\n"
+               "    iifgroup != @ours oifgroup != @ours accept\n" REPLIES_TO_BROADCAST
                "    ct state invalid drop\n"
                "%s"
                "    oifgroup @ours iifgroup @ours ip saddr . ip daddr @samenet accept\n"
