@@ -73,7 +73,7 @@ static char *port_trouble(struct describe *d, const struct service *svc, uint32_
 static bool is_walled_in(const struct service *svc) {
     for (size_t i = 0; i < svc->n_vips; i++) {
         const struct network *n = state_network(svc->app->state, svc->vips[i].network);
-        if (n && !n->internal) return false;
+        if (n && !n->internal && !n->macvlan) return false;
     }
     return true;
 }
