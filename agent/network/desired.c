@@ -65,6 +65,7 @@ static int add_local(struct wanted *w, const struct astore *s, const struct asto
     for (size_t i = 0; i < t->spec->n_addresses; i++) {
         const Orlop__ViewNetwork *n = desired_net_network(s, t->spec->addresses[i]->network);
         if (!n) continue; /* its network is gone from the view, and so is it soon */
+        if (n->macvlan) continue;
         if (!n->internal && asks == SIZE_MAX) asks = w->n_local;
         char *id = w->ids[w->n_local];
         snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
@@ -104,6 +105,22 @@ bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port) {
 
 /* ---- */
 
+static void put_routed_first(struct wanted *w, const struct astore *s) {
+    for (size_t i = 0; i < w->n_networks; i++) {
+        Orlop__ViewNetwork *n = w->networks[i];
+        if (n->macvlan) continue;
+        w->networks[i] = w->networks[w->n_routed_networks];
+        w->networks[w->n_routed_networks++] = n;
+    }
+    for (size_t i = 0; i < w->n_services; i++) {
+        Orlop__ViewService *v = w->services[i];
+        const Orlop__ViewNetwork *n = v->vip ? NULL : desired_net_network(s, v->network);
+        if (n && n->macvlan) continue;
+        w->services[i] = w->services[w->n_routed_services];
+        w->services[w->n_routed_services++] = v;
+    }
+}
+
 static struct wanted begin(const struct astore *s, bool whole) {
     const struct astore_info *i = astore_info(s);
     return (struct wanted){.idx = i->idx,
@@ -133,6 +150,7 @@ int desired_net_all(struct wanted *ret, const struct astore *s, const struct por
     ret->n_networks = hold_all(ret, networks, (void **) ret->networks);
     ret->n_services = hold_all(ret, services, (void **) ret->services);
     ret->n_peers = hold_all(ret, peers, (void **) ret->peers);
+    put_routed_first(ret, s);
     for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);)
         if (add_local(ret, s, value) < 0) return -ENOMEM;
     return note_forwarded(ret, p);
@@ -166,6 +184,7 @@ int desired_net_changes(struct wanted *ret, const struct astore *s, const struct
         !ret->ids)
         return -ENOMEM;
     add_services(ret, s, c);
+    put_routed_first(ret, s);
     for (size_t i = 0; i < c->tasks.n; i++) {
         const struct astore_task *t = astore_task(s, c->tasks.v[i]);
         if (t && add_local(ret, s, t) < 0) return -ENOMEM;

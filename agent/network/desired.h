@@ -24,6 +24,8 @@ struct wanted {
     uint64_t *services_gone;
     uint32_t *addresses; /* of local tasks that came or went */
     size_t n_networks, n_services, n_peers, n_local, n_services_gone, n_addresses;
+    size_t n_routed_networks,
+        n_routed_services; /* they come first; only DNS needs the macvlan ones */
 
     VEC(struct net_egress) egress;
     struct strv policies; /* storage for the policies in EGRESS */

@@ -20,6 +20,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/macvlan.h"
 
 enum { NAMES_SOON_MS = 20, CROWDED_MS = 60000 };
 
@@ -139,9 +140,9 @@ static void on_retry(void *ctx);
 
 static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
     const struct net_view want = {.networks = w->networks,
-                                  .n_networks = w->n_networks,
+                                  .n_networks = w->n_routed_networks,
                                   .services = w->services,
-                                  .n_services = w->n_services,
+                                  .n_services = w->n_routed_services,
                                   .local = w->local,
                                   .n_local = w->n_local,
                                   .own = w->own,
@@ -156,7 +157,7 @@ static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
 
 static int apply_changes(struct net *n, const struct wanted *w, struct err *err) {
     const struct net_change change = {.services = w->services,
-                                      .n_services = w->n_services,
+                                      .n_services = w->n_routed_services,
                                       .services_gone = w->services_gone,
                                       .n_services_gone = w->n_services_gone,
                                       .addresses = w->addresses,
@@ -371,6 +372,10 @@ size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
                                           .bytes = network->link_bytes,
                                           .vips = pools->vips,
                                           .vips_len = pools->vips_len};
+        if (network->macvlan) {
+            snprintf(ret[n].macvlan_parent, IF_NAMESIZE, "%s", network->macvlan->parent);
+            ret[n].macvlan_mode = macvlan_mode(network->macvlan->mode);
+        }
         take_link(task->spec, i, &ret[n++]);
     }
     return n;

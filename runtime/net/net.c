@@ -23,6 +23,7 @@
 #include "ifname.h"
 #include "iproute.h"
 #include "link_remove.h"
+#include "multicast.h"
 #include "nft.h"
 #include "overlay.h"
 #include "proto/base/clock.h"
@@ -57,6 +58,7 @@ struct net {
     struct ct_flush forget;
     struct ct_quota excess;
     struct egress_filter egress;
+    struct multicast multicast;
     struct net__state *loaded; /* what the kernel holds, if nobody touched it */
     bool whole;                /* the tables are not known to be ours: load all of it */
     bool not_admitted;         /* no `dup`: told once */
@@ -222,6 +224,7 @@ void net_free(struct net *n) {
     watch_close(&n->watch);
     net__state_free(n->loaded);
     ct_flush_fini(&n->forget);
+    multicast_clear(&n->multicast);
     egress_filter_clear(&n->egress);
     buf_fini(&n->text);
     mem_free(n->record);
@@ -235,11 +238,12 @@ static int load_admit(struct net *n, struct err *err) {
     struct err cause = {0};
     buf_reset(&n->text);
     net__rules_admit(&n->text);
+    multicast_write_all(&n->multicast, &n->text);
     int r = commit(n, NFT_REPLACE, &cause);
     if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
     if (r < 0 && !n->not_admitted)
         report(n, "this kernel lacks nft_dup_ipv4: connections to published ports appear to come "
-                  "from the host");
+                  "from the host, and containers have no multicast");
     n->not_admitted = r < 0;
     return 0;
 }
@@ -282,6 +286,7 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
     net__rules_encryption(&n->text, n->loaded, wanted);
+    if (!n->not_admitted) multicast_write_pending(&n->multicast, &n->text);
     egress_filter_write_pending(&n->egress, &n->text);
     struct err said = {0};
     int r = commit(n, NFT_UPDATE, &said);
@@ -428,6 +433,7 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     if (r == 0) n->new_key = false;
     buf_fini(&log);
     if (r == 0 && egress_filter_apply(&n->egress, want) < 0) r = err_set(err, -ENOMEM, "egress");
+    if (r == 0 && multicast_apply(&n->multicast, want) < 0) r = err_set(err, -ENOMEM, "multicast");
     if (r == 0) r = replace(n, wanted, err);
     if (r < 0 && n->loaded != wanted) net__state_free(wanted);
     return r;
@@ -436,12 +442,14 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
 int net_apply_change(struct net *n, const struct net_change *c, struct err *err) {
     if (n->whole || !n->applied || n->new_key) return -EAGAIN;
     if (egress_filter_change(&n->egress, c) < 0) return err_set(err, -ENOMEM, "egress");
+    if (multicast_change(&n->multicast, c) < 0) return err_set(err, -ENOMEM, "multicast");
     struct net__part part;
     int r = net__state_part(&n->cfg, n->loaded, c, clock_mono_ms(), &part, err);
     if (r < 0) return r;
     struct err said = {0};
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
+    if (!n->not_admitted) multicast_write_pending(&n->multicast, &n->text);
     egress_filter_write_pending(&n->egress, &n->text);
     int refused = commit(n, NFT_UPDATE, &said);
     if (refused == 0) ct_flush_unserved(&n->conntrack, part.old, part.new);

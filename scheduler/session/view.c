@@ -7,6 +7,7 @@
 #include "claims.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/net_standalone.h"
@@ -229,6 +230,8 @@ static void add_tasks(struct build *b) {
 /* --- networks, services, facts --------------------------------------------------------------- */
 
 static void add_network(struct build *b, const struct network *n) {
+    /* An older node would route the LAN's subnet. Without the network, it does not start such tasks. */
+    if (n->macvlan && b->r->node->inventory->rules < RULES_MACVLAN) return;
     make_room(b);
     Orlop__ViewNetwork *out = fresh(b, &orlop__view_network__descriptor);
     if (!out) return;
@@ -240,6 +243,7 @@ static void add_network(struct build *b, const struct network *n) {
     out->prefix_len = n->prefix_len;
     out->gateway = n->gateway;
     out->internal = n->internal;
+    out->macvlan = n->macvlan;
     const Orlop__Network *def = net_definition(n);
     if (def) out->mtu = def->mtu;
     if (n->tenant) out->tenant = n->tenant;
@@ -250,7 +254,7 @@ static void add_network(struct build *b, const struct network *n) {
         out->link_bytes = tenant->link_bytes;
         out->egress = tenant->egress;
     }
-    if (map_len(&b->r->s->nodes) > 1 &&
+    if (map_len(&b->r->s->nodes) > 1 && !n->macvlan &&
         view_shared_routes(b->r->shared, b->r->s, n, b->r->node, &b->arena, out) < 0)
         b->error = -ENOMEM;
     b->bytes += orlop__view_network__get_packed_size(out);
@@ -272,7 +276,7 @@ static bool is_outer(const struct state *s, const struct spec *spec, const struc
                      uint32_t network) {
     for (size_t i = 0; i < def->def->n_networks; i++) {
         const struct network *n = state_network_of(s, spec, def->def->networks[i]->network);
-        if (n && !n->internal) return n->id == network;
+        if (n && !n->internal && !n->macvlan) return n->id == network;
     }
     return false;
 }
@@ -389,7 +393,8 @@ static void add_on_network(struct build *b, const struct service *svc, const str
     out->app = svc->app->name;
     out->service = svc->name;
     out->network = v->network;
-    out->vip = def && def->def->no_vip ? 0 : v->address;
+    const struct network *network = state_network(s, v->network);
+    out->vip = (def && def->def->no_vip) || (network && network->macvlan) ? 0 : v->address;
     for (size_t i = 0; def && i < def->def->n_networks; i++) {
         const Orlop__ServiceNetwork *sn = def->def->networks[i];
         const struct network *n = state_network_of(s, spec, sn->network);
