@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "cli/client/dry_run.h"
+#include "cli/compose/pre_start.h"
 #include "cli/images/image_pull.h"
 #include "cli/operations/build/build_service.h"
 #include "client_binds.h"
+#include "image_volumes.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 
@@ -182,12 +184,17 @@ static char *digest_before(const struct provider *p, const Orlop__Service *s,
 /* Mounts are in the order of `volumes`; behind them are those of other services. */
 static int provide_service(struct provider *p, Orlop__Service *s) {
     char path[256];
-    struct compose_pull policy = policy_of(p, s->name);
+    const Orlop__Service *owner = pre_start_image_owner(p->app, s);
+    struct compose_pull policy = policy_of(p, *s->pre_start_of ? s->pre_start_of : s->name);
+    if (*s->pre_start_of) { /* only the service's own image is built */
+        policy.built = false;
+        if (policy.when == COMPOSE_PULL_BUILD) policy.when = COMPOSE_PULL_MISSING;
+    }
     int r = build(p, s, &policy);
     if (r) return r;
     if (policy.built) policy.when = COMPOSE_PULL_NEVER; /* no registry has it */
     snprintf(path, sizeof path, "services.%s.%s", s->name, policy.built ? "build" : "image");
-    char *known = digest_before(p, s, &policy);
+    char *known = owner ? owner->image_digest : digest_before(p, s, &policy);
     if (known)
         s->image_digest = known;
     else
@@ -213,5 +220,6 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
     strv_fini(&p.built);
     strv_fini(&p.asked);
     if (!r) r = p.missing;
+    if (!r) r = image_volumes_share(how, app, a);
     return r ? r : client_binds_send(how, app, a);
 }
