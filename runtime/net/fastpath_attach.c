@@ -71,15 +71,14 @@ static int make_hook(struct netlink *rt, uint32_t link) {
     return r == -EEXIST ? 0 : r;
 }
 
-static int put_filter(struct netlink *rt, uint32_t link, int program) {
+static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_t place,
+                         uint16_t protocol) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
-    int r = make_hook(rt, link);
-    if (r < 0) return r;
     struct nlmsghdr *h = begin(buf, RTM_NEWTFILTER, NLM_F_CREATE, link, &t);
     t->tcm_parent = INGRESS;
     t->tcm_handle = HANDLE;
-    t->tcm_info = TC_H_MAKE(PLACE << 16, htons(ETH_P_IP));
+    t->tcm_info = TC_H_MAKE(place << 16, htons(protocol));
     mnl_attr_put_strz(h, TCA_KIND, "bpf");
     struct nlattr *options = mnl_attr_nest_start(h, TCA_OPTIONS);
     mnl_attr_put_u32(h, TCA_BPF_FD, (uint32_t) program);
@@ -87,6 +86,16 @@ static int put_filter(struct netlink *rt, uint32_t link, int program) {
     mnl_attr_put_u32(h, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
     mnl_attr_nest_end(h, options);
     return netlink_talk(rt, h);
+}
+
+/* Up to release 0.3 the filter matched only IPv4. Its protocol cannot be changed, so a second one gets the rest. */
+static int put_filter(struct netlink *rt, uint32_t link, int program) {
+    int r = make_hook(rt, link);
+    if (r < 0) return r;
+    r = put_filter_at(rt, link, program, PLACE, ETH_P_ALL);
+    if (r != -EINVAL) return r;
+    r = put_filter_at(rt, link, program, PLACE, ETH_P_IP);
+    return r < 0 ? r : put_filter_at(rt, link, program, PLACE + 1, ETH_P_ALL);
 }
 
 uint32_t fastpath__parse_filter(const struct nlmsghdr *h) {

@@ -27,7 +27,7 @@ static void add_chain(struct buf *out, const char *table) {
     _Static_assert(NET__BLOCK == 28, "the mask below");
     buf_printf(
         out,
-        "table inet %s {\n"
+        "table inet %s {%s\n"
         "  set encrypted_peers { typeof " INNER_RECEIVER "; }\n"
         "  set remote_blocks { type ipv4_addr; }\n"
         "  set remote_singles { type ipv4_addr; }\n"
@@ -40,7 +40,8 @@ static void add_chain(struct buf *out, const char *table) {
         "    ct mark & 0xff000000 == 0x%x ct direction reply drop\n"
         "  }\n"
         "}\n",
-        table, NET__GROUP_BASE, DEFAULT_OVERLAY_PORT, OVERLAY_MARK);
+        table, str_eq(table, HOLD) ? " flags owner;" : "", NET__GROUP_BASE, DEFAULT_OVERLAY_PORT,
+        OVERLAY_MARK);
 }
 
 static void delete_chain(struct buf *out, const char *table) {

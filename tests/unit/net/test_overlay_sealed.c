@@ -38,7 +38,10 @@ static void test_frames_are_sealed_where_both_can(void **state) {
     /* 80 bytes less: by the way that it goes. */
     assert_in_range(mss(ASK1, far_tasks[WEB3].address), 1330 + 1, 1410);
     assert_in_range(mss(ASK1, far_tasks[WEB2].address), 1000, 1330);
-    /* In plain text nobody can be the other one any more, himself included. */
+    /* Machine two rejects cleartext from machine one, which sends none while it knows the key. */
+    f.view[0]->peers[0]->wireguard_key.len = 0;
+    far_apply(0);
+    assert_string_equal(f.said, "");
     assert_false(far_frame_arrives(f.machine[0], 1, far_tasks[ASK1].address));
     assert_true(far_frame_arrives(f.machine[2], 3, OUTSIDE));
 }
