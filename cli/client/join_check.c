@@ -2,12 +2,18 @@
 #include "join_check.h"
 
 #include <errno.h>
+#include <poll.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "proto/identity/identity.h"
+#include "proto/model/node_files.h"
 
 enum { TIMEOUT_MS = 30000, POLL_INTERVAL_MS = 50 };
+enum {
+    PROBES_TIMEOUT_MS = 90000,
+    PROBES_FAILING_MS = 20000, /* a busy node may need this long to add the new one */
+};
 
 /* What scheduler NAME still lacks, by its own list of members; NULL: nothing. The leader gives a vote only where that leads to
  * an odd number of voters (scheduler/cluster/members.c). */
@@ -80,4 +86,25 @@ int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted) {
                     "%s %s has not finished joining: %s. It keeps trying; check 'orlop node ls' on "
                     "an existing scheduler, and the logs in %s/logs",
                     admitted->role, admitted->name, err.text, cli->paths.run);
+}
+
+int join_check_paths(const struct cli *cli, const Orlop__JoinAnswer *admitted) {
+    struct probe_result result = {.state = PROBES_UNKNOWN};
+    int failing_ms = 0;
+    for (int ms = 0; ms < PROBES_TIMEOUT_MS && failing_ms < PROBES_FAILING_MS;
+         ms += POLL_INTERVAL_MS) {
+        probe_result_load(&cli->paths, &result);
+        if (result.state == PROBES_OK) return 0;
+        if (result.state == PROBES_FAILED) failing_ms += POLL_INTERVAL_MS;
+        (void) poll(NULL, 0, POLL_INTERVAL_MS);
+    }
+    if (result.state == PROBES_FAILED)
+        return cli_fail(EXIT_FAILED,
+                        "container traffic does not pass: %s; %s. This machine is a member of the "
+                        "cluster and keeps trying; check 'orlop status' on a scheduler",
+                        result.text, result.remedy);
+    return cli_fail(EXIT_FAILED,
+                    "%s %s has not finished joining: it has not probed the other nodes. It keeps "
+                    "trying; check 'orlop node ls' on a scheduler, and the logs in %s/logs",
+                    admitted->role, admitted->name, cli->paths.run);
 }

@@ -15,6 +15,7 @@
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/model/node_files.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -72,6 +73,10 @@ static int look(struct cli *cli, struct report *r) {
     if (host_subnets_scan(&reaches, NULL) == 0) m.reaches = &reaches;
     if (m.orlop_runs && pools_read_saved(&cli->paths, &pools)) m.pools = &pools;
     doctor_check(&m, say, r);
+    struct probe_result probes;
+    probe_result_load(&cli->paths, &probes);
+    if (m.orlop_runs && probes.state == PROBES_FAILED)
+        say(r, DOCTOR_NOTE, "network", probes.text, probes.remedy);
     return 0;
 }
 

@@ -16,6 +16,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/identity/identity.h"
+#include "proto/model/node_files.h"
 
 enum { TOKENS_MS = 24 * 3600 * 1000, ROUTES_MAX = 1 << 20 };
 
@@ -118,7 +120,24 @@ static bool has_address(const Orlop__Cluster *cluster, const char *address) {
     return false;
 }
 
-static int init(struct client *c, const char *address, bool given,
+/* An address that is not local is this node's public address behind NAT. */
+static int save_endpoint(struct cli *cli, const Orlop__Cluster *cluster, const char *address) {
+    const struct node_nat endpoint = node_endpoint_of_address(address);
+    char dir[PATHS_FULL_MAX];
+    struct identity *id;
+    struct err err = {0};
+    bool own = false;
+    int r = cli_paths(cli);
+    if (r || identity_load(paths_state(&cli->paths, "cluster", dir), &id, NULL) < 0) return r;
+    for (size_t i = 0; i < cluster->n_members; i++)
+        own |= str_eq(cluster->members[i]->address, address) &&
+               str_eq(cluster->members[i]->node, identity_info(id)->name);
+    identity_free(id);
+    if (!own || node_endpoint_load(dir).address == endpoint.address) return 0;
+    return node_endpoint_save(dir, &endpoint, &err) < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : 0;
+}
+
+static int init(struct cli *cli, struct client *c, const char *address, bool given,
                 const struct pools_options *pools) {
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -134,6 +153,7 @@ static int init(struct client *c, const char *address, bool given,
         fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
                         "announced automatically\n");
     if (!r && !cluster->was_there && given) check_given(address);
+    if (!r && given) r = save_endpoint(cli, cluster, address);
     if (!r) {
         puts(cluster->was_there ? "The cluster is already initialized."
                                 : "Cluster initialized. Existing apps keep running.");
@@ -152,10 +172,10 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     struct pools_options pools = {0};
     auto_args struct args args = {0};
-    const struct opt opts[] = {
-        {0, "address", "HOST[:PORT]", OPT_TEXT, &given, "address to advertise to other nodes"},
-        POOLS_OPTIONS(pools),
-        {0}};
+    const struct opt opts[] = {{0, "address", "HOST[:PORT]", OPT_TEXT, &given,
+                                "address to advertise to other nodes; behind NAT, the public one"},
+                               POOLS_OPTIONS(pools),
+                               {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = pools_check_options(&pools, &usage);
@@ -164,6 +184,6 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     if (!*address_full(given ? given : own, full))
         return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
     r = client_open(cli, &c);
-    if (!r) r = init(c, full, given != NULL, &pools);
+    if (!r) r = init(cli, c, full, given != NULL, &pools);
     return r;
 }

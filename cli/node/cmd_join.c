@@ -22,6 +22,7 @@
 #include "proto/identity/members.h"
 #include "proto/identity/seal.h"
 #include "proto/identity/state_reset.h"
+#include "proto/model/node_files.h"
 #include "snapshot_api.pb-c.h"
 
 enum { ANSWER_MS = 10000, RESTART_S = 30 };
@@ -36,6 +37,7 @@ static const struct usage usage = {
 struct join {
     const char *token, *name, *address;
     bool again, force;
+    struct node_nat endpoint;
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
 };
 
@@ -185,6 +187,7 @@ static int take_up(const struct join *j, const struct admission *a) {
                         m->role);
     }
     int r = state_reset_mark(j->dir, &err);
+    if (!r) r = node_endpoint_save(j->dir, &j->endpoint, &err);
     if (!r) r = save_members(j, a, &err);
     if (!r && m->key.len == SEAL_KEY_LEN) r = seal_save_key(j->dir, m->key.data, &err);
     if (!r && m->key.len) r = seal_save_others(j->dir, m->more_keys.data, m->more_keys.len, &err);
@@ -222,9 +225,12 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     r = enroll_request(j->dir, to, j->token, j->name, &a);
     if (!r) r = take_up(j, &a);
     if (!r) {
+        const struct probe_result unknown = {.state = PROBES_UNKNOWN};
+        (void) !probe_result_save(&cli->paths, &unknown); /* that of an earlier cluster */
         r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_here(cli);
         if (!r) r = join_check(cli, a.answer);
         if (r && a.answer->members) say_members(a.answer->members);
+        if (!r) r = join_check_paths(cli, a.answer);
     }
     if (!r) {
         struct pools pools = pools_take(a.answer->pools);
@@ -239,6 +245,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
 
 int cmd_join(struct cli *cli, int argc, char **argv) {
     struct join j = {0};
+    const char *endpoint = NULL;
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "token", "TOKEN", OPT_TEXT, &j.token,
@@ -247,6 +254,8 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
          "node name (default: the host name); a number is appended if it is in use"},
         {0, "address", "HOST[:PORT]", OPT_TEXT, &j.address,
          "address to advertise to other nodes, for a scheduler"},
+        {0, "endpoint", "IP[:PORT]", OPT_TEXT, &endpoint,
+         "public address and UDP port behind NAT (default: detected, port 7672)"},
         {0, "again", NULL, OPT_FLAG, &j.again,
          "join even if this machine was in a cluster or is a clone of a node"},
         {0, "force", NULL, OPT_FLAG, &j.force, "delete the snapshots that only this machine has"},
@@ -260,6 +269,11 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
     j.token = token;
     if (!r && j.address && !*address_full(j.address, own))
         r = args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", j.address);
+    if (!r && j.address) j.endpoint = node_endpoint_of_address(own);
+    if (!r && endpoint && node_endpoint_parse(endpoint, &j.endpoint) < 0)
+        r = args_error(&usage,
+                       "--endpoint: '%s' is not a usable IPv4 address with an optional port",
+                       endpoint);
     if (!r) r = cli_paths(cli);
     if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
     cli->context = "default"; /* it is about this machine */
