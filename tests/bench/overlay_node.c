@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 /* bench_overlay_node NUMBER - machine NUMBER (1 or 2) of two, until stdin ends; says "ready". Its
  * address is 10.99.0.NUMBER; tasks 10.80.N.0/24 are on machine N, and 10.80.2.2 alone serves the VIP
- * 10.96.0.2 and port 8080. Run it in a network namespace of its own. */
+ * 10.96.0.2 and port 8080. Run it in a network namespace of its own.
+ * Two more arguments enable WireGuard: files with its private key and the peer's public key. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "agent.pb-c.h"
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/net/net.h"
 #include "tests/bench/netloop.h"
@@ -23,7 +26,7 @@ static void ck(int r, const char *what) {
 }
 
 int main(int argc, char **argv) {
-    if (argc != 2 || (argv[1][0] != '1' && argv[1][0] != '2')) return 2;
+    if ((argc != 2 && argc != 4) || (argv[1][0] != '1' && argv[1][0] != '2')) return 2;
     uint32_t own = argv[1][0] == '1' ? 1 : 2, other = 3 - own;
     char name[] = "other", text[] = "bench", task[] = "1.1.1";
     Orlop__ViewPeer peer = ORLOP__VIEW_PEER__INIT, *peers[] = {&peer};
@@ -69,6 +72,12 @@ int main(int argc, char **argv) {
                             .n_peers = 1};
     struct net_config cfg = {
         .task_pool = TASKS, .task_pool_prefix = 12, .vip_pool = VIPS, .vip_pool_prefix = 16};
+    auto_free char *key = NULL;
+    if (argc == 4) {
+        cfg.wireguard = argv[2];
+        ck(fd_read_file(AT_FDCWD, argv[3], NET_KEY_BYTES, &key, &peer.wireguard_key.len), argv[3]);
+        peer.wireguard_key.data = (uint8_t *) key;
+    }
     struct net *net;
     ck(net_open(&cfg, &net, &err), "open");
     ck(net_apply(net, &view, &err), "apply");

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The decisions of path probing, on a simulated network. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "agent/network/probe_table.h"
+
+static struct probe_table table;
+static struct network {
+    bool blocked, black_hole;
+    unsigned loss_percent, reconnects, alternates;
+    uint64_t random;
+    struct {
+        uint32_t number;
+        bool diagnose;
+    } sent[2 * PROBE_PENDING_MAX + PROBE_BATCH];
+    size_t n_sent;
+} net;
+
+static void on_send(void *ctx, const struct probe_peer *p, bool diagnose) {
+    (void) ctx;
+    assert_true(net.n_sent < array_len(net.sent));
+    net.sent[net.n_sent].number = p->number;
+    net.sent[net.n_sent++].diagnose = diagnose;
+}
+
+static void on_reconnect(void *ctx, const struct probe_peer *p) {
+    (void) ctx;
+    net.reconnects++;
+    net.alternates += p->alternate;
+}
+
+static bool round_trip(void) {
+    for (int i = 0; i < 2; i++) {
+        net.random = net.random * 6364136223846793005u + 1442695040888963407u;
+        if ((net.random >> 33) % 100 < net.loss_percent) return false;
+    }
+    return !net.blocked;
+}
+
+static void deliver(void) {
+    for (size_t i = 0; i < net.n_sent; i++) {
+        struct probe_peer *p = probe_table_find(&table, net.sent[i].number);
+        if (net.sent[i].diagnose && round_trip()) probe_table_response(&table, p, false);
+        if (!net.black_hole && round_trip()) probe_table_response(&table, p, true);
+    }
+    net.n_sent = 0;
+}
+
+static void rounds(unsigned n) {
+    while (n--) {
+        probe_table_round(&table);
+        deliver();
+    }
+}
+
+static void set_peers(uint32_t n) {
+    struct probe_peer *v = mem_array(n + 1, sizeof *v);
+    assert_non_null(v);
+    for (uint32_t i = 0; i < n; i++) v[i] = (struct probe_peer){.number = n + 1 - i};
+    probe_table_set_peers(&table, 1, v, n);
+    deliver();
+}
+
+static int setup(void **state) {
+    static const struct probe_ops ops = {on_send, on_reconnect};
+    (void) state;
+    net = (struct network){.random = 1};
+    probe_table_init(&table, &ops, NULL);
+    set_peers(1);
+    return 0;
+}
+
+static int teardown(void **state) {
+    (void) state;
+    probe_table_fini(&table);
+    return 0;
+}
+
+#define assert_fault(kind) assert_int_equal(table.peers[0].fault, ORLOP__PATH_FAULT__KIND__##kind)
+
+static void test_each_fault_is_classified_and_cleared(void **state) {
+    (void) state;
+    net.blocked = true;
+    rounds(PROBE_LIMIT);
+    assert_fault(NONE);
+    rounds(1);
+    assert_fault(NO_RESPONSE);
+    probe_table_notice(&table, table.peers);
+    rounds(1);
+    assert_fault(ONE_WAY);
+    rounds(PROBE_LIMIT);
+    assert_fault(NO_RESPONSE);
+    net.blocked = false;
+    net.black_hole = true;
+    rounds(2);
+    assert_fault(NONE);
+    rounds(PROBE_LIMIT);
+    assert_fault(MTU);
+    net.black_hole = false;
+    rounds(1);
+    assert_fault(NONE);
+    assert_false(probe_table_round(&table));
+}
+
+static void test_a_day_of_packet_loss_is_no_fault(void **state) {
+    (void) state;
+    set_peers(4);
+    table.changed = false;
+    net.loss_percent = 10;
+    rounds(2 * 86400);
+    assert_false(table.changed);
+    assert_int_equal(net.reconnects, 0);
+}
+
+static void test_a_round_is_bounded_and_all_peers_get_a_turn(void **state) {
+    (void) state;
+    set_peers(4000);
+    probe_table_round(&table);
+    assert_int_equal(net.n_sent, PROBE_BATCH);
+    deliver();
+    rounds(1000);
+    assert_int_equal(table.n_confirmed, 4000);
+    net.blocked = true;
+    rounds(4000);
+    assert_true(list_empty(&table.idle) && list_empty(&table.pending));
+    net.blocked = false;
+    rounds(1000);
+    assert_true(list_empty(&table.failed));
+}
+
+static void test_a_fault_survives_a_new_view_until_its_node_leaves(void **state) {
+    (void) state;
+    net.blocked = true;
+    rounds(PROBE_LIMIT + 1);
+    set_peers(3);
+    assert_fault(NO_RESPONSE);
+    assert_int_equal(table.n_confirmed, 1);
+    set_peers(0);
+    set_peers(1);
+    assert_fault(NONE);
+}
+
+static void test_reconnects_try_the_last_endpoint_then_both(void **state) {
+    (void) state;
+    net.blocked = true;
+    rounds(PROBE_LIMIT);
+    assert_int_equal(net.reconnects, 1);
+    assert_int_equal(net.alternates, 0);
+    rounds(20);
+    assert_int_equal(net.reconnects, 5);
+    assert_int_equal(net.alternates, 2);
+}
+
+static void test_many_notices_cause_one_probe(void **state) {
+    (void) state;
+    net.blocked = true;
+    rounds(1);
+    for (int i = 0; i < 100; i++) probe_table_notice(&table, table.peers);
+    assert_int_equal(net.n_sent, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(test_each_fault_is_classified_and_cleared),
+        TEST(test_a_day_of_packet_loss_is_no_fault),
+        TEST(test_a_round_is_bounded_and_all_peers_get_a_turn),
+        TEST(test_a_fault_survives_a_new_view_until_its_node_leaves),
+        TEST(test_reconnects_try_the_last_endpoint_then_both),
+        TEST(test_many_notices_cause_one_probe),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
