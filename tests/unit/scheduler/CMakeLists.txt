@@ -39,6 +39,7 @@ target_sources(orlop_scheduler_testlib PRIVATE scenario_log.c scenario_owned.c s
 set_source_files_properties(test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)
+orlop_unit_test(test_node_paths SOURCES test_node_paths.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_problems SOURCES test_problems.c LIBS orlop_scheduler_testlib)
 foreach(name test_turns test_requests)
   orlop_unit_test(${name} SOURCES ${name}.c turns_rig.c LIBS orlop_scheduler_testlib orlop_bus PkgConfig::libuv)
