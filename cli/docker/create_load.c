@@ -34,6 +34,7 @@ static int read_issues(const struct compose_project *p, const struct create_file
             str_starts(all[i].path, own) ? f->field_of(all[i].path + strlen(own)) : NULL;
         if (!field) field = all[i].path;
         if (!all[i].warning) return err_say(err, -EINVAL, "%s: %s", field, all[i].text);
+        if (str_eq(all[i].kind, "traefik")) continue; /* its labels become no routes */
         create_push(warnings, json_sprintf("%s: %s", field, all[i].text));
     }
     return 0;

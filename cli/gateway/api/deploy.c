@@ -6,6 +6,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/compose/compose.h"
+#include "cli/operations/up/route_ports.h"
 #include "cli/operations/up/up.h"
 #include "cli/output/render.h"
 #include "handlers.h"
@@ -33,6 +34,7 @@ struct deploying {
 
     size_t service, place; /* the image at hand: the service's own (0), or that of a mount */
     char path[256], *image, **digest;
+    size_t inspected; /* services whose route ports are resolved */
     struct compose_pull policy;
     const Orlop__ImageInfo *found;
     struct err why;
@@ -243,6 +245,32 @@ static void resolve_image(struct call *c, Orlop__ImageRef__Ask ask, void (*next)
     call_then(c, next);
 }
 
+static void resolve_route_ports(struct call *c);
+
+static void on_image_inspected(struct call *c) {
+    struct deploying *d = c->data;
+    Orlop__Service *s = d->app->services[d->inspected++];
+    snprintf(d->path, sizeof d->path, "services.%s", s->name);
+    if (!d->why.code)
+        route_ports_set(s, d->found);
+    else
+        add_issue_at(c, d->path, ROUTE_PORTS_UNKNOWN, true);
+    resolve_route_ports(c);
+}
+
+static void resolve_route_ports(struct call *c) {
+    struct deploying *d = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    for (; d->inspected < d->app->n_services; d->inspected++) {
+        if (!route_ports_need_image(d->app->services[d->inspected])) continue;
+        q.name = d->app->services[d->inspected]->image_digest;
+        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &d->found, &d->why);
+        call_then(c, on_image_inspected);
+        return;
+    }
+    look_at_app(c);
+}
+
 static void pin_images(struct call *c);
 
 static void note_pull(struct deploying *d) {
@@ -290,7 +318,7 @@ static void on_nodes_answered(struct call *c) {
 static void pin_images(struct call *c) {
     struct deploying *d = c->data;
     if (json_array_size(d->issues) >= DEPLOY_ISSUES_MAX || !choose_next_image(d))
-        look_at_app(c);
+        resolve_route_ports(c);
     else if (d->policy.when == COMPOSE_PULL_ALWAYS && !d->wish->dry_run)
         resolve_image(c, ORLOP__IMAGE_REF__ASK__ALWAYS, on_registry_answered);
     else if (d->policy.when == COMPOSE_PULL_STALE && !d->wish->dry_run)

@@ -13,6 +13,7 @@
 #include "image_volumes.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "route_ports.h"
 
 struct provider {
     const struct app_images *how;
@@ -199,6 +200,7 @@ static int provide_service(struct provider *p, Orlop__Service *s) {
         s->image_digest = known;
     else
         r = pin(p, path, s->image, &policy, &s->image_digest);
+    if (!r) route_ports_resolve(p->how->client, s, p->arena);
     for (size_t i = 0; !r && i < s->n_mounts; i++) {
         Orlop__Mount *m = s->mounts[i];
         snprintf(path, sizeof path, "services.%s.volumes[%zu].source", s->name, i);
