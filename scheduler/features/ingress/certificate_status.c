@@ -59,6 +59,10 @@ static char *issued_status(struct describe *d, Orlop__RouteInfo *m) {
         m->certificate = *c->last->server ? acme : self_signed;
         state = "its certificate is self-signed";
     }
+    /* Labels without TLS settings describe a working HTTP route. */
+    if (m->route->self_signed && m->route->http == ORLOP__ROUTE__HTTP__SERVE &&
+        m->certificate != acme && !*ingress_settings(d->s)->routing->acme_server)
+        return NULL;
     if (m->certificate == acme) {
         bool valid = m->expires_unix_s > clock_unix_ms() / 1000;
         if (valid && !obstacle) return NULL;

@@ -211,7 +211,7 @@ static void begin_order(struct certificates *c, const char *host, bool renewal_i
 /* Returns true if R needed a self-signed certificate. It is stored without a server, so an ACME order stays due. */
 static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct certificates *c = ctx;
-    if (!r->of_labels || !ingress_needs_certificate(svc, r)) return false;
+    if (!r->self_signed || !ingress_needs_certificate(svc, r)) return false;
     const Orlop__StoredCertificate *old = ingress_certificate(&c->sched->state, r->host);
     int64_t now_s = clock_unix_ms() / 1000;
     /* A CA's certificate is never replaced: it may only seem expired, to a leader with a wrong clock. */
