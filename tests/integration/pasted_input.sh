@@ -34,9 +34,21 @@ expect_code 0 orlop down
 for schedule in '0 3 * * *\n' '@daily ' '0 3 ? * mon' '@every 1d'; do
     service "x-orlop: {schedule: \"$schedule\", timezone: utc}"
     expect_code 0 orlop up
+    service "x-orlop: {snapshot: {schedule: \"$schedule\", verify: \"$schedule\", timezone: utc}}"
+    expect_code 0 orlop -p snapshots up --dry-run
 done
 service 'x-orlop: {schedule: "CRON_TZ=UTC 0 3 * * *"}'
 fails_with "move the time zone"
+
+service "mac_address: '00:00:00:00:00:00', command: ['true']"
+expect_code 0 orlop -p mac up
+for visible in null "'0, 1'" GPU-abc; do
+    service "runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: $visible}"
+    expect_code 0 orlop -p gpu up --dry-run
+    expect_match "GPUs $visible" "Waiting.*nvidia.com/gpu" "$out"
+done
+service "runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: void}, command: ['true']"
+expect_code 0 orlop -p gpu up
 
 token=$(orlop token create --api 2>hint) && url=$(grep -o 'http://[^/]*' hint) || fail "no API: $(<hint)"
 status() { curl -s --noproxy '*' -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $1" "$url/metrics"; }
