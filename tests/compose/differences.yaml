@@ -109,27 +109,17 @@ differences:
     docker: mounts them writable
     orlop: mounts them read-only
     reason: The Compose specification says so
-    rules: ['volumes_from | mount /(anonymous|bound|named) | rw | ro']
-  - subject: "`volumes_from` and an image's `VOLUME`"
-    docker: is shared
-    orlop: is not
-    reason: "**Not implemented.** List the path under `volumes`"
-    rules: ['volumes_from | mount /data | rw | \(absent\)']
-  - subject: an `environment` entry without a value, unset in the shell
-    docker: removes the image's variable
-    orlop: keeps it
-    reason: "**Not implemented.** Set it to an empty string"
-    rules: ['environment | env FROM_IMAGE | \(absent\) | 1']
-  - subject: labels of a volume in a Compose file
-    docker: are shown by the Engine API
-    orlop: are not
-    reason: "**Not implemented**"
-    rules: ['volumes | label | b | null']
-  - subject: "`security_opt: [systempaths=unconfined]`"
-    docker: unmasks `/proc` and `/sys`
-    orlop: is rejected
-    reason: "**Not implemented.** `privileged` includes it"
-    rules: ['security_opt=systempaths=unconfined | up | succeeds | fails']
+    rules: ['volumes_from | mount /(anonymous|bound|data|named) | rw | ro']
+  - subject: "`use_api_socket`"
+    docker: also copies your registry credentials into the container
+    orlop: only mounts the socket, as a link into a read-only directory
+    reason: They would be stored with the app. Pass them as a secret
+    rules: ['use_api_socket | env DOCKER_CONFIG | /run/secrets/docker | \(absent\)', 'use_api_socket | mount /(.orlop-docker|run/docker.sock) | .* | ro']
+  - subject: a container with only macvlan networks
+    docker: has no other interface
+    orlop: "also has `orlop-dns`"
+    reason: Its DNS server runs on the node
+    rules: ['macvlan=.* | interface orlop-dns | \(absent\) | mtu 1500']
 
 # Supported keys and values without a case. An entry includes the keys below it.
 not compared:

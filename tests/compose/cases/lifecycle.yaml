@@ -122,3 +122,29 @@ attach:
   after: |
     [ $ENGINE = docker ] || mode=compose
     fact output grep -o 'from [a-z]*$' <(compose $mode up); exited main; exited peer
+pre_start:
+  before: mkdir -m 777 out
+  main:
+    depends_on: [peer]
+    environment: {A: service, B: service}
+    volumes: ["./out:/out", "vol:/named"]
+    pre_start:
+      - {command: [sh, -c, 'until wget -qO /named/first http://peer/seed; do sleep 0.1; done; umask 0; echo first >>/out/steps']}
+      - {image: "127.0.0.1:5000/probe:1", user: app, working_dir: /data, privileged: true, environment: {B: step},
+         command: [sh, -c, 'echo $$(id -u) $$PWD $$A $$B $$(grep CapBnd /proc/self/status) >>/out/steps']}
+  services: {peer: {}}
+  volumes: {vol: {}}
+  inside: fact steps cat /out/steps /named/first
+  after: compose up -d --wait >&2; fact "steps after another up" grep -c . out/steps
+  varies: (events|container) (?!(main|peer)-1$)
+pre_start inherits:
+  before: mkdir -m 777 out
+  main: {user: app, working_dir: /data, entrypoint: [/serve], cap_drop: [CHOWN], read_only: true, volumes: ["./out:/out"], pre_start: [{command: [sh, -c, 'chown 5 /empty; echo $$? $$(id -u) $$PWD >/out/step']}]}
+  inside: fact step cat /out/step
+  varies: (events|container) (?!main-1$)
+pre_start fails:
+  main: {pre_start: [{command: ["false"]}]}
+  up: [-d, --wait]
+use_api_socket:
+  main: {use_api_socket: true}
+  inside: can socket test -S /var/run/docker.sock

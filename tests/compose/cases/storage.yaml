@@ -78,3 +78,6 @@ config that is changed:
   before: chmod 755 script
   configs: {inline: {content: a}, script: {file: script}}
   inside: can "edit the inline config" sed -i s/a/b/ /inline; can "run the script" /script
+empty volume options:
+  main: {volumes: ["vol:/named"]}
+  volumes: {vol: {driver_opts: {type: "", o: "", device: ""}}}

@@ -93,6 +93,44 @@ logging=local:
   case: acdc3009
   changes:
     logs: 'yes'
+pre_start:
+  case: d141ea64
+  changes:
+    container peer-1: running
+    env A: service
+    env B: service
+    events peer-1: create start die(115) destroy
+    mount /named: rw
+    mount /out: rw
+    steps: 'first 1000 /data service step CapBnd: ALL seed'
+    steps after another up: '2'
+pre_start fails:
+  case: 0b9d214f
+  facts:
+    up: fails
+pre_start inherits:
+  case: f897f714
+  changes:
+    CapBnd: 00000000a80425fa
+    CapEff: '0000000000000000'
+    Gid: 1000 1000 1000 1000
+    Groups: 50 1000
+    Uid: 1000 1000 1000 1000
+    cwd: /data
+    env HOME: /home/app
+    exec CapBnd: 00000000a80425fa
+    exec CapEff: '0000000000000000'
+    exec Gid: 1000 1000 1000 1000
+    exec Groups: 50 1000
+    exec HOME: /home/app
+    exec Uid: 1000 1000 1000 1000
+    exec directory: /data
+    mount /: ro
+    mount /etc/hostname: ro
+    mount /etc/hosts: ro
+    mount /etc/resolv.conf: ro
+    mount /out: rw
+    step: 0 0 /
 pull_policy=always:
   case: 3add51b3
   facts:
@@ -158,3 +196,9 @@ stop_signal:
     events number-1: create start die(110) destroy
     reaches ignored: 'yes'
     reaches number: 'yes'
+use_api_socket:
+  case: 8effee71
+  changes:
+    env DOCKER_CONFIG: /run/secrets/docker
+    mount /run/docker.sock: rw
+    socket: 'yes'

@@ -43,6 +43,10 @@ config that is changed:
     edit the inline config: 'yes'
     mount /script: ro
     run the script: 'yes'
+empty volume options:
+  case: 809b4770
+  changes:
+    mount /named: rw
 external volume:
   case: 0bbe2183
   changes:
