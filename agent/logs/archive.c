@@ -18,6 +18,7 @@ enum {
     SWEEP_SOON_MS = 1000,
     SWEEP_INTERVAL_MS = 60000,
     RETRY_MS = 5000,
+    REMOVALS_MAX = 64, /* queued at once: task removals and the agent's shutdown wait for them */
     DISK_DIVISOR = 20, /* the default limit is 5% of the file system */
     UNKNOWN_DISK_LIMIT = 1 << 30,
     MESSAGE_BUDGET = 8 << 20,
@@ -63,10 +64,15 @@ static void remove_files(void *ctx) {
 }
 
 static void apply_states(struct log_archive *a) {
+    size_t queued = 0;
     void *value;
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
         struct retained_log *log = value;
         if (log->state == log->on_disk) continue;
+        if (queued++ == REMOVALS_MAX) {
+            sweep_within(a, SWEEP_SOON_MS);
+            return;
+        }
         struct removal *j = core_must(mem_zalloc(sizeof *j));
         j->state = a->core->paths.state;
         memcpy(j->task, log->task, sizeof j->task);
@@ -109,7 +115,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
                          a->response.len);
     buf_fini(&a->response);
     for (size_t i = 0; m && i < m->n_apps; i++) delete_logs_of(a, m->apps[i]);
-    apply_states(a);
+    if (m) apply_states(a);
     if (!m && err->code != -ENOSYS) sweep_within(a, RETRY_MS);
 }
 

@@ -45,19 +45,24 @@ static uint64_t charge_of(const struct plan *p, const struct retained_log *log) 
     return log->usage.bytes > p->min_charge ? log->usage.bytes : p->min_charge;
 }
 
+static void count_as_free(struct plan *p, const struct retained_log *log) {
+    p->disk.free_bytes += log->usage.bytes;
+    p->disk.free_inodes += log->usage.inodes;
+}
+
 static void expire(struct plan *p, struct group *g, struct retained_log *log) {
     if (log->state != RETENTION_KEPT) return;
     log->state = RETENTION_EXPIRED;
     g->charged -= charge_of(p, log);
     p->charged -= charge_of(p, log);
-    p->disk.free_bytes += log->usage.bytes;
-    p->disk.free_inodes += log->usage.inodes;
+    count_as_free(p, log);
 }
 
 static void apply_age_and_quota(struct plan *p, struct group *g, int64_t now_ms) {
     uint64_t quota = g->v[0]->info->tenant_disk_bytes, bytes = 0;
     for (size_t i = 0; i < g->n; i++) {
         struct retained_log *log = g->v[i];
+        if (log->state != RETENTION_KEPT && log->on_disk == RETENTION_KEPT) count_as_free(p, log);
         if (log->state != RETENTION_KEPT) continue;
         g->charged += charge_of(p, log);
         p->charged += charge_of(p, log);

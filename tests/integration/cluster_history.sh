@@ -94,6 +94,8 @@ is_rescheduled() { has_logged web 6; }
 wait_until 120 is_rescheduled || fail "web was not rescheduled: $(ask logs web 2>&1)"
 expect_match "a node that is down" "may be missing: node m2 is disconnected" "$(notes --since 1d web)"
 mkdir "$test_dir/2/state/logs/9.9.9" && touch "$test_dir/2/state/logs/9.9.9/"{info,1.log} # as a power cut can leave it
+first=$(dirname "$(grep -rlx "release 1" "$test_dir/2/state/logs" | head -n 1)")
+for i in {1..150}; do cp -r "$first" "$test_dir/2/state/logs/0.$i.1"; done # more than one sweep deletes
 machine_boot 2
 is_complete() { [ "$(releases web)" = "1 2 3 4 5 6" ] && is_retained 6 && [[ $(ask logs --format json web) == *"$lost"* ]]; }
 wait_until 120 is_complete || fail "after the power cut: $(ask logs web 2>&1)"

@@ -76,6 +76,7 @@ static void test_a_nearly_full_disk_evicts_only_what_it_needs(void **state) {
     (void) state;
     add("a", 30 * MIB), add("a", 30 * MIB), add("a", 30 * MIB);
     assert_string_equal(plan(0, 1000, 2000), "dek");
+    assert_string_equal(plan(0, 1000, 2000), "dek"); /* the files are not deleted yet */
     assert_string_equal(plan(0, 1000, 0), "dde");
 }
 
