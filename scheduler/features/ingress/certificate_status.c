@@ -8,6 +8,14 @@
 
 enum { EXPIRY_WARNING_S = 14 * 86400 };
 
+/* Longer chains are checked only at admission: parsing them for every status would let a tenant slow the leader. */
+static bool is_single_certificate(const ProtobufCBinaryData *pem) {
+    static const char begin[] = "-----BEGIN CERTIFICATE";
+    const uint8_t *first = memmem(pem->data, pem->len, begin, strlen(begin));
+    return first &&
+           !memmem(first + 1, (size_t) (pem->data + pem->len - first - 1), begin, strlen(begin));
+}
+
 static char *given_status(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
     static char given[] = "given";
     char at[ROUTE_CERT_TIME_MAX];
@@ -22,7 +30,7 @@ static char *given_status(struct describe *d, const struct service *svc, Orlop__
     if (t.from_s > now_s)
         return describe_printf(d, "its certificate is not valid before %s",
                                route_cert_time(t.from_s, at));
-    if (t.until_s > now_s &&
+    if (t.until_s > now_s && is_single_certificate(&c->data) &&
         route_cert_check_chain(c->data.data, c->data.len, now_s, false, &why) < 0)
         return describe_printf(d, "secret %s: %s", c->name, why.text);
     if (t.until_s > now_s + EXPIRY_WARNING_S) return NULL;

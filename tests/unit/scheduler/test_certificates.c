@@ -107,8 +107,8 @@ static void test_only_a_private_root_signs_directly(void **state) {
 }
 
 static void test_pasted_pem_reads_like_the_original(void **state) {
-    static const char *const line_ends[] = {"\n",    "\r\n", "\r",    "\n    ",
-                                            " \n\t", "\n\n", "\n" BOM};
+    static const char *const line_ends[] = {"\n",    "\r\n", "\r",      "\n    ",
+                                            " \n\t", "\n\n", ("\n" BOM)};
     struct pem ca = issue("ca", "root", -9, 99, 0, NULL), good = leaf(-1, 90);
     auto_free char *original = mem_printf("%s%s%s", good.text, ca.text, key);
     unsigned seed = 1;
