@@ -159,8 +159,30 @@ void cf_drop_bad(struct cf_node *n) {
     n->n = kept;
 }
 
+static bool is_json(const struct cf_file *f) {
+    size_t i = 0;
+    for (const char *start = "{\""; *start; start++, i++) {
+        while (i < f->len && strchr(" \t\r\n", f->text[i])) i++;
+        if (i == f->len || f->text[i] != *start) return false;
+    }
+    return true;
+}
+
+/* `config --format json` prints bytes and nanoseconds as integers, where the specification wants strings. In YAML,
+ * or below a millisecond, an integer is more likely a forgotten unit, and remains an error. */
+static void accept_printed_integer(struct compose_project *c, struct cf_node *n,
+                                   const struct cf_key *k) {
+    enum { MILLISECOND_NS = 1000000 };
+    if (n->kind != CF_INT || n->negative || !n->line || k->type->kinds & 1U << CF_INT) return;
+    bool duration = k->type->canon == cf_canon_duration && (!n->u || n->u >= MILLISECOND_NS);
+    if ((!duration && k->type->canon != cf_canon_size) || !is_json(cf_file(c, n->file))) return;
+    n->s = cf_printf(c, "%llu%s", (unsigned long long) n->u, duration ? "ns" : "");
+    n->kind = CF_STR;
+}
+
 void cf_check(struct compose_project *c, struct cf_node *n, const struct cf_key *k) {
     if (n->bad) return;
+    accept_printed_integer(c, n, k);
     if (!kind_fits(c, n, k) || (n->kind == CF_STR && !check_text(c, n, k))) {
         n->bad = true;
         return;

@@ -50,6 +50,12 @@ done
 service "runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: void}, command: ['true']"
 expect_code 0 orlop -p gpu up
 
+service "stop_grace_period: 5s, deploy: {resources: {limits: {memory: 64m}}}"
+orlop config --format json >printed.json
+expect "the printed JSON, loaded again" "$(<printed.json)" "$(orlop -f printed.json config --format json)"
+sed -i s/5000000000/5/ printed.json
+expect_code 3 orlop -f printed.json config
+
 token=$(orlop token create --api 2>hint) && url=$(grep -o 'http://[^/]*' hint) || fail "no API: $(<hint)"
 status() { curl -s --noproxy '*' -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $1" "$url/metrics"; }
 expect "blanks around a token" 200 "$(status " $token ")"
