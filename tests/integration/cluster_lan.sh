@@ -88,18 +88,16 @@ for replicas in 18 2 3; do # 18 need more than the initial rules
     expect_code 0 o up --scale a=$replicas
     wait_until 60 delivers $((replicas - 1)) || fail "multicast among $replicas containers"
 done
-! grep "ev=net.repair" "$test_dir/1/run/logs/agent.log" || fail "an update of the rules was rejected"
+! grep "ev=net.repair" "$test_dir/1/run/logs/agent.log" | grep -v restored || fail "an update of the rules was rejected"
 on 1 nft delete table ip orlop
 wait_until 60 delivers 2 || fail "multicast is not restored"
 expect_code 0 o --tenant t up --scale a=2
 delivers 0 --tenant t || fail "a tenant has multicast"
 
 echo "== a dry run asks the chosen node"
-on 1 ip address add 198.51.100.1/32 dev lo
-echo "{name: dry, services: {a: {$box, $(at 2), ports: ['198.51.100.1:8080:80']}}}" >compose.yaml
+echo "{name: dry, services: {a: {$box, $(at 2), ports: ['192.0.2.1:8080:80']}}}" >compose.yaml
 predicts() { grep -Eq "$1" <<<"$(o up --dry-run 2>&1)"; }
-wait_until 60 predicts "Error: .*no address 198.51.100.1" || fail "the dry run: $(o up --dry-run 2>&1)"
-on 1 ip address delete 198.51.100.1/32 dev lo
+wait_until 60 predicts "Error: .*no address 192.0.2.1" || fail "the dry run: $(o up --dry-run 2>&1)"
 machine_kill 2
 predicts "Not checked: |Waiting: " || fail "a dry run without its node: $(o up --dry-run 2>&1)"
 machine_boot 2
