@@ -46,6 +46,17 @@ const Orlop__Service *pre_start_image_owner(const Orlop__App *app, const Orlop__
     return owner && str_eq(owner->image, s->image) ? owner : NULL;
 }
 
+struct compose_pull pre_start_pull_of(const struct compose_project *p, const Orlop__App *app,
+                                      const Orlop__Service *s) {
+    struct compose_pull policy = compose_pull_of(p, *s->pre_start_of ? s->pre_start_of : s->name);
+    if (*s->pre_start_of &&
+        !pre_start_image_owner(app, s)) { /* only the service's image is built */
+        policy.built = false;
+        if (policy.when == COMPOSE_PULL_BUILD) policy.when = COMPOSE_PULL_MISSING;
+    }
+    return policy;
+}
+
 void pre_start_skip(const Orlop__App *app, Orlop__Service *service) {
     size_t n = 0;
     for (size_t i = 0; i < service->n_depends_on; i++) {

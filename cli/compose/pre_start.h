@@ -19,6 +19,9 @@ bool pre_start_is_step(const char *name, const struct strv *services);
 must_use int pre_start_select(const Orlop__App *app, struct strv *services);
 /* The service whose image S inherits as a step, or NULL. */
 const Orlop__Service *pre_start_image_owner(const Orlop__App *app, const Orlop__Service *s);
+/* Like compose_pull_of, for any service of APP: a step has the policy of its service. */
+struct compose_pull pre_start_pull_of(const struct compose_project *p, const Orlop__App *app,
+                                      const Orlop__Service *s);
 /* Makes SERVICE independent of its steps. */
 void pre_start_skip(const Orlop__App *app, Orlop__Service *service);
 

@@ -6,6 +6,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/compose/compose.h"
+#include "cli/compose/pre_start.h"
 #include "cli/operations/up/route_ports.h"
 #include "cli/operations/up/up.h"
 #include "cli/output/render.h"
@@ -114,6 +115,17 @@ static void refuse_write(struct call *c) {
     (void) refuse_if_wrong(c);
 }
 
+static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
+    const struct deploying *d = c->data;
+    if ((!*change->error && !*change->unchecked) || json_array_size(d->issues) >= DEPLOY_ISSUES_MAX)
+        return;
+    auto_free char *path = need(mem_printf("services.%s", change->service));
+    auto_free char *text = need(mem_printf("%s %s on %s: %s%s", change->name,
+                                           *change->error ? "would not start" : "was not checked",
+                                           change->node, change->error, change->unchecked));
+    add_issue_at(c, path, text, true);
+}
+
 static void tell_deployed(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__DeployAnswer m = ORLOP__DEPLOY_ANSWER__INIT;
@@ -131,6 +143,7 @@ static void tell_deployed(struct call *c) {
         m.revision = d->before->revision;
         for (size_t i = 0; i < m.n_changes; i++)
             m.changed |= m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
+        for (size_t i = 0; i < m.n_changes; i++) warn_of_start(c, m.changes[i]);
     } else {
         m.revision = d->applied->revision;
         m.changed = d->applied->changed;
@@ -148,6 +161,7 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
     struct deploying *d = c->data;
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     dry.apply = q;
+    dry.preflight = true;
     if (d->wish->dry_run)
         call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &d->foreseen, &d->why);
     else
@@ -202,7 +216,7 @@ static void look_at_app(struct call *c) {
 static bool choose_next_image(struct deploying *d) {
     for (; d->service < d->app->n_services; d->service++, d->place = 0) {
         Orlop__Service *s = d->app->services[d->service];
-        d->policy = compose_pull_of(d->project, s->name);
+        d->policy = pre_start_pull_of(d->project, d->app, s);
         if (d->policy.built || d->policy.when == COMPOSE_PULL_BUILD)
             d->policy.when = COMPOSE_PULL_NEVER;
         while (d->place <= s->n_mounts) {

@@ -77,8 +77,8 @@ static void add_login(struct provider *p, const char *image) {
 
 /* ---- one image ---- */
 
-static struct compose_pull policy_of(const struct provider *p, const char *service) {
-    struct compose_pull pull = compose_pull_of(p->how->project, service);
+static struct compose_pull policy_of(const struct provider *p, const Orlop__Service *s) {
+    struct compose_pull pull = pre_start_pull_of(p->how->project, p->app, s);
     const char *all = p->how->pull;
     if (all && str_eq(all, "always")) pull.when = COMPOSE_PULL_ALWAYS;
     if (all && str_eq(all, "never")) pull.when = COMPOSE_PULL_NEVER;
@@ -174,7 +174,7 @@ static char *digest_before(const struct provider *p, const Orlop__Service *s,
                            const struct compose_pull *policy) {
     for (size_t i = 0; i < p->app->n_services && p->app->services[i] != s; i++) {
         const Orlop__Service *o = p->app->services[i];
-        struct compose_pull other = policy_of(p, o->name);
+        struct compose_pull other = policy_of(p, o);
         if (!str_empty(o->image_digest) && str_eq(o->image, s->image) && !policy->built &&
             !other.built && other.when == policy->when && str_eq(other.platform, policy->platform))
             return o->image_digest;
@@ -186,12 +186,8 @@ static char *digest_before(const struct provider *p, const Orlop__Service *s,
 static int provide_service(struct provider *p, Orlop__Service *s) {
     char path[256];
     const Orlop__Service *owner = pre_start_image_owner(p->app, s);
-    struct compose_pull policy = policy_of(p, *s->pre_start_of ? s->pre_start_of : s->name);
-    if (*s->pre_start_of) { /* only the service's own image is built */
-        policy.built = false;
-        if (policy.when == COMPOSE_PULL_BUILD) policy.when = COMPOSE_PULL_MISSING;
-    }
-    int r = build(p, s, &policy);
+    struct compose_pull policy = policy_of(p, s);
+    int r = owner ? 0 : build(p, s, &policy);
     if (r) return r;
     if (policy.built) policy.when = COMPOSE_PULL_NEVER; /* no registry has it */
     snprintf(path, sizeof path, "services.%s.%s", s->name, policy.built ? "build" : "image");
