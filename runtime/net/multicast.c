@@ -26,7 +26,7 @@ static const char chains[] =
     "    meta pkttype host accept\n"
     "    iifname != \"olv*\" accept\n"
     "    ip saddr != @senders accept\n"
-    "    jump copy\n"
+    "    ip protocol != igmp jump copy\n"
     "    drop\n"
     "  }\n"
     "}\n";
@@ -111,19 +111,26 @@ int multicast_change(struct multicast *m, const struct net_change *change) {
     return add_members(m, change->local, change->n_local);
 }
 
-/* Adds or deletes the members of A that B lacks. */
-static void write_missing(struct buf *out, bool add, const struct multicast_members *a,
-                          const struct multicast_members *b) {
-    const char *verb = add ? "add" : "delete";
+enum set { SENDERS, MEMBERS };
+
+/* Adds or deletes, with one command, the members of A that B lacks. */
+static void write_missing(struct buf *out, enum set set, bool add,
+                          const struct multicast_members *a, const struct multicast_members *b) {
     char ip[STR_IPV4_MAX];
+    size_t written = 0;
     for (size_t i = 0; i < a->n; i++) {
         const struct multicast_member *x = &a->v[i];
         if (x->slot == NO_SLOT || slot_in(b, x) == x->slot) continue;
-        str_from_ipv4(x->address, ip);
-        buf_printf(out, "%s element ip " TABLE " senders { %s }\n", verb, ip);
-        buf_printf(out, "%s element ip " TABLE " members { %u . 0x%x%s%s }\n", verb, x->network,
-                   MARK + x->slot, add ? " : " : "", add ? ip : "");
+        if (written++)
+            buf_puts(out, ", ");
+        else
+            buf_printf(out, "%s element ip " TABLE " %s { ", add ? "add" : "delete",
+                       set == SENDERS ? "senders" : "members");
+        if (set == MEMBERS)
+            buf_printf(out, "%u . 0x%x%s", x->network, MARK + x->slot, add ? " : " : "");
+        if (set == SENDERS || add) buf_puts(out, str_from_ipv4(x->address, ip));
     }
+    if (written) buf_puts(out, " }\n");
 }
 
 void multicast_write_pending(struct multicast *m, struct buf *out) {
@@ -135,8 +142,10 @@ void multicast_write_pending(struct multicast *m, struct buf *out) {
                    "add rule ip " TABLE
                    " copy meta mark set 0x%x dup to meta iifgroup . meta mark map @members\n",
                    MARK + m->n_rules);
-    write_missing(out, false, &m->loaded, &m->wanted);
-    write_missing(out, true, &m->wanted, &m->loaded);
+    for (enum set set = SENDERS; set <= MEMBERS; set++) {
+        write_missing(out, set, false, &m->loaded, &m->wanted);
+        write_missing(out, set, true, &m->wanted, &m->loaded);
+    }
     if (m->wanted.n) memcpy(m->loaded.v, m->wanted.v, m->wanted.n * sizeof *m->wanted.v);
     m->loaded.n = m->wanted.n;
 }

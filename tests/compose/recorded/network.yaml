@@ -57,6 +57,79 @@ ipam:
     mac: 02:00:00:00:00:09
     main resolves to: 172.30.0.9
     peer: 172.30.0.65 02:00:00:00:00:07
+macvlan external:
+  case: fdf35f10
+  changes:
+    container peer-1: running
+    driver: macvlan lan
+    events peer-1: create start die(115) destroy
+    hosts ID: 172.30.6.64 ADDRESS
+    interface eth1: mtu 1500
+    network is kept: 'yes'
+    reaches peer: 'yes'
+    the LAN reaches it: 'yes'
+macvlan through the Engine API:
+  case: 88dc9455
+  facts:
+    address: 172.30.6.64
+    network is removed: 'yes'
+    the LAN reaches it: 'yes'
+    up: succeeds
+macvlan=bridge:
+  case: e27f587a
+  changes:
+    address: 172.30.6.9/24
+    address of named: 172.30.6.10
+    address of peer: 172.30.6.10
+    container named: running
+    events named: create start die(115) destroy
+    hosts ID: 172.30.6.9
+    mac: 02:00:00:00:06:09
+    published: 'no'
+    reaches peer: 'yes'
+    routes: default via 172.30.6.1 dev eth0 172.30.6.0/24 dev eth0 scope link src 172.30.6.9
+    the LAN reaches it: 'yes'
+macvlan=private:
+  case: 9d838c87
+  changes:
+    address: 172.30.6.9/24
+    address of named: 172.30.6.10
+    address of peer: 172.30.6.10
+    container named: running
+    events named: create start die(115) destroy
+    hosts ID: 172.30.6.9
+    mac: 02:00:00:00:06:09
+    ping peer: 'no'
+    published: 'no'
+    routes: default via 172.30.6.1 dev eth0 172.30.6.0/24 dev eth0 scope link src 172.30.6.9
+    the LAN reaches it: 'yes'
+macvlan=vepa:
+  case: c695852d
+  changes:
+    address: 172.30.6.9/24
+    address of named: 172.30.6.10
+    address of peer: 172.30.6.10
+    container named: running
+    events named: create start die(115) destroy
+    hosts ID: 172.30.6.9
+    mac: 02:00:00:00:06:09
+    ping peer: 'no'
+    published: 'no'
+    routes: default via 172.30.6.1 dev eth0 172.30.6.0/24 dev eth0 scope link src 172.30.6.9
+    the LAN reaches it: 'yes'
+multicast:
+  case: 56bb8286
+  changes:
+    container outsider-1: running
+    container peer-1: running
+    events outsider-1: create start die(115) destroy
+    events peer-1: create start die(115) destroy
+    hosts ID: null
+    peer receives 172.30.5.255: 'yes'
+    peer receives 224.0.0.1: 'yes'
+    peer receives 255.255.255.255: 'yes'
+    peer receives fragments: 'yes'
+    pings in another network: '0'
 names:
   case: b88b62b9
   changes:
@@ -184,6 +257,13 @@ network_mode=service:peer:
     hosts box: ADDRESS
     net namespace of peer: 'yes'
     net namespace of the host: 'no'
+port 53:
+  case: 592e7b9c
+  changes:
+    container peer-1: running
+    events peer-1: create start die(115) destroy
+    published: 'yes'
+    reaches peer: 'yes'
 ports:
   case: 4eaf891a
   changes:
