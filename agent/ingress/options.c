@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/ingress/options.h"
+
+#include <openssl/evp.h>
+#include <strings.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/cidr.h"
+#include "proto/model/tenant.h"
+#include "proto/validate/route.h"
+#include "proto/validate/route_options.h"
+
+enum { TEXT_MAX = 1 << 20, AUTH_SERVERS_MAX = 16 };
+
+#define PUT(out, name, ...)                                                                        \
+    (buf_add((out), (name), strlen(name) + 1), buf_printf((out), __VA_ARGS__), buf_putc((out), 0))
+
+static void put_if_set(struct buf *out, const char *name, const char *value) {
+    if (*value) PUT(out, name, "%s", value);
+}
+
+static void put_list(struct buf *out, const char *name, char *const *values, size_t n) {
+    for (size_t i = 0; i < n; i++) PUT(out, name, "%s", values[i]);
+}
+
+static void put_range_end(struct buf *out, const struct cidr *range, bool last) {
+    for (int i = 0; i < (range->v6 ? 16 : 4); i++) {
+        int bits = range->prefix_len - 8 * i;
+        unsigned host = bits >= 8 ? 0 : 0xffU >> (bits > 0 ? bits : 0);
+        buf_printf(out, "%02X", last ? range->bytes[i] | host : range->bytes[i] & ~host);
+    }
+}
+
+static void put_ranges(struct buf *out, const char *name, char *const *ranges, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        struct cidr range;
+        buf_add(out, name, strlen(name) + 1);
+        if (cidr_parse(ranges[i], &range)) {
+            put_range_end(out, &range, false);
+            put_range_end(out, &range, true);
+        }
+        buf_putc(out, 0);
+    }
+}
+
+static void put_headers(struct buf *out, const char *name, Orlop__KeyValue *const *headers,
+                        size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        PUT(out, name, "%s", headers[i]->key);
+        PUT(out, name, "%s", headers[i]->value);
+    }
+}
+
+static void put_user(void *out, const char *user) {
+    PUT(out, "user", "%s", user);
+}
+
+static void put_basic_auth(struct buf *out, const Orlop__RouteBasicAuth *a,
+                           ProtobufCBinaryData users) {
+    PUT(out, "realm", "%s", *a->realm ? a->realm : "Restricted");
+    put_list(out, "user", a->users, a->n_users);
+    if (*a->secret && route_read_users(users, put_user, out, NULL) < 0) PUT(out, "closed", "1");
+    if (a->remove_header) PUT(out, "remove_authorization", "1");
+    put_if_set(out, "user_header", a->user_header);
+}
+
+static void put_forward_auth(struct buf *out, const Orlop__RouteForwardAuth *a,
+                             const Orlop__ViewService *service) {
+    char ip[STR_IPV4_MAX];
+    PUT(out, "auth_path", "%s", a->path);
+    PUT(out, "auth_host", "%s:%u", a->service, a->port);
+    put_list(out, "auth_header", a->copy_headers, a->n_copy_headers);
+    for (size_t i = 0, n = 0; service && i < service->n_endpoints; i++) {
+        const Orlop__Endpoint *e = service->endpoints[i];
+        if (e->serving && n++ < AUTH_SERVERS_MAX)
+            PUT(out, "auth_server", "%s:%u", str_from_ipv4(e->address, ip), a->port);
+    }
+}
+
+static void put_sticky(struct buf *out, const Orlop__RouteSticky *s) {
+    PUT(out, "cookie", "%s", s->cookie);
+    PUT(out, "cookie", "; Path=/%s%s%s%s", s->http_only ? "; HttpOnly" : "",
+        s->secure ? "; Secure" : "", *s->same_site ? "; SameSite=" : "", s->same_site);
+}
+
+static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
+    if (*o->closed) PUT(out, "closed", "1");
+    put_ranges(out, "allow", o->allow, o->n_allow);
+    if (o->maintenance) {
+        PUT(out, "maintenance", "%s", o->maintenance->page);
+        put_ranges(out, "maintenance_allow", o->maintenance->allow, o->maintenance->n_allow);
+    }
+    if (o->rate_limit) {
+        PUT(out, "rate_limit", "%u", o->rate_limit->requests);
+        PUT(out, "rate_limit", "%u", o->rate_limit->period_ms);
+        PUT(out, "rate_limit", "%u", o->rate_limit->burst);
+    }
+    if (o->redirect) {
+        PUT(out, "redirect", "%s", o->redirect->to);
+        if (o->redirect->keep_path) PUT(out, "keep_path", "1");
+        if (o->redirect->permanent) PUT(out, "permanent", "1");
+    }
+    put_list(out, "strip_prefix", o->strip_prefixes, o->n_strip_prefixes);
+    put_if_set(out, "add_prefix", o->add_prefix);
+    put_headers(out, "request_header", o->request_headers, o->n_request_headers);
+    put_headers(out, "response_header", o->response_headers, o->n_response_headers);
+    if (o->sticky) put_sticky(out, o->sticky);
+}
+
+char *route_options_encode(const Orlop__Route *r, ProtobufCBinaryData users,
+                           const Orlop__ViewService *auth, struct arena *a) {
+    char key[ROUTE_KEY_MAX];
+    struct buf text;
+    buf_init(&text, TEXT_MAX);
+    PUT(&text, "route", "%s", route_key(r, key));
+    put_options(&text, r->options);
+    if (r->options->basic_auth) put_basic_auth(&text, r->options->basic_auth, users);
+    if (r->options->forward_auth) put_forward_auth(&text, r->options->forward_auth, auth);
+    char *ret = buf_error(&text) ? NULL : arena_alloc(a, (text.len + 2) / 3 * 4 + 1);
+    if (ret) EVP_EncodeBlock((uint8_t *) ret, (const uint8_t *) text.data, (int) text.len);
+    buf_fini(&text);
+    return ret;
+}
+
+/* --- the authentication service -------------------------------------------------------------- */
+
+static bool has_name(const Orlop__ViewService *s, const char *name) {
+    for (size_t i = 0; i < s->n_aliases; i++)
+        if (strcasecmp(s->aliases[i], name) == 0) return true;
+    return !s->no_service_name && strcasecmp(s->service, name) == 0;
+}
+
+/* The view has an entry for each network of a service. */
+static bool is_same_service(const Orlop__ViewService *a, const Orlop__ViewService *b) {
+    return str_eq(a->service, b->service) && str_eq(a->app, b->app);
+}
+
+static bool is_on_network(const Orlop__ViewService *s, uint32_t network,
+                          Orlop__ViewService *const *all, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (all[i]->network == network && is_same_service(all[i], s)) return true;
+    return false;
+}
+
+static const Orlop__ViewService *entry_with_port(const Orlop__ViewService *s, uint32_t port,
+                                                 Orlop__ViewService *const *all, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = 0; k < all[i]->n_route_ports; k++)
+            if (all[i]->route_ports[k] == port && is_same_service(all[i], s)) return all[i];
+    return NULL;
+}
+
+const Orlop__ViewService *route_options_find_auth(const Orlop__RouteForwardAuth *auth,
+                                                  const Orlop__ViewService *from,
+                                                  Orlop__ViewService *const *all, size_t n) {
+    const Orlop__ViewService *found = NULL;
+    bool ambiguous = false;
+    for (size_t i = 0; i < n; i++) {
+        if (!tenant_same(from->app, all[i]->app) || !has_name(all[i], auth->service) ||
+            !is_on_network(from, all[i]->network, all, n))
+            continue;
+        const Orlop__ViewService *entry = entry_with_port(all[i], auth->port, all, n);
+        if (!entry) continue;
+        if (str_eq(entry->app, from->app)) return entry;
+        ambiguous |= found && found != entry;
+        found = entry;
+    }
+    return ambiguous ? NULL : found;
+}

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Encodes a route's options for options.lua: NUL-terminated names and values in turn, in base64. HAProxy's parsers
+ * therefore never see a user's text. Pure. */
+#ifndef ORLOP_AGENT_INGRESS_OPTIONS_H
+#define ORLOP_AGENT_INGRESS_OPTIONS_H
+
+#include "agent.pb-c.h"
+#include "proto/codec/arena.h"
+
+/* R is valid and has options. USERS is its htpasswd file. AUTH serves its forward authentication; without it, those
+ * requests get 503. Returns NULL if out of memory. */
+char *route_options_encode(const Orlop__Route *r, ProtobufCBinaryData users,
+                           const Orlop__ViewService *auth, struct arena *a);
+
+/* Finds the service that AUTH names among ALL. It must belong to the tenant of FROM, share a network with FROM, and
+ * accept proxies on the port. FROM's own app takes precedence. NULL: there is none, or the name is ambiguous. */
+const Orlop__ViewService *route_options_find_auth(const Orlop__RouteForwardAuth *auth,
+                                                  const Orlop__ViewService *from,
+                                                  Orlop__ViewService *const *all, size_t n);
+
+#endif

@@ -1,0 +1,309 @@
+-- SPDX-License-Identifier: Apache-2.0
+-- Applies route options inside HAProxy, for the requests of routes that have any. options.c encodes them.
+-- HAProxy continues after a Lua error, so the configuration rejects every request for which txn.admitted is not set.
+
+local AUTH_TIMEOUT_S = 10
+local AUTH_RESPONSE_MAX = 40000 -- fits HAProxy's buffer
+local AUTH_ATTEMPTS = 3
+local CREDENTIALS_MAX = 400
+local MAINTENANCE_PAGE = "<!doctype html><title>Maintenance</title><h1>Down for maintenance</h1><p>Please try again later.\n"
+local HOP_BY_HOP = {
+    ["connection"] = true, ["content-length"] = true, ["expect"] = true, ["keep-alive"] = true, ["te"] = true,
+    ["transfer-encoding"] = true, ["upgrade"] = true,
+}
+local NONE = {}
+
+local function now_s()
+    local now = core.now()
+    return now.sec + now.usec / 1e6
+end
+
+-- Returns get(key, create, argument), which keeps the SIZE most recently used values, and at most twice as many.
+local function new_cache(size)
+    local recent, older, count = {}, {}, 0
+    return function(key, create, argument)
+        local value = recent[key]
+        if value then return value end
+        value = older[key] or create(argument)
+        if count >= size then recent, older, count = {}, recent, 0 end
+        recent[key], count = value, count + 1
+        return value
+    end
+end
+
+local cached_options, cached_bucket = new_cache(1000), new_cache(50000)
+
+-- Maps each option name to the list of its values.
+local function decode_options(txn)
+    local options = {verified = {}, checking_since = 0}
+    for name, value in txn.c:b64dec(txn:get_var("txn.options")):gmatch("([^\0]*)\0([^\0]*)\0") do
+        options[name] = options[name] or {}
+        table.insert(options[name], value)
+    end
+    return options
+end
+
+local function options_of(txn)
+    return cached_options(txn:get_var("txn.route"), decode_options, txn)
+end
+
+-- Steps return a response to end the request, or nil to continue.
+local function text_response(status, text, header, value)
+    local headers = {["content-type"] = {"text/plain; charset=utf-8"}, ["cache-control"] = {"no-store"}}
+    if header then headers[header] = {value} end
+    return {status = status, headers = headers, body = text .. "\n"}
+end
+
+local function unavailable()
+    return text_response(503, "Service Unavailable")
+end
+
+-- Client addresses ---------------------------------------------------------------------------------
+
+-- 8 or 32 hexadecimal digits.
+local function client_address(txn)
+    return (txn:get_var("txn.address"):gsub("^00000000000000000000FFFF", ""))
+end
+
+-- A range is its first address followed by its last.
+local function in_ranges(txn, ranges)
+    local address = client_address(txn)
+    for _, range in ipairs(ranges) do
+        if #range == 2 * #address and range:sub(1, #address) <= address and address <= range:sub(-#address) then
+            return true
+        end
+    end
+    return false
+end
+
+local function check_allowlist(txn, options)
+    if not in_ranges(txn, options.allow) then return text_response(403, "Forbidden") end
+end
+
+local function show_maintenance(txn, options)
+    if in_ranges(txn, options.maintenance_allow or NONE) then return end
+    local response = text_response(503, "", "content-type", "text/html; charset=utf-8")
+    response.body = options.maintenance[1] ~= "" and options.maintenance[1] or MAINTENANCE_PAGE
+    return response
+end
+
+local function full_bucket(burst)
+    return {tokens = burst, time = now_s()}
+end
+
+local function limit_rate(txn, options)
+    local requests, period_ms, burst = table.unpack(options.rate_limit)
+    local per_second, now = tonumber(requests) * 1000 / tonumber(period_ms), now_s()
+    -- An IPv6 client controls a whole /64.
+    local bucket = cached_bucket(client_address(txn):sub(1, 16) .. " " .. options.route[1], full_bucket, tonumber(burst))
+    bucket.tokens = math.min(tonumber(burst), bucket.tokens + math.max(0, now - bucket.time) * per_second)
+    bucket.time = now
+    if bucket.tokens < 1 then
+        return text_response(429, "Too Many Requests", "retry-after", tostring(math.ceil((1 - bucket.tokens) / per_second)))
+    end
+    bucket.tokens = bucket.tokens - 1
+end
+
+-- Authentication -----------------------------------------------------------------------------------
+
+-- Sends REQUEST and reads until the peer closes the connection. Returns nil on failure.
+local function exchange(address, request)
+    local socket, response = core.tcp(), nil
+    socket:settimeout(AUTH_TIMEOUT_S)
+    if socket:connect(address) and socket:send(request) then response = socket:receive(AUTH_RESPONSE_MAX) end
+    socket:close()
+    return response
+end
+
+-- CGI, WSGI and PHP do not distinguish "_" from "-" in a header name, so every spelling is removed.
+local function replace_identity_header(txn, name, values)
+    local wanted = name:lower():gsub("%W", "-")
+    for other in pairs(txn.http:req_get_headers()) do
+        if other:gsub("%W", "-") == wanted then txn.http:req_del_header(other) end
+    end
+    for _, value in ipairs(values) do txn.http:req_add_header(name, value) end
+end
+
+-- Hashing is slow, so another process does it (passwords.h). A route has one check in progress, so that guessing its
+-- passwords cannot fill the queue for all routes. The lock expires because HAProxy abandons a script if its client
+-- disconnects. Returns nil if there is no result.
+local function verify_password(txn, options, hash, password)
+    local digest = txn.c:sha2(hash .. password)
+    local deadline = now_s() + AUTH_TIMEOUT_S
+    while options.verified[hash] ~= digest do
+        if now_s() > deadline then return nil end
+        if math.abs(now_s() - options.checking_since) > 2 then
+            options.checking_since = now_s()
+            local result = exchange("unix@/passwords", hash .. ":" .. password .. "\n")
+            options.checking_since = 0
+            if result == "1" then options.verified[hash] = digest end
+            if result then return result == "1" end
+        end
+        core.msleep(20)
+    end
+    return true
+end
+
+local function basic_credentials(txn)
+    local scheme, encoded = txn.sf:req_fhdr("authorization"):match("^(%a+) +(%S+)$")
+    if not scheme or scheme:lower() ~= "basic" or #encoded > CREDENTIALS_MAX then return end
+    return txn.sc:b64dec(encoded):match("^([^:]*):(%C*)$")
+end
+
+local function check_basic_auth(txn, options)
+    if not options.user then return unavailable() end
+    local name, password = basic_credentials(txn)
+    local entry, valid = nil, false
+    if name then
+        for _, user in ipairs(options.user) do
+            if user:sub(1, #name + 1) == name .. ":" then entry = user end
+        end
+        -- An unknown name takes as long as a wrong password.
+        valid = verify_password(txn, options, (entry or options.user[1]):match(":(.*)"), password)
+    end
+    if valid == nil then return unavailable() end
+    if not (entry and valid) then
+        return text_response(401, "Unauthorized", "www-authenticate", 'Basic realm="' .. options.realm[1] .. '"')
+    end
+    if options.remove_authorization then txn.http:req_del_header("authorization") end
+    if options.user_header then replace_identity_header(txn, options.user_header[1], {name}) end
+end
+
+-- HTTP/1.0, so that the response is not chunked and ends with the connection.
+local function auth_request(txn, options)
+    local lines = {
+        "GET " .. options.auth_path[1] .. " HTTP/1.0",
+        "host: " .. options.auth_host[1],
+        "x-forwarded-method: " .. txn.sf:method(),
+        "x-forwarded-uri: " .. txn.sf:pathq(),
+    }
+    for name, values in pairs(txn.http:req_get_headers()) do
+        if not HOP_BY_HOP[name] and name ~= "host" then
+            for i = 0, #values do lines[#lines + 1] = name .. ": " .. values[i] end
+        end
+    end
+    return table.concat(lines, "\r\n") .. "\r\n\r\n"
+end
+
+-- TEXT is untrusted. No pattern here backtracks, because HAProxy cannot interrupt one.
+local function parse_response(text)
+    local status, head_end = text:match("^HTTP/1%.[01] ([2-5]%d%d)[ \r]"), text:find("\r\n\r\n", 1, true)
+    if not status or not head_end then return end
+    local headers, at, count = {}, text:find("\r\n", 1, true) + 2, 0
+    while at < head_end do
+        local name, start = text:match("^([%w!#$%%&'*+.^_`|~-]+):[ \t]*()", at)
+        local value = name and text:match("^([\t%C]*)\r\n", start)
+        if not value or count == 100 then return end
+        name, at, count = name:lower(), start + #value + 2, count + 1
+        if not HOP_BY_HOP[name] then
+            headers[name] = headers[name] or {}
+            table.insert(headers[name], value)
+        end
+    end
+    return {status = tonumber(status), headers = headers, body = text:sub(head_end + 4)}
+end
+
+local function check_forward_auth(txn, options)
+    local servers, request, text = options.auth_server or NONE, auth_request(txn, options), nil
+    local first = math.random(0, 65535)
+    for i = 1, math.min(#servers, AUTH_ATTEMPTS) do
+        text = text or exchange(servers[(first + i) % #servers + 1], request)
+    end
+    local response = text and parse_response(text)
+    if not response then return unavailable() end
+    if response.status >= 300 then return response end
+    for _, name in ipairs(options.auth_header or NONE) do
+        replace_identity_header(txn, name, response.headers[name:lower()] or NONE)
+    end
+end
+
+-- Paths and headers --------------------------------------------------------------------------------
+
+-- Returns the path without the first matching prefix, and that prefix.
+local function stripped_path(txn, options)
+    local path = txn.sf:path()
+    for _, prefix in ipairs(options.strip_prefix or NONE) do
+        if path:sub(1, #prefix) == prefix then return "/" .. path:sub(#prefix + 1):gsub("^/", ""), prefix end
+    end
+    return path
+end
+
+local function redirect(txn, options)
+    local location, is_get = options.redirect[1], txn.sf:method() == "GET"
+    if options.keep_path then
+        location = location:gsub("/$", "") .. stripped_path(txn, options) .. txn.sf:pathq():sub(#txn.sf:path() + 1)
+        location = location:gsub("^/[/\\]+", "/") -- to a browser, "//name" is another host
+    end
+    local status = options.permanent and (is_get and 301 or 308) or (is_get and 302 or 307)
+    return {status = status, headers = {location = {location}}, body = ""}
+end
+
+local function strip_prefix(txn, options)
+    local path, prefix = stripped_path(txn, options)
+    if not prefix then return end
+    -- "/api../x" must not become "/../x".
+    if path:gsub("%%2[eE]", "."):find("^/%.%.") then return text_response(400, "Bad Request") end
+    assert(txn.http:req_set_path(path))
+    txn.http:req_set_header("x-forwarded-prefix", prefix)
+end
+
+local function add_prefix(txn, options)
+    assert(txn.http:req_set_path(options.add_prefix[1] .. txn.sf:path()))
+end
+
+-- HEADERS alternates names and values.
+local function change_headers(target, delete, add, headers)
+    for i = 1, #headers, 2 do
+        delete(target, headers[i]:lower())
+        if headers[i + 1] ~= "" then add(target, headers[i]:lower(), headers[i + 1]) end
+    end
+end
+
+local function change_request_headers(txn, options)
+    -- An HTTP/2 request also has its host in the URI, which must not contradict a changed Host header.
+    assert(txn.http:req_set_uri(txn.sf:pathq()))
+    change_headers(txn.http, txn.http.req_del_header, txn.http.req_add_header, options.request_header)
+end
+
+local function read_sticky_cookie(txn, options)
+    txn:set_var("txn.cookie", txn.sf:req_cook(options.cookie[1]))
+end
+
+-- Actions ------------------------------------------------------------------------------------------
+
+-- Each step runs if the route has its option.
+local STEPS = {
+    {"closed", unavailable},
+    {"allow", check_allowlist},
+    {"maintenance", show_maintenance},
+    {"rate_limit", limit_rate},
+    {"redirect", redirect},
+    {"realm", check_basic_auth},
+    {"auth_path", check_forward_auth},
+    {"strip_prefix", strip_prefix},
+    {"add_prefix", add_prefix},
+    {"request_header", change_request_headers},
+    {"cookie", read_sticky_cookie},
+}
+
+core.register_action("route_request", {"http-req"}, function(txn)
+    local options = options_of(txn)
+    for _, step in ipairs(STEPS) do
+        local response = options[step[1]] and step[2](txn, options)
+        if response then
+            local reply = txn:reply(response)
+            change_headers(reply, reply.del_header, reply.add_header, options.response_header or NONE)
+            return txn:done(reply)
+        end
+    end
+    if options.response_header or options.cookie then txn:set_var("txn.edits_response", true) end
+    txn:set_var("txn.admitted", true)
+end)
+
+core.register_action("route_response", {"http-res"}, function(txn)
+    local options, cookie = options_of(txn), txn:get_var("txn.new_cookie")
+    change_headers(txn.http, txn.http.res_del_header, txn.http.res_add_header, options.response_header or NONE)
+    if cookie and cookie ~= txn:get_var("txn.cookie") then
+        txn.http:res_add_header("set-cookie", options.cookie[1] .. "=" .. cookie .. options.cookie[2])
+    end
+end)
