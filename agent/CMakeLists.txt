@@ -3,7 +3,7 @@
 add_library(orlop_agent_core STATIC
   health/health_state.c
   reconcile/admit.c reconcile/advance.c reconcile/attempt.c reconcile/reconcile.c reconcile/policy.c reconcile/task.c
-  store/changes.c store/store.c store/tables.c)
+  store/changes.c store/proxy.c store/store.c store/tables.c)
 target_link_libraries(orlop_agent_core PUBLIC orlop_options orlop_base orlop_proto PkgConfig::libuv)
 
 # The tasks' nameserver.
@@ -55,6 +55,11 @@ target_sources(orlop_agent PRIVATE exec/port_forward.c images/builds.c network/e
 target_sources(orlop_agent PRIVATE network/avoid.c network/probes.c)
 target_sources(orlop_agent_core PRIVATE network/probe_table.c usage/ring.c)
 target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
+target_sources(orlop_agent PRIVATE ingress/options.c ingress/password_hash.c ingress/passwords.c)
+target_link_libraries(orlop_agent PRIVATE orlop_confine)
+set(route_script ${CMAKE_CURRENT_SOURCE_DIR}/ingress/options.lua)
+set_property(SOURCE ingress/config.c APPEND PROPERTY OBJECT_DEPENDS ${route_script})
+set_property(SOURCE ingress/config.c APPEND PROPERTY COMPILE_DEFINITIONS ROUTE_SCRIPT="${route_script}")
 target_sources(orlop_agent PRIVATE traffic/log_writer.c traffic/request_pipe.c traffic/traffic.c)
 target_sources(orlop_agent_core PRIVATE traffic/meters.c traffic/request_line.c traffic/request_log.c traffic/weights.c)
 

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
+#include "agent/store/proxy.h"
 #include "proto/base/host.h"
 #include "proto/codec/arena.h"
 #include "proto/model/node_path.h"
@@ -66,12 +67,6 @@ struct astore_object {
 /* Keeps O valid and unchanged until released, even if the table replaces it. */
 void astore_hold(struct astore_object *o);
 void astore_release(struct astore_object *o);
-
-/* This node's ingress settings, from ViewProxy. */
-struct astore_proxy {
-    uint32_t http_port, https_port; /* 0: not an ingress node */
-    char thumbprint[48];
-};
 
 struct astore_info {
     bool amended; /* some task has astore_task.amended set */

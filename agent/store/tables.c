@@ -250,18 +250,10 @@ static void put_pools(struct store_tables *t, const Orlop__Pools *m) {
     t->info.pools = p;
 }
 
-static void put_proxy(struct astore_proxy *p, const Orlop__ViewProxy *m) {
-    *p = (struct astore_proxy){0};
-    if (!m) return;
-    p->http_port = m->http_port;
-    p->https_port = m->https_port;
-    snprintf(p->thumbprint, sizeof p->thumbprint, "%s", m->thumbprint);
-}
-
 static int put_view(struct store_tables *t, const Orlop__Wanted *w) {
     char key[KEY_MAX];
     put_pools(t, w->pools);
-    put_proxy(&t->info.proxy, w->proxy);
+    astore_proxy_from_pb(&t->info.proxy, w->proxy);
     int r = put_peers(t, w);
     if (w->n_networks_gone || w->n_networks) store_changes_whole(&t->changes);
     for (size_t i = 0; i < w->n_networks_gone; i++)
@@ -468,11 +460,8 @@ static int dump_view(const struct store_tables *t, struct buf *b) {
     Orlop__Pools pools;
     pools_put(&t->info.pools, &pools);
     if (t->info.pools.chosen) w.pools = &pools;
-    Orlop__ViewProxy proxy = ORLOP__VIEW_PROXY__INIT;
-    proxy.http_port = t->info.proxy.http_port;
-    proxy.https_port = t->info.proxy.https_port;
-    proxy.thumbprint = (char *) (uintptr_t) t->info.proxy.thumbprint;
-    if (proxy.http_port) w.proxy = &proxy;
+    struct astore_proxy_message proxy;
+    w.proxy = astore_proxy_to_pb(&t->info.proxy, &proxy);
     w.facts = (Orlop__ViewFact **) facts;
     w.n_volumes_gone = t->volumes_gone.n;
     w.volumes_gone = t->volumes_gone.v;
