@@ -9,6 +9,9 @@
 
 #define CONFIG_FILE "haproxy.cfg"
 #define CONFIG_SOCKET "sock"
+#define CONFIG_SCRIPT "options.lua"
+
+extern const char config_script[]; /* the content of CONFIG_SCRIPT */
 
 enum { CONFIG_LISTENERS = 4, CONFIG_FILES_MAX = 131072 };
 
@@ -16,6 +19,7 @@ struct config {
     uint32_t http_port, https_port;
     int fds[CONFIG_LISTENERS]; /* HTTP by IPv4 and IPv6, then HTTPS; -1: none */
     uint32_t files;            /* descriptor limit; each client needs two */
+    int log_fd;                /* for the request log */
 };
 
 void config_write(const struct config *c, struct buf *out);

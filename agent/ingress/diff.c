@@ -3,14 +3,30 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
 
-enum { STEPS_BYTES = 128 << 20, STEPS_WORDS = 7, SERVER_KEY_MAX = 64, VALUE_MAX = 16 };
+enum { STEPS_BYTES = 128 << 20, STEPS_WORDS = 8, SERVER_KEY_MAX = 64, VALUE_MAX = 16 };
 
-const char *const route_diff_queries[ROUTE_DIFF_QUERIES] = {
-    "show map routes", "show servers state", "show ssl cert", "show ssl crt-list certificates"};
+const char *const route_diff_queries[ROUTE_DIFF_QUERIES] = {"show map routes",
+                                                            "show servers state",
+                                                            "show ssl cert",
+                                                            "show ssl crt-list certificates",
+                                                            "show map data",
+                                                            "show map challenges",
+                                                            "show map trusted_proxies",
+                                                            "show map proxy_protocol"};
+
+static const uint32_t pool_start[TABLE_BACKEND_KINDS + 1] = {0, ROUTES_MAX, ROUTES_MAX + 250,
+                                                             ROUTES_MAX + 500, ROUTE_DIFF_BACKENDS};
+
+unsigned route_diff_backend_kind(uint32_t backend) {
+    unsigned kind = 0;
+    while (kind < TABLE_BACKEND_KINDS && backend >= pool_start[kind + 1]) kind++;
+    return kind;
+}
 
 /* What the proxy has. Values of the maps point into its answers. */
 struct planner {
@@ -19,10 +35,13 @@ struct planner {
     struct map entries; /* key -> value */
     struct map
         servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
+    struct map weights;      /* by the same key */
+    struct map used_options; /* the IDs in `entries` */
+    struct map maps[TABLE_MAPS];
     struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
     bool busy[ROUTE_DIFF_BACKENDS], wanted[ROUTE_DIFF_BACKENDS];
-    bool full;             /* a route has found no backend */
-    uint32_t next_free[2]; /* among the ordinary and the slow backends */
+    bool full; /* a route has found no backend */
+    uint32_t next_free[TABLE_BACKEND_KINDS];
     int error;
 };
 
@@ -57,18 +76,27 @@ static void keep_word(struct planner *p, struct map *m, const char *key, char *v
     if (map_set(m, key, value) < 0) p->error = -ENOMEM;
 }
 
+static void read_map(struct planner *p, char *text, struct map *ret) {
+    char *w[STEPS_WORDS];
+    for (int n; (n = next_words(&text, w)) >= 0;)
+        if (n == 3) keep_word(p, ret, w[1], w[2]);
+}
+
 static void read_answers(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
     char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[ROUTE_DIFF_MAP];
     for (int n; (n = next_words(&at, w)) >= 0;) {
         if (n != 3) continue;
         keep_word(p, &p->entries, w[1], w[2]);
         if (*w[1] != '?') note_busy(p, w[2]);
+        char *options = strrchr(w[2], ':');
+        if (options) keep_word(p, &p->used_options, options + 1, options);
     }
     at = answers[ROUTE_DIFF_SERVERS];
     for (int n; (n = next_words(&at, w)) >= 0;) {
         if (n < STEPS_WORDS) continue;
         snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
         keep_word(p, &p->servers, key, w[6]);
+        keep_word(p, &p->weights, key, w[7]);
         note_busy(p, w[1]);
     }
     at = answers[ROUTE_DIFF_STORED];
@@ -91,44 +119,65 @@ static void put_entry(struct planner *p, const char *key, const char *value) {
         NEED(p, "%s map routes %s %s", now ? "set" : "add", key, value);
 }
 
+/* Values go in the payload, which error messages do not quote: options contain password hashes. */
+static void put_map(struct planner *p, size_t map) {
+    const char *key, *name = table_map_names[map];
+    void *value;
+    for (size_t i = 0; map_next(&p->t->maps[map], &i, &key, &value);) {
+        const char *now = map_get(&p->maps[map], key);
+        if (now && str_eq(now, value)) continue;
+        if (now) NEED(p, "del map %s %s", name, key);
+        NEED(p, "add map %s <<\n%s %s\n", name, key, (const char *) value);
+    }
+}
+
 /* Without pool-max-conn HAProxy 2.6 keeps no connection to a server that was added. */
 static void put_server(struct planner *p, uint32_t backend, const struct table_server *v) {
-    char key[SERVER_KEY_MAX], ip[STR_IPV4_MAX];
+    char key[SERVER_KEY_MAX], ip[STR_IPV4_MAX], weight[VALUE_MAX];
+    snprintf(weight, sizeof weight, "%u", v->weight);
     snprintf(key, sizeof key, "b%u/%s", backend, v->name);
     const char *state = map_del(&p->servers, key);
     if (!state)
         NEED(p, "add server %s %s:%u pool-max-conn 10000 pool-purge-delay 1s%s", key,
-             str_from_ipv4(v->address, ip), v->port, v->h2c ? " proto h2" : "");
+             str_from_ipv4(v->address, ip), v->port,
+             v->tls   ? " ssl verify none sni var(txn.host)"
+             : v->h2c ? " proto h2"
+                      : "");
+    if (!str_eq(state ? map_get(&p->weights, key) : "1", weight))
+        NEED(p, "set weight %s %s", key, weight);
     if (!state || !str_eq(state, "0")) NEED(p, "enable server %s", key);
 }
 
-static uint32_t take_backend(struct planner *p, bool slow) {
-    uint32_t *next = &p->next_free[slow], end = slow ? ROUTE_DIFF_BACKENDS : ROUTE_DIFF_FIRST_SLOW;
+static uint32_t take_backend(struct planner *p, unsigned kind) {
+    uint32_t *next = &p->next_free[kind], end = pool_start[kind + 1];
     while (*next < end && p->busy[*next]) ++*next;
     return *next < end ? (*next)++ : ROUTE_DIFF_BACKENDS;
 }
 
-/* A backend with the wrong timeout is better than none. */
-static uint32_t choose_backend(struct planner *p, uint32_t current, bool slow) {
-    if (current < ROUTE_DIFF_BACKENDS && (current >= ROUTE_DIFF_FIRST_SLOW) == slow) return current;
-    uint32_t other = take_backend(p, slow);
-    if (other < ROUTE_DIFF_BACKENDS) return other;
-    return current < ROUTE_DIFF_BACKENDS ? current : take_backend(p, !slow);
+/* A backend of the wrong kind is better than none. */
+static uint32_t choose_backend(struct planner *p, uint32_t current, unsigned kind) {
+    if (route_diff_backend_kind(current) == kind) return current;
+    uint32_t chosen = take_backend(p, kind);
+    if (chosen == ROUTE_DIFF_BACKENDS) chosen = current;
+    for (unsigned other = 0; chosen == ROUTE_DIFF_BACKENDS && other < TABLE_BACKEND_KINDS; other++)
+        chosen = take_backend(p, other);
+    return chosen;
 }
 
 static void put_route(struct planner *p, const char *key, const struct table_route *r) {
-    char value[VALUE_MAX];
-    uint32_t backend = choose_backend(p, backend_of(map_get(&p->entries, key)), r->suspends);
+    char value[2 * VALUE_MAX + ROUTE_KEY_MAX + TABLE_ID_MAX];
+    uint32_t backend = choose_backend(p, backend_of(map_get(&p->entries, key)), r->backend_kind);
     if (backend == ROUTE_DIFF_BACKENDS) {
         p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
                        "no free backend for %.100s: removed routes still have open connections",
                        key);
+        put_entry(p, key, "none:plain:-:@"); /* 503, instead of a route with a shorter path */
         return;
     }
     p->wanted[backend] = true;
     for (size_t i = 0; i < r->n; i++) put_server(p, backend, &r->servers[i]);
-    snprintf(value, sizeof value, "b%u:%s", backend, r->plain ? "plain" : "tls");
+    snprintf(value, sizeof value, "b%u:%s:%s:%s", backend, r->http, key, r->options);
     put_entry(p, key, value);
 }
 
@@ -155,12 +204,15 @@ static void put_certificate(struct planner *p, const char *host,
 
 /* --- what is to go --------------------------------------------------------------------------- */
 
-static void drop_entries(struct planner *p) {
+/* Replaced options wait for a later round, because a request may just have matched the route that referred to them. */
+static void prune_map(struct planner *p, size_t map) {
     const char *key;
-    for (size_t i = 0; map_next(&p->entries, &i, &key, NULL);) {
-        bool own = str_eq(key, ROUTE_DIFF_READY) ||
-                   (str_eq(key, ROUTE_DIFF_THUMBPRINT) && *p->t->thumbprint);
-        if (!own && !map_get(&p->t->routes, key)) NEED(p, "del map routes %s", key);
+    for (size_t i = 0; map_next(&p->maps[map], &i, &key, NULL);) {
+        if (map_get(&p->t->maps[map], key)) continue;
+        if (map != TABLE_DATA)
+            NEED(p, "del map %s %s", table_map_names[map], key);
+        else if (!map_get(&p->used_options, key))
+            TIDY(p, "del map data %s", key);
     }
 }
 
@@ -206,6 +258,7 @@ static void drop_certificates(struct planner *p) {
     const char *name;
     for (size_t i = 0; map_next(&p->stored, &i, &name, NULL);) {
         snprintf(host, sizeof host, "%.*s", (int) strcspn(name, "_"), name);
+        if (*host == '+') *host = '*';
         const struct table_certificate *c = map_get(&p->t->certificates, host);
         if (*name == '*' || (c && (str_eq(c->name, name) || !map_get(&p->listed, c->name))))
             continue;
@@ -216,28 +269,63 @@ static void drop_certificates(struct planner *p) {
 
 /* --- all of it ------------------------------------------------------------------------------- */
 
+static int by_precedence(const void *a, const void *b) {
+    const char *x = *(const char *const *) a, *y = *(const char *const *) b;
+    if ((*x == '*') != (*y == '*')) return *x == '*' ? 1 : -1;
+    return strcmp(y, x); /* a key comes before its prefixes */
+}
+
+static const char **keys_by_precedence(const struct map *m) {
+    const char **keys = mem_array(map_len(m) + 1, sizeof *keys);
+    if (!keys) return NULL;
+    for (size_t i = 0, n = 0; map_next(m, &i, &keys[n], NULL);) n++;
+    qsort(keys, map_len(m), sizeof *keys, by_precedence);
+    return keys;
+}
+
+/* A protected /admin is added before the open /, and removed after it, so that / never gets its requests. */
+static void plan_routes(struct planner *p) {
+    auto_free const char **wanted = keys_by_precedence(&p->t->routes);
+    auto_free const char **present = keys_by_precedence(&p->entries);
+    if (!wanted || !present) {
+        p->error = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < map_len(&p->t->routes); i++)
+        put_route(p, wanted[i], map_get(&p->t->routes, wanted[i]));
+    for (size_t i = map_len(&p->entries); i-- > 0;)
+        if (!str_eq(present[i], ROUTE_DIFF_READY) && !map_get(&p->t->routes, present[i]))
+            NEED(p, "del map routes %s", present[i]);
+}
+
 static void plan_all(struct planner *p) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(&p->stored, &i, &key, NULL);)
         if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1); /* there is one change at a time */
-    if (*p->t->thumbprint) put_entry(p, ROUTE_DIFF_THUMBPRINT, p->t->thumbprint);
-    for (size_t i = 0; map_next(&p->t->routes, &i, &key, &value);) put_route(p, key, value);
-    drop_entries(p);
+    for (size_t i = 0; i < TABLE_MAPS; i++) put_map(p, i);
+    plan_routes(p);
     drop_servers(p);
     for (size_t i = 0; map_next(&p->t->certificates, &i, &key, &value);)
         put_certificate(p, key, value);
     drop_certificates(p);
+    for (size_t i = 0; i < TABLE_MAPS; i++) prune_map(p, i);
     put_entry(p, ROUTE_DIFF_READY, "yes");
 }
 
 int route_diff_plan(const struct route_table *t, char *const answers[static ROUTE_DIFF_QUERIES],
                     struct route_diff *ret) {
-    struct planner p = {.t = t, .out = ret, .next_free = {0, ROUTE_DIFF_FIRST_SLOW}};
+    struct planner p = {.t = t, .out = ret};
+    memcpy(p.next_free, pool_start, sizeof p.next_free);
     *ret = (struct route_diff){0};
     buf_init(&ret->commands, STEPS_BYTES);
     read_answers(&p, answers);
+    for (size_t i = 0; i < TABLE_MAPS; i++)
+        read_map(&p, answers[ROUTE_DIFF_OTHER_MAPS + i], &p.maps[i]);
     if (!p.error) plan_all(&p);
+    for (size_t i = 0; i < TABLE_MAPS; i++) map_fini(&p.maps[i]);
+    map_fini(&p.used_options);
+    map_fini(&p.weights);
     map_fini(&p.entries);
     map_fini(&p.servers);
     map_fini(&p.stored);

@@ -8,23 +8,25 @@
 #include "agent/ingress/table.h"
 #include "proto/base/buf.h"
 
-/* HAProxy cannot add backends at run time. The spare ones cover removed routes that still have connections. */
-enum { ROUTE_DIFF_BACKENDS = ROUTES_MAX + 250 };
-/* Nor can it change a connect timeout. Backends from this one on have a long one, for suspended micro-VMs. */
-enum { ROUTE_DIFF_FIRST_SLOW = ROUTES_MAX };
+/* HAProxy cannot add or reconfigure backends at run time, so there is a pool for each kind (TABLE_SUSPENDS and
+ * TABLE_WEIGHTED). The spare ones also cover removed routes that still have connections. */
+enum { ROUTE_DIFF_BACKENDS = ROUTES_MAX + 550 };
+unsigned route_diff_backend_kind(uint32_t backend);
+
 /* Deletions of draining servers attempted per round. */
 enum { ROUTE_DIFF_DELETIONS = 512 };
 
-/* Map keys that no request can match. */
+/* The map "routes" has route_key -> "<backend>:<HTTP mode>:<route_key>:<options ID>", and this key, which no request
+ * can match. */
 #define ROUTE_DIFF_READY "?ready"
-#define ROUTE_DIFF_THUMBPRINT "?thumbprint"
 
 enum route_diff_query {
     ROUTE_DIFF_MAP,
     ROUTE_DIFF_SERVERS,
     ROUTE_DIFF_STORED,
     ROUTE_DIFF_LISTED,
-    ROUTE_DIFF_QUERIES
+    ROUTE_DIFF_OTHER_MAPS, /* in the order of enum table_map */
+    ROUTE_DIFF_QUERIES = ROUTE_DIFF_OTHER_MAPS + TABLE_MAPS
 };
 extern const char *const route_diff_queries[ROUTE_DIFF_QUERIES];
 

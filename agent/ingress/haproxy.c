@@ -10,12 +10,15 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/ingress/config.h"
+#include "agent/ingress/table.h"
 #include "agent/network/port_owner.h"
+#include "agent/traffic/request_pipe.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -35,6 +38,7 @@ enum { HAPROXY_BACKLOG = 4096, HAPROXY_FILE_MAX = 1 << 20 };
 void haproxy_init(struct haproxy *h, const struct paths *paths) {
     *h = (struct haproxy){.pidfd = -1, .leaving = -1};
     paths_run(paths, "routes", h->dir);
+    paths_run(paths, REQUEST_PIPE_NAME, h->request_pipe);
 }
 
 void haproxy_fini(struct haproxy *h) {
@@ -183,7 +187,11 @@ static int write_files(const struct haproxy *h, const struct config *c, struct e
     if (!r) r = fd_mkdirs(AT_FDCWD, h->dir, 0700);
     auto_fd int dir = r < 0 ? r : open_dir(h);
     r = dir < 0 ? dir : fd_mkdirs(dir, "root", 0555);
+    if (!r && fchmodat(dir, "root", 0555, 0) < 0) r = -errno; /* whatever the umask is */
     if (!r) r = fd_replace_file(dir, "routes", "", 0, 0600);
+    for (size_t i = 0; !r && i < TABLE_MAPS; i++)
+        r = fd_replace_file(dir, table_map_names[i], "", 0, 0600);
+    if (!r) r = fd_replace_file(dir, CONFIG_SCRIPT, config_script, strlen(config_script), 0600);
     if (!r) r = fd_replace_file(dir, "certificates", "", 0, 0600);
     if (!r) r = fd_replace_file(dir, CONFIG_FILE, text.data, text.len, 0600);
     buf_fini(&text);
@@ -196,8 +204,9 @@ static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, st
     auto_fd int dir = open_dir(h), null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     auto_fd int log = openat(dir, "log", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (null < 0 || log < 0) return err_set(err, -errno, "cannot write %s/log", h->dir);
-    struct program_fd fds[3 + CONFIG_LISTENERS] = {{null, 0}, {log, 1}, {log, 2}};
-    size_t n = 3;
+    struct program_fd fds[4 + CONFIG_LISTENERS] = {
+        {null, 0}, {log, 1}, {log, 2}, {c->log_fd, c->log_fd}};
+    size_t n = 4;
     pid_t pid;
     for (size_t i = 0; i < CONFIG_LISTENERS; i++)
         if (c->fds[i] >= 0) fds[n++] = (struct program_fd){c->fds[i], c->fds[i]};
@@ -220,7 +229,7 @@ static int say_start_failed(const struct haproxy *h, struct err *err) {
                             : NULL;
     if (alert && strstr(alert, ") : ")) alert = strstr(alert, ") : ") + strlen(") : ");
     if (!alert) alert = "no error was logged";
-    return err_say(err, -ECHILD, "HAProxy (2.6 or newer) failed to start: %.*s",
+    return err_say(err, -ECHILD, "HAProxy (2.6 or newer, with Lua) failed to start: %.*s",
                    (int) strcspn(alert, "\n"), alert);
 }
 
@@ -239,7 +248,9 @@ static int await_proxy(struct haproxy *h, struct err *err) {
 
 static int start_proxy(struct haproxy *h, struct err *err) {
     char path[PROGRAM_PATH_MAX];
-    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX};
+    auto_fd int log = request_pipe_open(h->request_pipe);
+    if (log < 0) return err_set(err, log, "cannot open %s", h->request_pipe);
+    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX, log};
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < c.files)
         c.files = (uint32_t) files.rlim_max;

@@ -13,7 +13,7 @@
 #include "proto/base/paths.h"
 
 struct haproxy {
-    char dir[PATHS_FULL_MAX];
+    char dir[PATHS_FULL_MAX], request_pipe[PATHS_FULL_MAX];
     int pidfd;   /* -1: none is known */
     int leaving; /* pidfd of the previous, draining process, or -1 */
     uint32_t http_port, https_port;

@@ -2,9 +2,11 @@
 #include "agent/ingress/routes.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "agent/ingress/diff.h"
 #include "agent/ingress/haproxy.h"
+#include "agent/ingress/passwords.h"
 #include "agent/network/avoid.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -16,8 +18,9 @@
 enum {
     ROUTES_LOOK_MS = 250,
     ROUTES_AGAIN_MS = 1000,
+    SERVICE_KEY_MAX = 512,
     ROUTES_PASSES = 4,
-    ROUTES_ANSWER_MAX = 64 << 20
+    ROUTES_ANSWER_MAX = 128 << 20
 };
 
 /* The store's messages, which stay as they are while they are held. */
@@ -51,7 +54,7 @@ struct aroutes {
     uint64_t wish_idx;
     size_t turns;
     struct err outcome;
-    bool serves, untidy;
+    bool serves, untidy, verifies_passwords;
 };
 
 /* ---- [lane] ---- */
@@ -114,21 +117,25 @@ static void serve_table(struct aroutes *r, const struct route_table *t) {
 static void tend_proxy(void *ctx) {
     struct aroutes *r = ctx;
     const struct routes_wish *w = &r->wish;
+    struct astore_proxy_message proxy;
     struct route_table t;
+    struct err verifier = {0};
     r->outcome = (struct err){0};
-    r->serves = r->untidy = false;
+    r->serves = r->untidy = r->verifies_passwords = false;
     if (!w->proxy.http_port) {
         haproxy_retire(&r->haproxy);
         r->untidy = r->haproxy.leaving >= 0;
         return;
     }
     if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port, &r->outcome) < 0) return;
-    if (table_make(&t, w->services, w->n_services, w->proxy.thumbprint) < 0)
+    if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
     t.lost = w->lost;
     t.n_lost = w->n_lost;
     t.turn = r->turns++;
+    r->verifies_passwords = t.has_passwords && passwords_run(&r->haproxy, &verifier) == 0;
     serve_table(r, &t);
+    if (!r->outcome.code) r->outcome = verifier;
     r->untidy |= r->haproxy.leaving >= 0;
     table_fini(&t);
 }
@@ -157,6 +164,30 @@ static void wish_lost(struct routes_wish *w, const struct astore *s, struct asto
     if (w->n_lost > before) astore_hold(w->held[w->n_held++] = o);
 }
 
+static const char *service_key(const Orlop__ViewService *v, char buf[static SERVICE_KEY_MAX]) {
+    snprintf(buf, SERVICE_KEY_MAX, "%s/%s", v->app, v->service);
+    return buf;
+}
+
+/* Forward authentication resolves names on every network of a service, and only one entry has the route ports. */
+static void wish_services(struct routes_wish *w, const struct astore *s) {
+    struct map routed = {0};
+    char key[SERVICE_KEY_MAX];
+    void *value;
+    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
+        const Orlop__ViewService *v = ((struct astore_object *) value)->message;
+        if (v->n_route_ports && map_set(&routed, service_key(v, key), value) < 0)
+            core_fatal("out of memory", -ENOMEM);
+    }
+    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
+        struct astore_object *o = value;
+        if (!map_get(&routed, service_key(o->message, key))) continue;
+        astore_hold(w->held[w->n_held++] = o);
+        w->services[w->n_services++] = o->message;
+    }
+    map_fini(&routed);
+}
+
 static struct routes_wish wish_now(const struct astore *s) {
     struct routes_wish w = {.proxy = astore_info(s)->proxy};
     size_t most = map_len(astore_services(s)) + 1;
@@ -164,20 +195,14 @@ static struct routes_wish wish_now(const struct astore *s) {
     if (!w.proxy.http_port) return w;
     w.services = core_must(mem_array(most, sizeof *w.services));
     w.held = core_must(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
-    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
-        struct astore_object *o = value;
-        if (!((const Orlop__ViewService *) o->message)->n_routes) continue;
-        astore_hold(w.held[w.n_held++] = o);
-        w.services[w.n_services++] = o->message;
-    }
+    wish_services(&w, s);
     for (size_t i = 0; w.n_services && map_next(astore_networks(s), &i, NULL, &value);)
         wish_lost(&w, s, value);
     return w;
 }
 
 static bool wish_same(const struct routes_wish *a, const struct routes_wish *b) {
-    if (a->proxy.http_port != b->proxy.http_port || a->proxy.https_port != b->proxy.https_port ||
-        !str_eq(a->proxy.thumbprint, b->proxy.thumbprint) || a->n_held != b->n_held ||
+    if (!astore_proxy_equal(&a->proxy, &b->proxy) || a->n_held != b->n_held ||
         a->n_lost != b->n_lost)
         return false;
     return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
@@ -234,7 +259,8 @@ static void on_routes_look(void *ctx) {
     struct aroutes *r = ctx;
     if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
     if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
-        (r->status.idx && !haproxy_lives(&r->haproxy)))
+        (r->status.idx && !haproxy_lives(&r->haproxy)) ||
+        (r->verifies_passwords && !passwords_is_running(&r->haproxy)))
         go_tend(r);
 }
 

@@ -3,68 +3,162 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 
+#include "agent/ingress/options.h"
+#include "agent/traffic/weights.h"
+#include "proto/ipc/acme.h"
+#include "proto/model/view_route.h"
+#include "proto/validate/route_options.h"
+
 enum { TABLE_BUDGET = 256 << 20 };
+
+const char *const table_map_names[TABLE_MAPS] = {"data", "challenges", "trusted_proxies",
+                                                 "proxy_protocol"};
 
 static const Orlop__Route *route_for(const Orlop__ViewRouteName *m, uint32_t address) {
     for (size_t i = 0; m->older && i < m->n_olders; i++)
         if (m->olders[i] == address) return m->older;
-    return m->route;
+    return view_route(m);
+}
+
+static const char *http_mode(const Orlop__Route *r) {
+    if (r->plain || r->http == ORLOP__ROUTE__HTTP__SERVE) return "plain";
+    if (r->http == ORLOP__ROUTE__HTTP__REDIRECT_FOUND) return "found";
+    return r->http == ORLOP__ROUTE__HTTP__REDIRECT_MOVED ? "moved" : "tls";
+}
+
+static void list_servers(struct table_route *r, const Orlop__ViewService *s,
+                         const Orlop__ViewRouteName *m) {
+    const struct weights weights = weights_for(s);
+    char ip[STR_IPV4_MAX];
+    for (size_t i = 0; i < s->n_endpoints; i++) {
+        const Orlop__Endpoint *e = s->endpoints[i];
+        uint32_t weight = weights_of(&weights, e);
+        if (!weight) continue;
+        const Orlop__Route *how = route_for(m, e->address);
+        struct table_server *v = &r->servers[r->n++];
+        *v = (struct table_server){.address = e->address,
+                                   .port = how->port,
+                                   .weight = weight,
+                                   .h2c = how->h2c,
+                                   .tls = how->https_backend};
+        snprintf(v->name, sizeof v->name, "%s-%u-%s", str_from_ipv4(v->address, ip),
+                 (uint16_t) v->port,
+                 v->tls   ? "tls"
+                 : v->h2c ? "h2"
+                          : "h1");
+    }
+}
+
+/* The cookie depends only on the server, so all proxies agree on it. */
+static int table_add_cookie(struct route_table *t, struct table_server *v) {
+    char key[32];
+    snprintf(key, sizeof key, "cookie:%016" PRIx64, str_hash(v->name, strlen(v->name)));
+    char *cookie = arena_strdup(&t->arena, key + strlen("cookie:"));
+    int e = cookie ? map_set(&t->maps[TABLE_DATA], v->name, cookie) : -ENOMEM;
+    return e ? e : map_set(&t->maps[TABLE_DATA], key, v->name);
+}
+
+/* Options are stored under their hash, so that one command switches a route and its options together. The hash is
+ * cryptographic, or one tenant could replace the options of another. */
+static int table_add_options(struct route_table *t, struct table_route *r,
+                             const Orlop__ViewRouteName *m, const Orlop__ViewService *auth) {
+    const Orlop__Route *route = view_route(m);
+    uint64_t sum[4];
+    char *text = route_options_encode(route, m->users, auth, &t->arena);
+    if (!text || !EVP_Digest(text, strlen(text), (uint8_t *) sum, NULL, EVP_sha256(), NULL))
+        return -ENOMEM;
+    snprintf(r->options, sizeof r->options, "@%016" PRIx64 "%016" PRIx64, sum[0], sum[1]);
+    t->has_passwords |= route->options->basic_auth != NULL;
+    int e = map_set(&t->maps[TABLE_DATA], r->options, text);
+    for (size_t i = 0; !e && route->options->sticky && i < r->n; i++)
+        e = table_add_cookie(t, &r->servers[i]);
+    return e;
 }
 
 static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
-                           const Orlop__ViewRouteName *m) {
-    char key[ROUTE_KEY_MAX], ip[STR_IPV4_MAX];
+                           const Orlop__ViewRouteName *m, const Orlop__ViewService *auth) {
+    const Orlop__Route *route = view_route(m);
+    char key[ROUTE_KEY_MAX];
     struct table_route *r = arena_alloc(&t->arena, sizeof *r);
     if (r) r->servers = arena_alloc(&t->arena, (s->n_endpoints + 1) * sizeof *r->servers);
     if (!r || !r->servers) return -ENOMEM;
-    r->plain = m->route->plain;
-    r->suspends = m->suspends;
-    for (size_t i = 0; i < s->n_endpoints; i++) {
-        const Orlop__Endpoint *e = s->endpoints[i];
-        if (!e->serving) continue;
-        const Orlop__Route *how = route_for(m, e->address);
-        struct table_server *v = &r->servers[r->n++];
-        *v = (struct table_server){.address = e->address, .port = how->port, .h2c = how->h2c};
-        snprintf(v->name, sizeof v->name, "%s-%u-%s", str_from_ipv4(v->address, ip),
-                 (uint16_t) v->port, v->h2c ? "h2" : "h1");
-    }
-    return map_set(&t->routes, route_key(m->route, key), r);
+    r->http = http_mode(route);
+    if (m->suspends) r->backend_kind |= TABLE_SUSPENDS;
+    if (s->traffic && s->traffic->canary_percent) r->backend_kind |= TABLE_WEIGHTED;
+    list_servers(r, s, m);
+    int e = route->options ? table_add_options(t, r, m, auth) : 0;
+    return e ? e : map_set(&t->routes, route_key(route, key), r);
 }
 
 /* Routes of one host have one certificate: a given one before ACME's, and the same on each node. */
 static int table_add_certificate(struct route_table *t, const Orlop__ViewRouteName *m) {
+    const Orlop__Route *route = view_route(m);
     if (!m->pem.len) return 0;
     struct table_certificate *c = arena_alloc(&t->arena, sizeof *c);
     if (!c) return -ENOMEM;
     c->pem = m->pem;
-    c->given = *m->route->certificate;
-    snprintf(c->name, sizeof c->name, "%s_%016" PRIx64, m->route->host,
+    c->given = *route->certificate;
+    snprintf(c->name, sizeof c->name, "%s_%016" PRIx64, route->host,
              str_hash(m->pem.data, m->pem.len));
-    const struct table_certificate *o = map_get(&t->certificates, m->route->host);
+    if (*c->name == '*') *c->name = '+'; /* HAProxy marks uncommitted certificates with "*" */
+    const struct table_certificate *o = map_get(&t->certificates, route->host);
     if (o && (o->given != c->given ? o->given : strcmp(o->name, c->name) < 0)) return 0;
-    return map_set(&t->certificates, m->route->host, c);
+    return map_set(&t->certificates, route->host, c);
+}
+
+static int table_add_ranges(struct map *map, char *const *ranges, size_t n) {
+    static char yes[] = "1";
+    int e = 0;
+    if (route_check_ranges(ranges, n, NULL) < 0) return 0;
+    for (size_t i = 0; !e && i < n; i++) e = map_set(map, ranges[i], yes);
+    return e;
+}
+
+static int table_add_settings(struct route_table *t, const Orlop__ViewProxy *p) {
+    const char *token = p->challenge_token;
+    char path[256];
+    int e =
+        table_add_ranges(&t->maps[TABLE_TRUSTED_PROXIES], p->trusted_proxies, p->n_trusted_proxies);
+    if (!e)
+        e = table_add_ranges(&t->maps[TABLE_PROXY_PROTOCOL], p->proxy_protocol,
+                             p->n_proxy_protocol);
+    if (e || !acme_is_token(p->thumbprint) || (*token && !acme_is_token(token))) return e;
+    snprintf(path, sizeof path, TABLE_CHALLENGE_PATH "%s%s", token, *token ? "/" : "");
+    return map_set(&t->maps[TABLE_CHALLENGES], path, p->thumbprint);
+}
+
+static int table_add_service(struct route_table *t, const Orlop__ViewService *s,
+                             Orlop__ViewService *const *all, size_t n) {
+    int e = 0;
+    /* An invalid route comes from a newer scheduler. Skipping only it would expose its path through the others. */
+    for (size_t i = 0; i < s->n_routes; i++) {
+        const Orlop__Route *r = view_route(s->routes[i]);
+        if (!r || route_check(r, NULL) < 0) return 0;
+    }
+    for (size_t i = 0; !e && i < s->n_routes; i++) {
+        const Orlop__RouteOptions *o = view_route(s->routes[i])->options;
+        const Orlop__ViewService *auth =
+            o && o->forward_auth ? route_options_find_auth(o->forward_auth, s, all, n) : NULL;
+        e = table_add_route(t, s, s->routes[i], auth);
+        if (!e) e = table_add_certificate(t, s->routes[i]);
+    }
+    return e;
 }
 
 int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
-               const char *thumbprint) {
-    size_t good =
-        strspn(thumbprint, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
-    *ret = (struct route_table){.thumbprint = thumbprint[good] ? "" : thumbprint};
+               const Orlop__ViewProxy *proxy) {
+    *ret = (struct route_table){0};
     arena_init(&ret->arena, TABLE_BUDGET);
-    int r = 0;
-    for (size_t i = 0; !r && i < n; i++)
-        for (size_t k = 0; !r && k < services[i]->n_routes; k++) {
-            const Orlop__ViewRouteName *m = services[i]->routes[k];
-            if (!m->route || route_check(m->route, NULL) < 0) continue; /* no scheduler sends it */
-            r = table_add_route(ret, services[i], m);
-            if (!r) r = table_add_certificate(ret, m);
-        }
-    return r;
+    int e = table_add_settings(ret, proxy);
+    for (size_t i = 0; !e && i < n; i++) e = table_add_service(ret, services[i], services, n);
+    return e;
 }
 
 void table_fini(struct route_table *t) {
+    for (size_t i = 0; i < TABLE_MAPS; i++) map_fini(&t->maps[i]);
     map_fini(&t->routes);
     map_fini(&t->certificates);
     arena_fini(&t->arena);

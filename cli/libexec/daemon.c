@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 
+#include "agent/ingress/passwords.h"
 #include "agent/main.h"
 #include "cli/core/exit_codes.h"
 #include "proto/base/fd.h"
@@ -15,6 +16,7 @@ int main(int argc, char **argv) {
     (void) prctl(PR_SET_NAME, "orlop"); /* the process name that monitoring matches */
     if (argc > 1 && str_eq(argv[1], "scheduler")) return scheduler_main(argc - 1, argv + 1);
     if (argc > 1 && str_eq(argv[1], "agent")) return agent_main(argc - 1, argv + 1);
+    if (argc == 2 && str_eq(argv[1], "passwords")) return passwords_main();
     (void) fputs("usage: orlop-daemon agent|scheduler [OPTIONS]\n", stderr);
     return EXIT_USAGE;
 }

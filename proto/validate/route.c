@@ -6,6 +6,7 @@
 
 #include "check_service.h"
 #include "proto/model/check_bounds.h"
+#include "route_options.h"
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -20,7 +21,7 @@ int route_check_host(const char *host, struct err *err) {
     }
     return err_say(
         err, -EINVAL,
-        "invalid host name \"%.80s\": use letters, digits and - between dots, without port or *",
+        "invalid host name \"%.80s\": use letters, digits and - between dots, without a port",
         host);
 }
 
@@ -43,10 +44,27 @@ bool route_matches_pattern(const char *host, const char *pattern) {
     return str_starts(pattern, "*.") ? str_ends(host, pattern + 1) : str_eq(host, pattern);
 }
 
+static int check_matched_path(const Orlop__Route *r, struct err *err) {
+    char path[ROUTE_PATH_MAX + 1];
+    size_t n = strlen(r->path);
+    if (!n && r->match != ORLOP__ROUTE__MATCH__SEGMENTS)
+        return err_say(err, -EINVAL, "an exact or prefix match needs a path");
+    if (r->match != ORLOP__ROUTE__MATCH__EXACT || n > ROUTE_PATH_MAX || r->path[n - 1] != '/')
+        return route_check_path(r->path, err);
+    snprintf(path, sizeof path, "%.*s", (int) n - 1, r->path);
+    return route_check_path(path, err);
+}
+
 int route_check(const Orlop__Route *r, struct err *err) {
-    int e = route_check_host(r->host, err);
-    if (!e) e = route_check_path(r->path, err);
+    if ((unsigned) r->match > ORLOP__ROUTE__MATCH__EXACT ||
+        (unsigned) r->http > ORLOP__ROUTE__HTTP__REDIRECT_MOVED)
+        return err_say(err, -EINVAL, "the route has an unknown match type or HTTP mode");
+    int e = route_check_pattern(r->host, err);
+    if (!e) e = check_matched_path(r, err);
+    if (!e && r->options) e = route_options_check(r->options, err);
     if (e < 0) return e;
+    if (r->h2c && r->https_backend)
+        return err_say(err, -EINVAL, "a backend cannot use both h2c and HTTPS");
     if (!r->port || r->port > UINT16_MAX) return err_say(err, -EINVAL, "invalid port %u", r->port);
     if (!*r->certificate != !*r->key)
         return err_say(err, -EINVAL, "a route needs both `certificate` and `key`, or neither");
@@ -72,8 +90,35 @@ int route_check_target(const Orlop__App *a, const Orlop__Service *s, struct err 
 }
 
 const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]) {
-    snprintf(buf, ROUTE_KEY_MAX, "%s%s/", r->host, r->path);
+    const char *end = r->match == ORLOP__ROUTE__MATCH__EXACT    ? "/?"
+                      : r->match == ORLOP__ROUTE__MATCH__PREFIX ? ""
+                                                                : "/";
+    snprintf(buf, ROUTE_KEY_MAX, "%s%s%s", r->host, r->path, end);
     return buf;
+}
+
+bool route_is_extended(const Orlop__Route *r) {
+    return r->options || r->https_backend || r->match == ORLOP__ROUTE__MATCH__EXACT ||
+           *r->host == '*';
+}
+
+int route_downgrade(Orlop__Service *s, struct err *err) {
+    static char too_old[] = "some schedulers do not support route options and wildcard hosts: "
+                            "upgrade them all first";
+    for (size_t i = 0; i < s->n_routes; i++) {
+        Orlop__Route *r = s->routes[i];
+        if (!r->of_labels && (route_is_extended(r) || r->match || r->http))
+            return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, too_old);
+        if (route_is_extended(r)) {
+            s->n_routes = 0;
+            s->unread_labels = too_old;
+        }
+        r->plain |= r->http == ORLOP__ROUTE__HTTP__SERVE;
+        r->match = ORLOP__ROUTE__MATCH__SEGMENTS;
+        r->http = ORLOP__ROUTE__HTTP__REDIRECT;
+        r->default_port = r->self_signed = false;
+    }
+    return 0;
 }
 
 int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {

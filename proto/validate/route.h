@@ -13,7 +13,7 @@
 enum {
     ROUTE_HOST_MAX = 253,
     ROUTE_PATH_MAX = 200,
-    ROUTE_KEY_MAX = ROUTE_HOST_MAX + ROUTE_PATH_MAX + 2,
+    ROUTE_KEY_MAX = ROUTE_HOST_MAX + ROUTE_PATH_MAX + 5,
     ROUTES_OF_SERVICE_MAX = 32,
     ROUTES_MAX = 1000,           /* of the cluster */
     ROUTES_OF_TENANTS_MAX = 750, /* all tenants together */
@@ -36,9 +36,15 @@ must_use int route_check_target(const Orlop__App *a, const Orlop__Service *s, st
 
 bool route_matches_pattern(const char *host, const char *pattern);
 static inline bool route_same_place(const Orlop__Route *a, const Orlop__Route *b) {
-    return str_eq(a->host, b->host) && str_eq(a->path, b->path);
+    return str_eq(a->host, b->host) && str_eq(a->path, b->path) && a->match == b->match;
 }
-/* Builds the prefix that matches "HOST/PATH/" of the route's requests, such as "shop.example.org/api/". Returns BUF. */
+/* Builds the prefix that matches "HOST/PATH/?" of the route's requests, such as "shop.example.org/api/". Returns BUF. */
 const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]);
+
+/* Whether a proxy older than RULES_ROUTE_OPTIONS would ignore a restriction of R, or could not serve it. */
+bool route_is_extended(const Orlop__Route *r);
+/* Prepares S for a cluster below RULES_ROUTE_OPTIONS. Routes from labels get their former meaning, or are dropped with
+ * a reason. -ENOTSUP if another route needs that version. */
+must_use int route_downgrade(Orlop__Service *s, struct err *err);
 
 #endif

@@ -45,6 +45,13 @@ static void blank_hooks(Orlop__Hook **list, size_t n) {
     }
 }
 
+static void blank_route(const Orlop__RouteOptions *o) {
+    if (!o) return;
+    redact_options(o->request_headers, o->n_request_headers);
+    if (o->basic_auth) blank_words(o->basic_auth->users, 0, o->basic_auth->n_users);
+    if (o->forward_auth) o->forward_auth->path = nothing;
+}
+
 Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     Orlop__Service *s = arena_copy(a, &def->base);
     if (!s) return NULL;
@@ -54,6 +61,7 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     if (s->healthcheck) blank_words(s->healthcheck->test, 1, s->healthcheck->n_test);
     blank_hooks(s->post_start, s->n_post_start);
     blank_hooks(s->pre_stop, s->n_pre_stop);
+    for (size_t i = 0; i < s->n_routes; i++) blank_route(s->routes[i]->options);
     if (s->snapshot) blank_hooks(&s->snapshot->before, s->snapshot->before != NULL);
     if (s->snapshot) blank_hooks(&s->snapshot->after, s->snapshot->after != NULL);
     return s;

@@ -80,11 +80,11 @@ expect "its rights" "65534 0000000000000000 1" "$(awk '/^(Uid|CapPrm|NoNewPrivs)
 expect "its files" "" "$(ls -A "/proc/$proxy/root")"
 
 echo "== who gets what"
-says "host" "^web .* / for=127.0.0.1 real=127.0.0.1 by=https more=$" https://shop.test
+says "host" "^web .* / for=127.0.0.1 real=127.0.0.1 by=https more=shop.test$" https://shop.test
 says "path" "^api .* /api " https://shop.test/api
 says "below it" "^api .* /api/x\?y=/ " "https://shop.test/api/x?y=/"
 says "beside it" "^web " https://shop.test/apiary
-says "forged" "for=127.0.0.9 real=127.0.0.9 by=http more=$" --interface 127.0.0.9 http://plain.test -H "X-Forwarded-For: 192.0.2.9" \
+says "forged" "for=127.0.0.9 real=127.0.0.9 by=http more=plain.test$" --interface 127.0.0.9 http://plain.test -H "X-Forwarded-For: 192.0.2.9" \
     -H "X-Real-IP: 192.0.2.9" -H "X-Forwarded-Proto: https" -H "Forwarded: for=192.0.2.9" -H "X-Forwarded-Host: other.test"
 says "IPv6" "for=::1 " http://six.test
 says "case and port" "^web " http://plain.test -H "Host: PLAIN.test:80"

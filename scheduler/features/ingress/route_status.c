@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "certificate_status.h"
+#include "forward_auth.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/state_version.h"
@@ -29,6 +30,8 @@ static const char *proxy_trouble(struct describe *d, const char *node) {
     if (p && *p->fault) return p->fault;
     if (!p || !p->idx) return "it has not started yet";
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
+    if (n->inventory->rules < RULES_ROUTE_OPTIONS && (r->n_trusted_proxies || r->n_proxy_protocol))
+        return "its Orlop version is too old for trusted proxies and the PROXY protocol";
     const char *closed = describe_closed_port(d, node, r->http_port);
     return closed ? closed : describe_closed_port(d, node, r->https_port);
 }
@@ -78,6 +81,47 @@ static bool is_walled_in(const struct service *svc) {
     return true;
 }
 
+static char *options_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
+    const Orlop__Routing *settings = ingress_settings(d->s)->routing;
+    const Orlop__RouteOptions *o = r->options;
+    struct err why;
+    if (o && *o->closed) return describe_printf(d, "closed, requests get 503: %.500s", o->closed);
+    if (routes_users(svc->app->spec, r, &(ProtobufCBinaryData){0}, &why) < 0)
+        return describe_printf(d, "closed, requests get 503: %s", why.text);
+    if (o && o->forward_auth && !forward_auth_resolves(svc, r))
+        return describe_printf(d,
+                               "closed, requests get 503: forward authentication needs one service "
+                               "%s on a shared network, in this app or with a route to port %u",
+                               o->forward_auth->service, o->forward_auth->port);
+    for (size_t i = 0; i < settings->n_nodes; i++) {
+        const struct node *n = state_node(d->s, settings->nodes[i]);
+        if (n && n->inventory->rules < RULES_ROUTE_OPTIONS &&
+            routes_is_restricted(svc->app->spec->app, r->host))
+            return describe_printf(d,
+                                   "node %s does not serve it: upgrade Orlop there for route "
+                                   "options and wildcard hosts",
+                                   n->name);
+    }
+    return NULL;
+}
+
+/* Viewers can list routes, and options contain password hashes and header values. */
+static Orlop__Route *without_options(struct describe *d, const Orlop__Route *r) {
+    Orlop__Route *copy = arena_alloc(&d->arena, sizeof *copy);
+    if (!copy) return NULL;
+    *copy = *r;
+    copy->options = NULL;
+    return copy;
+}
+
+static char *describe_target(struct describe *d, const char *url, const Orlop__Route *r) {
+    if (r->options && r->options->maintenance)
+        return describe_printf(d, "%s is in maintenance", url);
+    if (r->options && r->options->redirect)
+        return describe_printf(d, "%s redirects to %s", url, r->options->redirect->to);
+    return describe_printf(d, "%s routes to port %u", url, r->port);
+}
+
 /* What keeps it from being served at all. */
 static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
     const char *tenant = svc->app->spec->app->tenant;
@@ -87,7 +131,8 @@ static char *route_trouble(struct describe *d, const struct service *svc, const 
         return describe_printf(d,
                                "no node serves routes: `orlop route set --node NAME` selects one");
     if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
-    return some_proxy_serves(d) ? NULL : describe_printf(d, "no proxy serves it");
+    return some_proxy_serves(d) ? options_trouble(d, svc, r)
+                                : describe_printf(d, "no proxy serves it");
 }
 
 static char *url_of(struct describe *d, const Orlop__Route *r) {
@@ -99,6 +144,10 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
     return describe_printf(d, "%s://%s%s%s", r->plain ? "http" : "https", r->host, own, r->path);
 }
 
+static bool needs_containers(const Orlop__Route *r) {
+    return !r->options || (!r->options->redirect && !r->options->maintenance);
+}
+
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving) {
     static char nobody[] = "no container of the service is ready: requests get 503";
@@ -107,12 +156,13 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
     orlop__route_info__init(m);
     m->app = (char *) (uintptr_t) tenant_bare(svc->app->name);
     m->service = svc->name;
-    m->route = (Orlop__Route *) (uintptr_t) r;
+    if (!(m->route = without_options(d, r))) return NULL;
     m->serving = serving;
     m->url = url_of(d, r);
     char *tls = certificate_status(d, svc, m);
     char *trouble = route_trouble(d, svc, r);
-    if (trouble || tls || !serving) m->trouble = trouble ? trouble : tls ? tls : nobody;
+    if (trouble || tls || (!serving && needs_containers(r)))
+        m->trouble = trouble ? trouble : tls ? tls : nobody;
     return d->arena.exhausted ? NULL : m;
 }
 
@@ -149,9 +199,8 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
         const Orlop__RouteInfo *m = describe_route(d, svc, def->routes[i], serving);
         if (!m) return false;
         ret->trouble |= *m->trouble && (proxies || !m->route->of_labels);
-        ret->v[ret->n++] = *m->trouble
-                               ? describe_printf(d, "%s: %s", m->url, m->trouble)
-                               : describe_printf(d, "%s routes to port %u", m->url, m->route->port);
+        ret->v[ret->n++] = *m->trouble ? describe_printf(d, "%s: %s", m->url, m->trouble)
+                                       : describe_target(d, m->url, def->routes[i]);
     }
     return !d->arena.exhausted;
 }
@@ -177,7 +226,8 @@ static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct route_listing *l = ctx;
     if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;
     Orlop__RouteInfo *m = describe_route(&l->d, svc, r, count_serving(svc));
-    char *deaf = m && !*m->trouble ? port_trouble(&l->d, svc, r->port) : NULL;
+    char *deaf =
+        m && !*m->trouble && needs_containers(r) ? port_trouble(&l->d, svc, r->port) : NULL;
     if (deaf) m->trouble = deaf; /* `why` has it among the notes of the service */
     l->m.routes[l->m.n_routes++] = m;
     return l->d.arena.exhausted || !m;

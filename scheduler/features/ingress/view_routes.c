@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "forward_auth.h"
+#include "proto/base/mem.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 
@@ -14,6 +16,10 @@ int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     orlop__view_proxy__init(ret);
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
+    ret->trusted_proxies = m->routing->trusted_proxies;
+    ret->n_trusted_proxies = m->routing->n_trusted_proxies;
+    ret->proxy_protocol = m->routing->proxy_protocol;
+    ret->n_proxy_protocol = m->routing->n_proxy_protocol;
     /* A thumbprint without a token makes the proxy respond to every challenge. */
     if (*m->routing->acme_server && (*m->challenge_token || node->state->rules < RULES_ACME)) {
         ret->thumbprint = m->thumbprint;
@@ -27,15 +33,24 @@ static Orlop__Route *fanout_then(const struct spec_service *before, const Orlop_
     for (size_t i = 0; before && i < before->def->n_routes; i++) {
         Orlop__Route *old = before->def->routes[i];
         if (route_same_place(old, r))
-            return old->port != r->port || old->h2c != r->h2c ? old : NULL;
+            return old->port != r->port || old->h2c != r->h2c ||
+                           old->https_backend != r->https_backend
+                       ? old
+                       : NULL;
     }
     return NULL;
 }
 
-static void add_route_port(Orlop__ViewService *out, uint32_t port) {
-    for (size_t i = 0; i < out->n_route_ports; i++)
-        if (out->route_ports[i] == port) return;
-    out->route_ports[out->n_route_ports++] = port;
+static int add_route_port(Orlop__ViewService *out, uint32_t port, struct arena *a) {
+    size_t n = out->n_route_ports;
+    for (size_t i = 0; i < n; i++)
+        if (out->route_ports[i] == port) return 0;
+    uint32_t *ports = arena_alloc(a, (n + 1) * sizeof *ports);
+    if (!ports) return -ENOMEM;
+    if (n) memcpy(ports, out->route_ports, n * sizeof *ports);
+    ports[out->n_route_ports++] = port;
+    out->route_ports = ports;
+    return 0;
 }
 
 static int list_olders(const struct service *svc, const struct spec_service *before,
@@ -62,6 +77,14 @@ static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteN
     return 0;
 }
 
+/* An older proxy ignores Route.http, and would start to redirect a route that it has served over HTTP. */
+static int keep_http(Orlop__ViewRouteName *m, struct arena *a) {
+    if (m->route->http != ORLOP__ROUTE__HTTP__SERVE || *m->route->key) return 0;
+    if (!(m->route = arena_copy(a, &m->route->base))) return -ENOMEM;
+    m->route->plain = true;
+    return 0;
+}
+
 static int add_route_name(const struct service *svc, const struct spec_service *before,
                           Orlop__Route *r, struct arena *a, Orlop__ViewService *out) {
     Orlop__ViewRouteName *m = arena_alloc(a, sizeof *m);
@@ -73,28 +96,49 @@ static int add_route_name(const struct service *svc, const struct spec_service *
         routes_def(svc)->def->suspend_after_ms || (before && before->def->suspend_after_ms);
     m->older = fanout_then(before, r);
     int e = m->older ? list_olders(svc, before, out->network, a, m) : 0;
-    return e ? e : add_pem(svc, a, m);
+    if (!e) e = add_pem(svc, a, m);
+    (void) !routes_users(svc->app->spec, r, &m->users,
+                         NULL); /* without them, the route is closed */
+    if (routes_is_restricted(svc->app->spec->app, r->host))
+        m->restricted = steal_ptr(&m->route);
+    else if (!e)
+        e = keep_http(m, a);
+    return e;
+}
+
+/* Admits the proxies to the ports on which DEF authenticates requests for routes of its app. */
+static int add_auth_ports(const Orlop__App *app, const Orlop__Service *def, struct arena *a,
+                          Orlop__ViewService *out) {
+    int e = 0;
+    for (size_t i = 0; !e && i < app->n_services; i++)
+        for (size_t k = 0; !e && k < app->services[i]->n_routes; k++) {
+            const Orlop__Route *r = app->services[i]->routes[k];
+            if (forward_auth_names(r, def))
+                e = add_route_port(out, r->options->forward_auth->port, a);
+        }
+    return e;
 }
 
 int view_routes(const struct service *svc, const struct node *node, struct arena *a,
                 Orlop__ViewService *out) {
     const struct state *s = node->state;
     const struct spec_service *now = svc->app->spec->has_routes ? routes_def(svc) : NULL;
-    if (!now || !now->def->n_routes || !ingress_settings(s)->routing->n_nodes) return 0;
+    if (!now || !ingress_settings(s)->routing->n_nodes) return 0;
+    int e = add_auth_ports(svc->app->spec->app, now->def, a, out);
+    if (e || !now->def->n_routes) return e;
     const struct spec_service *before =
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (before && str_eq(before->hash, now->hash)) before = NULL;
     bool proxy = ingress_is_proxy(s, node->name);
-    out->route_ports = arena_alloc(a, 2 * now->def->n_routes * sizeof *out->route_ports);
     out->routes = arena_alloc(a, now->def->n_routes * sizeof *out->routes);
-    int e = out->route_ports && out->routes ? 0 : -ENOMEM;
+    if (!out->routes) return -ENOMEM;
     for (size_t i = 0; !e && i < now->def->n_routes; i++) {
         Orlop__Route *r = now->def->routes[i];
         const Orlop__Route *old = fanout_then(before, r);
         if (!routes_is_allowed(s, svc->app->spec->app->tenant, r->host)) continue;
-        add_route_port(out, r->port);
-        if (old) add_route_port(out, old->port);
-        if (proxy) e = add_route_name(svc, before, r, a, out);
+        e = add_route_port(out, r->port, a);
+        if (!e && old) e = add_route_port(out, old->port, a);
+        if (!e && proxy) e = add_route_name(svc, before, r, a, out);
     }
     return e;
 }

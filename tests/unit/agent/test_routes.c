@@ -10,7 +10,9 @@
 
 #include "agent/ingress/config.h"
 #include "agent/ingress/diff.h"
+#include "agent/ingress/options.h"
 #include "proto/base/mem.h"
+#include "proto/validate/route_options.h"
 
 #define READY "0x1 ?ready yes\n"
 #define SERVER(backend, name, admin) "4 " backend " 1 " name " 10.80.0.2 2 " admin " 1 1\n"
@@ -19,16 +21,18 @@
 /* Route shop.test/api, port 80; 10.80.0.2 serves, and 10.80.0.3 does not. */
 struct view {
     Orlop__Route route;
-    Orlop__ViewRouteName name, *names[1];
+    Orlop__ViewRouteName name, *names[2];
     Orlop__Endpoint endpoints[2], *list[2];
     Orlop__ViewService service;
     Orlop__ViewRoute *lost;
+    Orlop__ViewProxy proxy;
 };
 
 static void view_init(struct view *v) {
     *v = (struct view){
         .route = ORLOP__ROUTE__INIT,
         .name = ORLOP__VIEW_ROUTE_NAME__INIT,
+        .proxy = ORLOP__VIEW_PROXY__INIT,
         .names = {&v->name},
         .endpoints = {{.address = 0x0a500002, .serving = true}, {.address = 0x0a500003}},
         .list = {&v->endpoints[0], &v->endpoints[1]},
@@ -46,7 +50,7 @@ static struct err expect_steps(struct view *v, const char *const has[static ROUT
     struct route_table t;
     struct route_diff s;
     for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) answers[i] = mem_strdup(has[i] ? has[i] : "");
-    assert_int_equal(table_make(&t, &(Orlop__ViewService *){&v->service}, 1, ""), 0);
+    assert_int_equal(table_make(&t, &(Orlop__ViewService *){&v->service}, 1, &v->proxy), 0);
     t.lost = &v->lost;
     t.n_lost = v->lost != NULL;
     assert_int_equal(route_diff_plan(&t, answers, &s), 0);
@@ -68,15 +72,15 @@ static void test_servers_come_before_the_map_and_ready_comes_last(void **state) 
     expect_steps(&v, HAS(""),
                  "add server b0/10.80.0.2-80-h1 10.80.0.2:80" POOL
                  ";enable server b0/10.80.0.2-80-h1;"
-                 "add map routes shop.test/api/ b0:tls;add map routes ?ready yes;");
+                 "add map routes shop.test/api/ b0:tls:shop.test/api/:;add map routes ?ready yes;");
     expect_steps(&v,
-                 HAS(READY "0x2 shop.test/api/ b7:tls\n",
+                 HAS(READY "0x2 shop.test/api/ b7:tls:shop.test/api/:\n",
                      "1\n# be_id a b c d e f g\n" SERVER("b7", "10.80.0.2-80-h1", "0")),
                  "");
 }
 
 static void test_who_leaves_goes_after_who_comes_and_is_deleted_later(void **state) {
-    const char *map = READY "0x2 shop.test/api/ b7:tls\n";
+    const char *map = READY "0x2 shop.test/api/ b7:tls:shop.test/api/:\n";
     struct view v;
     (void) state;
     view_init(&v);
@@ -96,7 +100,8 @@ static void test_a_backend_with_another_apps_servers_is_not_taken(void **state) 
     view_init(&v);
     v.service.n_endpoints = 0;
     expect_steps(&v, HAS(READY "0x2 old.test/ b0:tls\n", SERVER("b1", "10.80.4.2-80-h1", "0")),
-                 "add map routes shop.test/api/ b2:tls;del map routes old.test/;disable server "
+                 "add map routes shop.test/api/ b2:tls:shop.test/api/:;del map routes "
+                 "old.test/;disable server "
                  "b1/10.80.4.2-80-h1;");
 }
 
@@ -108,7 +113,9 @@ static void test_tasks_of_the_revision_before_keep_their_port(void **state) {
     v.name.older = &(Orlop__Route){.port = 81, .h2c = true};
     v.name.olders = &v.endpoints[1].address;
     v.name.n_olders = 1;
-    expect_steps(&v, HAS(READY "0x2 shop.test/api/ b7:tls\n", SERVER("b7", "10.80.0.2-80-h1", "0")),
+    expect_steps(&v,
+                 HAS(READY "0x2 shop.test/api/ b7:tls:shop.test/api/:\n",
+                     SERVER("b7", "10.80.0.2-80-h1", "0")),
                  "add server b7/10.80.0.3-81-h2 10.80.0.3:81" POOL
                  " proto h2;enable server b7/10.80.0.3-81-h2;");
 }
@@ -130,7 +137,7 @@ static void test_no_text_of_an_app_becomes_a_command(void **state) {
 
 static void test_a_certificate_stays_until_its_successor_is_listed(void **state) {
     static uint8_t junk[] = "no\n\nhelp\n";
-    const char *map = READY "0x2 shop.test/api/ b0:tls\n";
+    const char *map = READY "0x2 shop.test/api/ b0:tls:shop.test/api/:\n";
     char stored[128], listed[128];
     struct view v;
     (void) state;
@@ -157,6 +164,7 @@ static void test_routes_that_are_gone_make_room(void **state) {
     view_init(&v);
     buf_init(&servers, 1 << 20);
     buf_init(&want, 1 << 20);
+    buf_puts(&want, "add map routes shop.test/api/ none:plain:-:@;");
     for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++) {
         buf_printf(&servers, SERVER("b%d", "s", "1"), i);
         buf_printf(&want, "shutdown sessions server b%d/s;del server b%d/s;", i, i);
@@ -174,13 +182,14 @@ static void test_servers_that_keep_connections_are_tried_in_turns(void **state) 
     (void) state;
     buf_init(&servers, 1 << 20);
     for (int i = 0; i < GONE; i++) buf_printf(&servers, SERVER("b7", "s%d", "1"), i);
-    assert_int_equal(table_make(&t, NULL, 0, ""), 0);
+    assert_int_equal(table_make(&t, NULL, 0, &(Orlop__ViewProxy) ORLOP__VIEW_PROXY__INIT), 0);
     for (t.turn = 7; t.turn < 7 + TURNS; t.turn++) {
         auto_free char *has = mem_strdup(buf_str(&servers));
         char map[] = READY, none[] = "";
         struct route_diff s;
         size_t n = 0;
-        assert_int_equal(route_diff_plan(&t, (char *[]){map, has, none, none}, &s), 0);
+        assert_int_equal(
+            route_diff_plan(&t, (char *[]){map, has, none, none, none, none, none, none}, &s), 0);
         for (size_t at = 0; at < s.commands.len; at += strlen(s.commands.data + at) + 1, n++)
             assert_int_equal(map_set(&tried, s.commands.data + at, &t), 0);
         assert_in_range(n, 1, ROUTE_DIFF_DELETIONS); /* after none there would be no next turn */
@@ -199,9 +208,90 @@ static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
     struct buf text;
     (void) state;
     buf_init(&text, 1 << 20);
-    config_write(&(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX}, &text);
+    config_write(&(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX, 5}, &text);
     for (size_t i = 0; i < array_len(lines); i++) assert_non_null(strstr(buf_str(&text), lines[i]));
     buf_fini(&text);
+}
+
+static void test_longer_paths_are_added_first_and_removed_last(void **state) {
+    struct view v, admin;
+    (void) state;
+    view_init(&v);
+    view_init(&admin);
+    admin.route.path = "/api/admin";
+    v.names[v.service.n_routes++] = &admin.name;
+    v.service.n_endpoints = 0;
+    expect_steps(
+        &v, HAS(READY "0x2 a.test/admin/ b7:tls\n0x3 a.test/ b8:tls\n0x4 *.test/a/b/ b9:tls\n"),
+        "add map routes shop.test/api/admin/ b0:tls:shop.test/api/admin/:;"
+        "add map routes shop.test/api/ b1:tls:shop.test/api/:;"
+        "del map routes *.test/a/b/;del map routes a.test/;del map routes a.test/admin/;");
+    admin.route.port = 0;
+    expect_steps(&v, HAS(READY), "");
+}
+
+static void test_only_the_current_challenge_is_answered(void **state) {
+    struct view v;
+    (void) state;
+    view_init(&v);
+    v.service.n_routes = 0;
+    v.proxy.thumbprint = "print";
+    v.proxy.challenge_token = "new";
+    expect_steps(&v, HAS(READY, [ROUTE_DIFF_OTHER_MAPS + TABLE_CHALLENGES] = "0x2 /old/ print\n"),
+                 "add map challenges <<\n" TABLE_CHALLENGE_PATH
+                 "new/ print\n;del map challenges /old/;");
+}
+
+static void test_auth_service_needs_the_tenant_a_network_and_the_port(void **state) {
+    static const struct {
+        char *app;
+        uint32_t network, port;
+        bool found;
+    } cases[] = {{"acme@shop", 1, 90, true},  {"acme@sso", 1, 90, true},
+                 {"acme@sso", 2, 90, false},  {"acme@sso", 1, 91, false},
+                 {"other@sso", 1, 90, false}, {"sso", 1, 90, false}};
+    const Orlop__RouteForwardAuth wanted = {.service = "auth", .port = 90};
+    Orlop__ViewService web = {.app = "acme@shop", .service = "web", .network = 1};
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        uint32_t port = cases[i].port;
+        Orlop__ViewService auth = {.app = cases[i].app,
+                                   .service = "auth",
+                                   .network = cases[i].network,
+                                   .route_ports = &port,
+                                   .n_route_ports = 1};
+        Orlop__ViewService twin = auth, *all[] = {&web, &auth, &twin};
+        assert_ptr_equal(route_options_find_auth(&wanted, &web, all, 2),
+                         cases[i].found ? &auth : NULL);
+        twin.app = "acme@twin";
+        if (cases[i].found)
+            assert_ptr_equal(route_options_find_auth(&wanted, &web, all, 3),
+                             str_eq(auth.app, web.app) ? &auth : NULL);
+    }
+}
+
+static void count_user(void *count, const char *user) {
+    assert_null(strpbrk(user, "\r\n"));
+    assert_int_equal(route_check_password_hash(strchr(user, ':') + 1, NULL), 0);
+    ++*(int *) count;
+}
+
+static void test_mutated_htpasswd_files_yield_only_valid_users(void **state) {
+    static const char file[] = "\xef\xbb\xbf# staff\r\na:$apr1$salt$0123456789012345678901 \r\n\r\n"
+                               "b:{SHA}012345678901234567890123456=";
+    static const uint8_t bytes[] = "\n\r:$#2 \xff";
+    (void) state;
+    for (size_t at = 0; at < sizeof file; at++)
+        for (size_t i = 0; i < sizeof bytes; i++) {
+            uint8_t copy[sizeof file];
+            int count = 0;
+            memcpy(copy, file, sizeof file);
+            copy[at] = bytes[i];
+            int r = route_read_users((ProtobufCBinaryData){sizeof file - 1, copy}, count_user,
+                                     &count, NULL);
+            assert_true(r < 0 || count > 0);
+            if (at == sizeof file - 1) assert_int_equal(count, 2);
+        }
 }
 
 int main(void) {
@@ -215,6 +305,10 @@ int main(void) {
         cmocka_unit_test(test_routes_that_are_gone_make_room),
         cmocka_unit_test(test_servers_that_keep_connections_are_tried_in_turns),
         cmocka_unit_test(test_no_spelling_of_the_clients_address_is_passed_on),
+        cmocka_unit_test(test_longer_paths_are_added_first_and_removed_last),
+        cmocka_unit_test(test_only_the_current_challenge_is_answered),
+        cmocka_unit_test(test_auth_service_needs_the_tenant_a_network_and_the_port),
+        cmocka_unit_test(test_mutated_htpasswd_files_yield_only_valid_users),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

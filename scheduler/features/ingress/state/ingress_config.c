@@ -10,6 +10,7 @@
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
 #include "proto/model/state_version.h"
+#include "proto/validate/route_options.h"
 #include "routes.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/rows.h"
@@ -64,7 +65,9 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
         (r->http_port ? r->http_port : ROUTE_HTTP_PORT) ==
             (r->https_port ? r->https_port : ROUTE_HTTPS_PORT))
         return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
-    return acme_settings_check(m, why);
+    int e = route_check_ranges(r->trusted_proxies, r->n_trusted_proxies, why);
+    if (!e) e = route_check_ranges(r->proxy_protocol, r->n_proxy_protocol, why);
+    return e ? e : acme_settings_check(m, why);
 }
 
 static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, struct err *why) {
@@ -91,6 +94,10 @@ int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struc
         e = err_say(why, -ENOTSUP,
                     "some schedulers do not support DNS challenges and external account binding: "
                     "upgrade them all first");
+    if (!e && s->rules < RULES_ROUTE_OPTIONS &&
+        (m.routing->n_trusted_proxies || m.routing->n_proxy_protocol))
+        e = err_say(why, -ENOTSUP,
+                    "some schedulers do not support upstream proxies: upgrade them all first");
     if (e < 0 || !*m.routing->acme_root) return e;
     e = route_cert_check_root(m.routing->acme_root, why);
     return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;

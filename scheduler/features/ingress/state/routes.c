@@ -6,6 +6,7 @@
 #include "given_certificate.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
+#include "proto/validate/route_options.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/changes.h"
 
@@ -19,6 +20,15 @@ bool routes_is_allowed(const struct state *s, const char *tenant, const char *ho
     for (size_t i = 0; t && i < t->n_hosts; i++)
         if (route_matches_pattern(host, t->hosts[i])) return true;
     return !*tenant;
+}
+
+bool routes_is_restricted(const Orlop__App *app, const char *host) {
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_routes; k++) {
+            const Orlop__Route *r = app->services[i]->routes[k];
+            if (route_is_extended(r) && str_eq(r->host, host)) return true;
+        }
+    return false;
 }
 
 int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *a,
@@ -39,6 +49,19 @@ int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *
     both[first] = '\n';
     if (second) memcpy(both + first + 1, key->data.data, second);
     *ret = (ProtobufCBinaryData){first + 1 + second, both};
+    return 0;
+}
+
+int routes_users(const struct spec *p, const Orlop__Route *r, ProtobufCBinaryData *ret,
+                 struct err *why) {
+    const Orlop__RouteBasicAuth *auth = r->options ? r->options->basic_auth : NULL;
+    *ret = (ProtobufCBinaryData){0};
+    if (!auth || !*auth->secret) return 0;
+    const Orlop__Content *file = spec_secret(p, auth->secret);
+    if (!file) return err_say(why, -ENOENT, "there is no secret %.100s", auth->secret);
+    if (route_read_users(file->data, NULL, NULL, why) < 0)
+        return err_wrap(why, -EINVAL, "secret %.100s", auth->secret);
+    *ret = file->data;
     return 0;
 }
 
@@ -78,7 +101,10 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
         d->n_routes = 0;
         d->unread_labels = nothing;
     }
-    return 0;
+    int e = 0;
+    for (size_t i = 0; !e && s->rules < RULES_ROUTE_OPTIONS && i < app->n_services; i++)
+        e = route_downgrade(app->services[i], why);
+    return e;
 }
 
 struct claims {
@@ -143,6 +169,8 @@ static int take_routes_of(struct claims *c, const Orlop__Service *d, bool asked,
     for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
     for (size_t i = 0; !e && asked && i < d->n_routes; i++)
         e = given_certificate_admit(c->s, c->spec, d->routes[i], why);
+    for (size_t i = 0; !e && asked && i < d->n_routes; i++)
+        e = routes_users(c->spec, d->routes[i], &(ProtobufCBinaryData){0}, why);
     for (size_t i = 0; !e && i < d->n_routes; i++)
         e = note_claim(c, app->tenant, app->name, d->routes[i]);
     return e;

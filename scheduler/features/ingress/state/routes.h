@@ -17,9 +17,15 @@ must_use int routes_take(const struct state *s, const struct app *a, struct spec
 const struct spec_service *routes_def(const struct service *svc);
 /* Whether TENANT may use HOST. The permission can be withdrawn after a route was created. */
 bool routes_is_allowed(const struct state *s, const char *tenant, const char *host);
+/* Whether proxies older than RULES_ROUTE_OPTIONS must serve none of APP's routes for HOST. If they skipped only a
+ * protected /admin, its requests would reach the app through /. */
+bool routes_is_restricted(const Orlop__App *app, const char *host);
 /* R's user-supplied certificate and key, allocated in A; empty if none. -ENOENT, -EINVAL (too large), -ENOMEM. */
 must_use int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *a,
                               ProtobufCBinaryData *ret, struct err *why);
+/* The htpasswd file of R's basic authentication, borrowed from P; empty if none. -ENOENT, -EINVAL. */
+must_use int routes_users(const struct spec *p, const Orlop__Route *r, ProtobufCBinaryData *ret,
+                          struct err *why);
 
 /* Calls FN for every route until it returns true, and returns whether it did. */
 typedef bool (*routes_visit)(void *ctx, struct service *svc, const Orlop__Route *r);
