@@ -3,6 +3,24 @@
 
 #include <errno.h>
 
+#include "proto/model/state_version.h"
+#include "proto/validate/route.h"
+
+/* An older scheduler would store the options as unknown fields, and serve the route without them. */
+static int check_options(struct client *c, const Orlop__App *app, struct arena *a) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct err err;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, a,
+                        &answer);
+    if (r || ((const Orlop__VersionAnswer *) answer)->state_version >= RULES_ROUTE_OPTIONS)
+        return r;
+    for (size_t i = 0; i < app->n_services; i++)
+        if (route_downgrade(app->services[i], &err) < 0)
+            return cli_fail(EXIT_FAILED, "%s", err.text);
+    return 0;
+}
+
 int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a) {
     static char nothing[] = "";
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
@@ -15,7 +33,7 @@ int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a)
     q.app = app->name;
     int r = client_try(c, ORLOP__METHOD__ROUTE_LIST, &q.base, &orlop__route_list_answer__descriptor,
                        a, &answer, &err);
-    if (r == 0) return 0;
+    if (r == 0) return check_options(c, app, a);
     /* What it does not know, it also refuses a tenant. */
     if (r != -ENOSYS && r != -EPERM) return cli_fail(cli_exit_of(r), "%s", err.text);
     for (size_t i = 0; i < app->n_services; i++) {

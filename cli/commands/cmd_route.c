@@ -5,11 +5,14 @@
 #include <time.h>
 
 #include "cli/client/open.h"
+#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/ipc/acme.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/route_options.h"
 #include "route_acme.h"
 #include "route_traffic.h"
 #include "subcommand.h"
@@ -89,7 +92,7 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
 
 struct routing_wish {
     struct route_acme_options acme;
-    struct strv nodes;
+    struct strv nodes, trusted_proxies, proxy_protocol;
     const char *server, *root, *email, *http, *https; /* NULL: as it is */
 };
 
@@ -113,11 +116,26 @@ static int take_port(const char *option, const char *text, uint32_t *to) {
     return args_error(&route_set_usage, "--%s: invalid port '%s'", option, text);
 }
 
+static size_t list_length(const struct strv *list) {
+    return list->n == 1 && str_eq(list->v[0], "none") ? 0 : list->n;
+}
+
+static void take_list(const struct strv *list, char ***to, size_t *n) {
+    if (!list->n) return;
+    *to = list->v;
+    *n = list_length(list);
+}
+
+static int check_ranges(const char *option, const struct strv *list) {
+    struct err err;
+    if (route_check_ranges(list->v, list_length(list), &err) == 0) return 0;
+    return args_error(&route_set_usage, "--%s: %s", option, err.text);
+}
+
 static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routing *to) {
-    if (w->nodes.n) {
-        to->nodes = w->nodes.v;
-        to->n_nodes = w->nodes.n == 1 && str_eq(w->nodes.v[0], "none") ? 0 : w->nodes.n;
-    }
+    take_list(&w->nodes, &to->nodes, &to->n_nodes);
+    take_list(&w->trusted_proxies, &to->trusted_proxies, &to->n_trusted_proxies);
+    take_list(&w->proxy_protocol, &to->proxy_protocol, &to->n_proxy_protocol);
     if (w->server) {
         char *server = unless_none(a, str_eq(w->server, "letsencrypt") ? LETS_ENCRYPT : w->server);
         if (!str_eq(server, to->acme_server))
@@ -128,6 +146,13 @@ static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routi
     int r = take_port("http-port", w->http, &to->http_port);
     if (!r) r = take_port("https-port", w->https, &to->https_port);
     return !r && w->root ? take_root(w->root, a, to) : r;
+}
+
+static void print_ranges(const char *label, char **ranges, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        str_make_printable(ranges[i], "");
+        printf("%s %s%s", i ? "" : label, ranges[i], i + 1 < n ? "" : "\n");
+    }
 }
 
 static void say_routing(const Orlop__RouteListAnswer *m) {
@@ -141,6 +166,8 @@ static void say_routing(const Orlop__RouteListAnswer *m) {
            *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
            r->acme_email);
     route_acme_print(r);
+    print_ranges("trusted proxies:", r->trusted_proxies, r->n_trusted_proxies);
+    print_ranges("PROXY protocol from:", r->proxy_protocol, r->n_proxy_protocol);
 }
 
 /* What a change has ended without being told to in so many words. */
@@ -185,6 +212,8 @@ static int run_routing(struct cli *cli, const struct routing_wish *w) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
+    if (!r && w && list_length(&w->trusted_proxies) + list_length(&w->proxy_protocol) > 0)
+        r = client_require_state_version(c, RULES_ROUTE_OPTIONS, "upstream proxies");
     if (!r) r = change_routing(c, w, &a);
     return r;
 }
@@ -203,15 +232,23 @@ static int route_set(struct cli *cli, int argc, char **argv) {
         ROUTE_ACME_OPTS(w.acme),
         {0, "http-port", "PORT", OPT_TEXT, &w.http, "HTTP port of the proxies (default 80)"},
         {0, "https-port", "PORT", OPT_TEXT, &w.https, "HTTPS port of the proxies (default 443)"},
+        {0, "trusted-proxy", "CIDR", OPT_LIST, &w.trusted_proxies,
+         "accept X-Forwarded-For and -Proto from it (repeatable), or 'none'"},
+        {0, "proxy-protocol", "CIDR", OPT_LIST, &w.proxy_protocol,
+         "require the PROXY protocol from it (repeatable), or 'none'"},
         {0}};
     int r = args_parse(cli, &route_set_usage, opts, false, argc, argv, &args);
     if (!r) mem_free(args.operands);
     if (!r) r = take_port("http-port", w.http, &port); /* wrong usage needs no connection */
     if (!r) r = take_port("https-port", w.https, &port);
-    bool any = route_acme_given(&w.acme) || w.nodes.n || w.server || w.root || w.email || w.http ||
-               w.https;
+    if (!r) r = check_ranges("trusted-proxy", &w.trusted_proxies);
+    if (!r) r = check_ranges("proxy-protocol", &w.proxy_protocol);
+    bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_given(&w.acme) ||
+               w.nodes.n || w.server || w.root || w.email || w.http || w.https;
     if (!r) r = run_routing(cli, any ? &w : NULL);
     strv_fini(&w.nodes);
+    strv_fini(&w.trusted_proxies);
+    strv_fini(&w.proxy_protocol);
     strv_fini(&w.acme.domains);
     return args_exit(r);
 }

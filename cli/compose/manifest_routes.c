@@ -2,7 +2,7 @@
 /* x-orlop.route. */
 #include <ctype.h>
 
-#include "manifest.h"
+#include "manifest_route_options.h"
 #include "proto/validate/route.h"
 
 Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *path) {
@@ -37,21 +37,18 @@ static Orlop__Route *short_route(struct cf_manifest *m, const char *text) {
     return r;
 }
 
-static char *route_secret(struct cf_manifest *m, const struct cf_node *name) {
-    if (name && !cf_get(cf_get(m->model, "secrets"), name->s))
-        cf_issue(m->c, name, "undefined-secret", "the route refers to undefined secret %.100s",
-                 name->s);
-    return cf_m_text(m, name ? name->s : NULL);
-}
-
 static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) {
     const char *protocol = cf_get_str(n, "protocol");
     Orlop__Route *r = cf_m_route(m, cf_get_str(n, "host"), cf_get_str(n, "path"));
     r->port = (uint32_t) cf_m_amount(m, cf_get(n, "port"), "port", UINT16_MAX);
     r->plain = cf_get(n, "tls") && !cf_get_bool(n, "tls");
     r->h2c = protocol && str_eq(protocol, "h2c");
-    r->certificate = route_secret(m, cf_get(n, "certificate"));
-    r->key = route_secret(m, cf_get(n, "key"));
+    r->certificate = cf_m_route_secret(m, cf_get(n, "certificate"));
+    r->key = cf_m_route_secret(m, cf_get(n, "key"));
+    r->https_backend = protocol && str_eq(protocol, "https");
+    if (!r->plain && cf_get(n, "https_redirect") && !cf_get_bool(n, "https_redirect"))
+        r->http = ORLOP__ROUTE__HTTP__SERVE;
+    r->options = cf_m_route_options(m, r, n);
     return r;
 }
 

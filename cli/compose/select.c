@@ -7,6 +7,8 @@
 
 static bool route_uses(const struct cf_node *route, const char *secret) {
     const char *certificate = cf_get_str(route, "certificate"), *key = cf_get_str(route, "key");
+    const char *users = cf_get_str(cf_get(route, "basic_auth"), "secret");
+    if (users && str_eq(users, secret)) return true;
     for (uint32_t i = 0; cf_is(route, CF_SEQ) && i < route->n; i++)
         if (route_uses(route->items[i], secret)) return true;
     return (certificate && str_eq(certificate, secret)) || (key && str_eq(key, secret));

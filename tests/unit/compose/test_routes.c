@@ -17,6 +17,7 @@
 #include "proto/codec/arena.h"
 
 #define ROUTE(text) "x-orlop: {route: " text "}"
+#define OPTION(text) ROUTE("{host: a.test, " text "}")
 #define LABELS(...) "labels: [" __VA_ARGS__ "]"
 #define RULE(text) "'traefik.http.routers.r.rule=" text "',"
 #define ROUTER(text) "traefik.http.routers.r." text ","
@@ -32,7 +33,26 @@ static const struct {
     {ROUTE("{host: a.test, path: /x, port: 9, protocol: h2c, tls: false}"),
      "http://a.test/x>9 h2c;"},
     {"ports: ['1:2', '3:4']\n    " ROUTE("a.test"), "5:15: the service has several ports: "},
-    {ROUTE("'*.a.test'"), "4:15: invalid host name \"*.a.test\": "},
+    {ROUTE("'*.a.test'"), "https://*.a.test>80;"},
+    {ROUTE("'a.*.test'"), "4:15: invalid host name \"a.*.test\": "},
+    {OPTION("allow: []"), "4:37: `allow` needs at least one address"},
+    {OPTION("allow: ''"), "4:15: invalid address \"\": "},
+    {OPTION("allow: [10.0.0.0/33]"), "4:15: invalid address "},
+    {OPTION("basic_auth: {}"), "4:15: basic authentication needs "},
+    {OPTION("basic_auth: {secret: ''}"), "4:15: basic authentication needs "},
+    {OPTION("basic_auth: {users: 'a:password'}"), "4:15: unsupported password hash: "},
+    {OPTION("basic_auth: {users: "
+            "'a:$$2y$$13$$01234567890123456789012345678901234567890123456789012'}"),
+     "4:15: the bcrypt cost "},
+    {OPTION("forward_auth: {url: ''}"), "4:37: `url` must have the form "},
+    {OPTION("forward_auth: {url: 'http://192.0.2.1/'}"), "4:15: forward authentication needs "},
+    {OPTION("forward_auth: {url: 'http://a/b c'}"), "4:15: forward authentication needs "},
+    {OPTION("rate_limit: {requests: 0}"), "4:15: a rate limit needs "},
+    {OPTION("redirect: {to: 'https://'}"), "4:15: invalid redirect target "},
+    {OPTION("redirect: {to: '/?a'}"), "4:15: a redirect target with ? "},
+    {OPTION("add_prefix: v2"), "4:15: invalid prefix "},
+    {OPTION("request_headers: {A: \"b\\nC: d\"}"), "4:15: header A contains a line break "},
+    {OPTION("response_headers: {Content-Length: 1}"), "4:15: a route cannot change "},
     {ROUTE("'a.test:80'"), "4:15: invalid host name \"a.test:80\": "},
     {ROUTE("'a.test/%[src]'"), "4:15: invalid route path \"/%[src]\": "},
     {ROUTE("a.test/x/../y"), "4:15: invalid route path \"/x/../y\": "},
