@@ -513,16 +513,62 @@ static const struct cf_key snapshot_keys[] = {
 };
 static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
 
+static const struct cf_key rate_limit_keys[] = {
+    {"requests", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "average requests per period"},
+    {"period", DURATION, DOES, .why = "default 1s"},
+    {"burst", INT, .flags = CF_KEEP, DOES, .why = "requests allowed at once (default `requests`)"},
+};
+static const struct cf_table rate_limit_table = {KEYS(rate_limit_keys), .closed = true};
+
+static const struct cf_key redirect_keys[] = {
+    {"to", TEXT, .flags = CF_NEED, DOES, .why = "a URL or an absolute path"},
+    {"keep_path", FLAG, .flags = CF_KEEP, DOES,
+     .why = "`false` drops the request's path and query"},
+    {"permanent", FLAG, DOES, .why = "301 or 308 instead of 302 or 307"},
+};
+static const struct cf_table redirect_table = {KEYS(redirect_keys), .closed = true};
+
+static const struct cf_key basic_auth_keys[] = {
+    {"secret", TEXT, DOES, .why = "secret with an htpasswd file"},
+    {"users", TEXTS, DOES, .why = "`NAME:HASH` entries"},
+    {"realm", TEXT, DOES, .why = "default `Restricted`"},
+    {"user_header", TEXT, DOES, .why = "request header that receives the user name"},
+};
+static const struct cf_table basic_auth_table = {KEYS(basic_auth_keys), .closed = true};
+
+static const struct cf_key forward_auth_keys[] = {
+    {"url", TEXT, .flags = CF_NEED, DOES, .why = "`http://SERVICE:PORT/PATH`"},
+    {"copy_headers", TEXTS, DOES, .why = "headers to copy from its response to the request"},
+};
+static const struct cf_table forward_auth_table = {KEYS(forward_auth_keys), .closed = true};
+
+/* CF_KEEP makes an empty restriction an error instead of an open route. */
 static const struct cf_key route_keys[] = {
-    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the host name to match"},
-    {"path", TEXT, DOES, .why = "the path prefix to match; it is not stripped"},
+    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the host name to match, or `*.example.org`"},
+    {"path", TEXT, DOES, .why = "the path prefix to match"},
     {"port", INT, .flags = CF_KEEP, DOES,
      .why = "container port; default: the only port in `expose` and `ports`, otherwise 80"},
-    {"protocol", TEXT, .words = WORDS("http", "h2c"), DOES,
+    {"protocol", TEXT, .words = WORDS("http", "h2c", "https"), DOES,
      .why = "backend protocol; `h2c` for gRPC"},
     {"tls", FLAG, .flags = CF_KEEP, DOES, .why = "`false` serves plain HTTP"},
     {"certificate", TEXT, DOES, .why = "secret with the PEM certificate chain; default: ACME"},
     {"key", TEXT, DOES, .why = "secret with the certificate's private key"},
+    {"https_redirect", FLAG, .flags = CF_KEEP, DOES, .why = "`false` serves both HTTP and HTTPS"},
+    {"allow", TEXTS, .flags = CF_KEEP, DOES, .why = "client addresses and ranges; others get 403"},
+    {"maintenance", FLAG, DOES, .why = "responds with 503 and a maintenance page"},
+    {"maintenance_page", TEXT, DOES, .why = "the HTML of that page"},
+    {"maintenance_allow", TEXTS, DOES, .why = "client addresses and ranges that bypass that page"},
+    {"rate_limit", OBJECT(rate_limit_table), .flags = CF_KEEP, DOES,
+     .why = "limit per client address"},
+    {"redirect", OBJECT(redirect_table), .flags = CF_KEEP, DOES, .why = "redirects every request"},
+    {"basic_auth", OBJECT(basic_auth_table), .flags = CF_KEEP, DOES, .why = "requires a password"},
+    {"forward_auth", OBJECT(forward_auth_table), .flags = CF_KEEP, DOES,
+     .why = "another service authorizes each request"},
+    {"strip_prefix", FLAG, DOES, .why = "removes `path` from the request's path"},
+    {"add_prefix", TEXT, DOES, .why = "prepended to the request's path"},
+    {"request_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
+    {"response_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
+    {"sticky", FLAG, DOES, .why = "a cookie keeps each client on one container"},
 };
 static const struct cf_table route_table = {KEYS(route_keys), .closed = true};
 static const struct cf_key i_route = {"", .type = &t_text_object, .table = &route_table};
