@@ -3,6 +3,7 @@ add_library(orlop_compose STATIC builds.c watch.c canon.c canon_service.c check.
   manifest.c manifest_content.c manifest_deploy.c manifest_devices.c manifest_isolation.c manifest_join.c manifest_limits.c
   manifest_canary.c manifest_logging.c manifest_mounts.c manifest_periodic.c manifest_snapshot.c manifest_policy.c zone_file.c
   manifest_egress.c manifest_route_options.c manifest_routes.c manifest_traefik.c traefik_rule.c
+  traefik_labels.c traefik_merge.c traefik_middlewares.c traefik_redirect.c
   manifest_ports.c manifest_runtime.c manifest_seccomp.c manifest_service.c merge.c network_options.c node.c normalize.c owner.c path.c pin.c ports.c print.c
   profiles.c unsupported.c resolve.c scalar.c schema.c select.c validate.c values.c variables.c
   manifest_pre_start.c pre_start.c volumes.c yaml.c)
