@@ -7,6 +7,7 @@
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
 #include "proto/model/tenant.h"
+#include "proto/model/view_route.h"
 #include "proto/validate/route.h"
 
 struct step_counts {
@@ -87,7 +88,7 @@ int meters_add(struct meters *m, const Orlop__ViewService *s) {
     if (!service->app || !service->name) return -ENOMEM;
     for (size_t i = 0; i < s->n_routes; i++) {
         char id[ROUTE_KEY_MAX];
-        const Orlop__Route *r = s->routes[i]->route;
+        const Orlop__Route *r = view_route(s->routes[i]);
         if (!r) continue;
         auto_free char *name = mem_printf("%s%s", r->host, r->path);
         struct route_meter *route = get_or_add(&service->routes, name, sizeof *route);
