@@ -5,22 +5,7 @@
 #include "proto/model/limits.h"
 #include "proto/model/settings.h"
 #include "proto/model/value.h"
-#include "schema.h"
-
-#define K(x) (1U << (x))
-#define ANY_SCALAR (K(CF_NULL) | K(CF_BOOL) | K(CF_INT) | K(CF_FLOAT) | K(CF_STR))
-#define NUMBER (K(CF_INT) | K(CF_FLOAT))
-#define KEYS(array) .keys = (array), .n = array_len(array)
-#define WORDS(...)                                                                                 \
-    (const char *const[]) {                                                                        \
-        __VA_ARGS__, NULL                                                                          \
-    }
-#define DOES .use = CF_DOES
-#define PARTLY(text) .use = CF_PARTLY, .why = (text)
-#define ONLY(text, ...) PARTLY(text), .done = WORDS(__VA_ARGS__)
-#define ALL(...) ONLY(__VA_ARGS__), .flags = CF_ALL_WORDS
-#define WARNS(text) .use = CF_WARNS, .why = (text)
-#define REFUSES(text) .use = CF_REFUSES, .why = (text)
+#include "schema_types.h"
 
 /* Reasons that several rows share. */
 #define TEMPLATES "Swarm's placeholders, env, secret and config; no other actions"
@@ -30,95 +15,6 @@
 #define CGROUP_V1 "it exists only in cgroup v1"
 #define NEEDS_V1 "needs cgroup v1; ignored on cgroup v2, as in Docker"
 
-#define TEXT .type = &t_text
-#define FLAG .type = &t_flag
-#define BOOL .type = &t_bool
-#define INT .type = &t_int
-#define NUM .type = &t_number
-#define SIZE .type = &t_size
-#define DURATION .type = &t_duration
-#define LIST .type = &t_list, .item = &i_text
-#define TEXTS .type = &t_texts, .item = &i_text
-#define NUMBERED .type = &t_list, .item = &i_text_or_number
-#define KEYVALUE .type = &t_keyvalue, .item = &i_text, .value = &i_scalar
-#define OPTIONS .type = &t_options, .value = &i_text_or_number
-#define OBJECT(t) .type = &t_object, .table = &(t)
-#define OBJECTS(i) .type = &t_objects, .item = &(i)
-
-static const struct cf_type t_text = {K(CF_STR), .canon = cf_canon_text};
-static const struct cf_type t_text_null = {K(CF_STR) | K(CF_NULL), .canon = cf_canon_text};
-static const struct cf_type t_text_number = {K(CF_STR) | NUMBER, .canon = cf_canon_text};
-static const struct cf_type t_text_int = {K(CF_STR) | K(CF_INT), .canon = cf_canon_text};
-static const struct cf_type t_text_bool = {K(CF_STR) | K(CF_BOOL), .canon = cf_canon_text};
-static const struct cf_type t_scalar = {ANY_SCALAR, .canon = cf_canon_text};
-static const struct cf_type t_flag = {K(CF_BOOL) | K(CF_STR), .canon = cf_canon_bool};
-static const struct cf_type t_bool = {K(CF_BOOL), .canon = cf_canon_bool};
-static const struct cf_type t_int = {K(CF_INT) | K(CF_STR), .canon = cf_canon_int};
-static const struct cf_type t_int_number = {NUMBER | K(CF_STR), .canon = cf_canon_int};
-static const struct cf_type t_int_only = {K(CF_INT), .canon = cf_canon_int};
-static const struct cf_type t_number = {NUMBER | K(CF_STR), .canon = cf_canon_number};
-static const struct cf_type t_size = {NUMBER | K(CF_STR), .canon = cf_canon_size};
-static const struct cf_type t_size_int = {K(CF_INT) | K(CF_STR), .canon = cf_canon_size};
-static const struct cf_type t_size_text = {K(CF_STR), .canon = cf_canon_size};
-static const struct cf_type t_duration = {K(CF_STR), .canon = cf_canon_duration, .keep = true};
-static const struct cf_type t_mode = {NUMBER | K(CF_STR), .canon = cf_canon_mode, .keep = true};
-static const struct cf_type t_list = {K(CF_SEQ), .canon = cf_canon_texts};
-static const struct cf_type t_texts = {K(CF_STR) | K(CF_SEQ), CF_MERGE_TEXTS, cf_canon_texts,
-                                       false};
-static const struct cf_type t_keyvalue = {K(CF_MAP) | K(CF_SEQ), CF_MERGE_KEYVALUE, cf_canon_map,
-                                          false};
-static const struct cf_type t_env = {K(CF_MAP) | K(CF_SEQ), CF_MERGE_KEYVALUE, cf_canon_env, false};
-static const struct cf_type t_args = {K(CF_MAP) | K(CF_SEQ), CF_MERGE_KEYVALUE, cf_canon_args,
-                                      false};
-static const struct cf_type t_contexts = {K(CF_MAP) | K(CF_SEQ), CF_MERGE_KEYVALUE,
-                                          cf_canon_contexts, false};
-static const struct cf_type t_options = {K(CF_MAP), .canon = cf_canon_map};
-static const struct cf_type t_object = {K(CF_MAP), .canon = cf_canon_object};
-static const struct cf_type t_object_null = {K(CF_MAP) | K(CF_NULL), .canon = cf_canon_object};
-static const struct cf_type t_objects = {K(CF_SEQ), .canon = cf_canon_objects};
-static const struct cf_type t_named = {K(CF_MAP), .canon = cf_canon_named};
-static const struct cf_type t_command = {K(CF_NULL) | K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE,
-                                         cf_canon_command, true};
-static const struct cf_type t_egress = {K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_texts,
-                                        true};
-static const struct cf_type t_test = {K(CF_STR) | K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_test,
-                                      false};
-static const struct cf_type t_build = {K(CF_STR) | K(CF_MAP), CF_MERGE_BUILD, cf_canon_build, true};
-static const struct cf_type t_ports = {K(CF_SEQ), .canon = cf_canon_ports};
-static const struct cf_type t_port = {NUMBER | K(CF_STR) | K(CF_MAP), .canon = cf_canon_object};
-static const struct cf_type t_volumes = {K(CF_SEQ), .canon = cf_canon_volumes};
-static const struct cf_type t_text_object = {K(CF_STR) | K(CF_MAP), .canon = cf_canon_object};
-static const struct cf_type t_uses = {K(CF_SEQ), .canon = cf_canon_uses};
-static const struct cf_type t_depends = {K(CF_SEQ) | K(CF_MAP), CF_MERGE_NAMES, cf_canon_depends,
-                                         false};
-static const struct cf_type t_networks = {K(CF_SEQ) | K(CF_MAP), CF_MERGE_NAMES, cf_canon_networks,
-                                          false};
-static const struct cf_type t_env_files = {K(CF_STR) | K(CF_SEQ), CF_MERGE_TEXTS,
-                                           cf_canon_env_files, false};
-static const struct cf_type t_hosts = {K(CF_SEQ) | K(CF_MAP), CF_MERGE_HOSTS, cf_canon_hosts,
-                                       false};
-static const struct cf_type t_host = {K(CF_STR) | K(CF_SEQ), .canon = cf_canon_text};
-static const struct cf_type t_ulimits = {K(CF_MAP), .canon = cf_canon_ulimits};
-static const struct cf_type t_ulimit = {K(CF_INT) | K(CF_STR) | K(CF_MAP), CF_MERGE_LIMITS,
-                                        cf_canon_object, false};
-static const struct cf_type t_devices = {K(CF_SEQ), .canon = cf_canon_devices};
-static const struct cf_type t_gpus = {K(CF_STR) | K(CF_SEQ), .canon = cf_canon_gpus};
-static const struct cf_type t_count = {K(CF_STR) | K(CF_INT), .canon = cf_canon_count};
-static const struct cf_type t_provider_options = {K(CF_MAP), .canon = cf_canon_options};
-static const struct cf_type t_provider_option = {K(CF_STR) | NUMBER | K(CF_BOOL) | K(CF_SEQ),
-                                                 .canon = cf_canon_texts};
-static const struct cf_type t_logging = {K(CF_MAP), CF_MERGE_LOGGING, cf_canon_object, false};
-static const struct cf_type t_subnets = {K(CF_SEQ), CF_MERGE_SUBNETS, cf_canon_objects, false};
-static const struct cf_type t_external = {K(CF_BOOL) | K(CF_STR) | K(CF_MAP),
-                                          .canon = cf_canon_external};
-static const struct cf_type t_flags_list = {K(CF_SEQ), CF_MERGE_REPLACE, cf_canon_texts, false};
-static const struct cf_type t_extends = {K(CF_STR) | K(CF_MAP), .canon = cf_canon_none};
-static const struct cf_type t_per_replica = {K(CF_BOOL) | K(CF_STR), .canon = cf_canon_per_replica};
-static const struct cf_type t_include = {K(CF_SEQ), .canon = cf_canon_none};
-
-static const struct cf_key i_text = {"", TEXT};
-static const struct cf_key i_scalar = {"", .type = &t_scalar};
-static const struct cf_key i_text_or_number = {"", .type = &t_text_number};
 static const struct cf_key i_option = {
     "", .type = &(const struct cf_type){K(CF_STR) | NUMBER | K(CF_NULL), .canon = cf_canon_text}};
 
@@ -472,145 +368,6 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 
 /* ---- a service ---- */
 
-static const struct cf_key scale_keys[] = {
-    {"min", INT, .flags = CF_KEEP, DOES, .why = "minimum replicas (default 1)"},
-    {"max", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "maximum replicas, used for quotas"},
-    {"cpu", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "target usage, such as `70%` of the reservation, else the limit, else one CPU"},
-    {"memory", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "target usage: a size, or a percentage of the reservation, else the limit"},
-    {"requests", INT, .flags = CF_KEEP, DOES,
-     .why = "target for new TCP connections per second and replica"},
-    {"up_after", DURATION, DOES, .why = "window for scaling up (default 30 s)"},
-    {"down_after", DURATION, DOES, .why = "window for scaling down (default 5 min)"},
-};
-static const struct cf_table scale_table = {KEYS(scale_keys), .closed = true};
-
-static const struct cf_key canary_keys[] = {
-    {"share", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "the new revision's share of requests, up to `50%` (default `10%`)"},
-    {"duration", DURATION, DOES, .why = "time until it is promoted (default `5m`)"},
-};
-static const struct cf_table canary_table = {KEYS(canary_keys), .closed = true};
-
-static const struct cf_key snapshot_keys[] = {
-    {"before", .type = &t_command, .item = &i_text, DOES,
-     .why = "command run in each container first; if it fails, the snapshot fails"},
-    {"after", .type = &t_command, .item = &i_text, DOES,
-     .why = "command run when the container resumes, even after a failure"},
-    {"schedule", TEXT, .flags = CF_KEEP, DOES,
-     .why = "as for jobs; services with the same schedule share one snapshot"},
-    {"timezone", TEXT, DOES, .why = "time zone of `schedule` (default UTC)"},
-    {"keep", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why =
-         "retention, as an age or a count (default `7d`); applied after each scheduled snapshot"},
-    {"copies", LIST, .identity = cf_id_text, DOES,
-     .why = "where to copy snapshots: node names, or `s3:SECRET`"},
-    {"binds", LIST, .identity = cf_id_text, .flags = CF_HOSTPATH, DOES,
-     .why = "host paths whose bind mounts all snapshots and backups include"},
-    {"verify", TEXT, .flags = CF_KEEP, DOES,
-     .why = "schedule of test restores of the app's newest backup, or else snapshot"},
-};
-static const struct cf_table snapshot_table = {KEYS(snapshot_keys), .closed = true};
-
-static const struct cf_key rate_limit_keys[] = {
-    {"requests", INT, .flags = CF_NEED | CF_KEEP, DOES, .why = "average requests per period"},
-    {"period", DURATION, DOES, .why = "default 1s"},
-    {"burst", INT, .flags = CF_KEEP, DOES, .why = "requests allowed at once (default `requests`)"},
-};
-static const struct cf_table rate_limit_table = {KEYS(rate_limit_keys), .closed = true};
-
-static const struct cf_key redirect_keys[] = {
-    {"to", TEXT, .flags = CF_NEED, DOES, .why = "a URL or an absolute path"},
-    {"keep_path", FLAG, .flags = CF_KEEP, DOES,
-     .why = "`false` drops the request's path and query"},
-    {"permanent", FLAG, DOES, .why = "301 or 308 instead of 302 or 307"},
-};
-static const struct cf_table redirect_table = {KEYS(redirect_keys), .closed = true};
-
-static const struct cf_key basic_auth_keys[] = {
-    {"secret", TEXT, DOES, .why = "secret with an htpasswd file"},
-    {"users", TEXTS, DOES, .why = "`NAME:HASH` entries"},
-    {"realm", TEXT, DOES, .why = "default `Restricted`"},
-    {"user_header", TEXT, DOES, .why = "request header that receives the user name"},
-};
-static const struct cf_table basic_auth_table = {KEYS(basic_auth_keys), .closed = true};
-
-static const struct cf_key forward_auth_keys[] = {
-    {"url", TEXT, .flags = CF_NEED, DOES, .why = "`http://SERVICE:PORT/PATH`"},
-    {"copy_headers", TEXTS, DOES, .why = "headers to copy from its response to the request"},
-};
-static const struct cf_table forward_auth_table = {KEYS(forward_auth_keys), .closed = true};
-
-/* CF_KEEP makes an empty restriction an error instead of an open route. */
-static const struct cf_key route_keys[] = {
-    {"host", TEXT, .flags = CF_NEED, DOES, .why = "the host name to match, or `*.example.org`"},
-    {"path", TEXT, DOES, .why = "the path prefix to match"},
-    {"port", INT, .flags = CF_KEEP, DOES,
-     .why = "container port; default: the only port in `expose` and `ports`, otherwise 80"},
-    {"protocol", TEXT, .words = WORDS("http", "h2c", "https"), DOES,
-     .why = "backend protocol; `h2c` for gRPC"},
-    {"tls", FLAG, .flags = CF_KEEP, DOES, .why = "`false` serves plain HTTP"},
-    {"certificate", TEXT, DOES, .why = "secret with the PEM certificate chain; default: ACME"},
-    {"key", TEXT, DOES, .why = "secret with the certificate's private key"},
-    {"https_redirect", FLAG, .flags = CF_KEEP, DOES, .why = "`false` serves both HTTP and HTTPS"},
-    {"allow", TEXTS, .flags = CF_KEEP, DOES, .why = "client addresses and ranges; others get 403"},
-    {"maintenance", FLAG, DOES, .why = "responds with 503 and a maintenance page"},
-    {"maintenance_page", TEXT, DOES, .why = "the HTML of that page"},
-    {"maintenance_allow", TEXTS, DOES, .why = "client addresses and ranges that bypass that page"},
-    {"rate_limit", OBJECT(rate_limit_table), .flags = CF_KEEP, DOES,
-     .why = "limit per client address"},
-    {"redirect", OBJECT(redirect_table), .flags = CF_KEEP, DOES, .why = "redirects every request"},
-    {"basic_auth", OBJECT(basic_auth_table), .flags = CF_KEEP, DOES, .why = "requires a password"},
-    {"forward_auth", OBJECT(forward_auth_table), .flags = CF_KEEP, DOES,
-     .why = "another service authorizes each request"},
-    {"strip_prefix", FLAG, DOES, .why = "removes `path` from the request's path"},
-    {"add_prefix", TEXT, DOES, .why = "prepended to the request's path"},
-    {"request_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
-    {"response_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
-    {"sticky", FLAG, DOES, .why = "a cookie keeps each client on one container"},
-};
-static const struct cf_table route_table = {KEYS(route_keys), .closed = true};
-static const struct cf_key i_route = {"", .type = &t_text_object, .table = &route_table};
-static const struct cf_type t_routes = {K(CF_STR) | K(CF_MAP) | K(CF_SEQ), CF_MERGE_REPLACE,
-                                        cf_canon_routes, false};
-
-static const struct cf_key orlop_keys[] = {
-    {"route", .type = &t_routes, .table = &route_table, .item = &i_route, DOES,
-     .why = "`shop.example.org/api`, the long syntax, or a list; `traefik` to use labels; `none`"},
-    {"docker_api", TEXT, .words = WORDS("all", "app", "read", "node"), DOES,
-     .why = "permissions of the mounted docker.sock"},
-    {"schedule", TEXT, .flags = CF_KEEP, DOES,
-     .why = "makes the service a job: a cron expression, `@daily` or `@every 10m`"},
-    {"timezone", TEXT, DOES, .why = "time zone of `schedule` (default UTC)"},
-    {"overlap", TEXT, .words = WORDS("forbid", "allow", "replace"), DOES,
-     .why = "what to do if the previous run is still active (default `forbid`)"},
-    {"deadline", DURATION, DOES, .why = "how late a run may begin"},
-    {"timeout", DURATION, DOES, .why = "how long a run may take"},
-    {"keep", INT, .flags = CF_KEEP, DOES,
-     .why = "how many successful runs to keep, and as many failed runs (default 3)"},
-    {"scale", OBJECT(scale_table), DOES, .why = "enables autoscaling"},
-    {"canary", OBJECT(canary_table), .flags = CF_KEEP, DOES,
-     .why = "tries each new revision on a share of the route's requests"},
-    {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
-    {"backup", BOOL, .flags = CF_KEEP, DOES,
-     .why = "`false` excludes the service's data from cluster backups"},
-    {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
-    {"egress", .type = &t_egress, .item = &i_text, DOES,
-     .why = "allowed outbound connections: `none`, `public`, or CIDRs and DNS names with ports"},
-    {"priority", INT, .max = LIMIT_PRIORITY, DOES,
-     .why = "preempts lower-priority containers if no node has capacity"},
-    {"prefer", LIST, DOES, .why = "soft constraints, or `service == NAME`"},
-    {"avoid", LIST, DOES, .why = "the opposite of `prefer`"},
-    {"log_retention", .type = &t_text_number, .flags = CF_KEEP, DOES,
-     .why = "how long the logs of replaced containers are kept (default `7d`)"},
-    {"suspend_after", DURATION, DOES,
-     .why = "saves a micro-VM to disk after this idle time; a connection or `exec` resumes it"},
-    {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,
-     .why = "`stop`: stop when no scheduler is reachable, so that a replica never runs twice"},
-};
-static const struct cf_table orlop_table = {KEYS(orlop_keys), .closed = true};
-
 #define TRISTATE FLAG, .flags = CF_KEEP
 #define DOMAIN TEXT
 #define SETTING(kind, key, service, sandbox, least, most, ...)                                     \
@@ -743,7 +500,7 @@ static const struct cf_key service_keys[] = {
     {"volumes_from", LIST, .flags = CF_UNIQUE,
      PARTLY("only from services in the file; the HTTP API omits volumes declared by the image")},
     {"working_dir", TEXT, DOES, .fine = value_path},
-    {"x-orlop", OBJECT(orlop_table), DOES},
+    {"x-orlop", OBJECT(cf_orlop_table), DOES},
 };
 const struct cf_table cf_service_table = {KEYS(service_keys)};
 const struct cf_key cf_service = {"", OBJECT(cf_service_table), DOES};
