@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers ingress with the state machine. */
+#include "given_certificate.h"
 #include "ingress_config.h"
 #include "routes.h"
 #include "scheduler/state/state_feature.h"
@@ -32,6 +33,12 @@ static void resend_routes(struct state *s) {
     routes_touch(s, NULL);
 }
 
+static int prepare_routes(const struct state *s, const struct app *a, struct spec *p,
+                          bool at_admission, struct err *why) {
+    int e = routes_take(s, a, p, at_admission, why);
+    return !e && at_admission ? given_certificate_admit(s, p, why) : e;
+}
+
 const struct state_feature ingress_state = {
     .apply = apply_ingress_entry,
     .admit = admit_ingress_write,
@@ -40,7 +47,7 @@ const struct state_feature ingress_state = {
     .fini = ingress_fini,
     .clamp_times = ingress_clamp_times,
     .admit_app = routes_admit,
-    .prepare_revision = routes_take,
+    .prepare_revision = prepare_routes,
     .reserves_port = is_proxy_port,
     .tenant_changing = resend_routes,
 };

@@ -46,8 +46,8 @@ static int check_new_chain(const struct state *s, const char *host, const Protob
     return err_say(why, e, "%s; the current certificate stays in use", defect.text);
 }
 
-int given_certificate_admit(const struct state *s, const struct spec *p, const Orlop__Route *r,
-                            struct err *why) {
+static int admit_route_certificate(const struct state *s, const struct spec *p,
+                                   const Orlop__Route *r, struct err *why) {
     ProtobufCBinaryData both;
     struct site_times times;
     struct arena a;
@@ -63,4 +63,16 @@ int given_certificate_admit(const struct state *s, const struct spec *p, const O
     if (both.len) explicit_bzero(both.data, both.len);
     arena_fini(&a);
     return e < 0 && e != -ENOMEM ? err_wrap(why, e, "secret %.60s", secret) : e;
+}
+
+int given_certificate_admit(const struct state *s, const struct spec *p, struct err *why) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        for (size_t k = 0; k < d->n_routes; k++) {
+            int e =
+                *d->routes[k]->certificate ? admit_route_certificate(s, p, d->routes[k], why) : 0;
+            if (e < 0) return err_wrap(why, e, "service %s", d->name);
+        }
+    }
+    return 0;
 }

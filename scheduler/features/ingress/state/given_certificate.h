@@ -6,9 +6,8 @@
 
 #include "scheduler/state/state.h"
 
-/* Checks the certificate of route R, if any, in the new revision P. An unreadable one is always refused. An expired or
+/* Checks the certificates of the new revision P. An unreadable one is always refused. An expired or
  * incomplete one is refused only if it would replace a working one, so that it blocks no other change or restore. */
-must_use int given_certificate_admit(const struct state *s, const struct spec *p,
-                                     const Orlop__Route *r, struct err *why);
+must_use int given_certificate_admit(const struct state *s, const struct spec *p, struct err *why);
 
 #endif

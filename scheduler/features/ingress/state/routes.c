@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "given_certificate.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
@@ -167,8 +166,6 @@ static int take_routes_of(struct claims *c, const Orlop__Service *d, bool asked,
     const Orlop__App *app = c->spec->app;
     int e = check_room_for(c, d->n_routes, why);
     for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
-    for (size_t i = 0; !e && asked && i < d->n_routes; i++)
-        e = given_certificate_admit(c->s, c->spec, d->routes[i], why);
     for (size_t i = 0; !e && asked && i < d->n_routes; i++)
         e = routes_users(c->spec, d->routes[i], &(ProtobufCBinaryData){0}, why);
     for (size_t i = 0; !e && i < d->n_routes; i++)
