@@ -1,216 +1,334 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Converts Traefik labels to routes, all or nothing per service: a skipped router might protect a path. */
+/* Converts a service's Traefik labels to routes. A router is not skipped, because it might protect a path: if its
+ * middlewares cannot be translated its routes are closed, and after any other problem the service gets no route. */
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
-#include "manifest.h"
+#include "proto/base/mem.h"
+#include "proto/validate/route_options.h"
+#include "traefik_labels.h"
 #include "traefik_rule.h"
+
+#define REMEDY "; change the labels, or set x-orlop.route"
 
 struct traefik {
     struct cf_manifest *m;
     Orlop__Service *s;
-    struct cf_node *labels; /* in lower case, without "traefik." */
-    const struct cf_node *wrong_at;
-    const char *wrong; /* the first thing that cannot be done */
+    bool requested; /* by `route: traefik` */
+    struct traefik_labels labels;
+    struct traefik_candidates candidates;
+    const char *error; /* the first one */
+    const struct cf_node *error_at;
+};
+
+struct router {
+    const char *name;
+    const struct cf_node *labels;
+    Orlop__Route backend; /* its port and protocol */
+    struct traefik_effect effect;
+    bool http, https;
+    bool no_service; /* noop@internal, for routers that only redirect */
+    bool has_priority;
+    int64_t priority;
 };
 
 printf_like(3, 4) static void traefik_fails(struct traefik *t, const struct cf_node *at,
                                             const char *fmt, ...) {
     char text[CF_PATH];
     va_list ap;
-    if (t->wrong) return;
+    if (t->error) return;
     va_start(ap, fmt);
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
     str_make_printable(text, "");
-    t->wrong = cf_strdup(t->m->c, text);
-    t->wrong_at = at;
+    t->error = cf_printf(t->m->c, "%s" REMEDY, text);
+    t->error_at = at;
 }
 
-static char *lower_copy(struct compose_project *c, const char *s) {
-    char *copy = cf_strdup(c, s);
-    for (char *at = copy; *at; at++) *at = (char) tolower((unsigned char) *at);
-    return copy;
+/* --- which labels are understood ------------------------------------------------------------- */
+
+/* A pattern may end with "*". */
+static bool key_is_among(const char *key, const char *const *patterns) {
+    for (; *patterns; patterns++) {
+        size_t n = strcspn(*patterns, "*");
+        if (strncmp(key, *patterns, n) == 0 && ((*patterns)[n] || !key[n])) return true;
+    }
+    return false;
 }
 
-static void gather_labels(struct traefik *t, const struct cf_node *map) {
-    static const char prefix[] = "traefik.";
-    for (uint32_t i = 0; map && i < map->n; i++) {
-        const struct cf_entry *e = &map->entries[i];
-        if (e->value->kind == CF_STR && strncasecmp(e->key, prefix, strlen(prefix)) == 0)
-            cf_put(t->m->c, t->labels, lower_copy(t->m->c, e->key + strlen(prefix)), e->value);
+static void check_label_keys(struct traefik *t, const struct cf_node *labels, const char *prefix,
+                             const char *const *known, const char *const *ignored) {
+    for (uint32_t i = 0; labels && i < labels->n; i++) {
+        const struct cf_entry *e = &labels->entries[i];
+        if (key_is_among(e->key, ignored))
+            cf_warn(t->m->c, e->value, "traefik", "Orlop's routes ignore traefik.%.80s%.80s",
+                    prefix, e->key);
+        else if (!key_is_among(e->key, known))
+            traefik_fails(t, e->value, "traefik.%.80s%.80s is not supported", prefix, e->key);
     }
 }
 
-/* Of "http.KIND.NAME.REST": REST, and NAME. NULL: KEY is none of KIND. */
-static const char *split_label(struct traefik *t, const char *key, const char *kind,
-                               const char **ret_name) {
-    const char *name = str_starts(key, kind) ? key + strlen(kind) : NULL;
-    const char *dot = name ? strchr(name, '.') : NULL;
-    if (dot) *ret_name = cf_strndup(t->m->c, name, (size_t) (dot - name));
-    return dot ? dot + 1 : NULL;
+/* --- a router's service ---------------------------------------------------------------------- */
+
+/* The name of the service that the router names, or of the only one; "" if there is none. */
+static const char *find_backend(struct traefik *t, struct router *r) {
+    const struct cf_node *named = cf_get(r->labels, "service"), *all = t->labels.services;
+    if (!named && all->n > 1)
+        traefik_fails(t, r->labels, "router %.60s names no service, and there are several",
+                      r->name);
+    if (!named) return all->n ? all->entries[0].key : "";
+    const char *name = traefik_name(t->m->c, named->s);
+    r->no_service = str_eq(name, "noop@internal");
+    if (!r->no_service && !cf_get(all, name))
+        traefik_fails(t, named, "router %.60s leads to %.60s, which these labels do not define",
+                      r->name, name);
+    return r->no_service && all->n ? all->entries[0].key : name;
 }
 
-#define ROUTERS "http.routers."
-#define SERVICES "http.services."
-#define MIDDLEWARES "http.middlewares."
-
-static const struct cf_node *label_of(struct traefik *t, const char *kind, const char *name,
-                                      const char *rest) {
-    return cf_get(t->labels, cf_printf(t->m->c, "%s%s.%s", kind, name, rest));
+/* 0 if S has no TCP port. */
+static uint32_t lowest_port(const Orlop__Service *s) {
+    uint32_t lowest = 0;
+    for (size_t i = 0; i < s->n_expose + s->n_ports; i++) {
+        const Orlop__Port *p = i < s->n_expose ? NULL : s->ports[i - s->n_expose];
+        uint32_t port = p ? p->target : s->expose[i]->port;
+        if ((p ? p->protocol : s->expose[i]->protocol) == ORLOP__PORT__PROTOCOL__UDP) continue;
+        if (!lowest || port < lowest) lowest = port;
+    }
+    return lowest;
 }
 
-static bool says_no(const struct cf_node *n) {
-    return n && (strcasecmp(n->s, "false") == 0 || strcasecmp(n->s, "f") == 0 || str_eq(n->s, "0"));
+static bool has_label_below(const struct cf_node *labels, const char *prefix) {
+    for (uint32_t i = 0; labels && i < labels->n; i++)
+        if (str_starts(labels->entries[i].key, prefix)) return true;
+    return false;
 }
 
-/* "a@docker" is "a". */
-static char *own_name(struct traefik *t, const char *text, size_t n) {
-    char *name = lower_copy(t->m->c, cf_strndup(t->m->c, text, n));
-    if (str_ends(name, "@docker") || str_ends(name, "@swarm")) *strrchr(name, '@') = 0;
-    return name;
+#define COOKIE "loadbalancer.sticky.cookie"
+
+static Orlop__RouteSticky *read_sticky(struct traefik *t, const struct cf_node *labels) {
+    const char *name = cf_get_str(labels, COOKIE ".name");
+    const char *same_site = cf_get_str(labels, COOKIE ".samesite");
+    if (!traefik_is_true(cf_get(labels, COOKIE)) && !has_label_below(labels, COOKIE "."))
+        return NULL;
+    Orlop__RouteSticky *sticky = cf_m_alloc(t->m, sizeof *sticky);
+    orlop__route_sticky__init(sticky);
+    sticky->cookie = cf_m_text(t->m, name ? name : cf_printf(t->m->c, "_%.40s", t->s->name));
+    sticky->secure = traefik_is_true(cf_get(labels, COOKIE ".secure"));
+    sticky->http_only = traefik_is_true(cf_get(labels, COOKIE ".httponly"));
+    sticky->same_site = cf_m_text(t->m, same_site);
+    if (*sticky->same_site) *sticky->same_site = (char) toupper((unsigned char) *sticky->same_site);
+    return sticky;
 }
 
-/* The next of a list with commas; NULL: there is none. */
-static const char *next_name(struct traefik *t, const char **list) {
-    *list += strspn(*list, ", ");
-    size_t n = strcspn(*list, ", ");
-    *list += n;
-    return n ? own_name(t, *list - n, n) : NULL;
-}
-
-/* --- what each label is ---------------------------------------------------------------------- */
-
-static bool is_known_label(struct traefik *t, const struct cf_entry *e) {
-    static const char *const general[] = {"enable", "docker.network", "swarm.network", NULL};
-    static const char *const of_router[] = {"rule", "entrypoints",      "service", "middlewares",
-                                            "tls",  "tls.certresolver", NULL};
-    static const char *const of_service[] = {"loadbalancer.server.port",
-                                             "loadbalancer.server.scheme", NULL};
-    const char *name, *rest = split_label(t, e->key, ROUTERS, &name);
-    if (rest) return cf_is_word(rest, of_router) && label_of(t, ROUTERS, name, "rule");
-    if ((rest = split_label(t, e->key, SERVICES, &name)))
-        return cf_is_word(rest, of_service) ||
-               (str_eq(rest, "loadbalancer.passhostheader") && !says_no(e->value));
-    /* A middleware does nothing until a router names it. */
-    return cf_is_word(e->key, general) || str_starts(e->key, MIDDLEWARES);
+static void read_backend(struct traefik *t, struct router *r) {
+    static const char *const known[] = {"loadbalancer.server.port",
+                                        "loadbalancer.server.scheme",
+                                        "loadbalancer.passhostheader",
+                                        "loadbalancer.sticky",
+                                        "loadbalancer.sticky.cookie",
+                                        "loadbalancer.sticky.cookie.name",
+                                        "loadbalancer.sticky.cookie.secure",
+                                        "loadbalancer.sticky.cookie.httponly",
+                                        "loadbalancer.sticky.cookie.samesite",
+                                        NULL};
+    static const char *const ignored[] = {"loadbalancer.healthcheck.*",
+                                          "loadbalancer.responseforwarding.*",
+                                          "loadbalancer.serverstransport", NULL};
+    const char *name = find_backend(t, r);
+    const struct cf_node *labels = cf_get(t->labels.services, name);
+    const struct cf_node *port = cf_get(labels, "loadbalancer.server.port");
+    const struct cf_node *scheme = cf_get(labels, "loadbalancer.server.scheme");
+    Orlop__Route *b = &r->backend;
+    check_label_keys(t, labels, cf_printf(t->m->c, "http.services.%s.", name), known, ignored);
+    if (traefik_is_false(cf_get(labels, "loadbalancer.passhostheader")))
+        traefik_fails(t, labels, "passhostheader=false is not supported");
+    b->port = lowest_port(t->s);
+    if (port && str_to_u32(port->s, UINT16_MAX, &b->port) < 0)
+        traefik_fails(t, port, "invalid port \"%.40s\"", port->s);
+    b->default_port = !port && !b->port;
+    if (b->default_port) b->port = ROUTE_HTTP_PORT;
+    b->h2c = scheme && str_eq(scheme->s, "h2c");
+    b->https_backend = scheme && str_eq(scheme->s, "https");
+    if (scheme && !b->h2c && !b->https_backend && !str_eq(scheme->s, "http"))
+        traefik_fails(t, scheme, "the backend scheme must be http, https or h2c, not %.40s",
+                      scheme->s);
+    r->effect.options.sticky = read_sticky(t, labels);
 }
 
 /* --- a router -------------------------------------------------------------------------------- */
 
-/* Other entry points may be private ones, which only Traefik's own settings tell. */
-static bool enters_securely(struct traefik *t, const struct cf_node *n) {
+/* An entry point with another name may be private, which only Traefik's static configuration shows. */
+static void read_entry_points(struct traefik *t, struct router *r) {
     static const char *const plain[] = {"web", "http", NULL};
     static const char *const secure[] = {"websecure", "web-secure", "https", NULL};
-    bool any = false;
-    for (const char *list = n ? n->s : "", *name; (name = next_name(t, &list));) {
-        any |= cf_is_word(name, secure);
+    const char *list = cf_get_str(r->labels, "entrypoints");
+    const char *options = cf_get_str(r->labels, "tls.options");
+    for (const char *name; (name = traefik_next_item(t->m->c, &list));) {
+        name = traefik_name(t->m->c, name);
+        r->http |= cf_is_word(name, plain);
+        r->https |= cf_is_word(name, secure);
         if (!cf_is_word(name, secure) && !cf_is_word(name, plain))
-            traefik_fails(t, n, "the entry point %.60s is neither web nor websecure", name);
+            traefik_fails(t, cf_get(r->labels, "entrypoints"),
+                          "the entry point %.60s is neither web nor websecure", name);
     }
-    return any;
-}
-
-/* The only middleware that there is here: every route with TLS has it. */
-static bool is_sent_to_https(struct traefik *t, const struct cf_node *n) {
-    bool any = false;
-    for (const char *list = n ? n->s : "", *name; (name = next_name(t, &list)); any = true) {
-        const struct cf_node *to = label_of(t, MIDDLEWARES, name, "redirectscheme.scheme");
-        if (!to || !str_eq(to->s, "https"))
-            traefik_fails(
-                t, n,
-                "Orlop does not support middlewares, and will not serve the route without %.60s",
-                name);
+    if (!r->http && !r->https) r->http = r->https = true;
+    if (traefik_is_true(cf_get(r->labels, "tls")) || has_label_below(r->labels, "tls.")) {
+        r->http = false;
+        r->https = true;
     }
-    return any;
+    if (options && !str_eq(options, "default"))
+        r->effect.problem = "tls.options is not supported, and may require client certificates";
 }
 
-/* The one that the router names, or the only one that there is; "": there is none. */
-static const char *service_of_router(struct traefik *t, const char *router) {
-    const struct cf_node *named = label_of(t, ROUTERS, router, "service");
-    const char *wanted = named ? own_name(t, named->s, strlen(named->s)) : NULL, *found = "", *name;
-    for (uint32_t i = 0; i < t->labels->n; i++) {
-        if (!split_label(t, t->labels->entries[i].key, SERVICES, &name)) continue;
-        if (wanted && !str_eq(name, wanted)) continue;
-        if (*found && !str_eq(found, name))
-            traefik_fails(t, t->labels->entries[i].value,
-                          "router %.60s names no service, and there are several", router);
-        found = name;
+/* Returns NULL, or why the router's redirectregex cannot be translated for ROUTE. */
+static const char *add_redirect(struct cf_manifest *m, const struct traefik_effect *e, bool https,
+                                Orlop__Route *route) {
+    const char *target = NULL;
+    const char *origin = cf_printf(m->c, "%s://%s/", https ? "https" : "http", route->host);
+    enum traefik_redirect kind = traefik_redirect(m->c, e->regex, e->replacement, origin, &target);
+    if (kind == TRAEFIK_REDIRECT_UNSUPPORTED || *route->host == '*')
+        return "redirectregex is supported only for all paths of a named host";
+    bool keep_path = kind == TRAEFIK_REDIRECT_KEEP_PATH;
+    if (!target || (keep_path && str_eq(cf_printf(m->c, "%s/", target), origin))) return NULL;
+    if (keep_path && str_eq(target, cf_printf(m->c, "https://%s", route->host))) {
+        route->http =
+            e->permanent ? ORLOP__ROUTE__HTTP__REDIRECT_MOVED : ORLOP__ROUTE__HTTP__REDIRECT_FOUND;
+        return NULL;
     }
-    if (wanted && !*found)
-        traefik_fails(t, named, "router %.60s leads to %.60s, which these labels do not define",
-                      router, wanted);
-    return found;
+    Orlop__RouteRedirect *redirect = route->options->redirect = cf_m_alloc(m, sizeof *redirect);
+    orlop__route_redirect__init(redirect);
+    redirect->to = cf_m_text(m, target);
+    redirect->keep_path = keep_path;
+    redirect->permanent = e->permanent;
+    route->options->n_strip_prefixes = 0; /* they follow the redirect */
+    return NULL;
 }
 
-static void read_target(struct traefik *t, const char *router, Orlop__Route *r) {
-    const char *service = service_of_router(t, router);
-    const struct cf_node *port = label_of(t, SERVICES, service, "loadbalancer.server.port");
-    const struct cf_node *scheme = label_of(t, SERVICES, service, "loadbalancer.server.scheme");
-    r->port = port ? 0 : cf_m_default_port(t->s);
-    if (port && str_to_u32(port->s, UINT16_MAX, &r->port) < 0)
-        traefik_fails(t, port, "invalid port \"%.40s\"", port->s);
-    if (!port && !r->port)
-        traefik_fails(t, NULL, "it has several ports, and no label loadbalancer.server.port");
-    r->h2c = scheme && str_eq(scheme->s, "h2c");
-    if (scheme && !r->h2c && !str_eq(scheme->s, "http"))
-        traefik_fails(t, scheme, "the backend scheme must be http or h2c, not %.40s", scheme->s);
-}
-
-/* Two routers for one place, as for HTTP and for HTTPS, are one route. */
-static void add_label_route(struct traefik *t, const struct cf_node *rule, Orlop__Route *r) {
+static void set_route_options(struct traefik *t, const struct router *r, bool https,
+                              Orlop__Route *route) {
+    Orlop__RouteOptions *o = route->options = cf_m_alloc(t->m, sizeof *o);
+    const char *problem = r->effect.problem;
     struct err err;
-    if (route_check(r, &err) < 0) traefik_fails(t, rule, "%s", err.text);
-    for (size_t i = 0; i < t->s->n_routes; i++) {
-        Orlop__Route *o = t->s->routes[i];
-        if (!route_same_place(o, r)) continue;
-        if (o->port != r->port || o->h2c != r->h2c)
-            traefik_fails(t, rule, "two routers lead %.100s to different ports", r->host);
-        o->plain = o->plain && r->plain;
+    *o = r->effect.options;
+    route->http = r->effect.http;
+    if (!problem && r->effect.regex) problem = add_redirect(t->m, &r->effect, https, route);
+    if (!problem && route_options_check(o, &err) < 0) problem = err.text;
+    if (problem && t->requested) traefik_fails(t, r->labels, "router %.60s: %s", r->name, problem);
+    if (!problem && r->no_service && !o->redirect) problem = "its service is noop@internal";
+    if (problem) {
+        orlop__route_options__init(o);
+        o->closed =
+            cf_m_text(t->m, cf_printf(t->m->c, "router %.60s: %s" REMEDY, r->name, problem));
+        str_make_printable(o->closed, "");
+    }
+    if (!orlop__route_options__get_packed_size(o)) route->options = NULL;
+}
+
+static void add_candidate(struct traefik *t, const struct router *r,
+                          const struct traefik_match *match, bool https) {
+    struct traefik_candidates *all = &t->candidates;
+    Orlop__Route *route = cf_m_route(t->m, match->host, match->path);
+    struct err err;
+    if (match->exact) {
+        route->match = ORLOP__ROUTE__MATCH__EXACT;
+        route->path = cf_m_text(t->m, match->path);
+    } else if (*route->path && !str_ends(match->path, "/")) {
+        route->match = ORLOP__ROUTE__MATCH__PREFIX;
+    }
+    route->port = r->backend.port;
+    route->default_port = r->backend.default_port;
+    route->h2c = r->backend.h2c;
+    route->https_backend = r->backend.https_backend;
+    route->of_labels = !t->requested;
+    set_route_options(t, r, https, route);
+    if (route_check(route, &err) < 0) traefik_fails(t, cf_get(r->labels, "rule"), "%s", err.text);
+    if (all->n == array_len(all->v))
+        traefik_fails(t, r->labels, "its routers have too many hosts and paths");
+    else
+        all->v[all->n++] = (struct traefik_candidate){route, https, r->has_priority, r->priority};
+}
+
+/* The default, also for 0, is the length of the rule. */
+static void read_priority(struct traefik *t, struct router *r, const char *rule) {
+    const struct cf_node *label = cf_get(r->labels, "priority");
+    bool negative = label && *label->s == '-';
+    uint64_t n = 0;
+    if (label && str_to_u64(label->s + negative, INT64_MAX, &n) < 0)
+        traefik_fails(t, label, "invalid priority \"%.40s\"", label->s);
+    r->has_priority = n != 0;
+    r->priority = !n ? (int64_t) strlen(rule) : negative ? -(int64_t) n : (int64_t) n;
+}
+
+static void read_router(struct traefik *t, const char *name, const struct cf_node *labels) {
+    static const char *const known[] = {
+        "rule",     "rulesyntax", "entrypoints",      "service",     "middlewares",
+        "priority", "tls",        "tls.certresolver", "tls.options", NULL};
+    static const char *const ignored[] = {"tls.domains*", "observability.*", NULL};
+    const struct cf_node *rule = cf_get(labels, "rule");
+    struct router r = {.name = name, .labels = labels};
+    struct traefik_matches matches = {0};
+    const char *problem = rule ? traefik_rule(t->m->c, rule->s, &matches) : "is missing";
+    if (problem) {
+        traefik_fails(t, rule ? rule : labels, "the rule of router %.60s %s", name, problem);
         return;
     }
+    check_label_keys(t, labels, cf_printf(t->m->c, "http.routers.%s.", name), known, ignored);
+    traefik_middlewares(t->m, cf_get_str(labels, "middlewares"), &r.effect);
+    read_entry_points(t, &r);
+    read_backend(t, &r);
+    read_priority(t, &r, rule->s);
+    /* Orlop redirects to HTTPS by default, and the host may belong to another service. */
+    if (r.no_service && !r.effect.problem && !r.effect.regex &&
+        r.effect.http != ORLOP__ROUTE__HTTP__SERVE)
+        return;
+    for (size_t i = 0; i < matches.n && !t->error; i++) {
+        if (r.http) add_candidate(t, &r, &matches.v[i], false);
+        if (r.https) add_candidate(t, &r, &matches.v[i], true);
+    }
+}
+
+static void add_merged_route(struct traefik *t, const Orlop__Route *place) {
+    for (size_t i = 0; i < t->s->n_routes; i++)
+        if (route_same_place(t->s->routes[i], place)) return;
     if (t->s->n_routes == ROUTES_OF_SERVICE_MAX)
-        traefik_fails(t, rule, "a service has at most %d routes", ROUTES_OF_SERVICE_MAX);
-    CF_M_ADD(t->m, t->s->routes, t->s->n_routes, r);
+        traefik_fails(t, NULL, "a service has at most %d routes", ROUTES_OF_SERVICE_MAX);
+    CF_M_ADD(t->m, t->s->routes, t->s->n_routes, traefik_merge(t->m, &t->candidates, place));
 }
 
-static void read_router(struct traefik *t, const char *name, const struct cf_node *rule) {
-    const struct cf_node *tls = label_of(t, ROUTERS, name, "tls");
-    struct traefik_matches places;
-    Orlop__Route how = ORLOP__ROUTE__INIT;
-    const char *wrong = traefik_rule(t->m->c, rule->s, &places);
-    if (wrong) traefik_fails(t, rule, "the rule of router %.60s %s", name, wrong);
-    bool secure = (tls && !says_no(tls)) || label_of(t, ROUTERS, name, "tls.certresolver");
-    secure |= enters_securely(t, label_of(t, ROUTERS, name, "entrypoints"));
-    secure |= is_sent_to_https(t, label_of(t, ROUTERS, name, "middlewares"));
-    read_target(t, name, &how);
-    for (size_t i = 0; i < places.n && !t->wrong; i++) {
-        Orlop__Route *r = cf_m_route(t->m, places.v[i].host, places.v[i].path);
-        r->port = how.port;
-        r->h2c = how.h2c;
-        r->plain = !secure;
-        r->of_labels = true;
-        add_label_route(t, rule, r);
+/* The proxy prefers a named host to a wildcard, so the wildcard's paths are repeated for such hosts. */
+static void add_wildcard_paths(struct traefik *t, const Orlop__Route *wildcard) {
+    Orlop__Route place = *wildcard;
+    for (size_t i = 0;
+         *wildcard->host == '*' && *wildcard->path && i < t->candidates.n && !t->error; i++) {
+        place.host = t->candidates.v[i].route->host;
+        if (str_eq(place.host + strcspn(place.host, "."), wildcard->host + 1))
+            add_merged_route(t, &place);
     }
 }
 
-static void read_labels(struct traefik *t) {
+static void convert_labels(struct traefik *t) {
+    static const char *const known[] = {"enable", "docker.*", "swarm.*", NULL};
+    static const char *const ignored[] = {"tcp.*", "udp.*", NULL};
+    const struct cf_node *routers = t->labels.routers;
     struct err err;
-    for (uint32_t i = 0; i < t->labels->n && !t->wrong; i++) {
-        const struct cf_entry *e = &t->labels->entries[i];
-        const char *name, *rest = split_label(t, e->key, ROUTERS, &name);
-        if (!is_known_label(t, e))
-            traefik_fails(t, e->value, "traefik.%.150s is not supported", e->key);
-        else if (rest && str_eq(rest, "rule"))
-            read_router(t, name, e->value);
+    check_label_keys(t, t->labels.other, "", known, ignored);
+    if (!routers->n) traefik_fails(t, NULL, "no label traefik.http.routers.NAME.rule names a host");
+    for (uint32_t i = 0; i < routers->n && !t->error; i++)
+        read_router(t, routers->entries[i].key, routers->entries[i].value);
+    for (size_t i = 0; i < t->candidates.n && !t->error; i++) {
+        add_merged_route(t, t->candidates.v[i].route);
+        add_wildcard_paths(t, t->candidates.v[i].route);
     }
-    if (t->s->n_routes && route_check_target(t->m->app, t->s, &err) < 0)
-        traefik_fails(t, NULL, "%s", err.text);
+    if (!t->s->n_routes) traefik_fails(t, NULL, "its routers only redirect to HTTPS");
+    if (route_check_target(t->m->app, t->s, &err) < 0) traefik_fails(t, NULL, "%s", err.text);
+    if (!t->error && !t->requested && !cf_get(t->labels.other, "enable"))
+        cf_warn(t->m->c, routers->entries[0].value, "traefik",
+                "these labels define a route although traefik.enable is not set: set it to true or "
+                "false");
 }
 
-/* --- whose labels they are ------------------------------------------------------------------- */
+/* --- labels that are meant for a real Traefik ------------------------------------------------ */
 
 static bool has_traefik(const struct cf_node *services) {
     for (uint32_t i = 0; services && i < services->n; i++) {
@@ -223,7 +341,6 @@ static bool has_traefik(const struct cf_node *services) {
     return false;
 }
 
-/* By such a network the Traefik of another app comes, which may guard more than labels say. */
 static bool is_on_shared_network(const struct traefik *t) {
     const Orlop__App *app = t->m->app;
     for (size_t i = 0; i < t->s->n_networks; i++)
@@ -234,26 +351,32 @@ static bool is_on_shared_network(const struct traefik *t) {
     return false;
 }
 
-static bool are_for_a_traefik(const struct traefik *t) {
+/* Traefik's static configuration can add authentication that the labels do not show, so the user must opt in. */
+static const char *reason_to_opt_in(const struct traefik *t) {
     const struct compose_project *c = t->m->c;
-    return is_on_shared_network(t) || has_traefik(cf_get(t->m->model, "services")) ||
-           has_traefik(c->unselected) || has_traefik(c->inactive);
+    if (has_traefik(cf_get(t->m->model, "services")) || has_traefik(c->unselected) ||
+        has_traefik(c->inactive))
+        return "the app runs its own Traefik";
+    return is_on_shared_network(t) ? "a Traefik on its external network may serve them" : NULL;
 }
 
 void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service,
                   const struct cf_node *asked) {
-    struct traefik t = {.m = m, .s = s, .labels = cf_new(m->c, CF_MAP, NULL)};
-    gather_labels(&t, cf_get(service, "labels"));
-    gather_labels(&t, cf_get(cf_get(service, "deploy"), "labels"));
-    if (!asked && (!t.labels->n || are_for_a_traefik(&t))) return;
-    if (says_no(cf_get(t.labels, "enable"))) return;
-    read_labels(&t);
-    if (!s->n_routes) traefik_fails(&t, NULL, "no router of its labels has a rule");
-    for (size_t i = 0; asked && i < s->n_routes; i++) s->routes[i]->of_labels = false;
-    if (!t.wrong) return;
+    struct traefik t = {.m = m, .s = s, .requested = asked != NULL};
+    traefik_read_labels(m->c, service, &t.labels);
+    if ((!asked && !t.labels.n) || traefik_is_false(cf_get(t.labels.other, "enable"))) return;
+    const char *reason = asked ? NULL : reason_to_opt_in(&t);
+    if (reason)
+        t.error = cf_printf(m->c,
+                            "%s; set `x-orlop: {route: traefik}` to have Orlop serve them, or "
+                            "`x-orlop: {route: none}` to leave them to Traefik",
+                            reason);
+    else
+        convert_labels(&t);
+    if (!t.error) return;
     s->n_routes = 0;
     if (asked)
-        cf_issue(m->c, t.wrong_at ? t.wrong_at : asked, "unsupported", "%s", t.wrong);
+        cf_issue(m->c, t.error_at ? t.error_at : asked, "unsupported", "%s", t.error);
     else
-        s->unread_labels = cf_m_text(m, t.wrong);
+        s->unread_labels = cf_m_text(m, t.error);
 }

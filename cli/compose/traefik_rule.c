@@ -3,12 +3,15 @@
 
 #include <strings.h>
 
+#include "proto/base/mem.h"
+
 enum { RULE_DEPTH = 8 };
+enum matcher { MATCH_HOST, MATCH_HOST_REGEXP, MATCH_PATH, MATCH_PATH_PREFIX };
 
 struct rule_reader {
     struct compose_project *c;
     const char *at;
-    const char *wrong; /* the first thing that was */
+    const char *wrong; /* the first error */
 };
 
 static void rule_fails(struct rule_reader *r, const char *why) {
@@ -22,25 +25,43 @@ static bool rule_takes(struct rule_reader *r, const char *word) {
     return true;
 }
 
-static void add_place(struct rule_reader *r, struct traefik_matches *to, const char *host,
-                      const char *path) {
+static void add_place(struct rule_reader *r, struct traefik_matches *to,
+                      struct traefik_match match) {
     if (to->n == array_len(to->v)) {
         rule_fails(r, "has too many hosts and paths");
         return;
     }
-    to->v[to->n].host = host;
-    to->v[to->n++].path = path;
+    to->v[to->n++] = match;
 }
 
-/* Behind "Host(" or "PathPrefix(". */
-static void read_arguments(struct rule_reader *r, bool hosts, struct traefik_matches *ret) {
+/* Converts an expression for any subdomain, such as ^.+\.example\.org$, to a wildcard host. */
+static const char *wildcard_of(struct rule_reader *r, const char *regex) {
+    static const char *const any_label[] = {".+", ".*", "[^.]+", "[a-z0-9-]+", "[a-zA-Z0-9-]+"};
+    const char *domain = "";
+    regex += *regex == '^';
+    for (size_t i = 0; i < array_len(any_label); i++)
+        if (str_starts(regex, any_label[i])) domain = regex + strlen(any_label[i]);
+    char *host = cf_printf(r->c, "*%s", domain), *to = host;
+    for (const char *at = host; *at; at++)
+        if (!str_starts(at, "\\.") && !str_eq(at, "$")) *to++ = *at;
+    *to = 0;
+    if (route_check_pattern(host, NULL) < 0)
+        rule_fails(r, "has a HostRegexp that is not of the form ^.+\\.example\\.org$");
+    return host;
+}
+
+/* Reads what follows the matcher's "(". */
+static void read_arguments(struct rule_reader *r, enum matcher kind, struct traefik_matches *ret) {
     do {
         const char *end =
             rule_takes(r, "`") || rule_takes(r, "\"") ? strchr(r->at, r->at[-1]) : NULL;
         if (!end) break;
         const char *text = cf_strndup(r->c, r->at, (size_t) (end - r->at));
         r->at = end + 1;
-        add_place(r, ret, hosts ? text : NULL, hosts ? NULL : text);
+        struct traefik_match match = {.exact = kind == MATCH_PATH};
+        if (kind == MATCH_HOST_REGEXP) text = wildcard_of(r, text);
+        *(kind == MATCH_HOST || kind == MATCH_HOST_REGEXP ? &match.host : &match.path) = text;
+        add_place(r, ret, match);
         if (rule_takes(r, ")")) return;
     } while (rule_takes(r, ","));
     rule_fails(r, "cannot be read");
@@ -50,14 +71,18 @@ static void read_either(struct rule_reader *r, unsigned depth, struct traefik_ma
 
 static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
     if (rule_takes(r, "Host(")) {
-        read_arguments(r, true, ret);
+        read_arguments(r, MATCH_HOST, ret);
+    } else if (rule_takes(r, "HostRegexp(")) {
+        read_arguments(r, MATCH_HOST_REGEXP, ret);
+    } else if (rule_takes(r, "Path(")) {
+        read_arguments(r, MATCH_PATH, ret);
     } else if (rule_takes(r, "PathPrefix(")) {
-        read_arguments(r, false, ret);
+        read_arguments(r, MATCH_PATH_PREFIX, ret);
     } else if (depth < RULE_DEPTH && rule_takes(r, "(")) {
         read_either(r, depth + 1, ret);
         if (!rule_takes(r, ")")) rule_fails(r, "cannot be read");
     } else {
-        rule_fails(r, "has more than Host and PathPrefix");
+        rule_fails(r, "uses more than Host, HostRegexp, Path and PathPrefix");
     }
 }
 
@@ -67,9 +92,10 @@ static void join_places(struct rule_reader *r, struct traefik_matches *a,
     for (size_t i = 0; i < a->n; i++)
         for (size_t k = 0; k < b->n; k++) {
             if ((a->v[i].host && b->v[k].host) || (a->v[i].path && b->v[k].path))
-                rule_fails(r, "wants two hosts, or two paths, at once");
-            add_place(r, &both, a->v[i].host ? a->v[i].host : b->v[k].host,
-                      a->v[i].path ? a->v[i].path : b->v[k].path);
+                rule_fails(r, "requires two hosts or two paths at once");
+            struct traefik_match match = a->v[i].path ? a->v[i] : b->v[k];
+            match.host = a->v[i].host ? a->v[i].host : b->v[k].host;
+            add_place(r, &both, match);
         }
     *a = both;
 }
@@ -84,7 +110,7 @@ static void read_either(struct rule_reader *r, unsigned depth, struct traefik_ma
             read_matcher(r, depth, &more);
             join_places(r, &all, &more);
         }
-        for (size_t i = 0; i < all.n; i++) add_place(r, ret, all.v[i].host, all.v[i].path);
+        for (size_t i = 0; i < all.n; i++) add_place(r, ret, all.v[i]);
     } while (rule_takes(r, "||"));
 }
 
@@ -94,6 +120,6 @@ const char *traefik_rule(struct compose_project *c, const char *rule, struct tra
     read_either(&r, 0, ret);
     if (*r.at) rule_fails(&r, "cannot be read");
     for (size_t i = 0; i < ret->n; i++)
-        if (!ret->v[i].host) rule_fails(&r, "is for any host");
+        if (!ret->v[i].host) rule_fails(&r, "needs a Host");
     return r.wrong;
 }

@@ -196,8 +196,8 @@ services:
       traefik.http.routers.admin.middlewares: auth
 EOF
 expect_code 0 orlop -f labels.yaml up
-expect_match "up" "guarded: cannot convert its Traefik labels to a route: .*will not serve the route without auth" "$out"
-expect "labels" "200 404" "$(status_of http://label.test) $(status_of http://guarded.test/admin)"
+expect_match "up" "guarded.test/admin: .*middleware auth is not defined" "$out"
+expect "labels" "200 503" "$(status_of http://label.test) $(status_of http://guarded.test/admin)"
 ! is_well -p labels guarded || fail "why says that all is well"
 
 orlop tenant create acme --isolation container --host '*.acme.test' >/dev/null 2>&1 || fail "tenant create"

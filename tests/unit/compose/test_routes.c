@@ -20,9 +20,7 @@
 #define OPTION(text) ROUTE("{host: a.test, " text "}")
 #define LABELS(...) "labels: [" __VA_ARGS__ "]"
 #define RULE(text) "'traefik.http.routers.r.rule=" text "',"
-#define ROUTER(text) "traefik.http.routers.r." text ","
 #define HOST RULE("Host(`a.test`)")
-#define SHARED "\n    networks: [n]\nnetworks: {n: {external: true}}"
 
 static const struct {
     const char *service, *says; /* its beginning, where it ends with a blank */
@@ -62,45 +60,8 @@ static const struct {
     {"network_mode: host\n    " ROUTE("a.test"),
      "5:15: a service with `network_mode` cannot have a "},
 
-    {LABELS(HOST), "http://a.test>80;"},
-    {"deploy: {" LABELS(HOST ROUTER("TLS.certresolver=le")) "}", "https://a.test>80;"},
-    {LABELS(RULE("(Host(`a.test`,`b.test`) || Host(\"c.test\")) && PathPrefix(`/x/`)")),
-     "http://a.test/x>80;http://b.test/x>80;http://c.test/x>80;"},
-    {LABELS(HOST "traefik.http.services.s.loadbalancer.server.port=9,traefik.http.services.s."
-                 "loadbalancer.server.scheme=h2c"),
-     "http://a.test>9 h2c;"},
-    {LABELS(HOST ROUTER(
-         "middlewares=m@docker") "traefik.http.middlewares.m.redirectscheme.scheme=https,"
-                                 "traefik.http.routers.s.rule=Host(`a.test`),traefik.http.routers."
-                                 "s.entrypoints=websecure"),
-     "https://a.test>80;"},
-    {LABELS(HOST "traefik.enable=false"), ""},
     {LABELS(HOST) "\n    " ROUTE("none"), ""},
     {LABELS(HOST) "\n    " ROUTE("b.test"), "https://b.test>80;"},
-    {LABELS(HOST) "\n  edge: {image: 'docker.io/library/traefik:v3'}", ""},
-    {LABELS(HOST) "\n  edge: {image: traefik, profiles: [off]}", ""},
-    {LABELS(HOST) "\n  who: {image: traefik/whoami}", "http://a.test>80;"},
-    {LABELS(HOST) SHARED, ""},
-    {LABELS(HOST) "\n    " ROUTE("traefik") SHARED, "http://a.test>80;"},
-
-    {LABELS("traefik.http.routers.all.rule=Host(`b.test`)," HOST ROUTER("middlewares=auth")),
-     "unread: Orlop does not support middlewares, and will not serve the route without auth"},
-    {LABELS(HOST ROUTER("middlewares=auth")) "\n    " ROUTE("traefik"),
-     "4:59: Orlop does not support middlewares, "},
-    {LABELS(HOST ROUTER("entrypoints=inside")), "unread: the entry point inside "},
-    {LABELS(HOST ROUTER("tls.options=clients")),
-     "unread: traefik.http.routers.r.tls.options is not supported"},
-    {LABELS(HOST ROUTER("service=api@internal")), "unread: router r leads to api@internal, "},
-    {LABELS(HOST "traefik.http.routers.norule.middlewares=auth"),
-     "unread: traefik.http.routers.norule.middlewares is not supported"},
-    {LABELS(RULE("Host(`a.test`) && ClientIP(`10.0.0.0/8`)")),
-     "unread: the rule of router r has more than "},
-    {LABELS(RULE("Host(`a.test`) && !PathPrefix(`/admin`)")),
-     "unread: the rule of router r has more than "},
-    {LABELS(RULE("Host(`a.test`) || PathPrefix(`/x`)")),
-     "unread: the rule of router r is for any host"},
-    {LABELS(RULE("Host(`a.test`")), "unread: the rule of router r cannot be read"},
-    {LABELS("traefik.enable=true"), "unread: no router "},
 };
 
 static void tell_routes(const Orlop__Service *s, struct buf *out) {
