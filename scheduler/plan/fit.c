@@ -10,6 +10,8 @@
 #include "scheduler/state/swap_locks.h"
 
 enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
+/* Tuned with tests/bench/place. In larger clusters, the array and the leaves exceed the L1 cache. */
+enum { DENSE_NODES_MAX = 2048, DENSE_NODES_PER_BUCKET = 8, DENSE_BUCKETS_PER_LEAF = 4 };
 
 /* What a node is to the service at hand. */
 struct local {
@@ -61,14 +63,16 @@ struct fit {
     struct head *heads;
     struct group *groups;
     uint32_t n_groups;
-    uint32_t picked;   /* the row at the top of them; NO_ROW: not known */
-    uint32_t *scratch; /* 3 for each row, and for one more */
+    uint32_t picked;     /* the row at the top of them; NO_ROW: not known */
+    uint32_t *penalties; /* scan_dense(), by node number: what replicas add to a plain key */
+    uint32_t *scratch;   /* 3 for each row, and for one more */
 };
 #define NO_ROW UINT32_MAX
 
 static void fit_free(struct fit *f) {
     fit_nodes_fini(&f->nodes);
     for (size_t i = 0; i < SPREADS_MAX; i++) mem_free(f->zone_mates[i]);
+    mem_free(f->penalties);
     mem_free(f->scratch);
     mem_free(f->groups);
     mem_free(f->heads);
@@ -86,6 +90,8 @@ static int make(struct state *s) {
     f->scanned = mem_array(n, sizeof *f->scanned);
     f->heads = mem_array(n, sizeof *f->heads);
     f->groups = mem_array(n, sizeof *f->groups);
+    f->penalties = mem_array((size_t) f->nodes.last_number + 1, sizeof *f->penalties);
+    if (!f->penalties) return -ENOMEM;
     f->scratch = mem_array(3 * n, sizeof *f->scratch);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         if (!(f->zone_mates[i] = mem_array(n, sizeof(uint32_t)))) return -ENOMEM;
@@ -459,6 +465,62 @@ static uint32_t keep_lowest(uint32_t *restrict classes, uint32_t n, const struct
     return kept;
 }
 
+/* Whether the service and those that it avoids are on so many nodes that copying their hash tables into an array costs
+ * less than the lookups for N classes would. */
+static bool is_dense(const struct fit *f, uint32_t n) {
+    const struct fit_nodes *x = &f->nodes;
+    uint64_t buckets = f->svc->mates.mask, leaves = (uint64_t) x->n_rows * n / x->n_classes;
+    if (x->last_number > DENSE_NODES_MAX || !f->leanings.apart || f->has_locals || f->one.gpus)
+        return false;
+    for (size_t i = 0; i < f->n_avoided; i++) buckets += f->avoided[i]->mask;
+    return buckets * DENSE_NODES_PER_BUCKET >= x->last_number &&
+           buckets <= leaves * DENSE_BUCKETS_PER_LEAF;
+}
+
+static void fill_penalties(const struct fit *f, uint32_t *restrict ret) {
+    const struct mates own = f->svc->mates;
+    memset(ret, 0, (f->nodes.last_number + 1) * sizeof *ret);
+    for (const struct mate *at = own.table; at <= own.table + own.mask; at++)
+        ret[at->node] = at->count & INT16_MAX;
+    for (size_t i = 0; i < f->n_avoided; i++) {
+        const struct mates m = *f->avoided[i];
+        for (const struct mate *at = m.table; at <= m.table + m.mask; at++)
+            ret[at->node] += (uint32_t) (at->count > 0) << (FIT_NEAR_SHIFT - FIT_MATES_SHIFT);
+    }
+}
+
+/* scan() of N CLASSES, if is_dense(). Unlike hash probes, it has no unpredictable branch per leaf. */
+static uint64_t scan_dense(struct fit *f, const uint32_t *classes, uint32_t n) {
+    const struct fit_nodes *x = &f->nodes;
+    const struct fit_vertex least = fit_least(&f->one);
+    uint64_t best = FIT_OUT;
+    fill_penalties(f, f->penalties);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct fit_class *c = &x->classes[classes[i]];
+        const struct fit_vertex *leaves = &x->twigs[c->tree + c->n];
+        if (c->lowest >= best) continue;
+        for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
+            if (t->key == FIT_OUT) continue;
+            uint64_t penalty = f->penalties[x->number_of[fit_row_in(t->key)]];
+            uint64_t lacks =
+                (t->cpu_millis < least.cpu_millis) | (t->memory_mib < least.memory_mib);
+            uint64_t key = (t->key + (penalty << FIT_MATES_SHIFT)) | -lacks;
+            best = key < best ? key : best;
+        }
+    }
+    return best;
+}
+
+/* scan() of N CLASSES. FIRST, the most promising one, lets most others be skipped. */
+static uint64_t scan_sparse(const struct fit *f, const uint32_t *classes, uint32_t n,
+                            uint32_t first) {
+    uint64_t best = scan(f, first, FIT_OUT);
+    for (uint32_t i = 0; i < n; i++)
+        if (fit_root(&f->nodes, classes[i]) < best && classes[i] != first)
+            best = scan(f, classes[i], best);
+    return best;
+}
+
 /* One replica is not worth the heaps. Returns the best row that may have room in the best tier and zones, or NO_ROW. */
 static uint32_t best_row(struct fit *f) {
     const struct fit_nodes *x = &f->nodes;
@@ -472,10 +534,7 @@ static uint32_t best_row(struct fit *f) {
     if (best == FIT_OUT) return NO_ROW;
     const struct fit_row *top = &x->rows[fit_row_in(best)];
     if (true_key(f, best) == best && fit_has_room(top, &f->one)) return fit_row_in(best);
-    best = scan(f, top->class, FIT_OUT);
-    for (uint32_t i = 0; i < n; i++)
-        if (fit_root(x, classes[i]) < best && classes[i] != top->class)
-            best = scan(f, classes[i], best);
+    best = is_dense(f, n) ? scan_dense(f, classes, n) : scan_sparse(f, classes, n, top->class);
     return best == FIT_OUT ? NO_ROW : fit_row_in(best);
 }
 
