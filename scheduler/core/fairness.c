@@ -66,7 +66,9 @@ static void plan_one(struct sched *s, struct plan *p, const char *name, struct a
     w->dirty = p->full;
     w->planned = p->n > before;
     w->wake_ms = p->wake_ms;
-    if (!a) mem_free(map_del(&s->apps, name));
+    /* The loop scans this table in every iteration, so idle apps leave it. */
+    if (!a || (!w->dirty && !w->planned && w->wake_ms == INT64_MAX))
+        mem_free(map_del(&s->apps, name));
 }
 
 /* The dirty apps at the places behind FROM, up to TO. */
@@ -85,4 +87,5 @@ void fairness_plan(struct sched *s, struct plan *p) {
     put_off(s, p->now_ms);
     plan_between(s, p, from, SIZE_MAX);
     plan_between(s, p, 0, from);
+    if (!map_len(&s->apps)) map_fini(&s->apps); /* frees the slots of deleted entries */
 }

@@ -4,9 +4,10 @@
 #include <errno.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "rules.h"
 
-enum { MATES_LEAST = 8, HEADS = UINT16_MAX + 1, HEADS_ASKED_BEFORE = 8 };
+enum { MATES_LEAST = 8, HEADS = UINT16_MAX + 1, HEADS_ASKED_BEFORE = 8, NAMES_SLACK = 64 };
 
 void derived_mark_dirty(struct node *n) {
     struct derived *d = &n->state->derived;
@@ -54,6 +55,51 @@ struct task *const *derived_tasks_with_head(const struct state *s, uint16_t head
     uint32_t begin = head ? h->ends[head - 1] : 0;
     *ret_n = h->ends[head] - begin;
     return h->tasks + begin;
+}
+
+void derived_forget_names(struct state *s) {
+    struct derived_names *x = &s->derived.names;
+    void *app;
+    for (size_t i = 0; map_next(&x->apps, &i, NULL, &app);) mem_free(app);
+    map_fini(&x->apps);
+    x->limit = 0;
+}
+
+static bool add_name(const struct app *a, const char *name) {
+    struct derived_names *x = &a->state->derived.names;
+    char *old = map_get(&x->apps, name);
+    if (old && (!*old || str_eq(old, a->name))) return true;
+    char *app = mem_strdup(old && state_app(a->state, old) ? "" : a->name);
+    bool added = app && map_set(&x->apps, name, app) == 0;
+    mem_free(added ? old : app);
+    return added && map_len(&x->apps) < x->limit;
+}
+
+void derived_note_names(const struct app *a, const struct spec *p) {
+    for (size_t i = 0; a->state->derived.names.limit && p && i < p->app->n_services; i++) {
+        const char *name = p->app->services[i]->container_name;
+        if (*name && !add_name(a, name)) derived_forget_names(a->state);
+    }
+}
+
+static void list_names(const struct state *s, struct derived_names *x) {
+    void *app, *svc;
+    x->limit = SIZE_MAX;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
+        const struct app *a = app;
+        derived_note_names(a, a->spec);
+        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
+            derived_note_names(a, ((const struct service *) svc)->oneoff);
+    }
+    if (x->limit) x->limit = 2 * map_len(&x->apps) + NAMES_SLACK;
+}
+
+bool derived_app_of_name(const struct state *s, const char *name, const struct app **ret) {
+    struct derived_names *x = (struct derived_names *) (uintptr_t) &s->derived.names;
+    if (!x->limit) list_names(s, x);
+    const char *app = map_get(&x->apps, name);
+    *ret = app ? state_app(s, app) : NULL;
+    return x->limit && (!app || *app);
 }
 
 void derived_forget_mates(struct service *svc) {

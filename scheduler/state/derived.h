@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Caches derived from the state: the placement index (plan/fit.h), totals over all apps, and tasks by container ID.
+/* Caches derived from the state: the placement index (plan/fit.h), totals over all apps, tasks by container ID and
+ * apps by container name.
  * They are not persisted, affect no decision and can be rebuilt, so a failed allocation just drops a cache. Event
  * loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_DERIVED_H
@@ -10,10 +11,13 @@
 
 #include "proto/base/err.h"
 #include "proto/base/list.h"
+#include "proto/base/map.h"
 
+struct app;
 struct fit;
 struct node;
 struct service;
+struct spec;
 struct state;
 struct task;
 
@@ -45,7 +49,14 @@ struct derived_heads {
     unsigned asked;      /* lookups since the last invalidation */
 };
 
+/* Index of apps by container_name. Entries are never removed; the index is dropped when it has doubled. */
+struct derived_names {
+    struct map apps; /* container name -> a copy of the app's name, or "" for several apps */
+    size_t limit;    /* of its entries; 0: not built */
+};
+
 struct derived {
+    struct derived_names names;
     struct derived_most most;
     struct derived_heads heads;
     struct fit *fit; /* NULL: not built yet, or invalidated */
@@ -66,6 +77,12 @@ void derived_task(struct task *t);
  * all tasks, which is faster for the first few lookups. */
 struct task *const *derived_tasks_with_head(const struct state *s, uint16_t head, size_t *ret_n);
 void derived_forget_heads(struct state *s); /* a task was added or deleted */
+/* Sets *RET to the only app that can have the container_name NAME, or to NULL if none can. False: the caller must scan
+ * all apps. */
+must_use bool derived_app_of_name(const struct state *s, const char *name, const struct app **ret);
+/* Call when P becomes the newest revision of A, or that of a one-off in A. */
+void derived_note_names(const struct app *a, const struct spec *p);
+void derived_forget_names(struct state *s);
 /* Builds svc->mates. -ENOMEM. */
 must_use int derived_mates(struct service *svc);
 void derived_forget_mates(struct service *svc);

@@ -144,6 +144,7 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
         return e;
     }
     svc->oneoff = p;
+    derived_note_names(svc->app, p);
     credentials_take(&a->logins, &logins);
     apply__note_usage(a);
     svc->id = s->next_service++;
