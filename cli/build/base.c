@@ -251,11 +251,21 @@ static int put_image(struct build_base *b, json_t *manifest, json_t *config, con
     return r;
 }
 
+/* ImageInfo also omits layers that the caller may not use, so the manifest decides. */
+static bool has_no_layers(const struct build_base *b, const char *digest) {
+    struct err err = {0};
+    if (!build_base_is_digest(digest) || !build_base_is_public(b, digest)) return false;
+    json_auto_t *manifest = build_base_document(b, digest, &err);
+    const json_t *layers = json_object_get(manifest, "layers");
+    return json_is_array(layers) && !json_array_size(layers);
+}
+
 int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const char *name,
                    struct err *err) {
     char layer[HEX_LEN + 1];
     int r = put_layers(b, image, layer, err);
-    if (r == 0 && !*layer) r = err_say(err, -ENOENT, "image %s is not on this node", name);
+    if (r == 0 && !*layer && !has_no_layers(b, image->digest))
+        r = err_say(err, -ENOENT, "image %s is not on this node", name);
     json_t *manifest = r == 0 ? build_base_document(b, image->digest, err) : NULL;
     const char *digest =
         json_string_value(json_object_get(json_object_get(manifest, "config"), "digest"));

@@ -202,7 +202,6 @@ static int manifest_from(const json_t *doc, struct image_manifest *m, struct err
     if (!is_config(&m->config))
         return err_set(err, -EINVAL, "not a container image: its config is \"%.80s\"",
                        m->config.type);
-    if (m->n_layers == 0) return err_set(err, -EINVAL, "has no layers");
     for (size_t i = 0; i < m->n_layers; i++) {
         const struct image_descriptor *l = &m->layers[i];
         if (l->media == IMAGE_MEDIA_FOREIGN_LAYER)

@@ -211,7 +211,6 @@ static void test_manifest_doubtful_is_refused(void **state) {
         "{\"schemaVersion\":1,\"config\":" CONFIG ",\"layers\":[" LAYER "]}",
         "{\"schemaVersion\":2,\"layers\":[" LAYER "]}",
         "{\"schemaVersion\":2,\"config\":" CONFIG "}",
-        "{\"schemaVersion\":2,\"config\":" CONFIG ",\"layers\":[]}",
         "{\"schemaVersion\":2,\"config\":" CONFIG ",\"layers\":{}}",
         "{\"schemaVersion\":2,\"config\":" CONFIG ",\"layers\":[1]}",
         "{\"schemaVersion\":2,\"config\":" LAYER ",\"layers\":[" LAYER "]}",
