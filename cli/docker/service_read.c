@@ -9,6 +9,7 @@
 #include "fields.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/model/template.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "service.h"
@@ -69,6 +70,18 @@ static json_t *preferences(const json_t *list) {
     return out;
 }
 
+static json_t *generic_resources(const json_t *list) {
+    json_t *out = need(json_array()), *each;
+    size_t i;
+    json_array_foreach(list, i, each) {
+        const json_t *spec = swarm_get(each, "DiscreteResourceSpec");
+        create_push(out,
+                    json_pack("{s:{s:s, s:I}}", "discrete_resource_spec", "kind",
+                              schema_text(spec, "Kind"), "value", schema_integer(spec, "Value")));
+    }
+    return out;
+}
+
 static json_t *forced(const json_t *count) {
     return json_pack("{s:o}", SWARM_FORCED, digits(count));
 }
@@ -114,12 +127,21 @@ static json_t *only_container(const json_t *v) {
     return str_eq(json_string_value(v), "container") ? json_null() : NULL;
 }
 
-/* Swarm would fill it in; here it would reach the program as it is. */
+/* Swarm would expand it; here it would reach the program unchanged. */
+static bool has_unknown_template(const char *text) {
+    struct template_values values;
+    size_t size = strlen(text) + 1;
+    auto_free char *rest = need(mem_alloc(size));
+    for (size_t i = 0; i < TEMPLATE__COUNT; i++) values.of[i] = "x";
+    (void) template_expand(text, &values, rest, size);
+    return strstr(rest, "{{") != NULL;
+}
+
 static json_t *environment(const json_t *list) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        if (strstr(json_string_value(each), "{{")) return NULL;
+        if (has_unknown_template(json_string_value(each))) return NULL;
     }
     return json_deep_copy(list);
 }
@@ -135,7 +157,9 @@ static const struct field {
     {CONTAINER "Image", "image", image, "", false},
     {CONTAINER "Labels", "labels", create_pairs, "a label needs a name", false},
     {CONTAINER "Args", "command", NULL, NULL, false},
-    {CONTAINER "Env", "environment", environment, "templates ({{...}}) are not supported by Orlop",
+    {CONTAINER "Env", "environment", environment,
+     "templates support only .Service.Name, .Node.ID, .Node.Hostname, .Task.ID, .Task.Name and "
+     ".Task.Slot",
      false},
     {CONTAINER "StopGracePeriod", "stop_grace_period", NULL, NULL, true},
     {CONTAINER "Hosts", "extra_hosts", hosts, "", false},
@@ -156,6 +180,8 @@ static const struct field {
      false},
     {TASK "Resources.Reservations.MemoryBytes", "deploy.resources.reservations.memory", digits, "",
      false},
+    {TASK "Resources.Reservations.GenericResources",
+     "deploy.resources.reservations.generic_resources", generic_resources, "", false},
     {TASK "RestartPolicy.Condition", "deploy.restart_policy.condition", NULL, NULL, true},
     {TASK "RestartPolicy.Delay", "deploy.restart_policy.delay", duration, "", false},
     {TASK "RestartPolicy.MaxAttempts", "deploy.restart_policy.max_attempts", NULL, NULL, false},

@@ -5,8 +5,14 @@
 
 static const struct schema limits[] = {
     {"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {"Pids", SCHEMA_INTEGER, NULL}, {0}};
-static const struct schema reserved[] = {
-    {"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL}, {"GenericResources", SCHEMA_REFUSED, NULL}, {0}};
+static const struct schema discrete[] = {
+    {"Kind", SCHEMA_TEXT, NULL}, {"Value", SCHEMA_COUNT, NULL}, {0}};
+static const struct schema generic[] = {{"DiscreteResourceSpec", SCHEMA_OBJECT, discrete},
+                                        {"NamedResourceSpec", SCHEMA_REFUSED, NULL},
+                                        {0}};
+static const struct schema reserved[] = {{"NanoCPUs MemoryBytes", SCHEMA_COUNT, NULL},
+                                         {"GenericResources", SCHEMA_OBJECTS, generic},
+                                         {0}};
 static const struct schema resources[] = {{"Limits", SCHEMA_OBJECT, limits},
                                           {"Reservations", SCHEMA_OBJECT, reserved},
                                           {"SwapBytes MemorySwappiness", SCHEMA_REFUSED, NULL},

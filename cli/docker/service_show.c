@@ -54,6 +54,9 @@ static void add_volume(json_t *mount, const Orlop__App *app, const char *key) {
         say(options, "Labels", docker_pairs(v->labels, v->n_labels));
         create_set(mount, "Source", json_string(v->name));
     }
+    if (!schema_flag(options, "NoCopy")) (void) json_object_del(options, "NoCopy");
+    if (!*schema_text(options, "Subpath")) (void) json_object_del(options, "Subpath");
+    if (create_is_default(options)) (void) json_object_del(mount, "VolumeOptions");
 }
 
 static json_t *mounts(const Orlop__App *app, const Orlop__Service *s) {
@@ -109,6 +112,7 @@ static json_t *container(const Orlop__App *app, const Orlop__Service *s, const j
     if (s->seccomp_unconfined) say(rights, "Seccomp", json_pack("{s:s}", "Mode", "unconfined"));
     say(j, "Privileges", rights);
     say(j, "Labels", docker_pairs(s->labels, s->n_labels));
+    say(j, "Isolation", json_string("default"));
     say(j, "Hosts", hosts(s));
     say(j, "Mounts", mounts(app, s));
     say(j, "Secrets", contents(app, s, false));
@@ -118,7 +122,26 @@ static json_t *container(const Orlop__App *app, const Orlop__Service *s, const j
 
 /* --- TaskTemplate ------------------------------------------------------------------------------ */
 
-static json_t *resources(const Orlop__Resources *r) {
+/* A reservation of devices has one request for each device. */
+static json_t *generic_resources(const Orlop__Service *s) {
+    json_auto_t *counts = need(json_object());
+    json_t *list = need(json_array()), *count;
+    const char *kind;
+    for (size_t i = 0; i < s->n_device_requests; i++) {
+        kind = s->device_requests[i]->resource;
+        if (*kind) create_set(counts, kind, json_integer(schema_integer(counts, kind) + 1));
+    }
+    for (size_t i = 0; i < s->n_generic_resources; i++)
+        create_set(counts, s->generic_resources[i]->kind, number(s->generic_resources[i]->count));
+    json_object_foreach(counts, kind, count) {
+        create_push(list, json_pack("{s:{s:s, s:O}}", "DiscreteResourceSpec", "Kind", kind, "Value",
+                                    count));
+    }
+    return list;
+}
+
+static json_t *resources(const Orlop__Service *s) {
+    const Orlop__Resources *r = s->resources;
     json_t *j = need(json_object()), *limits = need(json_object()), *reserved = need(json_object());
     if (r) {
         say(limits, "NanoCPUs", number(r->cpu_limit_millis * 1000000));
@@ -127,6 +150,7 @@ static json_t *resources(const Orlop__Resources *r) {
         say(reserved, "NanoCPUs", number(r->cpu_reservation_millis * 1000000));
         say(reserved, "MemoryBytes", number(r->memory_reservation_bytes));
     }
+    say(reserved, "GenericResources", generic_resources(s));
     say(j, "Limits", limits);
     say(j, "Reservations", reserved);
     return j;
@@ -188,8 +212,8 @@ static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
     json_auto_t *fields = docker_render(F_CONFIG | F_HOST, &nobody, s, &around);
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, fields), "Resources",
-        resources(s->resources), "RestartPolicy", restart(s->restart), "Placement",
-        placement(s->placement), "ForceUpdate", number(forced(s)), "Runtime", "container"));
+        resources(s), "RestartPolicy", restart(s->restart), "Placement", placement(s->placement),
+        "ForceUpdate", number(forced(s)), "Runtime", "container"));
     say(j, "Networks", networks(app, s, made));
     if (s->logging)
         say(j, "LogDriver",

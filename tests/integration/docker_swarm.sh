@@ -73,8 +73,8 @@ expect_match "a secret that has changed" "secret shop_key already exists with di
 expect_code 1 docker secret rm shop_key
 expect_code 1 docker service create --detach --no-resolve-image --name shop_web busybox
 expect_match "a name that is taken" "service shop_web already exists" "$out"
-expect_code 1 docker service create --detach --no-resolve-image --generic-resource gpu=1 busybox
-expect_match "what has no place" "TaskTemplate.Resources.Reservations.GenericResources is not supported" "$out"
+expect_code 1 docker service create --detach --no-resolve-image --env 'A={{.Service.Labels}}' busybox
+expect_match "an unknown template" "ContainerSpec.Env: templates support only" "$out"
 
 # An app of a Compose file is a stack, too.
 cat >compose.yaml <<'YAML'

@@ -88,9 +88,13 @@ static void answer(struct call *c) {
     struct commit *x = c->data;
     const Orlop__ImageInfo *m =
         arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
+    const char *comment = docker_query_text(c, "comment");
     x->paused = false;
     if (!x->why.code && m)
-        docker_emit(c, x->found->info, "commit", json_pack("{s:s}", "imageID", m->digest));
+        docker_emit(c, x->found->info, "commit",
+                    json_pack("{s:s, s:s, s:s}", "imageID", m->digest, "imageRef",
+                              str_empty(http_query(c->http, "repo")) ? "" : x->name, "comment",
+                              comment ? comment : ""));
     if (x->why.code)
         call_fail(c, &x->why);
     else if (!m || !*m->digest)

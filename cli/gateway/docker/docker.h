@@ -190,6 +190,8 @@ void docker_remove_service(struct call *c);
 json_t *docker_swarm_info(const Orlop__NodeListAnswer *all); /* for `info` */
 void docker_inspect_swarm(struct call *c);
 void docker_init_swarm(struct call *c);
+void docker_update_swarm(struct call *c);
+void docker_unlock_swarm(struct call *c);
 void docker_join_swarm(struct call *c);
 void docker_show_unlock_key(struct call *c);
 void docker_leave_swarm(struct call *c);

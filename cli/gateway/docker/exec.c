@@ -406,7 +406,9 @@ void docker_inspect_exec(struct call *c) {
 }
 
 /* To the terminal of OF; NULL: there is none. */
-static void resize(struct call *c, struct call *of, const char *what, const char *name) {
+/* CONTAINER is NULL for an exec. */
+static void resize(struct call *c, struct call *of, const Orlop__TaskInfo *container,
+                   const char *name) {
     const char *h = http_query(c->http, "h"), *w = http_query(c->http, "w");
     Orlop__ExecWindow size = ORLOP__EXEC_WINDOW__INIT;
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
@@ -417,15 +419,18 @@ static void resize(struct call *c, struct call *of, const char *what, const char
     }
     m.what_case = ORLOP__EXEC_INPUT__WHAT_WINDOW;
     m.window = &size;
-    if (!of || call_send(of, &m.base) < 0)
-        call_refuse(c, 409, "%s %s is not running", what, name);
-    else
-        call_respond_text(c, 200, "application/json", "");
+    if (!of || call_send(of, &m.base) < 0) {
+        call_refuse(c, 409, "%s %s is not running", container ? "container" : "exec", name);
+        return;
+    }
+    if (container)
+        docker_emit(c, container, "resize", json_pack("{s:s, s:s}", "height", h, "width", w));
+    call_respond_text(c, 200, "application/json", "");
 }
 
 void docker_resize_exec(struct call *c) {
     struct exec *e = find(c);
-    if (e) resize(c, e->call, "exec", e->id);
+    if (e) resize(c, e->call, NULL, e->id);
 }
 
 /* --- the container's own process --------------------------------------------------------------- */
@@ -525,7 +530,7 @@ Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
 static void on_terminal(struct call *c, const uint8_t *body, size_t len) {
     (void) body, (void) len;
     if (http_has_responded(c->http)) return;
-    resize(c, c, "container", c->name);
+    resize(c, c, ((struct console *) c->data)->found->info, c->name);
 }
 
 static void on_no_terminal(struct call *c, const struct err *err) {
@@ -544,7 +549,7 @@ static void resize_it(struct call *c) {
     q.task = found->info->task;
     q.stdin_open = found->spec && found->spec->tty;
     if (other || container_has_ended(found->info))
-        resize(c, other ? other->call : NULL, "container", found->info->name);
+        resize(c, other ? other->call : NULL, found->info, found->info->name);
     else
         call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_terminal, on_no_terminal);
 }

@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 
 #define NAME_LABEL "orlop.docker-api.name" /* of a node: `Spec.Name`, which is for people alone */
+#define SWARM_SETTINGS "Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig Labels"
 
 struct nodes {
     const Orlop__NodeListAnswer *all;
@@ -99,10 +100,7 @@ static void say_own_node(struct call *c) {
 
 /* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
 void docker_init_swarm(struct call *c) {
-    static const struct schema spec[] = {
-        {"Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig Labels",
-         SCHEMA_REFUSED, NULL},
-        {0}};
+    static const struct schema spec[] = {{SWARM_SETTINGS, SCHEMA_REFUSED, NULL}, {0}};
     static const struct schema members[] = {
         {"ListenAddr AdvertiseAddr DataPathAddr SubnetSize", SCHEMA_ANY,
          NULL}, /* until others join */
@@ -112,6 +110,29 @@ void docker_init_swarm(struct call *c) {
         {0}};
     (void) begin(c);
     if (call_body(c, members)) ask_nodes(c, say_own_node);
+}
+
+/* Accepts the specification that docker_inspect_swarm() returns, and refuses every change. */
+void docker_update_swarm(struct call *c) {
+    static const char *const rotations[] = {"rotateWorkerToken", "rotateManagerToken",
+                                            "rotateManagerUnlockKey"};
+    static const struct schema members[] = {
+        {"Name", SCHEMA_TEXT, NULL}, {SWARM_SETTINGS, SCHEMA_REFUSED, NULL}, {0}};
+    bool rotates = false;
+    if (!call_body(c, members) || !docker_check_version(c, 1)) return;
+    const char *name = schema_text(c->body, "Name");
+    for (size_t i = 0; i < array_len(rotations); i++)
+        rotates |= endpoint_flag(http_query(c->http, rotations[i]), false);
+    if (rotates)
+        call_refuse(c, 501, "Orlop has no Swarm tokens or keys to rotate; see 'orlop token'");
+    else if (*name && !str_eq(name, "default"))
+        call_refuse(c, 400, "swarm spec must be named \"default\"");
+    else
+        call_respond_text(c, 200, "text/plain", "");
+}
+
+void docker_unlock_swarm(struct call *c) {
+    call_refuse(c, 409, "swarm is not locked");
 }
 
 void docker_join_swarm(struct call *c) {
