@@ -53,6 +53,8 @@ void actions__watch_sockets(struct task *t) {
     if (t->run.pid <= 0 || t->parts.sockets >= 0) return;
     snprintf(path, sizeof path, "/proc/%d/net/sockstat", t->run.pid);
     t->parts.sockets = open(path, O_RDONLY | O_CLOEXEC);
+    /* These descriptors are optional, so they must not use up a low limit. */
+    if (t->parts.sockets > sysconf(_SC_OPEN_MAX) / 4) fd_close(&t->parts.sockets);
 }
 
 /* Nothing of it sends any more, not even the kernel what it has left unsent. */
