@@ -51,21 +51,33 @@ static bool lacks_name(const struct app *a, uint64_t bits) {
            map_len(&a->services) == map_len(&a->spec->by_name);
 }
 
-static struct task *by_container_name(const struct state *s, const char *name) {
-    void *app, *value;
-    if (!*tenant_bare(name)) return NULL; /* most services have none */
-    uint64_t bits = spec_name_bits(tenant_bare(name));
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
-        const struct app *a = app;
-        if (lacks_name(a, bits) || !tenant_same(a->name, name)) continue;
-        for (size_t k = 0; map_next(&a->services, &k, NULL, &value);) {
-            const struct service *svc = value;
-            const struct spec_service *def = spec_find(state_newest_spec(svc), svc->name);
-            if (def && str_eq(def->def->container_name, tenant_bare(name)))
-                return state_newest(svc, 1);
-        }
+static const struct service *with_container_name(const struct app *a, const char *name) {
+    void *value;
+    if (!a || !tenant_same(a->name, name)) return NULL;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const struct spec_service *def = spec_find(state_newest_spec(svc), svc->name);
+        if (def && str_eq(def->def->container_name, tenant_bare(name))) return svc;
     }
     return NULL;
+}
+
+static const struct service *scan_for_container_name(const struct state *s, const char *name) {
+    const struct service *svc = NULL;
+    uint64_t bits = spec_name_bits(tenant_bare(name));
+    void *app;
+    for (size_t i = 0; !svc && map_next(&s->apps, &i, NULL, &app);)
+        if (!lacks_name(app, bits)) svc = with_container_name(app, name);
+    return svc;
+}
+
+static struct task *by_container_name(const struct state *s, const char *name) {
+    const struct app *only;
+    if (!*tenant_bare(name)) return NULL; /* most services have none */
+    const struct service *svc = derived_app_of_name(s, tenant_bare(name), &only)
+                                    ? with_container_name(only, name)
+                                    : scan_for_container_name(s, name);
+    return svc ? state_newest(svc, 1) : NULL;
 }
 
 /* Names of apps and services may have dashes themselves: every way to read NAME is tried. */

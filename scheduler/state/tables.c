@@ -46,6 +46,7 @@ void state_fini(struct state *s) {
     void *value;
     derived_invalidate(s);
     derived_forget_heads(s);
+    derived_forget_names(s);
     for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         struct app *a = value;

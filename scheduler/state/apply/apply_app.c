@@ -265,6 +265,7 @@ static int find_or_add(struct state *s, struct app *a, const char *name, struct 
     int r = state__add_app(s, name, &a);
     if (r < 0) return r;
     a->spec = spec_ref(p);
+    derived_note_names(a, p);
     *ret = a;
     return app_history_begin(a);
 }

@@ -70,6 +70,7 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
         state__touch_task(s, t);
     }
     a->spec = spec_ref(p);
+    derived_note_names(a, p);
     apply__note_usage(a);
     int r = state__push_history(a, old);
     if (!r) r = app_history_record_revision(a);

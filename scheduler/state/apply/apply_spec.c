@@ -311,6 +311,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         a->spec = spec_ref(p);
+        derived_note_names(a, p);
         apply__note_usage(a);
         apply__take_scales(s, a, old);
         if (s->rules >= RULES_LEADER_ADMITS) touch_changed_mtus(s, a, old);

@@ -19,6 +19,7 @@
 #include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/quota_bytes.h"
+#include "tests/lib/made.h"
 #include "turns_rig.h"
 
 static const int64_t HOUR_NS = INT64_C(3600) * 1000000000, HOUR_MS = 3600000;
@@ -109,6 +110,39 @@ static void test_a_follower_forgets_an_app_that_is_gone(void **state) {
     apply_one(ORLOP__ENTRY__WHAT_APP_DELETE, &e);
     assert_null(state_app(&sched.state, e.app));
     assert_null(map_get(&sched.apps, e.app));
+}
+
+static void test_an_idle_app_leaves_the_work_table(void **state) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    start(*state, 2);
+    sched__work_of(&sched, "acme@shop")->dirty = true;
+    for (int i = 0; i < 100 && map_get(&sched.apps, "acme@shop"); i++) {
+        plan_init(p, &sched.state, sched.state.now_ms, UINT64_MAX);
+        fairness_plan(&sched, p);
+        assert_int_equal(made_apply_all(&sched.state, p->entries, p->n, NULL), 0);
+        plan_fini(p);
+    }
+    assert_null(map_get(&sched.apps, "acme@shop"));
+}
+
+/* There are enough apps for the index to be rebuilt twice. */
+static void test_container_names_are_found_without_a_scan(void **state) {
+    struct state own, *s = &own;
+    const struct app *found;
+    char name[16], line[64];
+    (void) state;
+    state_init(s);
+    s->rules = RULES_NEWEST;
+    for (int i = 0; i < 200; i++) {
+        snprintf(name, sizeof name, "c%d", i);
+        snprintf(line, sizeof line, "service s container=%s", name);
+        assert_true(derived_app_of_name(s, name, &found) && !found);
+        made_app(s, name, (const char *[]){line}, 1);
+        assert_true(derived_app_of_name(s, name, &found) && found == state_app(s, name));
+    }
+    made_app(s, "twin", (const char *[]){line}, 1);
+    assert_false(derived_app_of_name(s, name, &found));
+    state_fini(s);
 }
 
 struct counted {
@@ -314,6 +348,8 @@ int main(void) {
         T(test_waiters_are_put_off_and_come_first_then),
         T(test_an_app_that_fills_plans_keeps_nobody_waiting),
         T(test_plans_are_put_off),
+        T(test_an_idle_app_leaves_the_work_table),
+        cmocka_unit_test(test_container_names_are_found_without_a_scan),
         T(test_the_loop_polls_between_two_turns),
         T(test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do),
         T(test_warnings_count_for_who_has_asked),
