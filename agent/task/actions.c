@@ -452,6 +452,7 @@ static void watch(struct agent *a, struct task *t) {
     struct prepared *p = t->parts.prepared; /* NULL: it is adopted */
     if (p && p->n_fds) prepared_trim(p);    /* an earlier START of this attempt has done it */
     if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
+    actions__watch_sockets(t);
     listen_check_watch(&a->core, t);
     vm_suspension_watch(&a->core, t);
     health_watch(a->health, t);

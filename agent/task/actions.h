@@ -21,7 +21,8 @@ void actions_forget_volumes(struct agent *a); /* at shutdown */
 /* Call when T appears or changes state: starts log forwarding if needed. */
 void actions_forward_log(struct agent *a, struct task *t);
 
-/* Call before stopping T, so that cleanup can tell whether it still has open sockets. */
+/* Call while T runs. Holds its network namespace, so that cleanup can read the final counters of its interfaces and tell
+ * whether it still has open sockets. */
 void actions__watch_sockets(struct task *t);
 void actions__clean(struct agent *a, struct task *t, uint32_t attempt);
 void actions__delete(struct agent *a, struct task *t);

@@ -151,6 +151,23 @@ static bool add_carried(const struct paths *p, struct counted *t) {
     return true;
 }
 
+static void count_final_links(const Orlop__TaskSpec *spec, struct counted *t) {
+    struct map links = {0};
+    auto_free char *text = proc_text("/proc/thread-self/net/dev");
+    auto_free uint32_t *networks = mem_array(spec->n_addresses, sizeof *networks);
+    /* If the interfaces are gone already, the sums of earlier attempts still carry over. */
+    for (size_t i = 0; i < LINK_KINDS; i++)
+        t->values[COUNTER_RECEIVED_BYTES + i] = t->values[COUNTER_SENT_BYTES + i] = 0;
+    if (!text || !networks) return;
+    for (size_t i = 0; i < spec->n_addresses; i++) networks[i] = spec->addresses[i]->network;
+    index_links(text, &links);
+    t->networks = networks;
+    t->n_networks = spec->n_addresses;
+    count_links(&links, t);
+    t->networks = NULL;
+    map_fini(&links);
+}
+
 void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
                          const char *cgroup) {
     struct counted t = {.task = spec->task, .sandbox = sandbox};
@@ -158,6 +175,7 @@ void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, cha
     for (size_t i = 0; i < COUNTER__COUNT; i++) t.values[i] = COUNTER_UNKNOWN;
     cgroup_read_counters(p->cgroup, cgroup, true, t.values);
     if (t.values[COUNTER_CPU_USEC] <= 0) return; /* it has not run */
+    count_final_links(spec, &t);
     if (!add_carried(p, &t)) return;
     snprintf(sum.sandbox, sizeof sum.sandbox, "%s", sandbox);
     memcpy(sum.values, t.values, sizeof sum.values);

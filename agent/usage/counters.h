@@ -38,7 +38,7 @@ void counters_read(struct counters *c);
 void counters_fini(struct counters *c);
 
 /* Call in the thread pool before the cgroup of an ended attempt is removed, if the task may restart. NODE_COUNTERS adds its
- * final values to those of later attempts in this boot. Network counters vanish with the interfaces, and are not included.
+ * final values to those of later attempts in this boot. Network counters are included if the interfaces still exist.
  * Idempotent; after a failure the counters start at zero. */
 void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
                          const char *cgroup);
