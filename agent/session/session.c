@@ -51,8 +51,11 @@ void session__flush(struct asession *s) {
     if (s->applied_due && s->stage == S_SYNCED) s->applied_due = !session_send_applied(s);
 }
 
-/* Nobody waits for what is only on its way, and the next news of it comes soon. */
+/* Other states are soon superseded. An attached container starts only after its client has seen "starting". */
 static bool is_awaited(const struct task *t) {
+    const Orlop__OneOff *oneoff = t->st->spec->spec->oneoff;
+    if (t->state == TASK_STARTING)
+        return (oneoff && oneoff->attached) || t->st->orders.client != ORLOP__CLIENT__CLIENT_NONE;
     return t->state == TASK_RUNNING || t->state >= TASK_FINAL;
 }
 
