@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "bus.pb-c.h"
+#include "cli/compose/network_options.h"
 #include "cli/core/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"
@@ -20,6 +21,7 @@ struct making {
     const Orlop__NetworkListAnswer *networks;
     const Orlop__Empty *empty;
     struct err why;
+    const char *ignored; /* one of the network options that have no effect, or NULL */
 };
 
 static struct making *begin(struct call *c) {
@@ -68,11 +70,12 @@ static const struct schema network_shape[] = {
 static void say_network(struct call *c) {
     const struct making *m = c->data;
     char id[DOCKER_ID_MAX];
-    bool options = json_object_size(json_object_get(c->body, "Options")) ||
-                   json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
+    bool ipam = json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
+    const char *ignored = ipam ? "IPAM.Options" : m->ignored;
     call_respond(c, 201,
-                 json_pack("{s:s, s:s}", "Id", docker_id_of(m->name, id), "Warning",
-                           options ? "Options have no effect on a network of Orlop" : ""));
+                 json_pack("{s:s, s:o}", "Id", docker_id_of(m->name, id), "Warning",
+                           ignored ? json_sprintf("%s has no effect on a network of Orlop", ignored)
+                                   : json_string("")));
 }
 
 /* Those that would keep somebody out must not be passed over. */
@@ -87,6 +90,17 @@ static bool check_options(struct call *c) {
     if (!refused && !json_object_get(options, key)) return true;
     call_refuse(c, 400, "Options: %s is not supported by Orlop", key);
     return false;
+}
+
+static void apply_options(struct call *c, Orlop__Network *n) {
+    struct making *m = c->data;
+    const char *key, *why;
+    json_t *value;
+    json_object_foreach(json_object_get(c->body, "Options"), key, value) {
+        if (network_option_apply(n, key, call_text(c, json_string_value(value)), &why) !=
+            NETWORK_OPTION_APPLIED)
+            m->ignored = key;
+    }
 }
 
 /* For docker_shown_network. */
@@ -169,6 +183,7 @@ void docker_create_network(struct call *c) {
     }
     if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
     n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
+    apply_options(c, &n);
     keep_sent(c, &n);
     n.name = n.key = m->name;
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
