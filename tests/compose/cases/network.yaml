@@ -119,7 +119,6 @@ multicast:
   varies: hosts (ID|PROJECT)
 macvlan:
   each: [bridge, private, vepa]
-  before: ip link add lan type veth peer name router; ip address add 172.30.6.1/24 dev router; ip link set lan up; ip link set router up
   main: {ports: ["8080:80"], networks: {default: {ipv4_address: 172.30.6.9, mac_address: "02:00:00:00:06:09"}}}
   services: {peer: {container_name: named, networks: {default: {ipv4_address: 172.30.6.10}}}}
   networks:
@@ -130,10 +129,8 @@ macvlan:
     for host in peer named; do await resolve $host; fact "address of $host" resolve $host; done
     if [ VALUE = bridge ]; then reaches peer; else can "ping peer" ping -c 1 -W 1 peer; fi
   after: can "the LAN reaches it" await get 172.30.6.9; can published get 127.0.0.1:8080
-  finally: ip link delete lan
 macvlan through the Engine API:
   before: |
-    ip link add lan type veth peer name router; ip address add 172.30.6.1/24 dev router; ip link set lan up; ip link set router up
     post() { curl -fsS --noproxy '*' --unix-socket "$SOCKET" -H 'Content-Type: application/json' -d "${2-}" "http://engine$1" >&2; }
     post /networks/create '{"Name": "lan", "Driver": "macvlan", "Options": {"parent": "lan"}, "IPAM": {"Config": [{"Subnet": "172.30.6.0/24", "Gateway": "172.30.6.1", "IPRange": "172.30.6.64/32"}]}}'
     post '/containers/create?name=alone' '{"Image": "probe", "HostConfig": {"NetworkMode": "lan"}}'; post /containers/alone/start
@@ -142,14 +139,13 @@ macvlan through the Engine API:
   after: can "the LAN reaches it" await get 172.30.6.64; fact address jq -r .NetworkSettings.Networks.lan.IPAddress <(api /containers/alone/json)
   finally: |
     curl -fsS --noproxy '*' --unix-socket "$SOCKET" -X DELETE 'http://engine/containers/alone?force=1'
-    can "network is removed" await engine network rm lan; ip link delete lan
+    can "network is removed" await engine network rm lan
 macvlan external:
   before: |
-    ip link add lan type veth peer name router; ip address add 172.30.6.1/24 dev router; ip link set lan up; ip link set router up
     engine network create -d macvlan -o parent=lan --subnet 172.30.6.0/24 --gateway 172.30.6.1 --ip-range 172.30.6.64/32 lan >&2
   main: {networks: [a, default]}
   services: {peer: {}}
   networks: {a: {name: lan, external: true}}
   inside: reaches peer
   after: can "the LAN reaches it" await get 172.30.6.64; fact driver jq -r '.Driver, .Options.parent' <(api /networks/lan)
-  finally: can "network is kept" engine network rm lan; ip link delete lan
+  finally: can "network is kept" engine network rm lan

@@ -58,7 +58,7 @@ ipam:
     main resolves to: 172.30.0.9
     peer: 172.30.0.65 02:00:00:00:00:07
 macvlan external:
-  case: fdf35f10
+  case: d06cf6d6
   changes:
     container peer-1: running
     driver: macvlan lan
@@ -69,14 +69,14 @@ macvlan external:
     reaches peer: 'yes'
     the LAN reaches it: 'yes'
 macvlan through the Engine API:
-  case: 88dc9455
+  case: '69985331'
   facts:
     address: 172.30.6.64
     network is removed: 'yes'
     the LAN reaches it: 'yes'
     up: succeeds
 macvlan=bridge:
-  case: e27f587a
+  case: d55ab63b
   changes:
     address: 172.30.6.9/24
     address of named: 172.30.6.10
@@ -90,7 +90,7 @@ macvlan=bridge:
     routes: default via 172.30.6.1 dev eth0 172.30.6.0/24 dev eth0 scope link src 172.30.6.9
     the LAN reaches it: 'yes'
 macvlan=private:
-  case: 9d838c87
+  case: 54dbe2ee
   changes:
     address: 172.30.6.9/24
     address of named: 172.30.6.10
@@ -104,7 +104,7 @@ macvlan=private:
     routes: default via 172.30.6.1 dev eth0 172.30.6.0/24 dev eth0 scope link src 172.30.6.9
     the LAN reaches it: 'yes'
 macvlan=vepa:
-  case: c695852d
+  case: dcbcb608
   changes:
     address: 172.30.6.9/24
     address of named: 172.30.6.10
