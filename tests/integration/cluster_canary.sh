@@ -87,9 +87,23 @@ has_metrics() {
 wait_until 60 has_metrics || fail "metrics: $(grep orlop_route scraped)"
 
 echo "== a tenant sees nothing of them"
-ask tenant create acme >/dev/null 2>&1 || fail "tenant create"
+ask tenant create acme --isolation container --host acme.test >/dev/null 2>&1 || fail "tenant create"
 await '. == []' --tenant acme route stats
 await_error "there is no app shop" --tenant acme route logs
+
+echo "== a tenant's own route and canary release"
+tenant_up() {
+    echo "services: {web: {image: nginx, environment: [V=$1], x-orlop: {route: 'http://acme.test', canary: {}}}}" >acme.yaml
+    expect_code 0 ask --tenant acme -p shop -f acme.yaml up "${@:2}"
+}
+tenant_up 1
+wait_until 60 curl -sf --connect-to ::192.0.2.1: http://acme.test/ || fail "the tenant's route"
+await 'map(.app + " " + .host + .path) | unique == ["shop acme.test/"]' --tenant acme route logs
+await 'map(.route) == ["acme.test"]' --tenant acme route stats
+tenant_up 2 -d
+await 'map([.app, .percent]) == [["shop", 10]]' --tenant acme canary ls
+expect_code 0 ask --tenant acme canary abort
+expect_code 0 ask --tenant acme -p shop -f acme.yaml down
 
 echo "== requests are logged while the agent is dead"
 agent=$(as 2 holder agent)
