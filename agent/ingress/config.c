@@ -31,7 +31,7 @@ static const char common[] = "  stats socket unix@" CONFIG_SOCKET " mode 600 lev
                              "  ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20\n"
                              "  tune.bufsize 65536\n"
                              "  tune.maxrewrite 16384\n"
-                             "  tune.h2.initial-window-size 1048576\n"
+                             "  tune.h2.initial-window-size 2097152\n"
                              "  lua-load " CONFIG_SCRIPT "\n"
                              "defaults\n"
                              "  mode http\n"
@@ -130,7 +130,7 @@ static const char forwarding_headers[] =
     "  http-request add-header x-forwarded-host %[req.fhdr(host)]\n"
     "  http-request add-header x-forwarded-proto %[var(txn.scheme)]\n"
     "  http-request set-var(txn.port) str(443) if secure\n"
-    "  http-request set-var(txn.port) req.fhdr(host),word(2,:) if { req.fhdr(host) -m sub : }\n"
+    "  http-request set-var(txn.port) req.fhdr(host),word(2,:) if { req.fhdr(host) -m reg :. }\n"
     "  http-request add-header x-forwarded-port %[var(txn.port,80)]\n";
 
 /* See options.lua. Routes without options do not run it. */
@@ -140,6 +140,7 @@ static const char apply_options[] =
     "  http-request set-var(txn.address) src,hex\n"
     "  http-request set-var(txn.options) var(txn.route),field(4,:),map(data)\n"
     "  http-request lua.route_request\n"
+    "  http-request return status 499 if { var(txn.waiting) -m found }\n"
     "  http-request deny deny_status 503 unless { var(txn.admitted) -m found }\n"
     "  http-request set-var(txn.server) str(cookie:),concat(,txn.cookie),map(data) if sticky\n"
     "  http-response allow unless { var(txn.edits_response) -m found }\n"

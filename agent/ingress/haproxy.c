@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -33,7 +34,7 @@ enum {
     HAPROXY_LOOK_MS = 10,
     HAPROXY_END_MS = 2000
 };
-enum { HAPROXY_BACKLOG = 4096, HAPROXY_FILE_MAX = 1 << 20 };
+enum { HAPROXY_BACKLOG = 4096, HAPROXY_FILE_MAX = 1 << 20, HAPROXY_OUTPUT_MAX = 8192 };
 
 void haproxy_init(struct haproxy *h, const struct paths *paths) {
     *h = (struct haproxy){.pidfd = -1, .leaving = -1};
@@ -198,14 +199,23 @@ static int write_files(const struct haproxy *h, const struct config *c, struct e
     return r < 0 ? err_set(err, r, "cannot write %s", h->dir) : 0;
 }
 
-static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, struct err *err) {
+/* A file of fixed size, because a client can make HAProxy print an alert by disconnecting during authentication. */
+static int open_output(void) {
+    auto_fd int fd = sys_memfd_create("haproxy-output", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    if (fd >= 0 &&
+        (ftruncate(fd, HAPROXY_OUTPUT_MAX) < 0 || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW) < 0))
+        return -errno;
+    return steal_fd(&fd);
+}
+
+static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, int output,
+                       struct err *err) {
     static char foreground[] = "-db", in[] = "-C", from[] = "-f", file[] = CONFIG_FILE;
     char *argv[] = {path, foreground, in, h->dir, from, file, NULL};
-    auto_fd int dir = open_dir(h), null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    auto_fd int log = openat(dir, "log", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (null < 0 || log < 0) return err_set(err, -errno, "cannot write %s/log", h->dir);
+    auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (null < 0) return err_set(err, -errno, "cannot open /dev/null");
     struct program_fd fds[4 + CONFIG_LISTENERS] = {
-        {null, 0}, {log, 1}, {log, 2}, {c->log_fd, c->log_fd}};
+        {null, 0}, {output, 1}, {output, 2}, {c->log_fd, c->log_fd}};
     size_t n = 4;
     pid_t pid;
     for (size_t i = 0; i < CONFIG_LISTENERS; i++)
@@ -221,19 +231,17 @@ static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, st
     return err_set(err, r, "cannot watch %s", path);
 }
 
-static int say_start_failed(const struct haproxy *h, struct err *err) {
-    auto_fd int dir = open_dir(h);
-    auto_free char *text = NULL;
-    const char *alert = fd_read_file(dir, "log", HAPROXY_FILE_MAX, &text, NULL) == 0
-                            ? strstr(text, "[ALERT]")
-                            : NULL;
+static int say_start_failed(int output, struct err *err) {
+    char text[HAPROXY_OUTPUT_MAX + 1] = "";
+    const char *alert =
+        pread(output, text, HAPROXY_OUTPUT_MAX, 0) > 0 ? strstr(text, "[ALERT]") : NULL;
     if (alert && strstr(alert, ") : ")) alert = strstr(alert, ") : ") + strlen(") : ");
     if (!alert) alert = "no error was logged";
     return err_say(err, -ECHILD, "HAProxy (2.6 or newer, with Lua) failed to start: %.*s",
                    (int) strcspn(alert, "\n"), alert);
 }
 
-static int await_proxy(struct haproxy *h, struct err *err) {
+static int await_proxy(struct haproxy *h, int output, struct err *err) {
     struct buf answer;
     bool answers = false;
     buf_init(&answer, HAPROXY_FILE_MAX);
@@ -243,13 +251,15 @@ static int await_proxy(struct haproxy *h, struct err *err) {
     buf_fini(&answer);
     if (answers) return 0;
     end_process(&h->pidfd);
-    return say_start_failed(h, err);
+    return say_start_failed(output, err);
 }
 
 static int start_proxy(struct haproxy *h, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     auto_fd int log = request_pipe_open(h->request_pipe);
     if (log < 0) return err_set(err, log, "cannot open %s", h->request_pipe);
+    auto_fd int output = open_output();
+    if (output < 0) return err_set(err, output, "cannot create a file for HAProxy's output");
     struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX, log};
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < c.files)
@@ -259,9 +269,9 @@ static int start_proxy(struct haproxy *h, struct err *err) {
         r = listen_on(i % 2 ? AF_INET6 : AF_INET, i < 2 ? c.http_port : c.https_port, &c.fds[i],
                       err);
     if (!r) r = write_files(h, &c, err);
-    if (!r) r = spawn_proxy(h, path, &c, err);
+    if (!r) r = spawn_proxy(h, path, &c, output, err);
     for (size_t i = 0; i < CONFIG_LISTENERS; i++) fd_close(&c.fds[i]);
-    if (!r) r = await_proxy(h, err);
+    if (!r) r = await_proxy(h, output, err);
     if (!r) log_info("routes.start", "http=%u https=%u", c.http_port, c.https_port);
     return r;
 }

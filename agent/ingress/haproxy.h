@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Starts, adopts, commands and stops the node's HAProxy, which outlives the agent. It reads its configuration once
  * as root, then runs as `nobody` in an empty chroot.
- * RUN/routes holds the configuration, admin socket and startup log. No locking; all calls except haproxy_lives can
+ * RUN/routes holds the configuration and the admin socket. No locking; all calls except haproxy_lives can
  * block for seconds. */
 #ifndef ORLOP_AGENT_INGRESS_HAPROXY_H
 #define ORLOP_AGENT_INGRESS_HAPROXY_H

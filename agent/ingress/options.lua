@@ -106,6 +106,14 @@ end
 
 -- Authentication -----------------------------------------------------------------------------------
 
+-- HAProxy abandons a waiting script when its client disconnects. txn.waiting keeps that from counting as a server error.
+local function wait_for(txn, operation, ...)
+    txn:set_var("txn.waiting", true)
+    local result = operation(...)
+    txn:unset_var("txn.waiting")
+    return result
+end
+
 -- Sends REQUEST and reads until the peer closes the connection. Returns nil on failure.
 local function exchange(address, request)
     local socket, response = core.tcp(), nil
@@ -125,8 +133,8 @@ local function replace_identity_header(txn, name, values)
 end
 
 -- Hashing is slow, so another process does it (passwords.h). A route has one check in progress, so that guessing its
--- passwords cannot fill the queue for all routes. The lock expires because HAProxy abandons a script if its client
--- disconnects. Returns nil if there is no result.
+-- passwords cannot fill the queue for all routes. The lock expires because its holder can be abandoned.
+-- Returns nil if there is no result.
 local function verify_password(txn, options, hash, password)
     local digest = txn.c:sha2(hash .. password)
     local deadline = now_s() + AUTH_TIMEOUT_S
@@ -159,7 +167,7 @@ local function check_basic_auth(txn, options)
             if user:sub(1, #name + 1) == name .. ":" then entry = user end
         end
         -- An unknown name takes as long as a wrong password.
-        valid = verify_password(txn, options, (entry or options.user[1]):match(":(.*)"), password)
+        valid = wait_for(txn, verify_password, txn, options, (entry or options.user[1]):match(":(.*)"), password)
     end
     if valid == nil then return unavailable() end
     if not (entry and valid) then
@@ -207,7 +215,7 @@ local function check_forward_auth(txn, options)
     local servers, request, text = options.auth_server or NONE, auth_request(txn, options), nil
     local first = math.random(0, 65535)
     for i = 1, math.min(#servers, AUTH_ATTEMPTS) do
-        text = text or exchange(servers[(first + i) % #servers + 1], request)
+        text = text or wait_for(txn, exchange, servers[(first + i) % #servers + 1], request)
     end
     local response = text and parse_response(text)
     if not response then return unavailable() end

@@ -3,6 +3,7 @@
 . "$(dirname "$0")/../lib/node.sh"
 . "$test_root/tests/lib/routes.sh"
 names 127.0.0.1 {site,other,a.wild,b.a.wild,exact.wild,a.acme}.test
+export ORLOP_HTTP=7380
 certificate wild '*.wild.test'
 cat wild.crt wild.key >wild.pem
 letters() { head -c "$1" /dev/zero | tr '\0' a; }
@@ -86,7 +87,7 @@ body() { expect_match "$1" "$2" "$(get "${@:3}")"; }
 outcome() { get -o /dev/null -w '%{http_code} %{redirect_url}' "$@" | sed 's/ $//'; }
 status() { expect "$1" "$2" "$(outcome "${@:3}")"; }
 has_status() { [ "$(outcome "${@:2}")" = "$1" ]; }
-await() { wait_until 60 has_status "${@:2}" || fail "$1: $(outcome "${@:3}"); $(orlop route ls 2>&1; cat "$ORLOP_RUN_DIR/routes/log")"; }
+await() { wait_until 60 has_status "${@:2}" || fail "$1: $(outcome "${@:3}"); $(orlop route ls 2>&1)"; }
 header() { get -o /dev/null -w "%header{$1}" "${@:2}"; }
 node_start
 import nginx busybox
@@ -186,6 +187,14 @@ expect_match "up" "http://other.test routes to port 80" "$out"
 await "an app on a shared network can" 200 http://other.test -b session=1
 expect_code 0 orlop stop auth
 await "without the service" 503 $site/sso -b session=1
+
+echo "== viewers do not see header values"
+token=$(orlop token create --api --role viewer 2>/dev/null)
+for call in route-list app-outline; do
+    out=$(curl -sS -H "Authorization: Bearer $token" "http://127.0.0.1:$ORLOP_HTTP/api/v1/$call?app=site")
+    expect_match "$call" /headers "$out"
+    [[ $out != *'{HOME}'* ]] || fail "$call shows a request header"
+done
 
 echo "== sticky sessions"
 replica=$(header x-replica -c jar $site/sticky)

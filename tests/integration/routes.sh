@@ -68,7 +68,12 @@ expect_code 0 orlop up
 expect_match "up" "HAProxy is not installed on the node" "$out"
 umount "$haproxy"
 wait_until 10 why_says "port 443 is taken by nc" web || fail "$(orlop why web)"
+printf '#!/bin/sh\necho "[ALERT] (1) : no Lua" >&2\n' >broken
+chmod +x broken
+mount --bind broken "$haproxy"
 kill "${helpers[-1]}"
+wait_until 10 why_says "failed to start: no Lua" web || fail "$(orlop why web)"
+umount -l "$haproxy"
 wait_until 10 is_well || fail "$(orlop why)"
 expect_match "ls" "https://shop.test/api +shop +api +8080 +1 +given +20[-0-9]+ +served" "$(orlop route ls)"
 metrics=$(curl -sS -H "Authorization: Bearer $(orlop token create --api --role viewer 2>/dev/null)" http://127.0.0.1:$ORLOP_HTTP/metrics)
