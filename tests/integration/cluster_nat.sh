@@ -119,3 +119,5 @@ await_problem "m3 cannot reach node m5 at 192.0.2.14:40000"
 on 14 nft add rule ip router pre iifname eth0 udp dport 40000 dnat to 192.168.2.5:7672 || fail "port forwarding"
 await_paths_ok
 wait_until 60 served_by 3 "$all m5" || fail "requests through a forwarded port"
+printf '192.0.2.14:40001\r\n' >5/state/cluster/endpoint
+expect_link m1 m5 192.0.2.14:40001

@@ -14,7 +14,7 @@
 #include "runtime/net/ifname.h"
 #include "runtime/net/probe_socket.h"
 
-enum { OUTPUT_MAX = 8192, TRIES = 40 };
+enum { OUTPUT_MAX = 4096, TRIES = 40 };
 
 static int shell(int netns, const char *script, char output[static OUTPUT_MAX]) {
     char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL};

@@ -12,6 +12,7 @@
 #include "scheduler/session/session.h"
 #include "scheduler/session/volumes.h"
 #include "scheduler/state/locality.h"
+#include "scheduler/state/tables.h"
 #include "session_rig.h"
 
 static void make_ca(void) {
@@ -354,6 +355,26 @@ static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
     }
 }
 
+static void test_a_full_cluster_accepts_only_its_own_nodes(void **state) {
+    struct bus_stream known = {0}, another = {0};
+    char name[32];
+    (void) state;
+    f.sched.ready = true;
+    sync_node("n1");
+    while (map_len(&f.sched.state.nodes) < NODE_PATH_NODES_MAX) {
+        struct node *n;
+        snprintf(name, sizeof name, "node%zu", map_len(&f.sched.state.nodes));
+        assert_int_equal(state__add_node(&f.sched.state, name, &n), 0);
+        assert_int_equal(state__take_inventory(n, NULL), 0);
+    }
+    hello(&another, "another", NULL);
+    hello(&known, "n1", NULL);
+    assert_int_equal(another.failed, -ENOSPC);
+    assert_int_equal(known.failed, 0);
+    close_stream(&another);
+    close_stream(&known);
+}
+
 static struct bus_stream of_plain_node(const char *name) {
     struct bus_stream s = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_NODE}};
     snprintf(s.conn.peer.name, sizeof s.conn.peer.name, "%s", name);
@@ -394,6 +415,7 @@ static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_who_is_not_known_gets_no_session_of_the_leader),
+        TEST(test_a_full_cluster_accepts_only_its_own_nodes),
         TEST(test_a_follower_tells_who_the_schedulers_are),
         TEST(test_the_incarnation_is_raised_once_for_a_node),
         TEST(test_a_restore_is_over_when_all_have_been_here),
