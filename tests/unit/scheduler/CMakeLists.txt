@@ -68,6 +68,7 @@ orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/ap
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c ${PROJECT_SOURCE_DIR}/scheduler/api/long_poll.c LIBS orlop_scheduler_core PkgConfig::libuv)
 add_library(orlop_test_sessions OBJECT session_rig.c ${PROJECT_SOURCE_DIR}/scheduler/session/session.c ${PROJECT_SOURCE_DIR}/scheduler/session/heartbeat.c ${PROJECT_SOURCE_DIR}/scheduler/session/up.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/hello.c ${PROJECT_SOURCE_DIR}/scheduler/session/claims.c ${PROJECT_SOURCE_DIR}/scheduler/session/push.c ${PROJECT_SOURCE_DIR}/scheduler/session/denials.c
+  ${PROJECT_SOURCE_DIR}/scheduler/session/nat.c ${PROJECT_SOURCE_DIR}/scheduler/session/path_faults.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/agents.c ${PROJECT_SOURCE_DIR}/scheduler/session/agent_state.c ${PROJECT_SOURCE_DIR}/scheduler/session/dispatch.c ${PROJECT_SOURCE_DIR}/scheduler/session/status.c
   ${PROJECT_SOURCE_DIR}/scheduler/session/volumes.c ${PROJECT_SOURCE_DIR}/scheduler/session/address.c ${PROJECT_SOURCE_DIR}/scheduler/core/group.c ${PROJECT_SOURCE_DIR}/scheduler/core/roles.c)
 target_link_libraries(orlop_test_sessions PUBLIC orlop_options orlop_test_options orlop_scheduler_core orlop_identity PkgConfig::libuv PkgConfig::cmocka PRIVATE orlop_unit_options)
