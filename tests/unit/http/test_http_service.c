@@ -53,7 +53,9 @@ static const char full[] =
     "'Networks':[{'Target':'front','Aliases':['web']}],"
     "'LogDriver':{'Name':'json-file','Options':{'max-file':'2'}},"
     "'Resources':{'Limits':{'NanoCPUs':1500000000,'MemoryBytes':67108864,'Pids':99},"
-    "'Reservations':{'NanoCPUs':250000000,'MemoryBytes':33554432}},"
+    "'Reservations':{'NanoCPUs':250000000,'MemoryBytes':33554432,'GenericResources':["
+    "{'DiscreteResourceSpec':{'Kind':'gpu','Value':2}},"
+    "{'DiscreteResourceSpec':{'Kind':'licence','Value':3}}]}},"
     "'RestartPolicy':{'Condition':'on-failure','Delay':5000000000,'MaxAttempts':3,"
     "'Window':9000000000},"
     "'Placement':{'Constraints':['node.role == manager'],'MaxReplicas':1,"
@@ -62,7 +64,7 @@ static const char full[] =
     "'Env':['A=${B'],'Hostname':'h','Dir':'/w','User':'1:2','Groups':['5'],'Init':true,"
     "'TTY':true,'OpenStdin':true,'ReadOnly':true,'StopSignal':'SIGQUIT','StopGracePeriod':0,"
     "'Healthcheck':{'Test':['CMD','t'],'Interval':2000000000,"
-    "'Retries':4},'Hosts':['10.0.0.2 db'],'OomScoreAdj':5,"
+    "'Retries':4},'Hosts':['10.0.0.2 db'],'OomScoreAdj':5,'Isolation':'default',"
     "'DNSConfig':{'Nameservers':['10.0.0.1'],'Search':['x.y'],'Options':['ndots:2']},"
     "'Sysctls':{'net.ipv4.ip_forward':'1'},'CapabilityAdd':['CAP_NET_ADMIN'],"
     "'CapabilityDrop':['ALL'],'Ulimits':[{'Name':'nofile','Soft':10,'Hard':20}],"
@@ -72,7 +74,7 @@ static const char full[] =
     "'Configs':[{'ConfigID':'c','ConfigName':'c',"
     "'File':{'Name':'/etc/c','UID':'0','GID':'0','Mode':292}}],"
     "'Mounts':[{'Type':'volume','Source':'data','Target':'/data','VolumeOptions':{'NoCopy':true,"
-    "'Subpath':'','Labels':{'a':'b'},'DriverConfig':{'Options':{'type':'tmpfs',"
+    "'Labels':{'a':'b'},'DriverConfig':{'Options':{'type':'tmpfs',"
     "'device':'tmpfs'}}}},"
     "{'Type':'bind','Source':'/b','Target':'/b','ReadOnly':true,"
     "'BindOptions':{'Propagation':'rslave'}},"
@@ -123,7 +125,7 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         {"'Labels':{'orlop.docker-api':'remove'},", "", "Labels: "},
         {"'EndpointSpec':{'Ports':[{'TargetPort':1,'Protocol':'sctp'}]},", "",
          "EndpointSpec.Ports: "},
-        {"", ",'Env':['A={{.Task.Slot}}']", "TaskTemplate.ContainerSpec.Env: templates"},
+        {"", ",'Env':['A={{.Service.ID}}']", "TaskTemplate.ContainerSpec.Env: templates"},
         {"", ",'Isolation':'hyperv'", "TaskTemplate.ContainerSpec.Isolation: only"},
         {"", ",'Privileges':{'CredentialSpec':{'File':'a'}}",
          "TaskTemplate.ContainerSpec.Privileges.CredentialSpec is not supported"},
