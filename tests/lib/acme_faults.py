@@ -19,6 +19,7 @@ import time
 
 trust = ssl.create_default_context(cafile="acme.crt")
 not_before = {}
+authorizations = set()
 
 
 def next_fault(step):
@@ -53,6 +54,12 @@ class Proxy(http.server.BaseHTTPRequestHandler):
         status, headers, body = self.forward(request)
         if status == 201 and b'"replaces"' in base64.urlsafe_b64decode(json.loads(request)["payload"] + "=="):
             print(step, "replaces", flush=True)
+        if step == "order-plz" and status == 201:
+            # Pebble sometimes reuses an authorization despite PEBBLE_AUTHZREUSE=0, which skips the challenge. Have the client order again.
+            authorization = json.loads(body)["authorizations"][0]
+            if authorization in authorizations:
+                return 400, headers, b'{"type": "urn:ietf:params:acme:error:badNonce"}'
+            authorizations.add(authorization)
         if fault == "lost":
             return 502, {}, b""
         if fault == "urgent":
