@@ -7,6 +7,7 @@
 
 #include "cli/core/local_node.h"
 #include "context.h"
+#include "hint.h"
 #include "proto/base/fd.h"
 
 enum { REVIVED_MS = 1000 }; /* the socket of `dev --nodes` leads to another node within this */
@@ -19,6 +20,7 @@ static bool is_locked(const struct cli *cli, const char *file) {
 
 static void act_for(struct client *c, const struct cli *cli) {
     const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
+    hint_set_target(cli);
     client_act_for(c, tenant ? tenant : "");
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/client/hint.h"
 #include "cli/output/progress.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
@@ -351,10 +352,10 @@ int deploy_follow(struct client *c, const struct deploy *d) {
     progress_end(&p);
     if (r == EXIT_INTERRUPTED)
         fprintf(stderr,
-                "\norlop: no longer waiting; the deployment of %s continues. 'orlop -p %s ps' "
+                "\norlop: no longer waiting; the deployment of %s continues. '%s -p %s ps' "
                 "shows it, "
-                "'orlop -p %s down' removes it\n",
-                d->app, d->app, d->app);
+                "'%s -p %s down' removes it\n",
+                d->app, hint_command(), d->app, hint_command(), d->app);
     return r;
 }
 
@@ -381,9 +382,9 @@ static int look_for_removal(struct client *c, const char *app, struct progress *
     if (check_wait(w, &all, a) == WAIT_CONTINUE) return -1;
     print_blockers(&all, a);
     return cli_fail(EXIT_FAILED,
-                    "%s is not removed yet; the removal continues. 'orlop -p %s ps -a' lists the "
+                    "%s is not removed yet; the removal continues. '%s -p %s ps -a' lists the "
                     "remaining containers (%zu)",
-                    app, app, tasks);
+                    app, hint_command(), app, tasks);
 }
 
 int deploy_follow_removal(struct client *c, const char *app, uint32_t timeout_s) {

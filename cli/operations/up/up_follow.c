@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/client.h"
+#include "cli/client/hint.h"
 #include "cli/client/open.h"
 #include "cli/core/mode.h"
 #include "cli/output/logview.h"
@@ -30,8 +31,8 @@ int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop
     q.tail = LOGVIEW_ALL;
     q.since_unix_ns = since_unix_ns;
     if (shown.n > 0) {
-        fprintf(stderr, "orlop: Ctrl+C leaves the app running; 'orlop -p %s down' removes it\n",
-                app->name);
+        fprintf(stderr, "orlop: Ctrl+C leaves the app running; '%s -p %s down' removes it\n",
+                hint_command(), app->name);
         r = logview_run(cli, (struct logview){0}, &q);
     }
     return r;
