@@ -12,10 +12,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary =
-        "Show the logs of an app's containers. Logs of replaced containers are kept for\n"
-        "seven days, and are marked with their revision. With --follow or --tail, older ones\n"
-        "are included only if you select a time or revision.",
+    .summary = "Show the logs of an app's containers. --since, --until and --revision also search\n"
+               "the logs of replaced containers, which are kept for seven days by default.",
     .examples = "orlop logs -f --tail 20 web\n"
                 "orlop logs --since 10m shop-api-1\n"
                 "orlop logs --revision 12 web",
@@ -108,10 +106,9 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, args.n > 0, &app);
     if (!r && o.index) r = choose_replica(cli, o.index, app, &args, &replica);
     o.how.short_names = mode_of(cli)->attaches;
-    o.how.revisions = !mode_of(cli)->attaches;
     q.revision = o.revision;
-    q.history =
-        o.since || o.until || o.revision || (o.how.revisions && !o.follow && q.tail == LOGVIEW_ALL);
+    q.history = o.since || o.until || o.revision;
+    o.how.revisions = q.history && !mode_of(cli)->attaches;
     if (!r) {
         if (app) q.app = app;
         q.services = replica ? &replica : args.operands;

@@ -65,10 +65,11 @@ done
 
 echo "== retained logs"
 wait_until 60 is_retained 1 || fail "the first release's log is not retained on m2"
-expect "all" "1 2 3 4 5 6" "$(releases web)"
+expect "all" "1 2 3 4 5 6" "$(releases --since 1d web)"
+expect "without a time or revision" "" "$(ask logs web 2>&1 | grep -v "^shop-web-1  | release [3-6]$")"
 expect "by container" "1 2 3 4 5 6" "$(cd / && releases --since 1d shop-web-1)"
 expect "by revision" "shop-web-1 (rev 1)  | release 1" "$(ask logs --revision 1 web)"
-second=$(ask logs --format json web | jq -r 'select(.revision == 2).time')
+second=$(ask logs --since 1d --format json web | jq -r 'select(.revision == 2).time')
 expect "--since" "2 3 4 5 6" "$(releases --since "$second" web)"
 expect "--until" "1" "$(releases --until "$second" web)"
 expect "--tail" 5 "$(ask logs --since 1d --tail 5 web | wc -l)"
@@ -87,8 +88,15 @@ expect_code 0 ask --tenant acme -p shop -f loud.yaml up
 wait_until 60 noted "have expired" --tenant acme --since 1d --tail 1 || fail "rotation is not reported"
 expect "a tenant" "" "$(ask --tenant acme logs --since 1d 2>&1 | grep release)"
 
+orlop context create admin --host "$(address 1)" --token "$(ask token create --role admin 2>/dev/null)" >/dev/null 2>&1
+orlop context use default >/dev/null 2>&1
+"$ORLOP_BUILD/cli/orlop" --context admin --tenant acme -p shop -f loud.yaml up --follow >/dev/null 2>hint &
+wait_until 60 grep -q "'orlop --context admin --tenant acme -p shop down'" hint || fail "the hint: $(cat hint)"
+expect_code 0 ask --tenant acme -p shop -f loud.yaml down
+wait $!
+
 echo "== a container is replaced while its node is off"
-lost=$(ask logs --format json web | tail -n 1)
+lost=$(ask logs --since 1d --format json web | tail -n 1)
 machine_kill 2
 is_rescheduled() { has_logged web 6; }
 wait_until 120 is_rescheduled || fail "web was not rescheduled: $(ask logs web 2>&1)"
@@ -97,7 +105,7 @@ mkdir "$test_dir/2/state/logs/9.9.9" && touch "$test_dir/2/state/logs/9.9.9/"{in
 first=$(dirname "$(grep -rlx "release 1" "$test_dir/2/state/logs" | head -n 1)")
 for i in {1..150}; do cp -r "$first" "$test_dir/2/state/logs/0.$i.1"; done # more than one sweep deletes
 machine_boot 2
-is_complete() { [ "$(releases web)" = "1 2 3 4 5 6" ] && is_retained 6 && [[ $(ask logs --format json web) == *"$lost"* ]]; }
+is_complete() { [ "$(releases --since 1d web)" = "1 2 3 4 5 6" ] && is_retained 6 && [[ $(ask logs --since 1d --format json web) == *"$lost"* ]]; }
 wait_until 120 is_complete || fail "after the power cut: $(ask logs web 2>&1)"
 ask logs -f --since 1d web >followed 2>&1 &
 follower=$!

@@ -111,6 +111,13 @@ async function canary() {
   await press(region, "Promote the canary of web");
   await press(dialog, "Promote");
   await region.waitFor({ state: "detached" });
+  await see(page.getByRole("article", { name: "web" }), /^running$/);
+  deploy(10, { share: "50%", duration: "1h" });
+  await serves(10);
+  await press(region, "Abort the canary of web");
+  await press(dialog, "Abort");
+  await region.waitFor({ state: "detached" });
+  await serves(9);
 }
 
 async function jobRuns() {
@@ -132,7 +139,7 @@ try {
     await serves(version);
     for (let i = 0; i < 20; i++) await get("/checkout");
   }
-  await until(() => orlop("logs -p shop web").split("/checkout").length > 20 * LAST);
+  await until(() => orlop("logs --since 1d -p shop web").split("/checkout").length > 20 * LAST);
   await findTheRelease();
   await readItsLogs();
   await rollBack();
