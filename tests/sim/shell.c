@@ -16,6 +16,7 @@
 #include "agent/network/firewall.h"
 #include "agent/network/listen_check.h"
 #include "agent/network/ports.h"
+#include "agent/network/probes.h"
 #include "agent/network/view.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
@@ -646,4 +647,28 @@ void listen_check_watch(struct core *core, struct task *t) {
 
 void listen_check_unwatch(struct task *t) {
     (void) t;
+}
+
+/* The simulator has no overlay network to probe, and no macvlan. */
+struct aprobes *aprobes_new(struct core *core, struct net_thread *kernel,
+                            void (*changed)(void *ctx), void *ctx) {
+    (void) core, (void) kernel, (void) changed, (void) ctx;
+    return NULL;
+}
+
+void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *const *peers,
+                       size_t n) {
+    (void) p, (void) own_number, (void) peers, (void) n;
+}
+
+void aprobes_report(struct aprobes *p, Orlop__Heartbeat *h) {
+    (void) p, (void) h;
+}
+
+void aprobes_close(struct aprobes *p) {
+    (void) p;
+}
+
+const struct prepare_network *prepare_primary_network(const struct prepare_network *v, size_t n) {
+    return n ? v : NULL;
 }
