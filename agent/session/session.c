@@ -53,10 +53,9 @@ void session__flush(struct asession *s) {
 
 /* Other states are soon superseded. An attached container starts only after its client has seen "starting". */
 static bool is_awaited(const struct task *t) {
+    if (t->state != TASK_STARTING) return t->state == TASK_RUNNING || t->state >= TASK_FINAL;
     const Orlop__OneOff *oneoff = t->st->spec->spec->oneoff;
-    if (t->state == TASK_STARTING)
-        return (oneoff && oneoff->attached) || t->st->orders.client != ORLOP__CLIENT__CLIENT_NONE;
-    return t->state == TASK_RUNNING || t->state >= TASK_FINAL;
+    return (oneoff && oneoff->attached) || t->st->orders.client != ORLOP__CLIENT__CLIENT_NONE;
 }
 
 /* At once, that is with what else this loop turn brings. What comes while the scheduler writes that
