@@ -12,7 +12,7 @@ endforeach()
 # These fill the machine, and look at every single request, line or process.
 set_tests_properties(integration/scale integration/replicas integration/flood integration/churn integration/kill_matrix PROPERTIES RUN_SERIAL ON)
 # They build first, or emulate a processor, on a machine that may be busy.
-set_tests_properties(integration/cluster_rolling integration/cluster_paths_upgrade integration/quickstart integration/public_apps integration/microvm integration/tenants_vm integration/vm_memory integration/vm_suspend integration/vm_disks integration/replicas PROPERTIES TIMEOUT 1200)
+set_tests_properties(integration/cluster_rolling integration/cluster_paths_upgrade integration/route_upgrade integration/userns_upgrade integration/quickstart integration/public_apps integration/microvm integration/tenants_vm integration/vm_memory integration/vm_suspend integration/vm_disks integration/replicas PROPERTIES TIMEOUT 1200)
 
 # kill_matrix: what is killed, and who kills.
 add_executable(numbered numbered.c)
