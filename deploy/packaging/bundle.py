@@ -36,7 +36,7 @@ def relocate(build: Build, prefix: Path, installed: Path) -> set[Path]:
     """Returns the shared libraries that must be bundled for the program."""
     # libnftables must match the host's `nft`: each crashes on sets that a newer version has written.
     shared = set() if installed.name == "orlop-nft" else build.shared_libraries(installed)
-    bundled = {library for library in shared if build.package(library).source != "glibc"}
+    bundled = {library for library in shared if build.package(library).source not in ("glibc", "libxcrypt")}
     subprocess.run([build.strip, "--remove-section=.comment", installed], check=True)
     if bundled:  # unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified
         path = os.path.relpath(prefix / "lib/orlop", installed.parent)

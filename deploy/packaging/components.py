@@ -60,7 +60,9 @@ class Build:
         """Includes indirect dependencies, and libraries that the program names for dlopen."""
         pending = list(read_elf(program).needed)
         if read_elf(program).calls_dlopen:
-            pending += [name.decode() for name in re.findall(rb"(lib[-\w]+\.so\.\d+)\0", program.read_bytes())]
+            named = [self.library_directory / name.decode() for name in re.findall(rb"(lib[-\w]+\.so\.\d+)\0", program.read_bytes())]
+            present = {library_name(path) for path in named if path.exists()}  # a program may try several versions
+            pending += [path.name for path in named if path.exists() or library_name(path) not in present]
         found: set[Path] = set()
         while pending:
             library = self.library_directory / pending.pop()
