@@ -133,8 +133,8 @@ expect_match "a volume that is not in the backup" "volume notes_cache was on the
 lacks_path() { orlop why outside 2>&1 | grep -F "$test_dir/outside"; }
 wait_until 60 lacks_path && mkdir ../outside || fail "a host path that is not in the backup: $(orlop why outside)"
 wait_until 60 orlop exec -T outside true || fail "it does not start with its host path: $(orlop why outside)"
-expect "snapshots" "" "$(orlop snapshot ls -q)"
 wait_until 60 backup_is_idle || fail "the restore does not end"
+expect "snapshots" "" "$(orlop snapshot ls -q)"
 expect_code 1 orlop backup run
 expect_match "after a restore" "paused" "$out"
 wait_until 60 has_problem "backups are paused" || fail "no problem: $(orlop status)"

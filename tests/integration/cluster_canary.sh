@@ -74,7 +74,8 @@ await '.[0] | [.service, .revision, .client, .method, .host] == ["web", 1, "192.
 await 'map([.path, .revision]) == [["/plain", 0]]' route logs web --status 3xx
 await '. == []' route logs --until 1h
 await_error "no such service: wbe" route logs wbe
-expect_match "the table" "web +1 +192.0.2.254 +500 .* GET shop.test/error/first$" "$(ask route logs)"
+has_row() { ask route logs | grep -E "web +1 +192.0.2.254 +500 .* GET shop.test/error/first$"; }
+wait_until 60 has_row || fail "the table: $(ask route logs)"
 expect "queries on disk" "" "$(grep -rl hunter2 "$test_dir/1/state/requests")"
 await '.[0] | .route == "shop.test" and .total.statuses[3] == 1 and .revisions[0].total.statuses[5] == 3' route stats
 token=$(ask token create --api --role viewer 2>/dev/null)
@@ -133,7 +134,8 @@ counted=$(jq '.[0].counts.new_requests' out.json)
 ask canary ls
 expect "the published port" one "$(curl -s -H 'Connection: close' 'http://192.0.2.1:8081/[1-20]' | sort -u)"
 expect_code 5 ask --tenant acme canary abort
-old=$(leader)
+find_leader() { old=$(leader) && [ -n "$old" ]; }
+wait_until 60 find_leader || fail "no leader"
 another_leads() {
     local now
     now=$(leader $((old % 3 + 1)))

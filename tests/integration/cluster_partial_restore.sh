@@ -105,6 +105,7 @@ wait_until 60 is_tidy || fail "work directories stay: $(ls -A)"
 echo "clones"
 expect_code 0 o clone shop copy --snapshot one
 for name in db db.shop tasks.db.shop shop-db-1 pinned db.copy; do
+    wait_until 60 o -p copy exec -T cache wget -qO- $name/other || fail "the clone does not reach $name"
     expect "$name" one "$(o -p copy exec -T cache wget -qO- $name/other)"
 done
 expect "copied bind mounts" "one one" "$(o -p copy exec -T db sh -c 'cat /single /sub/word; echo clone | tee /single >/files/word' | xargs)"
