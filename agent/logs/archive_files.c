@@ -67,6 +67,41 @@ static int measure(int dir, struct disk_usage *ret) {
     return 0;
 }
 
+/* The number of the oldest file; 0 if that is the only one. */
+static uint32_t oldest_rotated(int dir) {
+    auto_dir DIR *d = fd_entries(dir);
+    uint32_t oldest = UINT32_MAX, files = 0, number;
+    for (struct dirent *e; (e = fd_next_entry(d));) {
+        char digits[16];
+        snprintf(digits, sizeof digits, "%.*s", (int) strcspn(e->d_name, "."), e->d_name);
+        if (!str_ends(e->d_name, ".log") || str_to_u32(digits, UINT32_MAX, &number) < 0) continue;
+        files++;
+        if (number < oldest) oldest = number;
+    }
+    return files > 1 ? oldest : 0;
+}
+
+static int delete_numbered(int dir, uint32_t number) {
+    char name[32];
+    snprintf(name, sizeof name, "%u.log", number);
+    if (unlinkat(dir, name, 0) < 0) return -errno;
+    snprintf(name, sizeof name, "%u.idx", number);
+    return unlinkat(dir, name, 0) < 0 && errno != ENOENT ? -errno : 0;
+}
+
+/* A log above its tenant's limit would expire whole. It loses its oldest files instead, as in a rotation. */
+static int trim_and_measure(int dir, struct retained_log *log) {
+    uint64_t limit = log->info->tenant_disk_bytes / RETENTION_TENANT_DIVISOR;
+    int r = measure(dir, &log->usage);
+    for (uint32_t oldest;
+         !r && limit && log->usage.bytes > limit && (oldest = oldest_rotated(dir));) {
+        log->usage = (struct disk_usage){0};
+        r = delete_numbered(dir, oldest);
+        if (!r) r = measure(dir, &log->usage);
+    }
+    return r;
+}
+
 /* The time of the first or LAST line. The first is 0 after a rotation, so that earlier searches report the gap. */
 static int line_time(const char *dir, bool last, int64_t *ret) {
     struct log_reader *reader;
@@ -90,19 +125,25 @@ static int write_info(int dir, const Orlop__RetainedLog *info) {
     return fd < 0 ? -errno : fd_write_all(fd, data, len);
 }
 
-int archive_files_store(const char *state, struct retained_log *log) {
+static int move_to_archive(const char *state, struct retained_log *log) {
     char from[PATHS_FULL_MAX], to[PATHS_FULL_MAX];
     snprintf(from, sizeof from, "%s/tasks/%s/log", state, log->task);
     auto_fd int dir = open_directory(AT_FDCWD, from);
-    int r = dir < 0 ? dir : line_time(from, false, &log->info->first_unix_ns);
+    int r = dir < 0 ? dir : trim_and_measure(dir, log);
+    if (!r) r = line_time(from, false, &log->info->first_unix_ns);
     if (!r) r = line_time(from, true, &log->info->last_unix_ns);
-    if (!r) r = measure(dir, &log->usage);
     if (!r) r = write_info(dir, log->info);
     if (r < 0) return r;
     if (mkdir(path_of(state, "", to), 0700) < 0 && errno != EEXIST) return -errno;
     /* Task IDs repeat if the node has joined another cluster. */
     r = fd_remove_tree(AT_FDCWD, path_of(state, log->task, to));
     return !r && rename(from, to) < 0 ? -errno : r;
+}
+
+int archive_files_store(const char *state, struct retained_log *log) {
+    int r = move_to_archive(state, log);
+    if (r < 0) log->state = log->on_disk = RETENTION_EXPIRED;
+    return r;
 }
 
 static int load_one(int parent, const char *task, struct map *ret) {

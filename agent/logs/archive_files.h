@@ -11,7 +11,8 @@
 struct retained_log *retained_log_new(const char *task, const Orlop__RetainedLog *info);
 void retained_log_free(struct retained_log *log); /* NULL allowed */
 
-/* Moves the log out of its task's directory, and fills in its times and size. -ENOENT: it has no lines. */
+/* Moves the log out of its task's directory, and fills in its times and size. -ENOENT: it has no lines.
+ * After a failure, LOG is a marker that exists only in memory. */
 must_use int archive_files_store(const char *state, struct retained_log *log);
 /* Adds every log to RET by task ID, and deletes those whose `info` is lost. */
 must_use int archive_files_load(const char *state, struct map *ret);

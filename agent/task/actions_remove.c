@@ -220,7 +220,7 @@ static void delete_run(void *ctx) {
     /* A removal must succeed on a full disk. */
     if (r < 0 && r != -ENOENT)
         log_warn("log.retain", "task=%s err=\"%s\" next=deleted", j->id, err_text(r));
-    if (r < 0) retained_log_free(steal_ptr(&j->log));
+    if (r == -ENOENT) retained_log_free(steal_ptr(&j->log));
     j->status = cleanup_task(&j->agent->core.paths, j->id, &j->err);
 }
 

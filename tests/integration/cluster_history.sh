@@ -113,7 +113,7 @@ wait_until 60 grep -q "(rev 1) .*release 1" followed || fail "--follow: $(cat fo
 
 echo "== removal"
 expect_code 0 ask down
-wait $follower
+wait_until 60 test ! -e "/proc/$follower" || fail "logs --follow does not end with its app"
 deploy 7
 expect "a new app of the same name" 7 "$(releases --since 1d web)"
 is_empty() { [ -z "$(find "$test_dir"/[12]/state/logs -mindepth 1 2>/dev/null)" ]; }

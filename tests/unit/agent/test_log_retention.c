@@ -6,11 +6,17 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/logs/archive_files.h"
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "runtime/keeper/logfile.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -104,6 +110,45 @@ static void test_a_search_reads_the_newest_logs_of_its_own_app(void **state) {
     mem_free(s.v);
 }
 
+/* A state directory in which the first task has a log of four files, of 1 MiB each. */
+static int make_task_log(void **state) {
+    static char lines[MIB];
+    char name[64], *path = *state = mem_strdup("/tmp/orlop-test-retention-XXXXXX");
+    assert_true(path && mkdtemp(path));
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    assert_int_equal(fd_mkdirs(dir, "tasks/1.0.1/log", 0700), 0);
+    for (size_t i = 0; i < sizeof lines; i++) lines[i] = i % 1024 == 1023 ? '\n' : 'x';
+    for (int n = 1; n <= 4; n++) {
+        const struct log_record record = log_record_make(n, 0, LOG_STDOUT);
+        snprintf(name, sizeof name, "tasks/1.0.1/log/%d.log", n);
+        assert_int_equal(fd_replace_file(dir, name, lines, sizeof lines, 0600), 0);
+        snprintf(name, sizeof name, "tasks/1.0.1/log/%d.idx", n);
+        assert_int_equal(fd_replace_file(dir, name, &record, sizeof record, 0600), 0);
+    }
+    return 0;
+}
+
+static int remove_task_log(void **state) {
+    auto_free char *path = *state;
+    return fd_remove_tree(AT_FDCWD, path) | free_logs(state);
+}
+
+static void test_a_log_above_the_quota_keeps_its_end(void **state) {
+    add("acme@shop", 0)->tenant_disk_bytes = 25 * MIB;
+    assert_int_equal(archive_files_store(*state, logs[0]), 0);
+    assert_in_range(logs[0]->usage.bytes, 2 * MIB, 25 * MIB / RETENTION_TENANT_DIVISOR);
+    assert_int_equal(logs[0]->info->first_unix_ns, 0); /* so searches report the gap */
+    assert_int_equal(logs[0]->info->last_unix_ns, 4);
+}
+
+static void test_a_log_that_cannot_be_stored_leaves_a_marker(void **state) {
+    auto_free char *info = mem_printf("%s/tasks/1.0.1/log/info", (char *) *state);
+    assert_int_equal(fd_mkdirs(AT_FDCWD, info, 0700), 0);
+    add("shop", 0);
+    assert_int_equal(archive_files_store(*state, logs[0]), -EISDIR);
+    assert_int_equal(logs[0]->state, RETENTION_EXPIRED);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_expired_logs_leave_one_marker_for_each_container, free_logs),
@@ -112,6 +157,10 @@ int main(void) {
         cmocka_unit_test_teardown(test_a_nearly_full_disk_evicts_only_what_it_needs, free_logs),
         cmocka_unit_test_teardown(test_the_number_of_logs_is_bounded, free_logs),
         cmocka_unit_test_teardown(test_a_search_reads_the_newest_logs_of_its_own_app, free_logs),
+        cmocka_unit_test_setup_teardown(test_a_log_above_the_quota_keeps_its_end, make_task_log,
+                                        remove_task_log),
+        cmocka_unit_test_setup_teardown(test_a_log_that_cannot_be_stored_leaves_a_marker,
+                                        make_task_log, remove_task_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
