@@ -23,6 +23,15 @@ wait_until 60 has_certificates || fail "$(cat routes)"
 mapfile -t hosts < <(awk -F '[/ ]' '/ self-signed / {sub(/\*/, "any", $3); print $3}' routes)
 wait_until 60 compare handshake "${hosts[@]}" || fail "the proxy lacks a certificate"
 
+# The comparison cannot be repeated, because of the rate limit. nginx opens port 83 last.
+all_listen() {
+    local address
+    for address in $addresses; do nc -z "$address" 83 || nc -z "$address" 3000 || return; done
+}
+addresses=$(curl -sS --unix-socket "$ORLOP_RUN_DIR/docker.sock" http://docker/containers/json |
+    jq -er '.[] | select(.Labels["traefik.enable"]) | .NetworkSettings.Networks[].IPAddress') || fail "no addresses"
+wait_until 60 all_listen || fail "a container does not listen"
+
 names "$(orlop exec host hostname -i)" host # the server for forward authentication
 "$traefik" --global.checknewversion=false --log.nocolor --global.sendanonymoususage=false \
     --providers.docker.endpoint="unix://$ORLOP_RUN_DIR/docker.sock" --serverstransport.insecureskipverify \
