@@ -122,8 +122,8 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
 static void tmpfs_option(struct cf_manifest *m, Orlop__Mount *mount, const struct cf_node *at,
                          const char *option) {
     /* The defaults. Access time options only save disk writes, which a tmpfs does not have. */
-    static const char *const usual[] = {"rw",       "nosuid",  "nodev",     "exec",
-                                        "relatime", "noatime", "nodiratime"};
+    static const char *const usual[] = {"rw",       "nosuid",  "nodev",      "exec",
+                                        "relatime", "noatime", "nodiratime", "strictatime"};
     int64_t size;
     uint32_t *id = str_starts(option, "uid=")   ? &mount->tmpfs_uid
                    : str_starts(option, "gid=") ? &mount->tmpfs_gid

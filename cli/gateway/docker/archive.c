@@ -7,6 +7,7 @@
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
 #include "cli/docker/tar_entry.h"
+#include "cli/gateway/server/body_decoder.h"
 #include "docker.h"
 #include "proto/base/mem.h"
 #include "runtime/fs/filter.h"
@@ -194,5 +195,6 @@ void docker_write_archive(struct call *c) {
     struct archive *x = begin(c, http_query(c->http, "path"), write_path);
     if (!x) return;
     x->request.write = x->request.into = x->request.owners = true;
+    c->up.decoder = need(body_decoder_new(HTTP_BODY_MAX));
     call_upload(c, false);
 }

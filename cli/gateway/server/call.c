@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "body_decoder.h"
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
 #include "cli/docker/dump.h"
@@ -487,7 +488,14 @@ static int send_eof(struct call *c) {
 static bool upload(struct call *c) {
     if (!c->feed) return http_has_responded(c->http); /* it is over, or has not begun */
     if (call_is_throttled(c)) return false;
-    if (c->up.waiting.len) {
+    for (;;) {
+        if (!c->up.waiting.len && c->up.decoder &&
+            body_decoder_read(c->up.decoder, &c->up.waiting) < 0) {
+            call_feed_stop(c);
+            call_refuse(c, 400, "the request body is damaged or truncated gzip data");
+            return true;
+        }
+        if (!c->up.waiting.len) break;
         if (send_piece(c) == -EAGAIN) return false;
         buf_reset(&c->up.waiting);
     }
@@ -500,10 +508,11 @@ static bool on_piece(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     struct http_rate_work work;
     http_rate_begin(&work, c->group);
-    if (n)
+    if (c->up.decoder)
+        body_decoder_write(c->up.decoder, data, n);
+    else if (n)
         (void) buf_add(&c->up.waiting, data, n); /* a block at a time: it has room */
-    else
-        c->up.eof = true;
+    if (!n) c->up.eof = true;
     bool more = upload(c);
     http_rate_end(&work);
     return more;
@@ -541,6 +550,7 @@ static void on_gone(void *ctx) {
     json_decref(c->body);
     json_decref(c->warnings);
     buf_fini(&c->up.waiting);
+    body_decoder_free(c->up.decoder);
     arena_fini(&c->arena);
     mem_free(c);
 }

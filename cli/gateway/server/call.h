@@ -62,7 +62,8 @@ struct call {
     struct feed *feed;          /* the open scheduler stream, or NULL */
     void (*writable)(struct call *c); /* optional; called when call_send can accept more */
     struct {
-        struct buf waiting; /* not yet sent to the scheduler */
+        struct buf waiting;           /* not yet sent to the scheduler */
+        struct body_decoder *decoder; /* optional, set by the handler; the call frees it */
         bool raw, eof;
     } up;             /* upload state (call_upload) */
     json_t *body;     /* the validated request body (call_body) */
