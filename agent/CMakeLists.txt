@@ -58,8 +58,10 @@ target_link_libraries(orlop_agent PRIVATE orlop_tunnel)
 target_sources(orlop_agent PRIVATE ingress/options.c ingress/password_hash.c ingress/passwords.c)
 target_link_libraries(orlop_agent PRIVATE orlop_confine)
 set(route_script ${CMAKE_CURRENT_SOURCE_DIR}/ingress/options.lua)
-set_property(SOURCE ingress/config.c APPEND PROPERTY OBJECT_DEPENDS ${route_script})
-set_property(SOURCE ingress/config.c APPEND PROPERTY COMPILE_DEFINITIONS ROUTE_SCRIPT="${route_script}")
+# A compiler cache does not see the file behind .incbin, so its hash is part of the command.
+file(SHA256 ${route_script} route_script_hash)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${route_script})
+set_property(SOURCE ingress/config.c APPEND PROPERTY COMPILE_DEFINITIONS ROUTE_SCRIPT="${route_script}" ROUTE_SCRIPT_HASH=${route_script_hash})
 target_sources(orlop_agent PRIVATE traffic/log_writer.c traffic/request_pipe.c traffic/traffic.c)
 target_sources(orlop_agent_core PRIVATE traffic/meters.c traffic/request_line.c traffic/request_log.c traffic/weights.c)
 
