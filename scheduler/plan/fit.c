@@ -10,8 +10,8 @@
 #include "scheduler/state/swap_locks.h"
 
 enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
-/* Tuned with tests/bench/place. In larger clusters, the array and the leaves exceed the L1 cache. */
-enum { DENSE_NODES_MAX = 2048, DENSE_NODES_PER_BUCKET = 8, DENSE_BUCKETS_PER_LEAF = 4 };
+/* Tuned with tests/bench/place. */
+enum { DENSE_NODES_PER_BUCKET = 8, DENSE_BUCKETS_PER_LEAF = 4 };
 
 /* What a node is to the service at hand. */
 struct local {
@@ -64,7 +64,7 @@ struct fit {
     struct group *groups;
     uint32_t n_groups;
     uint32_t picked;     /* the row at the top of them; NO_ROW: not known */
-    uint32_t *penalties; /* scan_dense(), by node number: what replicas add to a plain key */
+    uint32_t *penalties; /* scan_dense(), by column position: what replicas add to a plain key */
     uint32_t *scratch;   /* 3 for each row, and for one more */
 };
 #define NO_ROW UINT32_MAX
@@ -90,7 +90,7 @@ static int make(struct state *s) {
     f->scanned = mem_array(n, sizeof *f->scanned);
     f->heads = mem_array(n, sizeof *f->heads);
     f->groups = mem_array(n, sizeof *f->groups);
-    f->penalties = mem_array((size_t) f->nodes.last_number + 1, sizeof *f->penalties);
+    f->penalties = mem_array(n + FIT_BLOCK, sizeof *f->penalties);
     if (!f->penalties) return -ENOMEM;
     f->scratch = mem_array(3 * n, sizeof *f->scratch);
     for (size_t i = 0; i < SPREADS_MAX; i++)
@@ -470,8 +470,7 @@ static uint32_t keep_lowest(uint32_t *restrict classes, uint32_t n, const struct
 static bool is_dense(const struct fit *f, uint32_t n) {
     const struct fit_nodes *x = &f->nodes;
     uint64_t buckets = f->svc->mates.mask, leaves = (uint64_t) x->n_rows * n / x->n_classes;
-    if (x->last_number > DENSE_NODES_MAX || !f->leanings.apart || f->has_locals || f->one.gpus)
-        return false;
+    if (!x->columns || !f->leanings.apart || f->has_locals || f->one.gpus) return false;
     for (size_t i = 0; i < f->n_avoided; i++) buckets += f->avoided[i]->mask;
     return buckets * DENSE_NODES_PER_BUCKET >= x->last_number &&
            buckets <= leaves * DENSE_BUCKETS_PER_LEAF;
@@ -479,34 +478,63 @@ static bool is_dense(const struct fit *f, uint32_t n) {
 
 static void fill_penalties(const struct fit *f, uint32_t *restrict ret) {
     const struct mates own = f->svc->mates;
-    memset(ret, 0, (f->nodes.last_number + 1) * sizeof *ret);
+    const uint16_t *position = f->nodes.columns->position_of;
+    memset(ret, 0, f->nodes.n_rows * sizeof *ret);
     for (const struct mate *at = own.table; at <= own.table + own.mask; at++)
-        ret[at->node] = at->count & INT16_MAX;
+        ret[position[at->node]] = at->count & INT16_MAX;
     for (size_t i = 0; i < f->n_avoided; i++) {
         const struct mates m = *f->avoided[i];
         for (const struct mate *at = m.table; at <= m.table + m.mask; at++)
-            ret[at->node] += (uint32_t) (at->count > 0) << (FIT_NEAR_SHIFT - FIT_MATES_SHIFT);
+            ret[position[at->node]] += (uint32_t) (at->count > 0)
+                                       << (FIT_NEAR_SHIFT - FIT_MATES_SHIFT);
     }
 }
 
-/* scan() of N CLASSES, if is_dense(). Unlike hash probes, it has no unpredictable branch per leaf. */
+/* Has the top bit set if the leaf at position AT lacks room. A difference, unlike a comparison, vectorizes well. */
+static inline uint32_t shortfall(const struct fit_columns *c, size_t at, struct fit_vertex least) {
+    return (c->cpu_millis[at] - least.cpu_millis) | (c->memory_mib[at] - least.memory_mib);
+}
+
+/* False if none of the first N leaves of the block at position AT has room and a true key below BEST. */
+static inline bool block_may_improve(const struct fit *f, size_t at, uint32_t n,
+                                     struct fit_vertex least, uint64_t best) {
+    const struct fit_columns *c = f->nodes.columns;
+    uint32_t limit = (uint32_t) (best >> FIT_COLUMN_SHIFT) + 1, signs = 0;
+#pragma GCC unroll 4
+    for (uint32_t i = 0; i < FIT_BLOCK; i++) {
+        uint32_t penalty = f->penalties[at + i] << (FIT_MATES_SHIFT - FIT_COLUMN_SHIFT);
+        signs |= (i - n) & (c->key[at + i] + penalty - limit) & ~shortfall(c, at + i, least);
+    }
+    return signs >> 31;
+}
+
+static inline uint64_t scan_block(const struct fit *f, size_t at, uint32_t n,
+                                  struct fit_vertex least, uint64_t best) {
+    const struct fit_columns *c = f->nodes.columns;
+    if (n > FIT_BLOCK / 4 && !block_may_improve(f, at, n, least, best)) return best;
+    for (size_t i = at; i < at + n; i++) {
+        uint64_t out = (c->whole_key[i] == FIT_OUT) | shortfall(c, i, least) >> 31;
+        uint64_t key = (c->whole_key[i] + ((uint64_t) f->penalties[i] << FIT_MATES_SHIFT)) | -out;
+        best = key < best ? key : best;
+    }
+    return best;
+}
+
+/* scan() of N CLASSES, in ascending order, if is_dense(). Unlike hash probes, it has no unpredictable branch per leaf. */
 static uint64_t scan_dense(struct fit *f, const uint32_t *classes, uint32_t n) {
     const struct fit_nodes *x = &f->nodes;
-    const struct fit_vertex least = fit_least(&f->one);
+    struct fit_vertex least = fit_least(&f->one);
     uint64_t best = FIT_OUT;
+    least.cpu_millis = fit_column_value(least.cpu_millis);
+    least.memory_mib = fit_column_value(least.memory_mib);
     fill_penalties(f, f->penalties);
     for (uint32_t i = 0; i < n; i++) {
-        const struct fit_class *c = &x->classes[classes[i]];
-        const struct fit_vertex *leaves = &x->twigs[c->tree + c->n];
-        if (c->lowest >= best) continue;
-        for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
-            if (t->key == FIT_OUT) continue;
-            uint64_t penalty = f->penalties[x->number_of[fit_row_in(t->key)]];
-            uint64_t lacks =
-                (t->cpu_millis < least.cpu_millis) | (t->memory_mib < least.memory_mib);
-            uint64_t key = (t->key + (penalty << FIT_MATES_SHIFT)) | -lacks;
-            best = key < best ? key : best;
-        }
+        uint32_t at = fit_position(&x->classes[classes[i]]);
+        if (classes[n - 1] - classes[i] == n - 1 - i) i = n - 1; /* the rest are adjacent */
+        uint32_t end = fit_position(&x->classes[classes[i]]) + x->classes[classes[i]].n;
+        for (; at + FIT_BLOCK < end; at += FIT_BLOCK)
+            best = scan_block(f, at, FIT_BLOCK, least, best);
+        best = scan_block(f, at, end - at, least, best);
     }
     return best;
 }

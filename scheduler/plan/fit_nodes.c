@@ -34,13 +34,30 @@ static struct fit_vertex join(struct fit_vertex a, struct fit_vertex b) {
                                a.memory_mib > b.memory_mib ? a.memory_mib : b.memory_mib};
 }
 
-static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
-    struct fit_vertex *tree = &x->twigs[x->classes[r->class].tree], twig = leaf_of(r, key);
-    for (uint32_t i = r->leaf; i > 1; i /= 2) {
-        tree[i] = twig;
-        twig = join(twig, tree[i ^ 1]);
+static uint32_t position_of(const struct fit_nodes *x, const struct fit_row *r) {
+    return fit_position(&x->classes[r->class]) + r->leaf - x->classes[r->class].n;
+}
+
+static inline struct fit_vertex set_leaf(struct fit_nodes *x, const struct fit_row *r,
+                                         uint64_t key) {
+    const struct fit_vertex leaf = leaf_of(r, key);
+    x->twigs[x->classes[r->class].tree + r->leaf] = leaf;
+    if (x->columns) {
+        uint32_t at = position_of(x, r);
+        x->columns->whole_key[at] = key;
+        x->columns->key[at] = (uint32_t) (key >> FIT_COLUMN_SHIFT);
+        x->columns->cpu_millis[at] = fit_column_value(leaf.cpu_millis);
+        x->columns->memory_mib[at] = fit_column_value(leaf.memory_mib);
     }
-    tree[1] = twig;
+    return leaf;
+}
+
+static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
+    struct fit_vertex *tree = &x->twigs[x->classes[r->class].tree], twig = set_leaf(x, r, key);
+    for (uint32_t i = r->leaf; i > 1; i /= 2) {
+        twig = join(twig, tree[i ^ 1]);
+        tree[i / 2] = twig;
+    }
     x->classes[r->class].lowest = twig.key;
 }
 
@@ -71,7 +88,7 @@ static void unmark(struct fit_nodes *x, bool all_trees) {
         if (i + AHEAD < x->n_marked) fit_prefetch(x, x->marked[i + AHEAD]);
         r->marked = false;
         if (all_trees)
-            x->twigs[x->classes[r->class].tree + r->leaf] = leaf_of(r, key);
+            set_leaf(x, r, key);
         else
             set_path(x, r, key);
     }
@@ -189,6 +206,7 @@ static void plant(struct fit_nodes *x) {
     for (uint32_t i = 0; i < x->n_rows; i++) {
         struct fit_row *r = &x->rows[i];
         r->leaf = (uint16_t) (r->leaf + x->classes[r->class].n);
+        if (x->columns) x->columns->position_of[x->number_of[i]] = (uint16_t) position_of(x, r);
         note_class(x, i);
         note_marked(x, i);
     }
@@ -289,6 +307,14 @@ static int sort_by_size(struct fit_nodes *x) {
     return 0;
 }
 
+static int make_columns(struct fit_nodes *x) {
+    if (x->last_number > FIT_COLUMN_NODES || x->n_rows > FIT_COLUMN_NODES) return 0;
+    if (!(x->columns = mem_zalloc(sizeof *x->columns))) return -ENOMEM;
+    for (uint32_t i = 0; i <= FIT_COLUMN_NODES; i++)
+        x->columns->position_of[i] = (uint16_t) x->n_rows;
+    return 0;
+}
+
 int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     size_t n = map_len(&s->nodes);
     void *value;
@@ -316,7 +342,8 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     x->classes = mem_array(n, sizeof *x->classes);
     x->twigs = mem_array(2 * n, sizeof *x->twigs);
     if (!x->rows || !x->row_of || !x->class_of || !x->number_of || !x->by_size || !x->loaded ||
-        !x->marked || !x->classes || !x->twigs || !x->gpu_sharing || sort_by_size(x) < 0)
+        !x->marked || !x->classes || !x->twigs || !x->gpu_sharing || sort_by_size(x) < 0 ||
+        make_columns(x) < 0)
         return -ENOMEM;
     x->n_classes = 1;
     for (uint32_t i = 0; i < x->n_rows; i++) {
@@ -330,6 +357,7 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
 
 void fit_nodes_fini(struct fit_nodes *x) {
     forget_questions(x);
+    mem_free(x->columns);
     mem_free(x->twigs);
     mem_free(x->classes);
     mem_free(x->marked);

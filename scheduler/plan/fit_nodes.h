@@ -42,6 +42,16 @@ struct fit_class {
     uint64_t lowest; /* copy of the root's key, for cache locality */
 };
 
+/* Small clusters also keep their leaves as columns of 31-bit numbers, class after class, so that vector instructions
+ * can compare a block at a time. In larger clusters they would exceed the L1 cache. */
+enum { FIT_COLUMN_NODES = 2048, FIT_BLOCK = 16, FIT_COLUMN_SHIFT = 33 };
+struct fit_columns {
+    uint64_t whole_key[FIT_COLUMN_NODES];
+    uint32_t key[FIT_COLUMN_NODES + FIT_BLOCK]; /* shifted right by FIT_COLUMN_SHIFT */
+    uint32_t cpu_millis[FIT_COLUMN_NODES + FIT_BLOCK], memory_mib[FIT_COLUMN_NODES + FIT_BLOCK];
+    uint16_t position_of[FIT_COLUMN_NODES + 1]; /* by node number; n_rows if absent */
+};
+
 /* The result of a query for each class, as numbers below N_VALUES. */
 struct fit_results {
     uint32_t n_values;
@@ -60,8 +70,9 @@ struct fit_nodes {
     uint16_t *by_size;    /* row indexes, sorted by node size */
     struct fit_class *classes;
     uint32_t n_classes;
-    struct fit_vertex *twigs; /* the vertices of all trees */
-    struct map questions;     /* query text -> struct fit_results */
+    struct fit_vertex *twigs;    /* the vertices of all trees */
+    struct fit_columns *columns; /* NULL in a large cluster */
+    struct map questions;        /* query text -> struct fit_results */
     size_t questions_bytes;
     uint16_t *loaded, *marked; /* rows with planned load; rows with overridden keys */
     uint32_t n_loaded, n_marked;
@@ -117,6 +128,15 @@ static inline void fit_prefetch(const struct fit_nodes *x, uint32_t row) {
 
 static inline uint32_t fit_narrow(uint64_t n) {
     return n < UINT32_MAX ? (uint32_t) n : UINT32_MAX;
+}
+
+static inline uint32_t fit_column_value(uint32_t n) {
+    return n < INT32_MAX ? n : INT32_MAX;
+}
+
+/* Of C's first leaf, in the columns. */
+static inline uint32_t fit_position(const struct fit_class *c) {
+    return c->tree / 2;
 }
 
 /* The minimum free capacity of a subtree that can fit ONE. */
