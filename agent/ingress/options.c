@@ -107,12 +107,13 @@ static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
     if (o->sticky) put_sticky(out, o->sticky);
 }
 
-char *route_options_encode(const Orlop__Route *r, ProtobufCBinaryData users,
+char *route_options_encode(const Orlop__Route *r, const char *app, ProtobufCBinaryData users,
                            const Orlop__ViewService *auth, struct arena *a) {
     char key[ROUTE_KEY_MAX];
     struct buf text;
     buf_init(&text, TEXT_MAX);
     PUT(&text, "route", "%s", route_key(r, key));
+    if (tenant_of(app).set) PUT(&text, "tenant", "%s", tenant_of(app).name);
     put_options(&text, r->options);
     if (r->options->basic_auth) put_basic_auth(&text, r->options->basic_auth, users);
     if (r->options->forward_auth) put_forward_auth(&text, r->options->forward_auth, auth);

@@ -7,9 +7,9 @@
 #include "agent.pb-c.h"
 #include "proto/codec/arena.h"
 
-/* R is valid and has options. USERS is its htpasswd file. AUTH serves its forward authentication; without it, those
+/* R is a valid route of APP, with options. USERS is its htpasswd file. AUTH serves its forward authentication; without it, those
  * requests get 503. Returns NULL if out of memory. */
-char *route_options_encode(const Orlop__Route *r, ProtobufCBinaryData users,
+char *route_options_encode(const Orlop__Route *r, const char *app, ProtobufCBinaryData users,
                            const Orlop__ViewService *auth, struct arena *a);
 
 /* Finds the service that AUTH names among ALL. It must belong to the tenant of FROM, share a network with FROM, and

@@ -31,11 +31,11 @@ local function new_cache(size)
     end
 end
 
-local cached_options, cached_bucket = new_cache(1000), new_cache(50000)
+local cached_options, cached_lock, cached_bucket = new_cache(1000), new_cache(1000), new_cache(50000)
 
 -- Maps each option name to the list of its values.
 local function decode_options(txn)
-    local options = {verified = {}, checking_since = 0}
+    local options = {verified = {}}
     for name, value in txn.c:b64dec(txn:get_var("txn.options")):gmatch("([^\0]*)\0([^\0]*)\0") do
         options[name] = options[name] or {}
         table.insert(options[name], value)
@@ -124,26 +124,31 @@ local function exchange(address, request)
 end
 
 -- CGI, WSGI and PHP do not distinguish "_" from "-" in a header name, so every spelling is removed.
-local function replace_identity_header(txn, name, values)
+local function replace_request_header(txn, name, values)
     local wanted = name:lower():gsub("%W", "-")
     for other in pairs(txn.http:req_get_headers()) do
         if other:gsub("%W", "-") == wanted then txn.http:req_del_header(other) end
     end
-    for _, value in ipairs(values) do txn.http:req_add_header(name, value) end
+    for _, value in ipairs(values) do txn.http:req_add_header(name:lower(), value) end
 end
 
--- Hashing is slow, so another process does it (passwords.h). A route has one check in progress, so that guessing its
--- passwords cannot fill the queue for all routes. The lock expires because its holder can be abandoned.
+local function new_lock()
+    return {since = 0}
+end
+
+-- Hashing is slow, so another process does it (passwords.h). A tenant, or a route without one, has one check in
+-- progress, so that it cannot fill the queue for everyone. The lock expires because its holder can be abandoned.
 -- Returns nil if there is no result.
 local function verify_password(txn, options, hash, password)
     local digest = txn.c:sha2(hash .. password)
+    local lock = cached_lock((options.tenant or options.route)[1], new_lock)
     local deadline = now_s() + AUTH_TIMEOUT_S
     while options.verified[hash] ~= digest do
         if now_s() > deadline then return nil end
-        if math.abs(now_s() - options.checking_since) > 2 then
-            options.checking_since = now_s()
+        if math.abs(now_s() - lock.since) > 2 then
+            lock.since = now_s()
             local result = exchange("unix@/passwords", hash .. ":" .. password .. "\n")
-            options.checking_since = 0
+            lock.since = 0
             if result == "1" then options.verified[hash] = digest end
             if result then return result == "1" end
         end
@@ -174,7 +179,7 @@ local function check_basic_auth(txn, options)
         return text_response(401, "Unauthorized", "www-authenticate", 'Basic realm="' .. options.realm[1] .. '"')
     end
     if options.remove_authorization then txn.http:req_del_header("authorization") end
-    if options.user_header then replace_identity_header(txn, options.user_header[1], {name}) end
+    if options.user_header then replace_request_header(txn, options.user_header[1], {name}) end
 end
 
 -- HTTP/1.0, so that the response is not chunked and ends with the connection.
@@ -221,7 +226,7 @@ local function check_forward_auth(txn, options)
     if not response then return unavailable() end
     if response.status >= 300 then return response end
     for _, name in ipairs(options.auth_header or NONE) do
-        replace_identity_header(txn, name, response.headers[name:lower()] or NONE)
+        replace_request_header(txn, name, response.headers[name:lower()] or NONE)
     end
 end
 
@@ -270,7 +275,10 @@ end
 local function change_request_headers(txn, options)
     -- An HTTP/2 request also has its host in the URI, which must not contradict a changed Host header.
     assert(txn.http:req_set_uri(txn.sf:pathq()))
-    change_headers(txn.http, txn.http.req_del_header, txn.http.req_add_header, options.request_header)
+    local headers = options.request_header
+    for i = 1, #headers, 2 do
+        replace_request_header(txn, headers[i], headers[i + 1] ~= "" and {headers[i + 1]} or NONE)
+    end
 end
 
 local function read_sticky_cookie(txn, options)

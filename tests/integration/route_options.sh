@@ -122,7 +122,7 @@ status "redirect of a POST" "308 $site/" $site/old -d a
 status "a redirect stays on the host" "301 $site/other.test" $site/old//other.test
 status "fixed redirect" "302 https://other.test/?a" $site/away/x
 expect "its header" away "$(header x-note $site/away)"
-get $site/headers -H "X-User: forged" | grep -qF "user=%[src] \${HOME} \"'; # \\ host" || fail "request header: $(get $site/headers)"
+get $site/headers -H "X_User: forged" -H "X-User: forged" | grep -qF "user=%[src] \${HOME} \"'; # \\ host" || fail "request header: $(get $site/headers)"
 expect "response headers" "DENY," "$(header x-frame-options $site/headers),$(header server $site/headers)"
 
 echo "== allowlist, maintenance, rate limit"
