@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers ingress with the state machine. */
+#include <errno.h>
+
 #include "given_certificate.h"
 #include "ingress_config.h"
 #include "routes.h"
@@ -33,9 +35,25 @@ static void resend_routes(struct state *s) {
     routes_touch(s, NULL);
 }
 
+/* Unusable labels are not an error as such, but a typo must not take a served site offline. */
+static int check_lost_routes(const struct state *s, const struct app *a, const struct spec *p,
+                             struct err *why) {
+    if (!a || a->removing || !ingress_settings(s)->routing->n_nodes) return 0;
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *d = p->app->services[i];
+        const struct spec_service *old = *d->unread_labels ? spec_find(a->spec, d->name) : NULL;
+        if (old && old->def->n_routes)
+            return err_say(why, -EINVAL,
+                           "service %s: its Traefik labels would lose their routes: %s", d->name,
+                           d->unread_labels);
+    }
+    return 0;
+}
+
 static int prepare_routes(const struct state *s, const struct app *a, struct spec *p,
                           bool at_admission, struct err *why) {
     int e = routes_take(s, a, p, at_admission, why);
+    if (!e && at_admission) e = check_lost_routes(s, a, p, why);
     return !e && at_admission ? given_certificate_admit(s, p, why) : e;
 }
 
