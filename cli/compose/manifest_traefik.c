@@ -28,7 +28,8 @@ struct router {
     Orlop__Route backend; /* its port and protocol */
     struct traefik_effect effect;
     bool http, https;
-    bool no_service; /* noop@internal, for routers that only redirect */
+    bool no_service;    /* noop@internal, for routers that only redirect */
+    const char *closed; /* why some of its routes are, or NULL */
     bool has_priority;
     int64_t priority;
 };
@@ -205,7 +206,7 @@ static const char *add_redirect(struct cf_manifest *m, const struct traefik_effe
     return NULL;
 }
 
-static void set_route_options(struct traefik *t, const struct router *r, bool https,
+static void set_route_options(struct traefik *t, struct router *r, bool https,
                               Orlop__Route *route) {
     Orlop__RouteOptions *o = route->options = cf_m_alloc(t->m, sizeof *o);
     const char *problem = r->effect.problem;
@@ -221,12 +222,13 @@ static void set_route_options(struct traefik *t, const struct router *r, bool ht
         o->closed =
             cf_m_text(t->m, cf_printf(t->m->c, "router %.60s: %s" REMEDY, r->name, problem));
         str_make_printable(o->closed, "");
+        r->closed = o->closed;
     }
     if (!orlop__route_options__get_packed_size(o)) route->options = NULL;
 }
 
-static void add_candidate(struct traefik *t, const struct router *r,
-                          const struct traefik_match *match, bool https) {
+static void add_candidate(struct traefik *t, struct router *r, const struct traefik_match *match,
+                          bool https) {
     struct traefik_candidates *all = &t->candidates;
     Orlop__Route *route = cf_m_route(t->m, match->host, match->path);
     struct err err;
@@ -286,6 +288,7 @@ static void read_router(struct traefik *t, const char *name, const struct cf_nod
         if (r.http) add_candidate(t, &r, &matches.v[i], false);
         if (r.https) add_candidate(t, &r, &matches.v[i], true);
     }
+    if (r.closed && !t->error) cf_warn(t->m->c, rule, "traefik", "requests get 503: %s", r.closed);
 }
 
 static void add_merged_route(struct traefik *t, const Orlop__Route *place) {
@@ -379,4 +382,6 @@ void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
         cf_issue(m->c, t.error_at ? t.error_at : asked, "unsupported", "%s", t.error);
     else
         s->unread_labels = cf_m_text(m, t.error);
+    if (!asked && !reason)
+        cf_warn(m->c, t.error_at ? t.error_at : service, "traefik", "no route: %s", t.error);
 }

@@ -44,6 +44,15 @@ compare check || fail "the proxies differ; Traefik's log: $(cat traefik.log)"
 expect_match "a closed route" "digest.test/admin.*digestauth" "$up"
 expect_match "a remedy" "from-file.test.*sso@file.*x-orlop.route" "$up"
 
+echo "== a typo does not take served routes offline"
+sed -i 's/Host(`host.test`)"/Host(host.test"/' compose.yaml
+for option in --dry-run --detach; do
+    ! out=$(orlop up "$option" 2>&1) || fail "up $option accepts it"
+    expect_match "the warning" "compose.yaml:[0-9]+:[0-9]+: .*no route: the rule of router host" "$out"
+    expect_match "the error" "service host: .*would lose their routes" "$out"
+done
+expect "the route" 200 "$(status_of --connect-to ::127.0.0.1: http://host.test)"
+
 echo "== the HTTP API also reads the image's EXPOSE"
 file='services: {web: {image: exposes-3000, stop_signal: SIGKILL, labels: ["traefik.http.routers.api.rule=Host(\"api.test\")"]}}'
 expect_code 0 curl -sS --fail-with-body -H "Authorization: Bearer $(orlop token create --api --role admin 2>/dev/null)" \

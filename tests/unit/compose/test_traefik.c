@@ -25,7 +25,7 @@
 #define REQUESTED "\n    x-orlop: {route: traefik}"
 #define SHARED "\n    networks: [n]\nnetworks: {n: {external: true}}"
 #define REMEDY "*; change the labels, or set x-orlop.route"
-#define CLOSED(text) "*://a.test>80 closed: router r: *" text REMEDY ";"
+#define CLOSED(text) "*://a.test>80 closed: router r: *" text REMEDY ";requests get 503: *"
 #define OPT_IN "; set `x-orlop: {route: traefik}` *"
 
 static const struct {
@@ -56,7 +56,7 @@ static const struct {
     {LABELS(ROUTER("r.rule=Host(`a.test`) && !Path(`/x`)")), "none: *uses more than" REMEDY},
     {LABELS(ROUTER("r.rule=Host(`a.test`) || Path(`/x`)")), "none: *needs a Host" REMEDY},
     {LABELS(ROUTER("r.rule=HostRegexp(`^.+`)")), "none: *HostRegexp that is not" REMEDY},
-    {LABELS(ROUTER("r.rule=Host(`a.test`")), "none: *cannot be read" REMEDY},
+    {LABELS(ROUTER("r.rule=Host(`a.test`")), "none: *no route: *cannot be read" REMEDY},
     {LABELS(USES("redirectscheme.scheme=https") ROUTER("r.service=noop@internal")),
      "none: *only redirect to HTTPS" REMEDY},
 
