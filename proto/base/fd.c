@@ -64,8 +64,8 @@ ssize_t fd_read_full(int fd, void *buf, size_t n) {
 
 int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_t *ret_len) {
     auto_fd int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    /* A socket cannot be opened again, and Node.js gives its children one as their input. */
-    if (fd < 0 && errno == ENXIO && strcmp(path, "/dev/stdin") == 0)
+    /* Standard input cannot be reopened if it is a socket (Node.js) or another user's pipe (sudo -u). */
+    if (fd < 0 && (errno == ENXIO || errno == EACCES) && strcmp(path, "/dev/stdin") == 0)
         fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
     if (fd < 0) return -errno;
     size_t cap = 4096, len = 0;

@@ -269,6 +269,25 @@ static void test_fd_read_file_takes_a_socket_as_input(void **state) {
     assert_string_equal(text, "word");
 }
 
+static void test_fd_read_file_takes_another_users_pipe_as_input(void **state) {
+    (void) state;
+    int ends[2], status;
+    assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+    assert_int_equal(fd_write_all(ends[1], "word", 4), 0);
+    assert_int_equal(fchmod(ends[0], 0), 0);
+    fd_close(&ends[1]);
+    pid_t pid = fork();
+    if (pid == 0) {
+        char *text = NULL;
+        (void) !setuid(65534); /* root ignores the mode */
+        _exit(dup2(ends[0], STDIN_FILENO) < 0 ||
+              fd_read_file(AT_FDCWD, "/dev/stdin", 100, &text, NULL) < 0 || !str_eq(text, "word"));
+    }
+    fd_close(&ends[0]);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+}
+
 /* Whoever may write to the folder has made the file beforehand. */
 static void test_fd_replace_file_writes_to_no_file_of_others(void **state) {
     (void) state;
@@ -452,6 +471,7 @@ int main(void) {
         cmocka_unit_test(test_buf_stops_at_its_maximum),
         cmocka_unit_test(test_fd_replace_file_is_whole_or_nothing),
         cmocka_unit_test(test_fd_read_file_takes_a_socket_as_input),
+        cmocka_unit_test(test_fd_read_file_takes_another_users_pipe_as_input),
         cmocka_unit_test(test_fd_replace_file_writes_to_no_file_of_others),
         cmocka_unit_test(test_fd_remove_tree_does_not_follow_symlinks),
         cmocka_unit_test(test_fd_remove_tree_of_any_depth),
