@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "manifest_route_options.h"
 
+#include <strings.h>
+
 #include "proto/validate/route.h"
 
 char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name) {
@@ -16,10 +18,14 @@ static bool is_not_false(const struct cf_node *map, const char *key) {
 
 static Orlop__RouteMaintenance *load_maintenance(struct cf_manifest *m,
                                                  const struct cf_node *route) {
+    const char *page = cf_get_str(route, "maintenance_page");
+    if (page && !strpbrk(page, "< \n") && (strchr(page, '/') || strstr(page, ".htm")))
+        cf_issue(m->c, cf_get(route, "maintenance_page"), "value",
+                 "`maintenance_page` takes the HTML itself, not a file name or URL");
     if (!cf_get_bool(route, "maintenance")) return NULL;
     Orlop__RouteMaintenance *ret = cf_m_alloc(m, sizeof *ret);
     orlop__route_maintenance__init(ret);
-    ret->page = cf_m_text(m, cf_get_str(route, "maintenance_page"));
+    ret->page = cf_m_text(m, page);
     cf_m_texts(m, cf_get(route, "maintenance_allow"), &ret->allow, &ret->n_allow);
     return ret;
 }
@@ -44,6 +50,18 @@ static Orlop__RouteRedirect *load_redirect(struct cf_manifest *m, const struct c
     ret->keep_path = is_not_false(n, "keep_path");
     ret->permanent = cf_get_bool(n, "permanent");
     return ret;
+}
+
+/* A route matches both schemes. A longer path is no loop if it has a route of its own. */
+static bool redirects_to_itself(const Orlop__Route *r, const char *to) {
+    if (str_starts(to, "http://") || str_starts(to, "https://")) {
+        to = strchr(to, '/') + 2;
+        if (strncasecmp(to, r->host, strlen(r->host)) != 0) return false;
+        to += strlen(r->host);
+    }
+    if (!str_starts(to, r->path)) return false;
+    to += strlen(r->path);
+    return !*to || str_eq(to, "/");
 }
 
 static Orlop__RouteBasicAuth *load_basic_auth(struct cf_manifest *m, const struct cf_node *n) {
@@ -104,6 +122,8 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     o->maintenance = load_maintenance(m, n);
     o->rate_limit = load_rate_limit(m, cf_get(n, "rate_limit"));
     o->redirect = load_redirect(m, cf_get(n, "redirect"));
+    if (o->redirect && *o->redirect->to && redirects_to_itself(r, o->redirect->to))
+        cf_issue(m->c, cf_get(n, "redirect"), "value", "the route redirects to itself");
     o->basic_auth = load_basic_auth(m, cf_get(n, "basic_auth"));
     o->forward_auth = load_forward_auth(m, cf_get(n, "forward_auth"));
     if (cf_get_bool(n, "strip_prefix") && *r->path)

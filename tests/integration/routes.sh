@@ -203,6 +203,8 @@ EOF
 expect_code 0 orlop -f labels.yaml up
 expect_match "up" "guarded.test/admin: .*middleware auth is not defined" "$out"
 expect "labels" "200 503" "$(status_of http://label.test) $(status_of http://guarded.test/admin)"
+reports_closed() { orlop status | grep -q "guarded.test/admin: closed"; }
+wait_until 10 reports_closed || fail "$(orlop status)"
 ! is_well -p labels guarded || fail "why says that all is well"
 
 orlop tenant create acme --isolation container --host '*.acme.test' >/dev/null 2>&1 || fail "tenant create"

@@ -7,6 +7,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/rules.h"
+#include "state/acme_settings.h"
 #include "state/ingress_config.h"
 #include "state/routes.h"
 #include "view_routes.h"
@@ -49,6 +50,15 @@ static void explain_routes(struct why *w, const struct service *svc) {
     if (l.trouble) w->healthy = false;
 }
 
+/* Whether R stays unavailable until the user changes something, so that there is no startup to wait for. */
+static bool is_misconfigured(const struct state *s, const Orlop__Route *r,
+                             const Orlop__RouteInfo *m) {
+    const Orlop__Routing *settings = ingress_settings(s)->routing;
+    if (!settings->n_nodes || (r->options && *r->options->closed)) return true;
+    return str_eq(m->certificate, "none") && !r->self_signed &&
+           (!*settings->acme_server || !acme_settings_can_order(settings, r->host));
+}
+
 static int check_routes(const struct problem_sink *to, const struct app_facts *facts,
                         const struct service *svc) {
     const struct spec_service *now = routes_def(svc);
@@ -64,7 +74,8 @@ static int check_routes(const struct problem_sink *to, const struct app_facts *f
         struct finding f = {.kind =
                                 expiring ? PROBLEM_ROUTE_CERTIFICATE : PROBLEM_ROUTE_UNAVAILABLE,
                             .service = svc};
-        if (has_proxies && !expiring) f.delay_ms = PROBLEM_STARTUP_MS;
+        if (!expiring && !is_misconfigured(svc->app->state, route, m))
+            f.delay_ms = PROBLEM_STARTUP_MS;
         problem_report(to, f, "%s: %s", m->url, m->trouble);
     }
     return 0;
