@@ -240,8 +240,8 @@ static void leave(struct buf *out, const struct net_config *cfg) {
 
 /* Conntrack cannot match the reply to a broadcast or multicast ping (multicast.h) with its request. */
 #define REPLIES_TO_BROADCAST                                                                       \
-    "    ct state invalid icmp type echo-reply iifgroup @ours oifgroup @ours oifgroup != "         \
-    "@tenants ip saddr . ip daddr @samenet accept\n"
+    "    ct state invalid icmp type echo-reply oifgroup @ours oifgroup != "                        \
+    "@tenants iifgroup @ours ip saddr . ip daddr @samenet accept\n"
 
 /* Who may pass through the host. What has been answered was judged when it began: first, for it is
  * nearly every packet. What conntrack cannot place would pass with the address of a task where the
