@@ -11,6 +11,7 @@
 #include "proto/base/map.h"
 #include "proto/base/str.h"
 #include "proto/model/device_kinds.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/macvlan.h"
 #include "proto/model/template.h"
 #include "proto/model/tenant.h"
@@ -68,6 +69,7 @@ int check_network(const Orlop__Network *n, struct err *err) {
     if (!r) r = value_resource(n->name, err);
     if (!r && *n->subnet) r = value_subnet(n->subnet, err);
     if (!r && n->macvlan) r = macvlan_check_network(n, err);
+    if (!r && n->ipv6) r = ipv6_check_network(n, err);
     if (r < 0) return err_wrap(err, r, "network %.255s", n->key);
     r = check_ranges(n, err);
     if (r < 0 || !*n->gateway) return r;
@@ -397,7 +399,8 @@ int check_hello(const Orlop__Hello *h, struct err *err) {
     if (h->boot == 0)
         return err_say(err, -EINVAL, "the agent reports boot number 0; boot numbers start at 1");
     if (!h->inventory) return err_say(err, -EINVAL, "the node inventory is missing");
-    if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_reaches > HOST_SUBNETS_MAX ||
+    if (h->inventory->n_addresses > LIMIT_LIST || h->inventory->n_addresses6 > LIMIT_LIST ||
+        h->inventory->n_reaches > HOST_SUBNETS_MAX ||
         protobuf_c_message_get_packed_size(&h->inventory->base) > 64 << 10)
         return err_say(err, -EINVAL, "the node inventory is too large");
     if (h->inventory->wireguard_key.len && h->inventory->wireguard_key.len != 32)

@@ -8,6 +8,7 @@
 #include "check.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/value.h"
 
 static bool is_protocol(Orlop__Port__Protocol p) {
@@ -89,6 +90,18 @@ static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n
     return 0;
 }
 
+static int check_address6(const Orlop__Service *s, const Orlop__ServiceNetwork *n,
+                          const Orlop__Network *def, struct err *err) {
+    struct cidr address;
+    if (!*n->ipv6_address) return 0;
+    if (!ipv6_parse(n->ipv6_address, &address))
+        return err_say(err, -EINVAL, "ipv6_address: \"%.80s\" is not an IPv6 address",
+                       n->ipv6_address);
+    if (s->replicas > 1)
+        return err_say(err, -EINVAL, "ipv6_address allows only one replica, not %u", s->replicas);
+    return def->external ? 0 : ipv6_check_static(def->ipv6, n->ipv6_address, err);
+}
+
 /* Of the link to the network at PLACE; as the agent names it. */
 static const char *interface_of(const Orlop__Service *s, size_t place, char buf[static 16]) {
     if (*s->networks[place]->interface_name) return s->networks[place]->interface_name;
@@ -126,6 +139,7 @@ int check__networks(const struct check_refs *refs, const Orlop__Service *s, stru
         int r = check__at_most(n->n_aliases, "aliases", err);
         for (size_t k = 0; k < n->n_aliases && !r; k++) r = value_alias(n->aliases[k], err);
         if (!r) r = check_address(s, n, def, err);
+        if (!r) r = check_address6(s, n, def, err);
         if (!r) r = check_link(s, i, err);
         if (r < 0) return r;
         outside |= !def->internal;

@@ -17,6 +17,8 @@ static const char *unfit_for_runs(const Orlop__Service *s) {
     if (s->replicas || s->autoscale || s->oneoff) return "replicas";
     for (size_t i = 0; i < s->n_networks; i++)
         if (*s->networks[i]->ipv4_address) return "`ipv4_address`";
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (*s->networks[i]->ipv6_address) return "`ipv6_address`";
     bool again = s->restart && s->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO &&
                  s->restart->condition != ORLOP__RESTART_POLICY__CONDITION__ON_FAILURE;
     return again ? "a restart policy other than on-failure" : NULL;

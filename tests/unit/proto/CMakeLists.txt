@@ -1,6 +1,7 @@
 orlop_unit_test(test_check SOURCES test_check.c LIBS orlop_proto)
 orlop_unit_test(test_pools SOURCES test_pools.c LIBS orlop_proto)
 orlop_unit_test(test_egress SOURCES test_egress.c LIBS orlop_proto)
+orlop_unit_test(test_ipv6 SOURCES test_ipv6.c LIBS orlop_proto)
 orlop_unit_test(test_guest SOURCES test_guest.c LIBS orlop_guest_frames PkgConfig::libprotobuf_c)
 orlop_unit_test(test_logging SOURCES test_logging.c LIBS orlop_proto)
 orlop_unit_test(test_template SOURCES test_template.c LIBS orlop_proto)
