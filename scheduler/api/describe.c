@@ -17,6 +17,7 @@
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
@@ -195,7 +196,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     Orlop__TaskInfo *out = fresh(d, &orlop__task_info__descriptor);
     if (!out || !describe_repeats(d, bytes)) return NULL;
     char name[STATE_NAME_MAX], container[STATE_CONTAINER_MAX];
-    out->addresses = task_addresses_in(t, &d->arena);
+    out->addresses = net_ipv6_task_addresses(d->s, t, &d->arena);
     out->n_addresses = t->holds ? t->n_addresses : 0;
     out->container = arena_strdup(&d->arena, task_container(t, container));
     out->name = arena_strdup(&d->arena, state_task_name(t, name));

@@ -11,6 +11,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 #include "write.h"
 
@@ -45,7 +46,7 @@ static int add_containers(const struct state *s, struct arena *a, const struct n
         for (size_t k = 0; t->holds && k < t->n_addresses; k++) {
             if (t->addresses[k].network != n->id) continue;
             Orlop__NetworkContainer *c = container(a, t, t->addresses[k].address);
-            if (!c) return -ENOMEM;
+            if (!c || !(c->address6 = net_ipv6_task_address(s, t, k, a))) return -ENOMEM;
             m->containers[m->n_containers++] = c;
         }
     }
@@ -77,6 +78,7 @@ static Orlop__NetworkInfo *describe(const struct state *s, struct arena *a, cons
     m->gateway = arena_strdup(a, str_from_ipv4(n->gateway, address));
     m->internal = n->internal;
     m->macvlan = n->macvlan;
+    if (n->ipv6) m->ipv6 = n->ipv6->config;
     m->created_unix_ms = n->created_ms;
     const Orlop__Network *def = net_definition(n);
     if (def) {

@@ -9,6 +9,7 @@
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_growth.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 
 /* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
@@ -68,7 +69,8 @@ static bool is_usable(const struct search *x, uint32_t address, bool used) {
     if (address - x->first >= x->hosts || index_get(&n->reserved, address)) return false;
     const struct holding *h = state_holding(x->p->s, n->id, address);
     if (h && (!used || h->barrier_idx > x->p->acked_idx)) return false;
-    return net_address_free(x->p->s, n, address, x->svc, NULL) == 0;
+    return net_address_free(x->p->s, n, address, x->svc, NULL) == 0 &&
+           net_ipv6_automatic_is_free(n, address);
 }
 
 static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
@@ -179,16 +181,31 @@ static struct search begin(struct plan *p, const struct network *n) {
     return x;
 }
 
+static int set_aside(const struct search *x, uint32_t address) {
+    uint32_t block = blocks_first(address);
+    uintptr_t bits = aux_of(x, block) | 1U << (address - block);
+    return index_set(&x->p->aux, index_pair(x->n->id, block), (void *) bits);
+}
+
+/* No task may get a service's ipv6_address as its automatic address, even before that service starts. */
+static int set_aside_static_ipv6(const struct search *x) {
+    if (!x->n->ipv6 || !x->n->app) return 0;
+    const Orlop__App *app = x->n->app->spec->app;
+    for (size_t i = 0; i < app->n_services; i++)
+        for (size_t k = 0; k < app->services[i]->n_networks; k++) {
+            uint32_t owner =
+                net_ipv6_automatic_owner(x->n, app->services[i]->networks[k]->ipv6_address);
+            if (owner && set_aside(x, owner) < 0) return -ENOMEM;
+        }
+    return 0;
+}
+
 /* Once for a plan: the blocks that they fill are passed for each task. */
 static int note_aux(const struct search *x) {
     uint32_t address;
-    int r = 0;
-    for (size_t i = 0; !r && x->def && i < x->def->n_aux_addresses; i++) {
-        if (str_to_ipv4(x->def->aux_addresses[i], &address) < 0) continue;
-        uint32_t block = blocks_first(address);
-        uintptr_t bits = aux_of(x, block) | 1U << (address - block);
-        r = index_set(&x->p->aux, index_pair(x->n->id, block), (void *) bits);
-    }
+    int r = set_aside_static_ipv6(x);
+    for (size_t i = 0; !r && x->def && i < x->def->n_aux_addresses; i++)
+        if (str_to_ipv4(x->def->aux_addresses[i], &address) == 0) r = set_aside(x, address);
     return r;
 }
 

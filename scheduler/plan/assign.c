@@ -15,6 +15,7 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
@@ -31,10 +32,13 @@ static const struct task *predecessor(const struct task *t) {
 /* N is the I-th network of T. */
 static int address_in(struct plan *p, const struct task *t, uint32_t node, size_t i,
                       const struct network *n, uint32_t *ret, struct err *why) {
-    if (str_to_ipv4(t->def->def->networks[i]->ipv4_address, ret) == 0)
-        return net_address_free(p->s, n, *ret, t->service, why);
-    *ret = address_take(p, n, node, t->service);
-    return *ret ? 0 : address_none(p, n, why);
+    const Orlop__ServiceNetwork *use = t->def->def->networks[i];
+    int r = 0;
+    if (str_to_ipv4(use->ipv4_address, ret) == 0)
+        r = net_address_free(p->s, n, *ret, t->service, why);
+    else if (!(*ret = address_take(p, n, node, t->service)))
+        r = address_none(p, n, why);
+    return r < 0 ? r : net_ipv6_check_free(n, *ret, use, why);
 }
 
 static int choose_address(struct plan *p, const struct task *t, const struct node *node, size_t i,

@@ -38,6 +38,7 @@ static void write_question(const struct place *p, const struct affinities *l, si
         if (userns_wanted(def)) buf_putc(b, 'u');
         if (node_support_needs_kvm(p->s, p->def)) buf_putc(b, 'k');
         if (node_support_needs_egress(p->s, p->def)) buf_putc(b, 'e');
+        if (node_support_needs_ipv6(p->s, p->def)) buf_putc(b, 'i');
         if (p->def->for_managers) buf_putc(b, 'm');
         add_device_needs(b, def);
         for (size_t i = 0; how && i < how->n_constraints; i++)

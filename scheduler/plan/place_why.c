@@ -151,7 +151,7 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
     bool most = how && how->max_replicas_per_node;
     const char *const words[BARRIERS] = {
         [DOWN] = "down",
-        [UNSUPPORTED] = "unable to enforce its security settings",
+        [UNSUPPORTED] = "without support for its security or IPv6 settings",
         [MODE] = "cordoned",
         [OTHER_KIND] = kind_wanted(p, kind),
         [TAKEN] = most ? "at the replica limit" : "with its port taken",

@@ -10,6 +10,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/devices.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
@@ -183,7 +184,7 @@ static void add_task(struct build *b, const struct task *t) {
     if (rule_forgotten(t)) return;
     make_room(b);
     Orlop__TaskSpec *out = fresh(b, &orlop__task_spec__descriptor);
-    Orlop__TaskAddress **v = task_addresses_in(t, &b->arena);
+    Orlop__TaskAddress **v = net_ipv6_task_addresses(b->r->s, t, &b->arena);
     if (!out || !v) {
         b->error = -ENOMEM;
         return;
@@ -246,6 +247,7 @@ static void add_network(struct build *b, const struct network *n) {
     out->macvlan = n->macvlan;
     const Orlop__Network *def = net_definition(n);
     if (def) out->mtu = def->mtu;
+    if (net_ipv6_fill_view(n, &b->arena, out) < 0) b->error = -ENOMEM;
     if (n->tenant) out->tenant = n->tenant;
     out->of_tenant = *out->tenant != 0;
     const Orlop__Tenant *tenant = state_tenant(b->r->s, n->tenant);
@@ -476,6 +478,8 @@ static void add_addresses(struct build *b, Orlop__ViewPeer *out, const Orlop__In
     for (size_t i = 0; out->addresses && i < inv->n_addresses; i++)
         if (str_to_ipv4(inv->addresses[i], &out->addresses[out->n_addresses]) == 0)
             out->n_addresses++;
+    out->addresses6 = inv->addresses6;
+    out->n_addresses6 = inv->n_addresses6;
     if (claims_unproven(inv, &b->arena, &out->unproven, &out->n_unproven) < 0) b->error = -ENOMEM;
 }
 

@@ -89,8 +89,10 @@ static bool is_bound_to(const struct node *n, const Orlop__Service *def, char *w
 static bool holds_address(const struct task *t, char *what) {
     const Orlop__Service *def = t->def->def;
     for (size_t i = 0; t->node && !t->node->up && i < def->n_networks; i++) {
-        if (!*def->networks[i]->ipv4_address) continue;
-        snprintf(what, LOCALITY_TEXT_MAX, "address %s", def->networks[i]->ipv4_address);
+        const Orlop__ServiceNetwork *use = def->networks[i];
+        const char *address = *use->ipv4_address ? use->ipv4_address : use->ipv6_address;
+        if (!*address) continue;
+        snprintf(what, LOCALITY_TEXT_MAX, "address %s", address);
         return true;
     }
     return false;

@@ -6,6 +6,7 @@
 
 #include "blocks.h"
 #include "changes.h"
+#include "net_ipv6.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
@@ -117,6 +118,7 @@ bool net_is_compatible(const struct state *s, const struct network *n, const Orl
     uint32_t subnet, prefix_len;
     if (!str_eq(n->name, def->name) || n->internal != def->internal) return false;
     if (!macvlan_equal(n->macvlan, def->macvlan)) return false;
+    if (!net_ipv6_is_compatible(n, def->ipv6)) return false;
     if (!*def->subnet)
         return ((n->subnet ^ s->pools.networks) & net_mask(s->pools.networks_len)) == 0;
     return str_to_cidr4(def->subnet, &subnet, &prefix_len) == 0 && subnet == n->subnet &&
@@ -350,6 +352,7 @@ void net_free_network(struct network *n) {
     arena_fini(&n->arena);
     mem_free(n->left_by);
     mem_free(n->macvlan);
+    net_ipv6_free(n->ipv6);
     mem_free(n->tenant);
     mem_free(n->key);
     mem_free(n->name);
@@ -405,6 +408,8 @@ int net_create(struct state *s, struct app *a, const char *tenant, const Orlop__
         map_set(&s->network_names, state__network_key(tenant, def->name, name), n) < 0)
         return -ENOMEM;
     if (def->macvlan && !(n->macvlan = macvlan_copy(def->macvlan))) return -ENOMEM;
+    int r = net_ipv6_init(n, def->ipv6);
+    if (r < 0) return r;
     *ret = n;
     return hold(s, 0, subnet);
 }
@@ -424,6 +429,8 @@ int net_restore(struct state *s, struct app *a, const Orlop__SnapshotNetwork *m)
     if (add(s, a, n, tenant, m->key, m->name) < 0) return -ENOMEM;
     if (!a && net_define(n, m->definition, m->left_by) < 0) return -ENOMEM;
     if (m->macvlan && !(n->macvlan = macvlan_copy(m->macvlan))) return -ENOMEM;
+    int r = net_ipv6_init(n, m->ipv6);
+    if (r < 0) return r;
     n->created_ms = m->created_unix_ms;
     n->subnet = m->subnet;
     n->prefix_len = m->prefix_len;
@@ -526,6 +533,7 @@ int net_release(struct state *s, uint32_t network, uint32_t address, uint64_t ba
     if (r < 0) return r;
     let_rest(s, n->id, address, barrier_idx, ""); /* its own network's */
     blocks_leave(s, n, address);
+    net_ipv6_release(s, n, address);
     return leave(s, n);
 }
 

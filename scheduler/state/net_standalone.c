@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "net.h"
+#include "net_ipv6.h"
 #include "net_macvlan.h"
 #include "policy.h"
 #include "proto/base/mem.h"
@@ -98,7 +99,8 @@ static int check_new(const struct state *s, const char *tenant, const Orlop__Net
         return err_say(why, -EEXIST, "network with name %s already exists%s%s", n->name,
                        n->app ? ": it belongs to app " : "",
                        n->app ? tenant_bare(n->app->name) : "");
-    return check_room(s, tenant, def, why);
+    r = net_ipv6_check_new(s, tenant, def, why);
+    return r < 0 ? r : check_room(s, tenant, def, why);
 }
 
 int net_may_create(const struct state *s, const Orlop__NetworkCreateRequest *r, struct err *why) {

@@ -22,12 +22,33 @@ bool node_support_needs_egress(const struct state *s, const struct spec_service 
     return *def->def->egress || (t && *t->egress);
 }
 
+static bool joins(const Orlop__Service *def, const char *key) {
+    for (size_t i = 0; i < def->n_networks; i++)
+        if (str_eq(def->networks[i]->network, key)) return true;
+    return false;
+}
+
+bool node_support_needs_ipv6(const struct state *s, const struct spec_service *def) {
+    for (size_t i = 0; def->app && i < def->app->n_networks; i++) {
+        const Orlop__Network *net = def->app->networks[i];
+        if ((!net->ipv6 && !net->external) || !joins(def->def, net->key)) continue;
+        if (!net->external) return true;
+        const struct network *n = state_network_named(s, def->tenant, net->name);
+        if (n && n->ipv6) return true;
+    }
+    return false;
+}
+
 int node_support_check(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Inventory *has = n->inventory;
     if (has->rules < RULES_EGRESS && node_support_needs_egress(n->state, def))
         return err_say(why, -ENOSPC,
                        "%s has an egress policy, which node %s cannot enforce: upgrade the node",
                        def->def->name, n->name);
+    if (!has->ipv6 && node_support_needs_ipv6(n->state, def))
+        return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s %s", def->def->name,
+                       n->name,
+                       has->rules < RULES_IPV6 ? "runs an older release" : "has IPv6 disabled");
     /* rule_allows explains a node without any micro-VMs. */
     if (*has->microvms && !str_eq(has->microvms, "kvm") && node_support_needs_kvm(n->state, def))
         return err_say(why, -ENOSPC,

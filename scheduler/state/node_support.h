@@ -7,6 +7,7 @@
 
 bool node_support_needs_kvm(const struct state *s, const struct spec_service *def);
 bool node_support_needs_egress(const struct state *s, const struct spec_service *def);
+bool node_support_needs_ipv6(const struct state *s, const struct spec_service *def);
 /* Returns -ENOSPC with the reason if N lacks one of these. */
 must_use int node_support_check(const struct node *n, const struct spec_service *def,
                                 struct err *why);

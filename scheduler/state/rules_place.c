@@ -6,6 +6,7 @@
 
 #include "devices.h"
 #include "net.h"
+#include "net_ipv6.h"
 #include "place_policy.h"
 #include "preemption.h"
 #include "proto/base/host.h"
@@ -279,8 +280,11 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);
     if (r == 0 && s->rules >= RULES_DEVICES) r = devices_check_free(n, t->def->def, NULL, why);
-    for (size_t i = 0; i < n_addresses && r == 0; i++)
-        r = net_address_free(s, state_network(s, addresses[i]->network), addresses[i]->address,
-                             t->service, why);
+    for (size_t i = 0; i < n_addresses && r == 0; i++) {
+        const struct network *net = state_network(s, addresses[i]->network);
+        r = net_address_free(s, net, addresses[i]->address, t->service, why);
+        if (r == 0)
+            r = net_ipv6_check_free(net, addresses[i]->address, t->def->def->networks[i], why);
+    }
     return r;
 }

@@ -354,7 +354,8 @@ int spec_seal(struct spec *p) {
         return -ENOMEM;
     for (size_t i = 0; i < p->app->n_services; i++) {
         struct spec_service *s = &p->services[i];
-        *s = (struct spec_service){.def = p->app->services[i], .tenant = p->app->tenant};
+        *s = (struct spec_service){
+            .def = p->app->services[i], .tenant = p->app->tenant, .app = p->app};
         s->once = s->def->oneoff || s->def->mode >= ORLOP__SERVICE__MODE__REPLICATED_JOB;
         s->ended_bytes = size_in_task(p, &s->def->base) + size_of_volumes(p, s->def);
         s->task_bytes = s->ended_bytes + size_of_contents(p, s->def);

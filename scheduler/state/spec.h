@@ -24,7 +24,8 @@ struct spec_sharer {
 
 struct spec_service {
     const Orlop__Service *def;
-    const char *tenant;                /* of its app */
+    const char *tenant; /* of its app */
+    const Orlop__App *app;
     const struct spec_sharer *sharers; /* in the manifest's order; NULL: none */
     char hash[SPEC_HASH_MAX];
     size_t task_bytes;  /* size of a task spec: the definition and what it uses */

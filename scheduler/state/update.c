@@ -56,8 +56,10 @@ static const char *keeps_to_itself(const struct spec_service *s, bool moves, boo
         if (m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source && !m->read_only) return m->source;
         if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->read_only) return m->source;
     }
-    for (size_t i = 0; i < def->n_networks; i++)
+    for (size_t i = 0; i < def->n_networks; i++) {
         if (*def->networks[i]->ipv4_address) return def->networks[i]->ipv4_address;
+        if (*def->networks[i]->ipv6_address) return def->networks[i]->ipv6_address;
+    }
     if (def->n_devices) return def->devices[0]->source;
     if (def->n_device_requests)
         return *def->device_requests[0]->kind ? def->device_requests[0]->kind : "a GPU";

@@ -11,6 +11,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/update.h"
@@ -51,7 +52,7 @@ static uint32_t unused_address(const struct state *s, const struct network *n) {
     for (uint64_t i = 0; i <= ~net_mask(len); i++) {
         uint32_t address = first + ((n->next_host + (uint32_t) i) & ~net_mask(len));
         if (!state_holding(s, n->id, address) && net_address_free(s, n, address, NULL, NULL) == 0 &&
-            !is_set_aside(def, address))
+            !is_set_aside(def, address) && net_ipv6_automatic_is_free(n, address))
             return address;
     }
     return 0;
@@ -68,13 +69,19 @@ static int choose_address(const struct state *s, const struct task *t, const str
     orlop__task_address__init(ret);
     ret->network = n->id;
     ret->address = address_in(t, n->id);
-    if (ret->address && is_fixed && fixed != ret->address)
+    if (ret->address &&
+        ((is_fixed && fixed != ret->address) || !net_ipv6_satisfies(n, ret->address, sn)))
         return err_say(why, -EBUSY,
                        "cannot change the container's address while it is connected to network %s",
                        n->name);
     if (ret->address) return 0;
     ret->address = is_fixed ? fixed : unused_address(s, n);
     if (!ret->address) return err_say(why, -ENOSPC, "network %s has no free address", n->name);
+    if (n->ipv6 && !t->node->inventory->ipv6)
+        return err_say(why, -ENOTSUP, "network %s needs IPv6, which node %s lacks", n->name,
+                       t->node->name);
+    int r = net_ipv6_check_free(n, ret->address, sn, why);
+    if (r < 0) return r;
     const struct holding *h = state_holding(s, n->id, ret->address);
     const struct service *owner = index_get(&n->reserved, ret->address);
     if (h && !blocks_holder(n, ret->address) && (!owner || owner == t->service))
@@ -91,7 +98,8 @@ static void tell(struct state *s, const struct task *t, const char *what, uint32
 static int move_addresses(struct state *s, struct task *t, const struct spec *p) {
     Orlop__TaskAddress all[LIMIT_NETWORKS], *list[LIMIT_NETWORKS];
     struct task_address before[LIMIT_NETWORKS];
-    size_t n = spec_find(p, t->service->name)->def->n_networks, n_before = t->n_addresses;
+    const Orlop__Service *def = spec_find(p, t->service->name)->def;
+    size_t n = def->n_networks, n_before = t->n_addresses;
     bool same = n == n_before;
     int r = 0;
     ensure(n <= LIMIT_NETWORKS && n_before <= LIMIT_NETWORKS);
@@ -99,7 +107,9 @@ static int move_addresses(struct state *s, struct task *t, const struct spec *p)
     for (size_t i = 0; !r && i < n; i++) {
         r = choose_address(s, t, p, i, list[i] = &all[i], NULL);
         if (r < 0 || address_in(t, all[i].network)) continue;
-        r = net_hold(s, state_network(s, all[i].network), all[i].address, t->node);
+        struct network *net = state_network(s, all[i].network);
+        r = net_hold(s, net, all[i].address, t->node);
+        if (!r) r = net_ipv6_hold(s, net, all[i].address, def->networks[i]);
         tell(s, t, "connected to", all[i].network);
         same = false;
     }

@@ -11,6 +11,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
@@ -90,6 +91,11 @@ static int check_network(const struct state *s, const struct app *a, const struc
                        def->subnet);
     int r = net_check_pools(s, subnet, prefix_len, why);
     if (r < 0) return err_wrap(why, r, "network %s", def->key);
+    if (own && own->subnet == subnet && !net_ipv6_is_compatible(own, def->ipv6))
+        return err_say(
+            why, -EBUSY,
+            "network %s has a fixed subnet: run `orlop down` before changing its IPv6 settings",
+            def->name);
     return net_subnet_free(s, subnet, prefix_len, p->app->tenant, why);
 }
 
@@ -170,6 +176,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     if (!r) r = check_oneoffs(s, a, p, why);
     if (!r && !s->admitted) r = state_policy.check_isolation(s, a, p->app, why);
     if (!r) r = check_inside(p, why);
+    if (!r) r = net_ipv6_check_spec(s, p, why);
     if (!r) r = check_pool(s, a, p, why);
     return !r && a ? check_joined(s, a, p, why) : r;
 }

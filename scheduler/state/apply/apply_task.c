@@ -10,6 +10,7 @@
 #include "scheduler/state/devices.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
@@ -168,8 +169,11 @@ static int assign(struct state *s, struct task *t, struct node *n,
     if (!r) r = quota_tally_take(tally, t, n, why);
     if (!r) r = devices__choose(t, n);
     if (!r) r = task__set_addresses(t, addresses, n_addresses);
-    for (size_t i = 0; i < n_addresses && !r; i++)
-        r = net_hold(s, state_network(s, addresses[i]->network), addresses[i]->address, n);
+    for (size_t i = 0; i < n_addresses && !r; i++) {
+        struct network *net = state_network(s, addresses[i]->network);
+        r = net_hold(s, net, addresses[i]->address, n);
+        if (!r) r = net_ipv6_hold(s, net, addresses[i]->address, t->def->def->networks[i]);
+    }
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__ASSIGNED;
     t->assigned_idx = s->applied_idx;

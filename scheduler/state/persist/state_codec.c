@@ -14,6 +14,7 @@
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/scale.h"
@@ -261,6 +262,7 @@ static Orlop__SnapshotNetwork *network(struct arena *a, const struct state *s,
     m->gateway = n->gateway;
     m->internal = n->internal;
     m->macvlan = n->macvlan;
+    if (n->ipv6) m->ipv6 = n->ipv6->config;
     m->next_host = n->next_host;
     m->retired = n->retired;
     m->nameless = state_network_named(s, n->tenant, n->name) != n;

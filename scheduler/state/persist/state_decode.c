@@ -15,6 +15,7 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/net.h"
+#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
@@ -213,6 +214,8 @@ static int get_addresses(struct state *s, struct task *t, const Orlop__SnapshotT
             return BAD(err, "an address of task %s is damaged", t->id);
         uint32_t next_host = n->next_host;
         int r = net_hold(s, n, to->address, t->node);
+        if (!r && i < t->def->def->n_networks)
+            r = net_ipv6_hold(s, n, to->address, t->def->def->networks[i]);
         if (r < 0) return r;
         n->next_host = next_host;
     }

@@ -245,8 +245,9 @@ static void rename_service(struct renaming *c, Orlop__Service *d) {
     if (*d->container_name) rename_container(c, d);
     for (size_t i = 0; i < d->n_networks; i++) {
         Orlop__ServiceNetwork *n = d->networks[i];
-        if (*n->ipv4_address || *n->mac_address) note_change(c, "%s gets new addresses", d->name);
-        n->ipv4_address = n->mac_address = dropped;
+        if (*n->ipv4_address || *n->ipv6_address || *n->mac_address)
+            note_change(c, "%s gets new addresses", d->name);
+        n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
     }
     if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies || *d->snapshot->verify)) {
         const Orlop__SnapshotPolicy was = *d->snapshot;
@@ -333,6 +334,9 @@ static void rename_network(struct renaming *c, Orlop__Network *n) {
     n->external = false;
     n->subnet = n->gateway = n->ip_range = dropped;
     n->n_aux_addresses = 0;
+    if (n->ipv6 && *n->ipv6->subnet)
+        note_change(c, "network %s gets a new subnet instead of %s", n->key, n->ipv6->subnet);
+    if (n->ipv6) orlop__ipv6_config__init(n->ipv6);
 }
 
 /* As Compose names it, but for the placeholders, which have to stay. */
