@@ -356,7 +356,8 @@ static void find_key(struct agent *a) {
 }
 
 static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
-    char dir[PATHS_FULL_MAX], record[PATHS_FULL_MAX], key[PATHS_FULL_MAX];
+    char dir[PATHS_FULL_MAX], ipv6_record[PATHS_FULL_MAX], record[PATHS_FULL_MAX],
+        key[PATHS_FULL_MAX];
     int r = image_store_open(paths_state(&a->core.paths, "images", dir), &a->images, err);
     if (r == 0) r = prepare_mount_private(&a->core.paths, err);
     if (r < 0) return r;
@@ -369,6 +370,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
                              .vip_pool_prefix = p->vips_len,
                              .pool_is_chosen = p->chosen,
                              .record = paths_run(&a->core.paths, "net-uplinks", record),
+                             .ipv6_record = paths_run(&a->core.paths, "net-ipv6", ipv6_record),
                              .wireguard = paths_state(&a->core.paths, "cluster/wireguard.key", key),
                              .on_repair = on_net_repair,
                              .on_links = on_net_links,

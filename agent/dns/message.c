@@ -136,8 +136,10 @@ void dns_parse_addresses(const uint8_t *message, size_t n, const struct dns_quer
         size_t size = dns_get16(record + 8);
         at += FIXED + size;
         if (at > n) return;
-        if (dns_get16(record) != DNS_A || dns_get16(record + 2) != CLASS_IN || size != 4) continue;
-        ret->v[ret->n++] = get32(record + FIXED);
+        bool a = dns_get16(record) == DNS_A && size == 4,
+             aaaa = dns_get16(record) == DNS_AAAA && size == 16;
+        if (dns_get16(record + 2) != CLASS_IN || !(a || aaaa)) continue;
+        ret->v[ret->n++] = a ? cidr_of_ipv4(get32(record + FIXED)) : cidr_of_ipv6(record + FIXED);
         if (get32(record + 4) > ret->ttl_s) ret->ttl_s = get32(record + 4);
     }
 }
@@ -154,6 +156,18 @@ bool dns_reverse(const char *name, uint32_t *ret_address) {
     if (str_to_ipv4(quad, &a) < 0) return false;
     *ret_address = __builtin_bswap32(a);
     return true;
+}
+
+bool dns_reverse6(const char *name, struct cidr *ret) {
+    static const char digits[] = "0123456789abcdef";
+    uint8_t bytes[16] = {0};
+    for (size_t i = 0; i < 2 * sizeof bytes; i++, name += 2) {
+        const char *digit = *name ? strchr(digits, *name) : NULL;
+        if (!digit || name[1] != '.') return false;
+        bytes[15 - i / 2] |= (uint8_t) ((digit - digits) << i % 2 * 4);
+    }
+    *ret = cidr_of_ipv6(bytes);
+    return str_eq(name, "ip6.arpa");
 }
 
 /* --- building --- */
@@ -220,6 +234,12 @@ bool dns_reply_a(struct dns_reply *r, uint32_t ttl, uint32_t address) {
     dns_put16(p, (uint16_t) (address >> 16));
     dns_put16(p + 2, (uint16_t) address);
     return true;
+}
+
+bool dns_reply_aaaa(struct dns_reply *r, uint32_t ttl, const struct cidr *address) {
+    uint8_t *p = put_record(r, DNS_AAAA, ttl, sizeof address->bytes);
+    if (p) memcpy(p, address->bytes, sizeof address->bytes);
+    return p != NULL;
 }
 
 /* NAME on the wire: labels of 1 to 63. 0 = it is none. */

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/cidr.h"
 #include "proto/base/err.h"
 
 enum {
@@ -55,11 +56,11 @@ bool dns_declines(const uint8_t *message);
 
 enum { DNS_ADDRESSES_MAX = 64 };
 struct dns_addresses {
-    uint32_t v[DNS_ADDRESSES_MAX]; /* host byte order */
+    struct cidr v[DNS_ADDRESSES_MAX];
     size_t n;
     uint32_t ttl_s; /* the longest */
 };
-/* Extracts the A records from the answer section of a response to QUERY, up to the first malformed record. */
+/* Extracts the A and AAAA records from the answer section of a response to QUERY, up to the first malformed record. */
 void dns_parse_addresses(const uint8_t *message, size_t n, const struct dns_query *query,
                          struct dns_addresses *ret);
 
@@ -80,6 +81,7 @@ void dns_reply_begin(struct dns_reply *r, const struct dns_query *query, enum dn
                      uint8_t *buf, size_t cap);
 /* These return false and set the TC flag if the record does not fit. */
 bool dns_reply_a(struct dns_reply *r, uint32_t ttl, uint32_t address);
+bool dns_reply_aaaa(struct dns_reply *r, uint32_t ttl, const struct cidr *address);
 bool dns_reply_ptr(struct dns_reply *r, uint32_t ttl, const char *name);
 size_t dns_reply_end(struct dns_reply *r);
 
@@ -88,6 +90,8 @@ size_t dns_truncate(uint8_t *message, size_t n, const struct dns_query *query, s
 
 /* "4.3.2.1.in-addr.arpa" -> 1.2.3.4 */
 bool dns_reverse(const char *name, uint32_t *ret_address);
+/* The same for the 32 lower-case digits of a name in ip6.arpa. */
+bool dns_reverse6(const char *name, struct cidr *ret);
 
 static inline void dns_put16(uint8_t *p, uint16_t v) {
     p[0] = (uint8_t) (v >> 8);

@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
 #include "proto/model/defaults.h"
+#include "proto/model/ipv6_map.h"
 #include "proto/model/limits.h"
 #include "proto/model/tenant.h"
 
@@ -65,6 +66,7 @@ struct place {
 struct dns_table {
     struct place *places; /* by id */
     size_t n_places;
+    struct ipv6_map *ipv6;
     struct items records; /* struct record, by network, name, service, address */
     struct items owners;  /* struct owner, by address, network */
     struct items tasks;   /* struct owner: those of tasks, by task */
@@ -273,7 +275,7 @@ static void sort(struct items *a, size_t size, int (*compare)(const void *, cons
 static int build(struct dns_table *t, Orlop__ViewNetwork *const *networks, size_t n_networks,
                  Orlop__ViewService *const *services, size_t n_services) {
     t->places = mem_array(n_networks + 1, sizeof *t->places);
-    if (!t->places) return -ENOMEM;
+    if (!t->places || ipv6_map_new(networks, n_networks, &t->ipv6) < 0) return -ENOMEM;
     for (size_t i = 0; i < n_networks; i++) add_place(t, networks[i]);
     for (size_t i = 0; i < n_services; i++) {
         int r = add_service(t, services[i]);
@@ -306,6 +308,7 @@ void dns_table_free(struct dns_table *t) {
     struct text *texts = t->texts.v;
     for (size_t i = 0; i < t->texts.n; i++) text_fini(&texts[i]);
     mem_free(t->places);
+    ipv6_map_free(t->ipv6);
     mem_free(t->records.v);
     mem_free(t->owners.v);
     mem_free(t->tasks.v);
@@ -529,16 +532,33 @@ static const char *linked(const struct dns_table *t, const struct sight *s, cons
     return l ? l->name : name;
 }
 
+/* Gets the IPv6 address of a task or VIP in NETWORK. False if the network has no IPv6. */
+static bool ipv6_of(const struct dns_table *t, uint32_t network, uint32_t address,
+                    struct cidr *ret) {
+    const struct place *p = find_place(t, network);
+    if (!p || !ipv6_map_network(t->ipv6, p->subnet)) return false;
+    if (!ipv6_map_to_ipv6(t->ipv6, address, ret)) *ret = ipv6_vip(network, address);
+    return true;
+}
+
+/* False if no further address can be added. */
+static bool answer_address(const struct dns_table *t, uint32_t network, uint32_t address,
+                           struct dns_reply *reply) {
+    struct cidr v6;
+    if (reply->query->type != DNS_AAAA) return dns_reply_a(reply, TTL, address);
+    return ipv6_of(t, network, address, &v6) && dns_reply_aaaa(reply, TTL, &v6);
+}
+
 /* Another one first each time. */
-static void answer_addresses(const struct record *records, size_t n, const struct dns_query *q,
-                             struct dns_reply *reply) {
+static void answer_addresses(const struct dns_table *t, const struct record *records, size_t n,
+                             const struct dns_query *q, struct dns_reply *reply) {
     size_t all = 0;
-    if (q->type != DNS_A && q->type != DNS_ANY) return;
+    if (q->type != DNS_A && q->type != DNS_AAAA && q->type != DNS_ANY) return;
     for (size_t i = 0; i < n; i++) all += records[i].n;
     size_t skip = all ? q->id % all : 0;
     for (size_t i = 0; all > 0; i = (i + 1) % n) {
         for (size_t k = skip; k < records[i].n && all > 0; k++, all--)
-            if (!dns_reply_a(reply, TTL, records[i].addresses[k])) return;
+            if (!answer_address(t, records[i].network, records[i].addresses[k], reply)) return;
         skip = skip > records[i].n ? skip - records[i].n : 0;
     }
 }
@@ -557,6 +577,20 @@ static const struct owner *find_backwards(const struct dns_table *t, const struc
     return NULL;
 }
 
+/* Like find_backwards, for a reverse NAME of either family. */
+static const struct owner *find_reverse(const struct dns_table *t, const struct sight *s,
+                                        const char *name, bool *ret_ours) {
+    struct cidr asked, actual;
+    uint32_t address;
+    if (dns_reverse(name, &address)) return find_backwards(t, s, address, ret_ours);
+    if (!dns_reverse6(name, &asked)) return NULL;
+    const struct owner *o = find_backwards(t, s, ipv6_map_to_ipv4(t->ipv6, &asked), ret_ours);
+    *ret_ours = ipv6_overlaps_pool(&asked) || ipv6_map_network6(t->ipv6, &asked);
+    return o && ipv6_of(t, o->network, o->address, &actual) && cidr_compare(&asked, &actual) == 0
+               ? o
+               : NULL;
+}
+
 static bool may_forward(const struct sight *s) {
     for (size_t i = 0; i < s->n; i++)
         if (!s->places[i]->internal) return true;
@@ -568,22 +602,19 @@ enum dns_verdict dns_table_answer(const struct dns_table *t, uint32_t network, u
                                   size_t cap) {
     struct sight s;
     const struct record *records;
-    uint32_t address;
     bool ours = false;
     if (!look(t, network, asker, &s)) return DNS_DROP;
     size_t n = q->plain ? find_visible(t, &s, linked(t, &s, q->name), &records) : 0;
     if (n > 0) {
         dns_reply_begin(reply, q, DNS_NOERROR, buf, cap);
-        answer_addresses(records, n, q, reply);
+        answer_addresses(t, records, n, q, reply);
         return DNS_ANSWER;
     }
-    if (dns_reverse(q->name, &address)) {
-        const struct owner *o = find_backwards(t, &s, address, &ours);
-        if (o) {
-            dns_reply_begin(reply, q, DNS_NOERROR, buf, cap);
-            if (q->type == DNS_PTR || q->type == DNS_ANY) (void) dns_reply_ptr(reply, TTL, o->name);
-            return DNS_ANSWER;
-        }
+    const struct owner *o = find_reverse(t, &s, q->name, &ours);
+    if (o) {
+        dns_reply_begin(reply, q, DNS_NOERROR, buf, cap);
+        if (q->type == DNS_PTR || q->type == DNS_ANY) (void) dns_reply_ptr(reply, TTL, o->name);
+        return DNS_ANSWER;
     }
     /* What no service has is a name of the world, also behind an app's: "go.dev" for the app "dev". */
     if (!ours && q->labels != 1 && may_forward(&s)) return DNS_FORWARD;

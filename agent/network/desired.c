@@ -8,6 +8,7 @@
 
 #include "agent/store/changes.h"
 #include "proto/base/mem.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/microvm.h"
 
 static void *hold(struct wanted *w, struct astore_object *o) {
@@ -49,13 +50,14 @@ static const char *copy_policy(struct wanted *w, const char *text) {
 
 /* A container's own interface limits what it sends (runtime/net/attach.c). A guest could remove such a limit. */
 static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__ViewNetwork *n,
-                      const Orlop__Service *s) {
-    const struct net_egress e = {.task = l->task,
-                                 .address = l->address,
-                                 .tenant = copy_policy(w, n->egress),
-                                 .service = copy_policy(w, s ? s->egress : ""),
-                                 .send_bytes = s && microvm_wanted(s) ? n->link_bytes : 0};
+                      const Orlop__Service *s, const char *address6) {
+    struct net_egress e = {.task = l->task,
+                           .address = l->address,
+                           .tenant = copy_policy(w, n->egress),
+                           .service = copy_policy(w, s ? s->egress : ""),
+                           .send_bytes = s && microvm_wanted(s) ? n->link_bytes : 0};
     if (!e.tenant || !e.service) return -ENOMEM;
+    (void) ipv6_parse(address6, &e.address6);
     return *e.tenant || *e.service || e.send_bytes ? vec_push(&w->egress, e) : 0;
 }
 
@@ -71,7 +73,9 @@ static int add_local(struct wanted *w, const struct astore *s, const struct asto
         snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
         w->local[w->n_local++] =
             (struct net_local){id, t->spec->addresses[i]->address, n->id, n->gateway, false};
-        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec->spec) < 0) return -ENOMEM;
+        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec->spec,
+                       t->spec->addresses[i]->address6) < 0)
+            return -ENOMEM;
     }
     if (w->n_local > first) w->local[asks == SIZE_MAX ? first : asks].asks = true;
     return 0;

@@ -8,6 +8,7 @@
 #include "agent/store/store.h"
 #include "proto/base/str.h"
 #include "proto/model/egress.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 
@@ -70,11 +71,24 @@ static bool ipv4_of(const char *server, uint32_t *ret) {
     return true;
 }
 
-/* Itself, or on the internet: what is nearer only the host reaches, as tasks have no IPv6. */
-static bool reaches_by_ipv6(const char *server) {
-    struct in6_addr a;
-    return inet_pton(AF_INET6, server, &a) == 1 &&
-           (IN6_IS_ADDR_LOOPBACK(&a) || a.s6_addr[0] >> 5 == 1 /* 2000::/3 */);
+/* True for the task itself, and for global addresses outside container networks. */
+static bool reaches_by_ipv6(const struct map *networks, const char *server) {
+    static const struct cidr loopback = {{[15] = 1}, 128, true}, global = {{0x20}, 3, true};
+    struct ipv6_network v6;
+    struct cidr address;
+    void *value;
+    if (!ipv6_parse(server, &address)) return false;
+    for (size_t i = 0; map_next(networks, &i, NULL, &value);) {
+        const Orlop__ViewNetwork *n = ((const struct astore_object *) value)->message;
+        if (ipv6_network_parse(n->ipv6, &v6) && cidr_contains(&v6.subnet, &address)) return false;
+    }
+    return cidr_contains(&loopback, &address) || cidr_contains(&global, &address);
+}
+
+static bool has_ipv6(const Orlop__TaskSpec *task) {
+    for (size_t i = 0; i < task->n_addresses; i++)
+        if (!str_empty(task->addresses[i]->address6)) return true;
+    return false;
 }
 
 /* --- egress policies --- */
@@ -102,6 +116,7 @@ enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map 
     const char *name = q->plain ? q->name : ""; /* a dot within a label would fake a subdomain */
     if (!egress_allows_query(tenant, name) || !egress_allows_query(service, name))
         return DNS_ACCESS_DENY;
+    if (q->type == DNS_AAAA && !has_ipv6(task)) return DNS_ACCESS_ALLOW;
     return egress_lists_name(tenant, name) || egress_lists_name(service, name) ? DNS_ACCESS_HOLD
                                                                                : DNS_ACCESS_ALLOW;
 }
@@ -142,7 +157,7 @@ size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *network
         if (!policies_allow(task, networks, s->dns[i])) continue;
         if (!tenant_of(task->app).set ||
             (ipv4_of(s->dns[i], &address) ? reaches(task, networks, pools, address)
-                                          : reaches_by_ipv6(s->dns[i])))
+                                          : reaches_by_ipv6(networks, s->dns[i])))
             ret[n++] = s->dns[i];
     }
     return n;

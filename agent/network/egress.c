@@ -136,7 +136,7 @@ static void run_job(struct net_thread_job *j, struct net *n) {
         const struct response *r = &e->running->responses.v[i];
         const struct dns_addresses *a = &r->addresses;
         for (size_t k = 0; k < a->n; k++)
-            e->ok &= egress_filter_resolved(f, r->client, r->name, a->v[k], a->ttl_s) == 0;
+            e->ok &= egress_filter_resolved(f, r->client, r->name, &a->v[k], a->ttl_s) == 0;
     }
     if (net_commit_egress(n, &err) < 0) {
         log_warn("egress.commit", "err=\"%s\" next=\"reload the rules\"", err.text);

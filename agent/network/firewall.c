@@ -4,11 +4,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/netfilter.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "agent/network/dual_stack.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -48,6 +50,7 @@ struct afirewall {
     bool busy, due, failing, closing;
     bool cut_off; /* somewhere ours are not there at all */
     bool others;  /* there were other machines at the last look */
+    bool ipv6;    /* the same for dual-stack networks */
     bool told;
     struct ratelimit repairs;
     int64_t retry_ms; /* 0: the last one did not fail */
@@ -77,6 +80,7 @@ static void run_tool(struct command *c, enum firewall_tool tool, const char *tex
     } tools[FIREWALL__TOOL_COUNT] = {
         [FIREWALL_NFT] = {{"nft"}, {"-f", "-"}},
         [FIREWALL_IPTABLES] = {{"iptables-nft-restore", "iptables-restore"}, {"--noflush"}},
+        [FIREWALL_IP6TABLES] = {{"ip6tables-nft-restore", "ip6tables-restore"}, {"--noflush"}},
         [FIREWALL_LEGACY] = {{"iptables-legacy-restore", "iptables-restore"},
                              {"--noflush", "--wait"}},
         [FIREWALL_FIREWALLD] = {{"firewall-cmd"}, {"--zone=trusted"}},
@@ -104,7 +108,7 @@ static void run_commands(struct afirewall *f) {
     for (size_t i = 0; i < f->n; i++) {
         struct command *c = &f->commands[i];
         run_tool(c, c->tool, c->text);
-        if (c->err.code && c->tool == FIREWALL_IPTABLES) run_tool(c, FIREWALL_NFT, c->nft_text);
+        if (c->err.code && *c->nft_text) run_tool(c, FIREWALL_NFT, c->nft_text);
     }
 }
 
@@ -156,15 +160,17 @@ static void look(struct afirewall *f, enum firewall_mode wish) {
     if (r == 0) note_closer(f, &seen);
     for (size_t i = 0; r == 0 && i < seen.n; i++) {
         struct firewall_chain *chain = &seen.chains[i];
+        enum firewall_mode mode =
+            chain->family == NFPROTO_IPV6 && !f->ipv6 ? FIREWALL_NOTHING : wish;
         struct command *c = &f->commands[f->n];
         *c = (struct command){.tool = chain->tool};
         snprintf(c->chain, sizeof c->chain, "%s %s", chain->table, chain->name);
-        f->cut_off = f->cut_off || !firewall_lets_through(chain, wish);
-        plan(chain, wish, c->text);
+        f->cut_off = f->cut_off || !firewall_lets_through(chain, mode);
+        plan(chain, mode, c->text);
         f->n += *c->text != 0;
-        if (chain->tool != FIREWALL_IPTABLES) continue;
+        if (chain->tool != FIREWALL_IPTABLES && chain->tool != FIREWALL_IP6TABLES) continue;
         chain->tool = FIREWALL_NFT;
-        plan(chain, wish, c->nft_text);
+        plan(chain, mode, c->nft_text);
     }
     tell_closed(f, r == 0 && wish == FIREWALL_CLUSTER && firewall_stops_frames(&seen));
 }
@@ -187,6 +193,7 @@ static void report(struct afirewall *f) {
 
 static enum firewall_mode wish(struct afirewall *f) {
     f->others = astore_info(f->core->store)->number != 0;
+    f->ipv6 = dual_stack_in_use(f->core->store);
     return f->others ? FIREWALL_CLUSTER : FIREWALL_ALONE;
 }
 
@@ -257,7 +264,9 @@ void afirewall_changed(struct afirewall *f) {
 }
 
 void afirewall_view(struct afirewall *f) {
-    if (f && f->others != (astore_info(f->core->store)->number != 0)) afirewall_changed(f);
+    if (f && (f->others != (astore_info(f->core->store)->number != 0) ||
+              f->ipv6 != dual_stack_in_use(f->core->store)))
+        afirewall_changed(f);
 }
 
 /* ---- iptables-legacy ---- */

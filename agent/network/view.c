@@ -20,6 +20,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/macvlan.h"
 
 enum { NAMES_SOON_MS = 20, CROWDED_MS = 60000 };
@@ -355,6 +356,14 @@ static void take_link(const Orlop__Service *s, size_t place, struct prepare_netw
     snprintf(ret->interface, sizeof ret->interface, "%s", n->interface_name);
 }
 
+static void take_ipv6(const Orlop__ViewNetwork *n, const Orlop__TaskAddress *a,
+                      struct prepare_network *ret) {
+    struct ipv6_network v6;
+    if (!ipv6_network_parse(n->ipv6, &v6) || !ipv6_parse(a->address6, &ret->address6)) return;
+    ret->gateway6 = v6.gateway;
+    ret->prefix_len6 = v6.subnet.prefix_len;
+}
+
 size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
                            struct prepare_network ret[static LIMIT_NETWORKS]) {
     const struct pools *pools = &astore_info(v->core->store)->pools;
@@ -376,6 +385,7 @@ size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
             snprintf(ret[n].macvlan_parent, IF_NAMESIZE, "%s", network->macvlan->parent);
             ret[n].macvlan_mode = macvlan_mode(network->macvlan->mode);
         }
+        take_ipv6(network, task->addresses[i], &ret[n]);
         take_link(task->spec, i, &ret[n++]);
     }
     return n;

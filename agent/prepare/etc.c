@@ -28,7 +28,7 @@ static void put_extra(const Orlop__Service *s, const struct prepare_network *n, 
 
 /* Of a task that shares the network of another also that one's names. */
 void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf *b) {
-    char text[STR_IPV4_MAX], other[SPEC_HOSTNAME_MAX];
+    char text[CIDR_TEXT_MAX], other[SPEC_HOSTNAME_MAX];
     const Orlop__Service *s = in->task->spec;
     const struct prepare_network *n = prepare_primary_network(in->networks, in->n_networks);
     buf_puts(b, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n"
@@ -37,6 +37,9 @@ void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf 
     for (size_t i = 0; i < in->n_networks; i++)
         if (!str_eq(in->networks[i].interface, MACVLAN_DNS_INTERFACE))
             put_own(str_from_ipv4(in->networks[i].address, text), hostname, s->domainname, b);
+    for (size_t i = 0; i < in->n_networks; i++)
+        if (in->networks[i].address6.v6)
+            put_own(cidr_text(&in->networks[i].address6, text), hostname, s->domainname, b);
     if (in->n_networks == 0) put_own("127.0.1.1", hostname, s->domainname, b);
     for (size_t i = 0; in->network_of && i < in->n_networks; i++)
         put_own(str_from_ipv4(in->networks[i].address, text), spec_hostname(in->network_of, other),

@@ -26,6 +26,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/logging.h"
 #include "proto/model/microvm.h"
 #include "proto/model/settings.h"
@@ -350,13 +351,27 @@ static Orlop__SandboxLink *make_link(struct arena *a, const char *sandbox, size_
     return l->host_name && l->name && l->macvlan_parent ? l : NULL;
 }
 
+/* The first external network gets the default route. Each other one gets a route to its own VIPs. */
+static bool add_ipv6(struct arena *a, const struct prepare_network *n, bool *routed,
+                     Orlop__SandboxLink *l) {
+    char text[CIDR_TEXT_MAX];
+    struct cidr address = n->address6, vips = ipv6_vip_range(n->id);
+    if (!address.v6) return true;
+    address.prefix_len = n->prefix_len6;
+    l->address6 = arena_strdup(a, cidr_text(&address, text));
+    l->gateway6 = arena_strdup(a, cidr_text(&n->gateway6, text));
+    l->route6 = arena_strdup(a, n->internal || *routed ? cidr_text(&vips, text) : "::/0");
+    *routed = *routed || !n->internal;
+    return l->address6 && l->gateway6 && l->route6;
+}
+
 Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
                                         const struct prepare_network *networks, size_t n) {
     Orlop__SandboxLink **links = arena_alloc(a, (n + 1) * sizeof *links);
-    bool routed = false;
+    bool routed = false, routed6 = false;
     for (size_t i = 0; links && i < n; i++) {
         links[i] = make_link(a, sandbox, i, &networks[i]);
-        if (!links[i]) return NULL;
+        if (!links[i] || !add_ipv6(a, &networks[i], &routed6, links[i])) return NULL;
         links[i]->default_route = !networks[i].internal && !routed;
         routed = routed || links[i]->default_route;
     }

@@ -8,6 +8,7 @@
 #include "agent/prepare/spec.h"
 #include "agent/reconcile/task.h"
 #include "keeper.pb-c.h"
+#include "proto/base/cidr.h"
 #include "proto/base/paths.h"
 #include "proto/model/limits.h"
 #include "proto/model/tenant.h"
@@ -24,6 +25,8 @@ struct prepare_network {
     char interface[IF_NAMESIZE];      /* "": named by position */
     char macvlan_parent[IF_NAMESIZE]; /* "": a routed network */
     uint32_t macvlan_mode;
+    struct cidr address6, gateway6; /* zeros: IPv4 only */
+    uint8_t prefix_len6;
 };
 
 /* The network through which a task reaches its node, DNS and VIPs; NULL: none. */

@@ -2,6 +2,7 @@
 /* Scans the host's addresses and IP routes in the pool, because the kernel's lock can block for seconds. Hello uses
  * the last result, and a change triggers a new Hello. */
 #include "agent/cdi/cdi.h"
+#include "agent/network/dual_stack.h"
 #include "agent/session/internal.h"
 #include "proto/base/log.h"
 #include "proto/model/node_files.h"
@@ -15,7 +16,9 @@ static void look(struct inventory_net *ret) {
 
 static uint64_t hash_of(const struct inventory_net *n) {
     return str_hash(n->reaches.v, n->reaches.n * sizeof *n->reaches.v) ^
-           str_hash(n->addresses.v, n->addresses.n * sizeof *n->addresses.v);
+           str_hash(n->addresses.v, n->addresses.n * sizeof *n->addresses.v) ^
+           (str_hash(n->addresses.v6, n->addresses.n6 * sizeof *n->addresses.v6) +
+            n->addresses.ipv6_enabled);
 }
 
 static void survey_run(void *ctx) {
@@ -32,6 +35,12 @@ static void say_anew(struct asession *s, const char *event, const char *what) {
 static void survey_done(void *ctx) {
     struct asession *s = ctx;
     struct survey *v = &s->survey;
+    /* Temporary IPv6 addresses change daily, and a new session interrupts exec and logs. The gateway address of the first
+     * dual-stack network causes another scan. */
+    if (!s->closing && !dual_stack_in_use(s->core->store)) {
+        memcpy(v->found.addresses.v6, v->known.addresses.v6, sizeof v->found.addresses.v6);
+        v->found.addresses.n6 = v->known.addresses.n6;
+    }
     bool again = v->state == SURVEY_OUTDATED, changed = hash_of(&v->found) != hash_of(&v->known);
     v->state = SURVEY_NONE;
     v->known = v->found;

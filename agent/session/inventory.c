@@ -19,6 +19,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "runtime/container/cgroup.h"
+#include "runtime/net/ipv6_forwarding.h"
 
 enum { PROC_MAX = 64 * 1024 };
 
@@ -72,25 +73,47 @@ static void take_addresses(const struct ifaddrs *list, bool lo, struct inventory
     }
 }
 
+static void take_addresses6(const struct ifaddrs *list, struct inventory_addresses *ret) {
+    for (const struct ifaddrs *i = list; i; i = i->ifa_next) {
+        struct sockaddr_in6 in;
+        if (!i->ifa_addr || i->ifa_addr->sa_family != AF_INET6 || str_starts(i->ifa_name, "ol"))
+            continue;
+        memcpy(&in, i->ifa_addr, sizeof in);
+        if (IN6_IS_ADDR_LOOPBACK(&in.sin6_addr) || IN6_IS_ADDR_LINKLOCAL(&in.sin6_addr)) continue;
+        if (ret->n6 < INVENTORY_ADDRESSES_MAX)
+            ret->v6[ret->n6++] = cidr_of_ipv6(&in.sin6_addr);
+        else
+            ret->more = true;
+    }
+}
+
 void inventory_addresses(struct inventory_addresses *ret) {
     struct ifaddrs *list = NULL;
-    *ret = (struct inventory_addresses){.n = 0};
+    *ret = (struct inventory_addresses){.ipv6_enabled = ipv6_is_enabled()};
     if (getifaddrs(&list) < 0) return; /* none known */
     take_addresses(list, false, ret);
     take_addresses(list, true, ret);
+    take_addresses6(list, ret);
     freeifaddrs(list);
 }
 
 static int add_addresses(struct arena *a, const struct inventory_addresses *l,
                          Orlop__Inventory *inv) {
-    char ip[STR_IPV4_MAX];
+    char ip[CIDR_TEXT_MAX];
     if (l->more)
         log_warn("session.addresses",
                  "what=\"this node has more than %d addresses\" next=\"tenants on other nodes can "
                  "reach host services at the remaining addresses\"",
                  INVENTORY_ADDRESSES_MAX);
     inv->addresses = arena_alloc(a, (l->n + 1) * sizeof *inv->addresses);
-    if (!inv->addresses) return -ENOMEM;
+    inv->addresses6 = arena_alloc(a, (l->n6 + 1) * sizeof *inv->addresses6);
+    if (!inv->addresses || !inv->addresses6) return -ENOMEM;
+    inv->ipv6 = l->ipv6_enabled;
+    for (size_t i = 0; i < l->n6; i++) {
+        inv->addresses6[i] = arena_strdup(a, cidr_text(&l->v6[i], ip));
+        if (!inv->addresses6[i]) return -ENOMEM;
+        inv->n_addresses6++;
+    }
     for (size_t i = 0; i < l->n; i++) {
         inv->addresses[i] = arena_strdup(a, str_from_ipv4(l->v[i], ip));
         if (!inv->addresses[i]) return -ENOMEM;

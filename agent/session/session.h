@@ -9,6 +9,7 @@
 #define ORLOP_AGENT_SESSION_SESSION_H
 
 #include "agent/core/core.h"
+#include "proto/base/cidr.h"
 #include "proto/base/disk.h"
 #include "proto/base/host_subnets.h"
 
@@ -61,7 +62,9 @@ void asession_close(struct asession *s);
 enum { INVENTORY_ADDRESSES_MAX = 64 };
 struct inventory_addresses {
     uint32_t v[INVENTORY_ADDRESSES_MAX];
-    size_t n;
+    struct cidr v6[INVENTORY_ADDRESSES_MAX];
+    size_t n, n6;
+    bool ipv6_enabled;
     bool more; /* the list is truncated */
 };
 void inventory_addresses(struct inventory_addresses *ret); /* [any]; may wait for the kernel */

@@ -18,3 +18,4 @@ target_link_libraries(orlop_net PUBLIC orlop_options orlop_base orlop_proto PkgC
   PRIVATE PkgConfig::libbpf)
 target_sources(orlop_net PRIVATE probe_socket.c rules_encryption.c)
 add_dependencies(orlop_net orlop-nft)
+target_sources(orlop_net PRIVATE ipv6_forwarding.c ipv6_routes.c net_link.c rules_family.c state_ipv6.c subnet_check.c)

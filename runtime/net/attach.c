@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "attach_netlink.h"
+#include "proto/base/cidr.h"
 #include "proto/base/fd.h"
 
 struct mac {
@@ -140,6 +141,72 @@ static int move_device(int netlink, const Orlop__SandboxLink *l, struct err *err
     attach_attr_str(&b, IFLA_IFNAME, l->name);
     attach_attr_u32(&b, IFLA_NET_NS_FD, (uint32_t) netns);
     return attach_batch_run(&b, netlink, err);
+}
+
+/* --- IPv6 --- */
+
+struct link6 {
+    struct cidr address, subnet, gateway, route;
+};
+
+static int parse_link6(const Orlop__SandboxLink *l, struct link6 *ret, struct err *err) {
+    *ret = (struct link6){0};
+    if (!cidr_parse(l->address6, &ret->address) || !cidr_parse(l->gateway6, &ret->gateway) ||
+        !cidr_parse(l->route6, &ret->route))
+        return err_say(err, -EINVAL, "link %s has no usable IPv6 address", l->name);
+    ret->subnet = cidr_subnet(&ret->address, ret->address.prefix_len);
+    ret->address.prefix_len = 128;
+    return 0;
+}
+
+/* VIA: NULL = on the link itself. */
+static void add_route6(struct attach_batch *b, int index, const struct cidr *to,
+                       const struct cidr *via) {
+    struct rtmsg head = {.rtm_family = AF_INET6,
+                         .rtm_dst_len = to->prefix_len,
+                         .rtm_table = RT_TABLE_MAIN,
+                         .rtm_protocol = RTPROT_STATIC,
+                         .rtm_type = RTN_UNICAST};
+    /* A network that is connected later may take over the default route. */
+    attach_batch_add(b, "add an IPv6 route", RTM_NEWROUTE,
+                     NLM_F_CREATE | (via ? NLM_F_REPLACE : NLM_F_EXCL), &head, sizeof head);
+    attach_attr(b, RTA_DST, to->bytes, sizeof to->bytes);
+    if (via) attach_attr(b, RTA_GATEWAY, via->bytes, sizeof via->bytes);
+    attach_attr_u32(b, RTA_OIF, (uint32_t) index);
+}
+
+/* The route and the neighbour entry for the link's other end. */
+static void add_peer6(struct attach_batch *b, int index, const struct cidr *address,
+                      struct mac mac) {
+    struct ndmsg head = {.ndm_family = AF_INET6, .ndm_ifindex = index, .ndm_state = NUD_PERMANENT};
+    attach_batch_add(b, "add an IPv6 neighbour entry", RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE,
+                     &head, sizeof head);
+    attach_attr(b, NDA_DST, address->bytes, sizeof address->bytes);
+    attach_attr(b, NDA_LLADDR, &mac, sizeof mac);
+    add_route6(b, index, address, NULL);
+}
+
+/* The scheduler assigns each address once, so duplicate address detection would only delay the start. */
+static int set_up_inside6(int netlink, const Orlop__SandboxLink *l, int index, struct err *err) {
+    struct link6 v6;
+    struct attach_batch b;
+    int r = parse_link6(l, &v6, err);
+    if (r < 0) return r;
+    struct ifaddrmsg head = {.ifa_family = AF_INET6,
+                             .ifa_prefixlen = v6.subnet.prefix_len,
+                             .ifa_index = (uint32_t) index};
+    attach_batch_init(&b);
+    attach_batch_add(&b, "assign the IPv6 address", RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &head,
+                     sizeof head);
+    attach_attr(&b, IFA_LOCAL, v6.address.bytes, sizeof v6.address.bytes);
+    attach_attr_u32(&b, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+    add_peer6(&b, index, &v6.gateway, host_mac(l->address));
+    add_route6(&b, index, &v6.subnet, &v6.gateway);
+    add_route6(&b, index, &v6.route, &v6.gateway);
+    struct err cause = {0};
+    r = attach_batch_run(&b, netlink, &cause);
+    /* -EACCES: a running container has set disable_ipv6. */
+    return r < 0 && r != -EACCES ? err_say(err, r, "%s", cause.text) : 0;
 }
 
 /* --- host side --- */
@@ -265,6 +332,8 @@ static int set_up_host(int netlink, const Orlop__SandboxLink *l, struct err *err
     if (index < 0) return index;
     /* Before it is up, which is when the fast path looks whether it has a limit. */
     int r = l->bytes ? hold_back(netlink, index, l->bytes, err) : 0;
+    struct link6 v6 = {0};
+    if (r == 0 && *l->address6) r = parse_link6(l, &v6, err);
     if (r < 0) return r;
     struct attach_batch b;
     attach_batch_init(&b);
@@ -276,6 +345,7 @@ static int set_up_host(int netlink, const Orlop__SandboxLink *l, struct err *err
     add_up(&b, index, arp_flags(l));
     /* No NLM_F_REPLACE: somebody else's route to this address is a mistake to be told. */
     add_host_route(&b, l, index, NLM_F_CREATE | NLM_F_EXCL);
+    if (v6.address.v6) add_peer6(&b, index, &v6.address, task_mac(l));
     add_neighbour(&b, index, l->address, task_mac(l));
     r = attach_batch_run(&b, netlink, err);
     if (r == 0 && l->gateway) prefer_gateway(netlink, l, index);
@@ -370,6 +440,7 @@ static int set_up_inside(int netlink, const Orlop__SandboxLink *l, struct err *e
     if (l->gateway) add_routes(&b, l, index);
     int r = attach_batch_run(&b, netlink, err);
     if (r == 0 && l->gateway) r = enable_broadcast(netlink, l, index, err);
+    if (r == 0 && *l->address6) r = set_up_inside6(netlink, l, index, err);
     /* A guest would hold itself back. */
     return r == 0 && l->bytes && !l->device ? hold_back(netlink, index, l->bytes, err) : r;
 }

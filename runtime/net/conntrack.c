@@ -37,11 +37,11 @@ void conntrack_close(struct conntrack *c) {
     netlink_close(&c->change);
 }
 
-static struct nlmsghdr *begin(void *buf, int type, uint16_t flags) {
+static struct nlmsghdr *begin(void *buf, int type, uint8_t family) {
     struct nfgenmsg *g;
     struct nlmsghdr *h =
-        netlink_begin(buf, (uint16_t) (NFNL_SUBSYS_CTNETLINK << 8 | type), flags, sizeof *g, &g);
-    g->nfgen_family = AF_INET;
+        netlink_begin(buf, (uint16_t) (NFNL_SUBSYS_CTNETLINK << 8 | type), 0, sizeof *g, &g);
+    g->nfgen_family = family;
     g->version = NFNETLINK_V0;
     return h;
 }
@@ -50,7 +50,7 @@ static struct nlmsghdr *begin(void *buf, int type, uint16_t flags) {
 static struct nlmsghdr *begin_filtered(void *buf, int type, uint32_t address, bool asked,
                                        uint8_t protocol) {
     uint32_t flags = FILTER_IP_SRC | (protocol ? FILTER_PROTO_NUM : 0);
-    struct nlmsghdr *h = begin(buf, type, 0);
+    struct nlmsghdr *h = begin(buf, type, AF_INET);
     struct nlattr *tuple = mnl_attr_nest_start(h, asked ? CTA_TUPLE_ORIG : CTA_TUPLE_REPLY);
     struct nlattr *part = mnl_attr_nest_start(h, CTA_TUPLE_IP);
     mnl_attr_put_u32(h, CTA_IP_V4_SRC, htonl(address));
@@ -72,23 +72,35 @@ static struct nlmsghdr *begin_dump(void *buf, uint32_t address, bool asked) {
     return begin_filtered(buf, IPCTNL_MSG_CT_GET, address, asked, 0);
 }
 
+static struct nlmsghdr *begin_dump_all(void *buf, const struct conntrack *c) {
+    return begin(buf, IPCTNL_MSG_CT_GET, c->dual_stack ? AF_UNSPEC : AF_INET);
+}
+
 /* --- parsing --- */
 
 struct tuple {
     uint32_t source, destination;
+    struct cidr source6, destination6;
     uint16_t port;
     uint8_t protocol;
 };
+
+static void parse_address(const struct nlattr *a, struct tuple *t) {
+    uint16_t type = mnl_attr_get_type(a);
+    uint32_t v4;
+    if (type == CTA_IP_V4_SRC && netlink_u32(a, &v4)) t->source = ntohl(v4);
+    if (type == CTA_IP_V4_DST && netlink_u32(a, &v4)) t->destination = ntohl(v4);
+    if (mnl_attr_get_payload_len(a) != sizeof t->source6.bytes) return;
+    if (type == CTA_IP_V6_SRC) t->source6 = cidr_of_ipv6(mnl_attr_get_payload(a));
+    if (type == CTA_IP_V6_DST) t->destination6 = cidr_of_ipv6(mnl_attr_get_payload(a));
+}
 
 static void parse_part(const struct nlattr *part, struct tuple *t) {
     const struct nlattr *a;
     bool ip = mnl_attr_get_type(part) == CTA_TUPLE_IP;
     netlink_nested(a, part) {
         uint16_t type = mnl_attr_get_type(a), size = mnl_attr_get_payload_len(a);
-        uint32_t address;
-        if (ip && type == CTA_IP_V4_SRC && netlink_u32(a, &address)) t->source = ntohl(address);
-        if (ip && type == CTA_IP_V4_DST && netlink_u32(a, &address))
-            t->destination = ntohl(address);
+        if (ip) parse_address(a, t);
         if (!ip && type == CTA_PROTO_NUM && size == 1) t->protocol = mnl_attr_get_u8(a);
         if (!ip && type == CTA_PROTO_DST_PORT && size == 2) t->port = ntohs(mnl_attr_get_u16(a));
     }
@@ -125,7 +137,7 @@ static void parse_state(const struct nlattr *info, struct conntrack_entry *e) {
 int conntrack__parse(const struct nlmsghdr *h, struct conntrack_entry *ret) {
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return -EBADMSG;
     const struct nfgenmsg *g = mnl_nlmsg_get_payload(h);
-    if (g->nfgen_family != AF_INET) return -EBADMSG;
+    if (g->nfgen_family != AF_INET && g->nfgen_family != AF_INET6) return -EBADMSG;
     struct conntrack_entry e = {.tcp_state = -1};
     const struct nlattr *a;
     netlink_attrs(a, h, sizeof *g) {
@@ -135,18 +147,39 @@ int conntrack__parse(const struct nlmsghdr *h, struct conntrack_entry *ret) {
             e.original = a;
             e.source = t.source;
             e.destination = t.destination;
+            e.source6 = t.source6;
+            e.destination6 = t.destination6;
             e.port = t.port;
             e.protocol = t.protocol;
         }
-        if (type == CTA_TUPLE_REPLY) e.reply_source = parse_tuple(a).source;
+        if (type == CTA_TUPLE_REPLY) {
+            struct tuple t = parse_tuple(a);
+            e.reply_source = t.source;
+            e.reply_source6 = t.source6;
+        }
         if (type == CTA_PROTOINFO) parse_state(a, &e);
         if (type == CTA_ID) e.has_id = netlink_u32(a, &e.id);
         if (type == CTA_STATUS && netlink_u32(a, &e.status)) e.status = ntohl(e.status);
         if (type == CTA_ZONE && mnl_attr_get_payload_len(a) == 2) e.zone = a;
     }
-    if (!e.original || e.reply_source == 0) return -EBADMSG;
+    if (!e.original || (e.reply_source == 0 && !e.reply_source6.v6)) return -EBADMSG;
     *ret = e;
     return 0;
+}
+
+static uint32_t as_ipv4(const struct conntrack *c, const struct cidr *address) {
+    uint32_t ipv4 = ipv6_map_to_ipv4(c->ipv6, address);
+    return ipv4 ? ipv4 : 0xf8000000 | (uint32_t) str_hash(address->bytes, 8); /* one for each /64 */
+}
+
+static bool read_entry(const struct conntrack *c, const struct nlmsghdr *h,
+                       struct conntrack_entry *e) {
+    if (conntrack__parse(h, e) < 0) return false;
+    if (!e->source6.v6) return true;
+    e->source = as_ipv4(c, &e->source6);
+    e->destination = as_ipv4(c, &e->destination6);
+    e->reply_source = as_ipv4(c, &e->reply_source6);
+    return true;
 }
 
 /* --- deletion --- */
@@ -158,7 +191,7 @@ static void put_copy(struct nlmsghdr *h, const struct nlattr *a) {
 static int delete_entry(struct conntrack *c, const struct conntrack_entry *e) {
     _Alignas(struct nlmsghdr) char buf[1024];
     if (!e->has_id || mnl_attr_get_payload_len(e->original) > 512) return 0;
-    struct nlmsghdr *request = begin(buf, IPCTNL_MSG_CT_DELETE, 0);
+    struct nlmsghdr *request = begin(buf, IPCTNL_MSG_CT_DELETE, e->source6.v6 ? AF_INET6 : AF_INET);
     put_copy(request, e->original);
     mnl_attr_put_u32(request, CTA_ID, e->id);
     if (e->zone) put_copy(request, e->zone);
@@ -221,7 +254,7 @@ static bool goes_or_counts(const void *arg, const struct conntrack_entry *e) {
 static int look_at_entry(const struct nlmsghdr *h, void *arg) {
     struct look *l = arg;
     struct conntrack_entry e;
-    if (conntrack__parse(h, &e) < 0 || !goes_or_counts(l, &e)) return 0;
+    if (!read_entry(l->c, h, &e) || !goes_or_counts(l, &e)) return 0;
     if (l->deleted >= FORGET_MAX) return -E2BIG;
     int r = delete_entry(l->c, &e);
     if (r > 0) l->deleted++;
@@ -249,6 +282,13 @@ static bool has_few(void) {
     return conntrack_count() <= FEW;
 }
 
+/* The kernel's filters match one family, so a dual-stack task needs a full dump. */
+static bool any_dual_stack(const struct conntrack *c, const struct net_connections *v, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (ipv6_map_network(c->ipv6, v[i].address)) return true;
+    return false;
+}
+
 int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
     _Alignas(struct nlmsghdr) char buf[512];
     if (n == 0) return 0;
@@ -256,9 +296,8 @@ int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, str
     for (size_t i = 0; i < n; i++) v[i].open = 0;
     qsort(v, n, sizeof *v, by_address);
     bool both = v->forget == NET_FORGET_ALL; /* what it has asked for, too */
-    bool all = n > 1 || (both && has_few());
-    struct nlmsghdr *request =
-        all ? begin(buf, IPCTNL_MSG_CT_GET, 0) : begin_dump(buf, v->address, false);
+    bool all = n > 1 || any_dual_stack(c, v, n) || (both && has_few());
+    struct nlmsghdr *request = all ? begin_dump_all(buf, c) : begin_dump(buf, v->address, false);
     int r = netlink_dump(&c->dump, request, look_at_entry, &l);
     if (r >= 0 && !all && both)
         r = netlink_dump(&c->dump, begin_dump(buf, v->address, true), look_at_entry, &l);
@@ -287,7 +326,8 @@ static int flush_each(struct conntrack *c, const struct net_connections *v, size
 }
 
 int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
-    if (n == 0 || n > FLUSHES_MAX || flush_each(c, v, n) < 0) return conntrack_scan(c, v, n, err);
+    if (n == 0 || n > FLUSHES_MAX || any_dual_stack(c, v, n) || flush_each(c, v, n) < 0)
+        return conntrack_scan(c, v, n, err);
     qsort(v, n, sizeof *v, by_address);
     if (c->fastpath)
         (void) fastpath_forget(c->fastpath, goes_or_counts, &(struct look){.c = c, .v = v, .n = n});
@@ -306,7 +346,7 @@ struct search {
 static int forget_if_wrong(const struct nlmsghdr *h, void *arg) {
     struct search *s = arg;
     struct conntrack_entry e;
-    if (conntrack__parse(h, &e) < 0 || !s->wrong(s->arg, &e)) return 0;
+    if (!read_entry(s->c, h, &e) || !s->wrong(s->arg, &e)) return 0;
     if (s->deleted >= FORGET_MAX) return -E2BIG;
     int r = delete_entry(s->c, &e);
     if (r > 0) s->deleted++;
@@ -317,7 +357,7 @@ int conntrack_forget(struct conntrack *c, conntrack_wrong_cb wrong, const void *
                      struct err *err) {
     _Alignas(struct nlmsghdr) char buf[512];
     struct search s = {.c = c, .wrong = wrong, .arg = arg};
-    int r = netlink_dump(&c->dump, begin(buf, IPCTNL_MSG_CT_GET, 0), forget_if_wrong, &s);
+    int r = netlink_dump(&c->dump, begin_dump_all(buf, c), forget_if_wrong, &s);
     if (r == -E2BIG) r = 0;
     if (c->fastpath) s.deleted += fastpath_forget(c->fastpath, wrong, arg);
     return r < 0 ? err_set(err, r, "cannot delete conntrack entries") : s.deleted;

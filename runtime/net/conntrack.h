@@ -8,12 +8,15 @@
 
 #include "net.h"
 #include "netlink.h"
+#include "proto/model/ipv6_map.h"
 
 struct fastpath;
 
 struct conntrack {
     struct netlink dump, change;
-    struct fastpath *fastpath; /* its flows are included; NULL = none */
+    struct fastpath *fastpath;   /* its flows are included; NULL = none */
+    bool dual_stack;             /* IPv6 entries are included */
+    const struct ipv6_map *ipv6; /* borrowed */
 };
 
 must_use int conntrack_open(struct conntrack *c, struct err *err);
@@ -29,8 +32,10 @@ must_use int conntrack_scan(struct conntrack *c, struct net_connections *v, size
 must_use int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n,
                             struct err *err);
 
+/* Callbacks get an IPv6 entry with the IPv4 addresses of the same tasks, and class E addresses for other hosts. */
 struct conntrack_entry {
-    uint32_t source, destination, reply_source; /* host byte order */
+    uint32_t source, destination, reply_source;       /* host byte order */
+    struct cidr source6, destination6, reply_source6; /* zeros: an IPv4 entry */
     uint16_t port; /* original destination port; 0 if the protocol has none */
     uint8_t protocol;
     int tcp_state;       /* -1 = no TCP */
@@ -40,7 +45,7 @@ struct conntrack_entry {
     uint32_t id;                          /* in the kernel's byte order */
     const struct nlattr *original, *zone; /* inside the message; NULL: it is the fast path's */
 };
-/* Accepts arbitrary input (fuzzed). -EBADMSG: no IPv4 entry. */
+/* Accepts arbitrary input (fuzzed). -EBADMSG: not an IP entry. */
 must_use int conntrack__parse(const struct nlmsghdr *h, struct conntrack_entry *ret);
 
 /* Scans the table and deletes the entries that WRONG selects. Returns their number. */

@@ -20,27 +20,37 @@
 
 /* --- datagrams that ended at the host --- */
 
-static bool serves(const struct net__state *s, enum net__kind kind, uint32_t address,
-                   uint32_t port) {
-    const struct net__forward *f = net__state_find(
-        s, &(struct net__key){
-               .kind = kind, .address = address, .protocol = IPPROTO_UDP, .port = port});
+static bool serves(const struct net__state *s, const struct net__key *key) {
+    const struct net__forward *f = net__state_find(s, key);
     return f && f->n_live > 0;
 }
 
-static bool is_own_address(uint32_t address) {
-    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(address)};
-    auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    return fd >= 0 && bind(fd, (struct sockaddr *) &a, sizeof a) == 0;
+static bool can_bind(int family, const void *address, socklen_t size) {
+    auto_fd int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && bind(fd, (const struct sockaddr *) address, size) == 0;
+}
+
+/* True for the host's addresses, except loopback. */
+static bool is_to_host(const struct conntrack_entry *e) {
+    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(e->destination)};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
+    if (!e->destination6.v6)
+        return e->destination >> 24 != 127 && can_bind(AF_INET, &v4, sizeof v4);
+    memcpy(&v6.sin6_addr, e->destination6.bytes, sizeof v6.sin6_addr);
+    return !IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr) && can_bind(AF_INET6, &v6, sizeof v6);
 }
 
 static bool ended_here(const void *arg, const struct conntrack_entry *e) {
-    const struct net__state *s = arg;
-    if (e->protocol != IPPROTO_UDP || (e->status & IPS_DST_NAT) || e->destination >> 24 == 127)
-        return false;
-    return (serves(s, NET__PUB_ANY, 0, e->port) ||
-            serves(s, NET__PUB_ONE, e->destination, e->port)) &&
-           is_own_address(e->destination);
+    if (e->protocol != IPPROTO_UDP || (e->status & IPS_DST_NAT)) return false;
+    struct net__key any = {.kind = NET__PUB_ANY, .protocol = IPPROTO_UDP, .port = e->port},
+                    one = any;
+    one.kind = NET__PUB_ONE;
+    one.address6 = e->destination6;
+    if (e->destination6.v6)
+        any.address6 = cidr_of_ipv6(&in6addr_any);
+    else
+        one.address = e->destination;
+    return (serves(arg, &any) || serves(arg, &one)) && is_to_host(e);
 }
 
 /* What was sent to a published port while nobody served it was the host's own, and the kernel takes
@@ -50,8 +60,7 @@ void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
     bool any = false;
     for (size_t i = 0; i < new->n_forwards && !any; i++) {
         const struct net__key *k = &new->forwards[i].key;
-        any = k->kind != NET__VIP && serves(new, k->kind, k->address, k->port) &&
-              !serves(old, k->kind, k->address, k->port);
+        any = k->protocol == IPPROTO_UDP && serves(new, k) && !serves(old, k);
     }
     int r = any ? conntrack_forget(c, ended_here, new, NULL) : 0;
     if (r < 0) log_debug("net.forget", "what=strays err=\"%s\"", err_text(r));

@@ -14,6 +14,7 @@
 
 #include "ifname.h"
 #include "iproute.h"
+#include "ipv6_routes.h"
 #include "link_remove.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -202,6 +203,22 @@ static int ensure_gateway(struct devices *d, const struct snapshot *s, const str
     return ensure_address(d, s, index, n, name, log, err);
 }
 
+/* A failure, as after IPv6 was disabled on the host, must not stop IPv4. */
+static void ensure_gateways6(struct devices *d, const struct net__state *want, struct buf *log) {
+    for (size_t i = 0; i < want->n_networks; i++) {
+        const struct net__network *n = &want->networks[i];
+        char name[IF_NAMESIZE];
+        struct cidr gateway;
+        if (n->refused || !ipv6_map_to_ipv6(want->ipv6, n->gateway, &gateway)) continue;
+        ifname_of_gateway(n->id, name);
+        int r = ipv6_add_address(&d->rt, ifname_index(name), &gateway);
+        if (r == 0) note(log, "IPv6 address of", name);
+        if (r < 0 && r != -EEXIST)
+            snprintf(d->conflict, sizeof d->conflict, "cannot give %s its IPv6 address: %s", name,
+                     err_text(r));
+    }
+}
+
 /* First what a network that comes next may want. */
 static int remove_gateway(struct devices *d, const struct snapshot *s,
                           const struct netlink_link *l) {
@@ -229,7 +246,8 @@ static bool our_gateway(const struct netlink_link *l) {
  * belongs. */
 static void ensure_task_routes(struct devices *d, const struct snapshot *s,
                                const struct net__state *want, struct buf *log) {
-    char ip[STR_IPV4_MAX];
+    char ip[CIDR_TEXT_MAX];
+    struct cidr address6;
     for (size_t i = 0; i < s->n_neighbours; i++) {
         const struct netlink_address *a = &s->neighbours[i];
         const struct netlink_link *l = link_indexed(s, a->index);
@@ -239,6 +257,9 @@ static void ensure_task_routes(struct devices *d, const struct snapshot *s,
         uint32_t gateway = n && !n->refused ? n->gateway : 0;
         if (iproute_add_task(&d->rt, a->index, a->address, gateway) == 0)
             note(log, "route to", str_from_ipv4(a->address, ip));
+        if (gateway && ipv6_map_to_ipv6(want->ipv6, a->address, &address6) &&
+            ipv6_add_task_route(&d->rt, a->index, &address6) == 0)
+            note(log, "route to", cidr_text(&address6, ip));
     }
 }
 
@@ -298,6 +319,7 @@ int devices_ensure(struct devices *d, const struct net__state *want, struct buf 
     if (r == 0) r = iproute_ensure(&d->rt, want, log, err);
     for (size_t i = 0; r == 0 && i < want->n_networks; i++)
         if (!want->networks[i].refused) r = ensure_gateway(d, &s, &want->networks[i], log, err);
+    if (r == 0) ensure_gateways6(d, want, log);
     if (r == 0) r = reinject_ensure(&d->rt, log, err);
     if (r == 0) ensure_task_routes(d, &s, want, log);
     if (r == 0) ensure_task_links(&s, log);

@@ -15,23 +15,53 @@
 #include "rules.h"
 
 struct resolved {
-    uint32_t name, address;
+    uint32_t name;
+    struct cidr address;
     int64_t expires_mono_ms;
 };
 
 struct source {
     struct egress__chain chain; /* ID 0: not created yet */
     VEC(struct resolved) resolved;
-    uint64_t counter;          /* the kernel's count of denied packets, as last read */
-    uint64_t unreported;       /* denied packets */
+    uint64_t counters[2]; /* the kernel's counts of denied IPv4 and IPv6 packets, as last read */
+    uint64_t unreported;  /* denied packets */
     struct nft_element sample; /* the newest one */
-    bool stale;                /* is removed unless the view being applied has it */
+    bool sample_is_v6;
+    bool stale; /* is removed unless the view being applied has it */
     char task[];
 };
 
 static struct source *find_source(const struct egress_filter *f, uint32_t address) {
     char key[STR_IPV4_MAX];
     return map_get(&f->sources, str_from_ipv4(address, key));
+}
+
+/* Reads one family's set from the kernel. */
+struct reader {
+    struct egress_filter *filter;
+    bool v6;
+};
+
+static int read_set(struct egress_filter *f, const char *name, nft_element_cb each) {
+    char name6[32];
+    snprintf(name6, sizeof name6, "%s6", name);
+    int r = nft_set_list(f->netfilter, name, each, &(struct reader){f, false});
+    return r < 0 || !map_len(&f->sources6)
+               ? r
+               : nft_set_list(f->netfilter, name6, each, &(struct reader){f, true});
+}
+
+/* Reads an address from an element's key, and advances *KEY. */
+static struct cidr take_address(const uint32_t **key, bool v6) {
+    const uint32_t *at = *key;
+    *key += v6 ? 4 : 1;
+    return v6 ? cidr_of_ipv6(at) : cidr_of_ipv4(ntohl(*at));
+}
+
+static struct source *take_source(const struct reader *r, const uint32_t **key) {
+    const struct cidr address = take_address(key, r->v6);
+    char text[CIDR_TEXT_MAX];
+    return map_get(r->v6 ? &r->filter->sources6 : &r->filter->sources, cidr_text(&address, text));
 }
 
 /* --- policies --- */
@@ -49,7 +79,7 @@ static int acquire_policy(struct egress_filter *f, enum egress_level level, cons
         p->id = ++f->last_id;
         p->level = level;
         memcpy(p->text, text, strlen(text) + 1);
-        egress__add_policy(&f->pending, p);
+        egress__add_policy(&f->pending, f->cfg, p);
     }
     p->users++;
     *ret = p;
@@ -69,37 +99,33 @@ static void release_policies(struct egress_filter *f, const struct egress__chain
 
 static void drop_resolved(struct egress_filter *f, struct source *s, size_t i) {
     struct resolved *r = &s->resolved.v[i];
-    egress__resolved(&f->pending, "delete", s->chain.address, r->name, r->address);
+    egress__resolved(&f->pending, "delete", &s->chain, r->name, &r->address);
     *r = s->resolved.v[--s->resolved.n];
 }
 
-static int add_resolved(struct egress_filter *f, struct source *s, uint32_t name, uint32_t address,
-                        uint32_t ttl_s) {
+static int add_resolved(struct egress_filter *f, struct source *s, uint32_t name,
+                        const struct cidr *address, uint32_t ttl_s) {
     if (ttl_s < EGRESS_TTL_MIN_S) ttl_s = EGRESS_TTL_MIN_S;
     if (ttl_s > EGRESS_TTL_MAX_S) ttl_s = EGRESS_TTL_MAX_S;
     int64_t expires = clock_mono_ms() + INT64_C(1000) * ttl_s;
     size_t first = 0;
     for (size_t i = 0; i < s->resolved.n; i++) {
         struct resolved *r = &s->resolved.v[i];
-        if (r->name == name && r->address == address) {
+        if (r->name == name && cidr_compare(&r->address, address) == 0) {
             if (expires > r->expires_mono_ms) r->expires_mono_ms = expires;
             return 0;
         }
         if (r->expires_mono_ms < s->resolved.v[first].expires_mono_ms) first = i;
     }
     if (s->resolved.n == EGRESS_RESOLVED_MAX) drop_resolved(f, s, first);
-    if (vec_push(&s->resolved, (struct resolved){name, address, expires}) < 0) return -ENOMEM;
-    egress__resolved(&f->pending, "add", s->chain.address, name, address);
+    if (vec_push(&s->resolved, (struct resolved){name, *address, expires}) < 0) return -ENOMEM;
+    egress__resolved(&f->pending, "add", &s->chain, name, address);
     return 0;
 }
 
-int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char *name,
-                           uint32_t address, uint32_t ttl_s) {
-    struct source *s = find_source(f, source);
-    const struct cidr destination = cidr_of_ipv4(address);
+static int allow_name(struct egress_filter *f, struct source *s, const char *name,
+                      const struct cidr *address, uint32_t ttl_s) {
     int r = 0;
-    /* The owner of a name could otherwise point it into the private network (DNS rebinding). */
-    if (!s || !cidr_is_public(&destination)) return 0;
     for (size_t i = 0; i < EGRESS_LEVELS; i++) {
         const struct egress__policy *p = s->chain.policies[i];
         if (!p) continue;
@@ -108,6 +134,21 @@ int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char 
             if (egress_rule_matches(&rule, name))
                 r = add_resolved(f, s, egress__name_id(p->level, rule.name), address, ttl_s);
     }
+    return r;
+}
+
+int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char *name,
+                           const struct cidr *address, uint32_t ttl_s) {
+    struct source *s = find_source(f, source);
+    void *value;
+    int r = 0;
+    /* The owner of a name could otherwise point it into the private network (DNS rebinding). */
+    if (!s || !cidr_is_public(address)) return 0;
+    if (!address->v6 || s->chain.address6.v6) return allow_name(f, s, name, address, ttl_s);
+    /* The query came through an IPv4-only network, so the task will connect through another one. */
+    for (size_t at = 0; r == 0 && map_next(&f->sources6, &at, NULL, &value);)
+        if (str_eq(((struct source *) value)->task, s->task))
+            r = allow_name(f, value, name, address, ttl_s);
     return r;
 }
 
@@ -121,24 +162,30 @@ void egress_filter_expire(struct egress_filter *f, int64_t now_mono_ms) {
 }
 
 static void adopt_resolved(void *arg, const struct nft_element *e) {
-    struct source *s = find_source(arg, ntohl(e->key[0]));
+    const struct reader *r = arg;
+    const uint32_t *key = e->key;
+    struct source *s = take_source(r, &key);
+    uint32_t name = *key++;
+    const struct cidr destination = take_address(&key, r->v6);
     /* Without memory, the task must resolve the name again. */
-    if (s) (void) add_resolved(arg, s, e->key[1], ntohl(e->key[2]), EGRESS_TTL_MIN_S);
+    if (s) (void) add_resolved(r->filter, s, name, &destination, EGRESS_TTL_MIN_S);
 }
 
 /* Running tasks still use the addresses that the previous agent resolved for them. */
 static void adopt(struct egress_filter *f) {
     f->adopted = true;
     if (egress_filter_is_empty(f)) return;
-    int r = nft_set_list(f->netfilter, EGRESS__RESOLVED, adopt_resolved, f);
+    int r = read_set(f, EGRESS__RESOLVED, adopt_resolved);
     if (r < 0 && r != -ENOENT) log_warn("egress.adopt", "err=\"%s\"", err_text(r));
 }
 
 /* --- sources --- */
 
 static void free_source(struct egress_filter *f, struct source *s) {
+    char key[CIDR_TEXT_MAX];
     while (s->resolved.n) drop_resolved(f, s, 0);
-    egress__delete_counter(&f->pending, s->chain.address);
+    egress__delete_counters(&f->pending, &s->chain);
+    if (s->chain.address6.v6) map_del(&f->sources6, cidr_text(&s->chain.address6, key));
     egress__delete_chain(&f->pending, &s->chain);
     release_policies(f, &s->chain);
     mem_free(s->resolved.v);
@@ -160,8 +207,23 @@ static struct source *ensure_source(struct egress_filter *f, const struct net_eg
     return s;
 }
 
+/* Sets the IPv6 address in C, the next chain of S. A static address passes from task to task, and can lead to only one
+ * chain. */
+static int claim_ipv6(struct egress_filter *f, struct source *s, const struct cidr *address,
+                      struct egress__chain *c) {
+    char key[CIDR_TEXT_MAX], key4[STR_IPV4_MAX];
+    c->address6 = s->chain.address6;
+    if (c->address6.v6 || !address->v6 || !f->cfg->ipv6) return 0;
+    const struct source *holder = map_get(&f->sources6, cidr_text(address, key));
+    if (holder && !holder->stale) return 0;
+    if (holder) free_source(f, map_del(&f->sources, str_from_ipv4(holder->chain.address, key4)));
+    if (map_set(&f->sources6, key, s) < 0) return -ENOMEM;
+    c->address6 = *address;
+    return 0;
+}
+
 static bool same_rules(const struct egress__chain *a, const struct egress__chain *b) {
-    return a->send_bytes == b->send_bytes &&
+    return a->send_bytes == b->send_bytes && a->address6.v6 == b->address6.v6 &&
            a->policies[EGRESS_TENANT] == b->policies[EGRESS_TENANT] &&
            a->policies[EGRESS_SERVICE] == b->policies[EGRESS_SERVICE];
 }
@@ -172,16 +234,17 @@ static int put_source(struct egress_filter *f, const struct net_egress *want) {
     if (r == 0) r = acquire_policy(f, EGRESS_SERVICE, want->service, &c.policies[EGRESS_SERVICE]);
     struct source *s = r == 0 ? ensure_source(f, want) : NULL;
     if (s) s->stale = false;
+    r = s ? claim_ipv6(f, s, &want->address6, &c) : -ENOMEM;
     if (!s || (s->chain.id && same_rules(&s->chain, &c))) {
         release_policies(f, &c);
-        return s ? 0 : -ENOMEM;
+        return r;
     }
     if (s->chain.id) egress__delete_chain(&f->pending, &s->chain);
     release_policies(f, &s->chain);
     c.id = ++f->last_id;
     s->chain = c;
     egress__add_chain(&f->pending, &c);
-    return 0;
+    return r;
 }
 
 static int update(struct egress_filter *f, const struct net_egress *wanted, size_t n) {
@@ -189,7 +252,7 @@ static int update(struct egress_filter *f, const struct net_egress *wanted, size
     void *value;
     int r = 0;
     if (n && !f->has_base) egress__add_base(&f->pending, f->cfg);
-    if (n && !f->has_hook) egress__add_hook(&f->pending);
+    if (n && !f->has_hook) egress__add_hook(&f->pending, f->cfg);
     if (n) f->has_base = f->has_hook = true;
     for (size_t i = 0; r == 0 && i < n; i++) r = put_source(f, &wanted[i]);
     for (size_t at = 0; map_next(&f->sources, &at, &key, &value);) {
@@ -246,44 +309,53 @@ void egress_filter_write_all(struct egress_filter *f, struct buf *out) {
     f->has_base = f->has_hook = !egress_filter_is_empty(f);
     if (!f->has_base) return;
     egress__add_base(out, f->cfg);
-    egress__add_hook(out);
+    egress__add_hook(out, f->cfg);
     for (size_t i = 0; i < EGRESS_LEVELS; i++)
         for (size_t at = 0; map_next(&f->policies[i], &at, NULL, &value);)
-            egress__add_policy(out, value);
+            egress__add_policy(out, f->cfg, value);
     for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) {
         struct source *s = value;
-        s->counter = 0;
+        memset(s->counters, 0, sizeof s->counters);
         egress__add_chain(out, &s->chain);
         for (size_t i = 0; i < s->resolved.n; i++)
-            egress__resolved(out, "add", s->chain.address, s->resolved.v[i].name,
-                             s->resolved.v[i].address);
+            egress__resolved(out, "add", &s->chain, s->resolved.v[i].name,
+                             &s->resolved.v[i].address);
     }
 }
 
 /* --- denials --- */
 
 static void read_counter(void *arg, const struct nft_element *e) {
-    struct source *s = find_source(arg, ntohl(e->key[0]));
-    if (!s || e->packets <= s->counter) return;
-    s->unreported += e->packets - s->counter;
-    s->counter = e->packets;
+    const struct reader *r = arg;
+    const uint32_t *key = e->key;
+    struct source *s = take_source(r, &key);
+    if (!s || e->packets <= s->counters[r->v6]) return;
+    s->unreported += e->packets - s->counters[r->v6];
+    s->counters[r->v6] = e->packets;
     s->sample = (struct nft_element){0};
 }
 
 static void read_sample(void *arg, const struct nft_element *e) {
-    struct source *s = find_source(arg, ntohl(e->key[0]));
-    if (s && e->expires_ms > s->sample.expires_ms) s->sample = *e;
+    const struct reader *r = arg;
+    const uint32_t *key = e->key;
+    struct source *s = take_source(r, &key);
+    if (!s || e->expires_ms <= s->sample.expires_ms) return;
+    s->sample = *e;
+    s->sample_is_v6 = r->v6;
 }
 
-static const char *describe_sample(const struct nft_element *e,
+static const char *describe_sample(const struct source *s,
                                    char buf[static EGRESS_DESTINATION_MAX]) {
-    char ip[STR_IPV4_MAX];
-    uint32_t protocol = ntohl(e->key[2]) >> 24, port = ntohl(e->key[3]) >> 16;
-    if (!e->expires_ms) return "";
-    if (protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)
-        return str_from_ipv4(ntohl(e->key[1]), buf);
-    snprintf(buf, EGRESS_DESTINATION_MAX, "%s:%u/%s", str_from_ipv4(ntohl(e->key[1]), ip), port,
-             protocol == IPPROTO_TCP ? "tcp" : "udp");
+    const uint32_t *key = s->sample.key;
+    char ip[CIDR_TEXT_MAX];
+    bool v6 = s->sample_is_v6;
+    if (!s->sample.expires_ms) return "";
+    (void) take_address(&key, v6); /* the source */
+    const struct cidr destination = take_address(&key, v6);
+    uint32_t protocol = ntohl(key[0]) >> 24, port = ntohl(key[1]) >> 16;
+    if (protocol != IPPROTO_TCP && protocol != IPPROTO_UDP) return cidr_text(&destination, buf);
+    snprintf(buf, EGRESS_DESTINATION_MAX, v6 ? "[%s]:%u/%s" : "%s:%u/%s",
+             cidr_text(&destination, ip), port, protocol == IPPROTO_TCP ? "tcp" : "udp");
     return buf;
 }
 
@@ -291,12 +363,11 @@ int egress_filter_denials(struct egress_filter *f, egress_denied_cb each, void *
     char destination[EGRESS_DESTINATION_MAX];
     void *value;
     if (egress_filter_is_empty(f)) return 0;
-    int r = nft_set_list(f->netfilter, EGRESS__DENIED, read_counter, f);
-    if (r == 0) r = nft_set_list(f->netfilter, EGRESS__SAMPLES, read_sample, f);
+    int r = read_set(f, EGRESS__DENIED, read_counter);
+    if (r == 0) r = read_set(f, EGRESS__SAMPLES, read_sample);
     for (size_t at = 0; r == 0 && map_next(&f->sources, &at, NULL, &value);) {
         struct source *s = value;
-        if (s->unreported)
-            each(arg, s->task, s->unreported, describe_sample(&s->sample, destination));
+        if (s->unreported) each(arg, s->task, s->unreported, describe_sample(s, destination));
         s->unreported = 0;
     }
     return r;
@@ -314,6 +385,7 @@ void egress_filter_clear(struct egress_filter *f) {
     void *value;
     for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) free_source(f, value);
     map_fini(&f->sources);
+    map_fini(&f->sources6);
     for (size_t i = 0; i < EGRESS_LEVELS; i++) map_fini(&f->policies[i]);
     buf_fini(&f->pending);
     egress_filter_init(f, f->cfg, f->netfilter);

@@ -21,6 +21,7 @@ struct egress_filter {
     const struct net_config *cfg;
     struct netlink *netfilter;
     struct map sources;                 /* by address */
+    struct map sources6;                /* those that have an IPv6 address, by that */
     struct map policies[EGRESS_LEVELS]; /* by text */
     uint32_t last_id;
     bool adopted;            /* the previous agent's resolved addresses have been read */
@@ -44,7 +45,7 @@ void egress_filter_write_all(struct egress_filter *f, struct buf *out);
 
 /* Records that NAME resolved to ADDRESS for SOURCE. Ignored unless a rule lists NAME and ADDRESS is public. -ENOMEM. */
 must_use int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char *name,
-                                    uint32_t address, uint32_t ttl_s);
+                                    const struct cidr *address, uint32_t ttl_s);
 void egress_filter_expire(struct egress_filter *f, int64_t now_mono_ms);
 
 /* Calls EACH for the sources with PACKETS denied since the last call. DESTINATION is a recent one, or "". */

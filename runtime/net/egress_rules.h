@@ -14,6 +14,7 @@
 #include "proto/base/buf.h"
 #include "proto/model/egress.h"
 
+/* On a dual-stack node, each of these sets also exists with the suffix "6". */
 #define EGRESS__RESOLVED "egress_resolved" /* source . name ID . destination */
 #define EGRESS__DENIED "egress_denied"     /* source, with a counter */
 #define EGRESS__SAMPLES "egress_samples"   /* source . destination . protocol . port */
@@ -30,6 +31,7 @@ struct egress__chain {
     uint32_t id, address;
     uint64_t send_bytes;
     struct egress__policy *policies[EGRESS_LEVELS]; /* NULL: unrestricted */
+    struct cidr address6;                           /* zeros: none */
 };
 
 /* Identifies a name rule in EGRESS__RESOLVED, across policy changes and agent restarts. */
@@ -37,18 +39,19 @@ uint32_t egress__name_id(enum egress_level level, const char *name);
 
 /* The sets and chains that the rest refers to. They cost nothing per packet without the hook. */
 void egress__add_base(struct buf *out, const struct net_config *cfg);
-void egress__add_hook(struct buf *out);
+void egress__add_hook(struct buf *out, const struct net_config *cfg);
 void egress__delete_hook(struct buf *out);
 
-void egress__add_policy(struct buf *out, const struct egress__policy *p);
+void egress__add_policy(struct buf *out, const struct net_config *cfg,
+                        const struct egress__policy *p);
 void egress__delete_policy(struct buf *out, const struct egress__policy *p);
 
 void egress__add_chain(struct buf *out, const struct egress__chain *c);
 void egress__delete_chain(struct buf *out, const struct egress__chain *c);
-void egress__delete_counter(struct buf *out, uint32_t source);
+void egress__delete_counters(struct buf *out, const struct egress__chain *c);
 
 /* VERB is "add" or "delete". */
-void egress__resolved(struct buf *out, const char *verb, uint32_t source, uint32_t name,
-                      uint32_t destination);
+void egress__resolved(struct buf *out, const char *verb, const struct egress__chain *c,
+                      uint32_t name, const struct cidr *destination);
 
 #endif

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only
 /* The BPF fast path for TCP within one network. The first packet is checked against the host's IP routes; later ones
  * are redirected to the target device. The rest goes through nftables: UDP, published ports, VIPs of a second
- * network, hairpin traffic, fragments, IP options and older connections. */
+ * network, hairpin traffic, fragments, IP options and older connections.
+ * An automatic IPv6 address ends with its task's IPv4 address, so both families use the same tables and IP routes. */
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <linux/in.h>
 #include <linux/ip.h>
+#include <linux/ipv6.h>
 #include <linux/pkt_cls.h>
 #include <linux/tcp.h>
 #include <linux/udp.h>
@@ -21,8 +23,8 @@
 
 enum {
     IP_AT = sizeof(struct ethhdr),
-    TCP_AT = IP_AT + sizeof(struct iphdr),
-    OPTIONS_AT = TCP_AT + sizeof(struct tcphdr),
+    TCP4_AT = IP_AT + sizeof(struct iphdr),
+    TCP6_AT = IP_AT + sizeof(struct ipv6hdr),
     HEADERS = sizeof(struct iphdr) + sizeof(struct tcphdr),
     IPV4 = 2, /* AF_INET */
     FRAGMENT = 0x3fff,
@@ -95,9 +97,26 @@ struct {
     __type(value, struct fastpath_settings);
 } settings SEC(".maps");
 
+struct { /* by network ID */
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(max_entries, FASTPATH_NETWORKS_MAX);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __type(key, __u32);
+    __type(value, struct fastpath_prefixes);
+} prefixes SEC(".maps");
+
+struct { /* a set of the addresses that an ipv6_address excludes from IPv6 flows */
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(max_entries, FASTPATH_VIPS_MAX);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __type(key, __be32);
+    __type(value, __u32);
+} statics SEC(".maps");
+
 struct packet {
     struct fastpath_tuple tuple;
     __u8 syn, ack, fin, rst, congestion;
+    __u8 family; /* FASTPATH_IPV6 or 0 */
 };
 
 /* What every function here needs. */
@@ -109,28 +128,77 @@ struct now {
 
 /* --- what it is --- */
 
-inline int parse(struct __sk_buff *skb, struct packet *p) {
-    void *data = (void *) (long) skb->data, *end = (void *) (long) skb->data_end;
-    /* A VLAN's tag is beside the packet by now, and would go along to the uplink. */
-    if (skb->protocol != bpf_htons(ETH_P_IP) || skb->vlan_present) return 0;
-    if (data + OPTIONS_AT > end) {
-        if (skb->len < OPTIONS_AT || bpf_skb_pull_data(skb, OPTIONS_AT) < 0) return 0;
-        data = (void *) (long) skb->data;
-        end = (void *) (long) skb->data_end;
-        if (data + OPTIONS_AT > end) return 0;
-    }
-    const struct iphdr *ip = data + IP_AT;
-    const struct tcphdr *tcp = data + TCP_AT;
-    if (ip->version != 4 || ip->ihl != sizeof *ip / 4 || ip->protocol != IPPROTO_TCP ||
-        ip->frag_off & bpf_htons(FRAGMENT))
-        return 0;
-    *p = (struct packet){.tuple = {ip->saddr, ip->daddr, tcp->source, tcp->dest},
+/* Returns the packet if its first SIZE bytes can be read directly. */
+inline void *headers(struct __sk_buff *skb, __u32 size) {
+    void *data = (void *) (long) skb->data;
+    if (data + size <= (void *) (long) skb->data_end) return data;
+    if (skb->len < size || bpf_skb_pull_data(skb, size) < 0) return NULL;
+    data = (void *) (long) skb->data;
+    return data + size <= (void *) (long) skb->data_end ? data : NULL;
+}
+
+inline void parse_tcp(const struct tcphdr *tcp, __be32 source, __be32 destination,
+                      struct packet *p) {
+    *p = (struct packet){.tuple = {source, destination, tcp->source, tcp->dest},
                          .syn = tcp->syn,
                          .ack = tcp->ack,
                          .fin = tcp->fin,
-                         .rst = tcp->rst,
-                         .congestion = ip->tos & CONGESTED};
+                         .rst = tcp->rst};
+}
+
+inline int parse4(struct __sk_buff *skb, struct packet *p) {
+    void *data = headers(skb, TCP4_AT + sizeof(struct tcphdr));
+    if (!data) return 0;
+    const struct iphdr *ip = data + IP_AT;
+    if (ip->version != 4 || ip->ihl != sizeof *ip / 4 || ip->protocol != IPPROTO_TCP ||
+        ip->frag_off & bpf_htons(FRAGMENT))
+        return 0;
+    parse_tcp(data + TCP4_AT, ip->saddr, ip->daddr, p);
+    p->congestion = ip->tos & CONGESTED;
     return 1;
+}
+
+inline int parse6(struct __sk_buff *skb, struct packet *p) {
+    void *data = headers(skb, TCP6_AT + sizeof(struct tcphdr));
+    if (!data) return 0;
+    const struct ipv6hdr *ip = data + IP_AT;
+    if (ip->version != 6 || ip->nexthdr != IPPROTO_TCP) return 0;
+    parse_tcp(data + TCP6_AT, ip->saddr.s6_addr32[3], ip->daddr.s6_addr32[3], p);
+    p->congestion = ip->flow_lbl[0] >> 4 & CONGESTED;
+    p->family = FASTPATH_IPV6;
+    return 1;
+}
+
+inline int parse(struct __sk_buff *skb, struct packet *p) {
+    /* A VLAN's tag is beside the packet by now, and would go along to the uplink. */
+    if (skb->vlan_present) return 0;
+    if (skb->protocol == bpf_htons(ETH_P_IP)) return parse4(skb, p);
+    return skb->protocol == bpf_htons(ETH_P_IPV6) && parse6(skb, p);
+}
+
+inline int tcp_at(const struct packet *p) {
+    return p->family ? TCP6_AT : TCP4_AT;
+}
+
+inline __u32 mss_for(const struct packet *p, const struct fastpath_way *w) {
+    return w->mss - (tcp_at(p) - TCP4_AT);
+}
+
+inline int has_prefix(const struct in6_addr *a, const __be32 prefix[3]) {
+    return a->s6_addr32[0] == prefix[0] && a->s6_addr32[1] == prefix[1] &&
+           a->s6_addr32[2] == prefix[2];
+}
+
+/* Checks what the tuple omits: the family, and the upper bits of IPv6 addresses. */
+inline int belongs_to(struct __sk_buff *skb, const struct packet *p,
+                      const struct fastpath_flow *f) {
+    if ((f->bits & FASTPATH_IPV6) != p->family) return 0;
+    if (!p->family) return 1;
+    const struct fastpath_prefixes *of = bpf_map_lookup_elem(&prefixes, &f->way.network);
+    const struct ipv6hdr *ip = (void *) (long) skb->data + IP_AT;
+    if (!of || (void *) (ip + 1) > (void *) (long) skb->data_end) return 0;
+    return has_prefix(&ip->saddr, of->tasks) &&
+           has_prefix(&ip->daddr, f->to.destination == p->tuple.destination ? of->tasks : of->vips);
 }
 
 inline struct fastpath_tuple reverse(const struct fastpath_tuple *t) {
@@ -243,7 +311,12 @@ inline int begin(const struct now *n, const struct packet *p, struct fastpath_fl
         (far && !is_from(n->skb, &answer.way)))
         return 0;
     ask->to = (struct fastpath_tuple){t->source, task, t->source_port, t->destination_port};
-    ask->bits = FASTPATH_ASKER;
+    ask->bits = FASTPATH_ASKER | p->family;
+    answer.bits = p->family;
+    if (p->family &&
+        (!belongs_to(n->skb, p, ask) || bpf_map_lookup_elem(&statics, &ask->to.source) ||
+         bpf_map_lookup_elem(&statics, &ask->to.destination)))
+        return 0;
     ask->from = from;
     answer.from = ask->way.device;
     answer.to = reverse(t);
@@ -289,28 +362,48 @@ inline int is_over(const struct fastpath_flow *f) {
 
 inline void rewrite_address(struct __sk_buff *skb, int at, __be32 old, __be32 new) {
     if (old == new) return;
-    bpf_l4_csum_replace(skb, TCP_AT + offsetof(struct tcphdr, check), old, new,
+    bpf_l4_csum_replace(skb, TCP4_AT + offsetof(struct tcphdr, check), old, new,
                         BPF_F_PSEUDO_HDR | sizeof new);
     bpf_l3_csum_replace(skb, IP_AT + offsetof(struct iphdr, check), old, new, sizeof new);
     bpf_skb_store_bytes(skb, at, &new, sizeof new, 0);
 }
 
-inline void rewrite_port(struct __sk_buff *skb, int at, __be16 old, __be16 new) {
+/* Replaces a request's VIP with the task, or a response's task with the VIP. */
+inline void rewrite_address6(struct __sk_buff *skb, const struct packet *p,
+                             const struct fastpath_flow *f) {
+    int is_request = p->tuple.destination != f->to.destination;
+    if (!is_request && p->tuple.source == f->to.source) return;
+    const struct fastpath_prefixes *of = bpf_map_lookup_elem(&prefixes, &f->way.network);
+    if (!of) return;
+    __be32 old[4], new[4];
+    __builtin_memcpy(old, is_request ? of->vips : of->tasks, sizeof of->tasks);
+    __builtin_memcpy(new, is_request ? of->tasks : of->vips, sizeof of->tasks);
+    old[3] = is_request ? p->tuple.destination : p->tuple.source;
+    new[3] = is_request ? f->to.destination : f->to.source;
+    int at = is_request ? offsetof(struct ipv6hdr, daddr) : offsetof(struct ipv6hdr, saddr);
+    bpf_l4_csum_replace(skb, TCP6_AT + offsetof(struct tcphdr, check), 0,
+                        bpf_csum_diff(old, sizeof old, new, sizeof new, 0), BPF_F_PSEUDO_HDR);
+    /* Unlike in IPv4, no header checksum offsets this change in a checksum that the hardware computed. */
+    bpf_skb_store_bytes(skb, IP_AT + at, new, sizeof new, BPF_F_RECOMPUTE_CSUM);
+}
+
+/* AT is relative to the TCP header, which is at offset TCP. */
+inline void rewrite_port(struct __sk_buff *skb, int tcp, int at, __be16 old, __be16 new) {
     if (old == new) return;
-    bpf_l4_csum_replace(skb, TCP_AT + offsetof(struct tcphdr, check), old, new, sizeof new);
-    bpf_skb_store_bytes(skb, at, &new, sizeof new, 0);
+    bpf_l4_csum_replace(skb, tcp + offsetof(struct tcphdr, check), old, new, sizeof new);
+    bpf_skb_store_bytes(skb, tcp + at, &new, sizeof new, 0);
 }
 
 /* What a task's link takes may be too long for the way to another machine. Every system's first option
  * is this one; where it is not, the frames around long packets are cut into pieces. */
-inline void fit(struct __sk_buff *skb, __u16 limit) {
+inline void fit(struct __sk_buff *skb, int tcp, __u16 limit) {
     struct {
         __u8 kind, size;
         __be16 mss;
     } option;
-    if (bpf_skb_load_bytes(skb, OPTIONS_AT, &option, sizeof option) < 0) return;
+    if (bpf_skb_load_bytes(skb, tcp + sizeof(struct tcphdr), &option, sizeof option) < 0) return;
     if (option.kind != 2 || option.size != sizeof option || bpf_ntohs(option.mss) <= limit) return;
-    rewrite_port(skb, OPTIONS_AT + 2, option.mss, bpf_htons(limit));
+    rewrite_port(skb, tcp, sizeof(struct tcphdr) + 2, option.mss, bpf_htons(limit));
 }
 
 struct frame {
@@ -337,7 +430,8 @@ inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struc
                       __be16 port) {
     enum { MORE = offsetof(struct frame, end) - offsetof(struct frame, ip), LONGEST = 65535 };
     __u32 len = skb->len - ETH_HLEN;
-    if (len > LONGEST - MORE || (skb->gso_size ? skb->gso_size > w->mss : len > w->mss + HEADERS))
+    if (len > LONGEST - MORE ||
+        (skb->gso_size ? skb->gso_size > mss_for(p, w) : len > w->mss + HEADERS))
         return 0;
     struct iphdr ip = {.version = 4,
                        .ihl = sizeof ip / 4,
@@ -357,7 +451,7 @@ inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struc
                       .flags = bpf_htonl(VXLAN_HAS_NETWORK),
                       .network = bpf_htonl(FASTPATH_VNI << 8),
                       .inner = w->ethernet,
-                      .type = bpf_htons(ETH_P_IP)};
+                      .type = (__be16) skb->protocol};
     __builtin_memcpy(h.outer.h_dest, w->outer.to, ETH_ALEN);
     __builtin_memcpy(h.outer.h_source, w->outer.from, ETH_ALEN);
     if (bpf_skb_adjust_room(skb, MORE, BPF_ADJ_ROOM_MAC,
@@ -372,13 +466,19 @@ inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struc
 inline int forward(struct __sk_buff *skb, const struct packet *p, const struct fastpath_flow *f) {
     const struct fastpath_tuple *old = &p->tuple, *new = &f->to;
     const struct fastpath_way *w = &f->way;
-    rewrite_address(skb, IP_AT + offsetof(struct iphdr, saddr), old->source, new->source);
-    rewrite_address(skb, IP_AT + offsetof(struct iphdr, daddr), old->destination, new->destination);
-    rewrite_port(skb, TCP_AT + offsetof(struct tcphdr, source), old->source_port, new->source_port);
-    rewrite_port(skb, TCP_AT + offsetof(struct tcphdr, dest), old->destination_port,
+    if (p->family) {
+        rewrite_address6(skb, p, f);
+    } else {
+        rewrite_address(skb, IP_AT + offsetof(struct iphdr, saddr), old->source, new->source);
+        rewrite_address(skb, IP_AT + offsetof(struct iphdr, daddr), old->destination,
+                        new->destination);
+    }
+    rewrite_port(skb, tcp_at(p), offsetof(struct tcphdr, source), old->source_port,
+                 new->source_port);
+    rewrite_port(skb, tcp_at(p), offsetof(struct tcphdr, dest), old->destination_port,
                  new->destination_port);
     if (w->peer) return bpf_redirect_peer(w->device, 0);
-    if (p->syn && w->mss) fit(skb, w->mss);
+    if (p->syn && w->mss) fit(skb, tcp_at(p), mss_for(p, w));
     int sent = w->machine ? send_frame(skb, p, w, f->port) : 0;
     if (sent) return sent;
     bpf_skb_store_bytes(skb, 0, &w->ethernet, sizeof w->ethernet, 0);
@@ -438,6 +538,7 @@ int fastpath(struct __sk_buff *skb) {
     if (n.set && skb->protocol == bpf_htons(PROBE_ETHERTYPE)) return reflect_probe(&n);
     if (!n.set || !parse(skb, &p)) return TC_ACT_OK;
     struct fastpath_flow *known = bpf_map_lookup_elem(&orlop_flows_1, &p.tuple), flow = {0};
+    if (known && !belongs_to(skb, &p, known)) return TC_ACT_OK;
     if (known && known->from != skb->ifindex && !has_moved(&n, &p, known)) return TC_ACT_OK;
     if (known && is_forged(&n, known)) return TC_ACT_SHOT;
     if (known && p.syn && !p.ack && is_over(known)) {

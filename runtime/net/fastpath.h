@@ -16,7 +16,7 @@
 struct fastpath {
     bool open, useless; /* useless: the kernel rejected the program */
     bool told;          /* the maps are populated; until then no flow is created */
-    int program, flows, networks, vips, slots, links, machines, settings;
+    int program, flows, networks, vips, slots, links, machines, settings, prefixes, statics;
     uint32_t generation;   /* see fastpath_shared.h */
     int64_t sweep_mono_ms; /* next expiry scan */
     bool looking;          /* THREAD is scanning devices; it sets LOOKED when done */

@@ -15,7 +15,7 @@
 #include "proto/model/defaults.h"
 
 #define FLOWS "orlop_flows_1"
-enum { FDS = 8, MAPS_MAX = 16 };
+enum { FDS = 10, MAPS_MAX = 16 };
 
 _Static_assert(DEFAULT_OVERLAY_PORT == FASTPATH_PORT && OVERLAY_VNI == FASTPATH_VNI, "the same");
 
@@ -30,12 +30,12 @@ __asm__(".pushsection .rodata\n"
 
 /* What is kept of what is loaded; the program comes first. */
 static void list_fds(struct fastpath *f, int *ret[static FDS]) {
-    int *const fds[FDS] = {&f->program, &f->flows, &f->networks, &f->vips,
-                           &f->slots,   &f->links, &f->machines, &f->settings};
+    int *const fds[FDS] = {&f->program, &f->flows,    &f->networks, &f->vips,     &f->slots,
+                           &f->links,   &f->machines, &f->settings, &f->prefixes, &f->statics};
     memcpy(ret, fds, sizeof fds);
 }
-static const char *const map_names[FDS] = {[1] = FLOWS, "networks", "vips",    "slots",
-                                           "links",     "machines", "settings"};
+static const char *const map_names[FDS] = {[1] = FLOWS, "networks", "vips",     "slots",  "links",
+                                           "machines",  "settings", "prefixes", "statics"};
 
 void fastpath_close(struct fastpath *f) {
     int *fds[FDS];

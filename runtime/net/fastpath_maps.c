@@ -31,6 +31,52 @@ static void settle_networks(struct fastpath *f, const struct net__state *old,
             put_network(f, &want->networks[i], true);
 }
 
+/* --- IPv6 --- */
+
+/* True if the IPv4 address and its automatic IPv6 address do not belong to the same task. */
+static bool is_exception(const struct ipv6_map *m, uint32_t ipv4) {
+    const struct ipv6_map_network *n = ipv6_map_network(m, ipv4);
+    struct cidr actual;
+    if (!n || !ipv6_map_to_ipv6(m, ipv4, &actual)) return false;
+    const struct cidr automatic = ipv6_automatic(&n->v6, ipv4);
+    return cidr_compare(&actual, &automatic) != 0 || ipv6_map_to_ipv4(m, &automatic) != ipv4;
+}
+
+static void update_exception(struct fastpath *f, const struct ipv6_map *want, uint32_t ipv4) {
+    __be32 key = htonl(ipv4);
+    if (is_exception(want, ipv4))
+        (void) bpf_map_update_elem(f->statics, &key, &key, BPF_ANY);
+    else
+        (void) bpf_map_delete_elem(f->statics, &key);
+}
+
+static void update_prefixes(struct fastpath *f, const struct ipv6_map *want,
+                            const struct ipv6_map_network *of) {
+    const struct ipv6_map_network *n = ipv6_map_network(want, of->gateway);
+    if (!n || n->id != of->id || n->v6.range.prefix_len > IPV6_EMBEDDING_LEN) {
+        (void) bpf_map_delete_elem(f->prefixes, &of->id);
+        return;
+    }
+    const struct cidr vips = ipv6_vip_range(n->id);
+    struct fastpath_prefixes p;
+    memcpy(p.tasks, n->v6.range.bytes, sizeof p.tasks);
+    memcpy(p.vips, vips.bytes, sizeof p.vips);
+    (void) bpf_map_update_elem(f->prefixes, &n->id, &p, BPF_ANY);
+}
+
+/* Makes the entries for everything in KEYS match WANT. */
+static void update_ipv6(struct fastpath *f, const struct ipv6_map *keys,
+                        const struct ipv6_map *want) {
+    for (size_t i = 0; keys && i < keys->n_statics; i++) {
+        update_exception(f, want, keys->statics[i].ipv4);
+        update_exception(f, want, ipv6_low_bits(&keys->statics[i].address));
+    }
+    for (size_t i = 0; keys && i < keys->n_networks; i++) {
+        update_exception(f, want, ipv6_low_bits(&keys->networks[i].v6.gateway));
+        update_prefixes(f, want, &keys->networks[i]);
+    }
+}
+
 /* --- machines --- */
 
 /* Does the program make the frames for P itself? Not where they are encrypted. */
@@ -67,6 +113,11 @@ static void settle_machines(struct fastpath *f, const struct net__state *old,
 
 /* --- services --- */
 
+/* IPv6 connections use the same entries. */
+static bool is_ipv4_vip(const struct net__forward *v) {
+    return v->key.kind == NET__VIP && !v->key.address6.v6;
+}
+
 static uint32_t live(const struct net__forward *v) {
     return v ? v->n_live : 0;
 }
@@ -95,12 +146,12 @@ void fastpath_services(struct fastpath *f, const struct net__state *old,
     if (!f->told) return;
     for (size_t i = 0; i < old->n_forwards; i++) {
         const struct net__forward *was = &old->forwards[i];
-        if (was->key.kind == NET__VIP && !net__state_find(want, &was->key))
+        if (is_ipv4_vip(was) && !net__state_find(want, &was->key))
             put_vip(f, was->key.address, was, NULL);
     }
     for (size_t i = 0; i < want->n_forwards; i++) {
         const struct net__forward *is = &want->forwards[i], *was = net__state_find(old, &is->key);
-        if (is->key.kind != NET__VIP) continue;
+        if (!is_ipv4_vip(is)) continue;
         if (live(was) != is->n_live ||
             (is->n_live && memcmp(was->slots, is->slots, is->n_live * sizeof *is->slots) != 0))
             put_vip(f, is->key.address, was, is);
@@ -109,6 +160,8 @@ void fastpath_services(struct fastpath *f, const struct net__state *old,
 
 void fastpath__sync(struct fastpath *f, const struct net__state *old,
                     const struct net__state *want) {
+    update_ipv6(f, old->ipv6, want->ipv6);
+    update_ipv6(f, want->ipv6, want->ipv6);
     fastpath_services(f, old, want);
     settle_networks(f, old, want);
     settle_machines(f, old, want);

@@ -51,6 +51,7 @@ enum fastpath_bits {
     FASTPATH_ANSWERER_FINISHED = 8,
     FASTPATH_ASKER_FIRST = 16, /* the client closed first */
     FASTPATH_WELCOMED = 32,    /* the server's first packet was seen */
+    FASTPATH_IPV6 = 64,        /* the tuple has the low 32 bits of automatic IPv6 addresses */
 };
 
 /* This table survives upgrades. If you change the layout, rename the map in fastpath.bpf.c and migrate its entries. */
@@ -71,6 +72,10 @@ struct fastpath_slot {
 struct fastpath_subnet { /* of a network: the value is its id */
     __u32 prefix_len;
     __be32 address;
+};
+
+struct fastpath_prefixes { /* the upper 96 bits of a network's IPv6 addresses */
+    __be32 tasks[3], vips[3];
 };
 
 struct fastpath_settings {

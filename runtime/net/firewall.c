@@ -68,7 +68,7 @@ bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wi
 }
 
 static const char *family_name(const struct firewall_chain *c) {
-    return c->family == NFPROTO_INET ? "inet" : "ip";
+    return c->family == NFPROTO_INET ? "inet" : c->family == NFPROTO_IPV6 ? "ip6" : "ip";
 }
 
 /* By handle: it is never given to another rule. */

@@ -23,6 +23,7 @@ enum firewall_tool {
     FIREWALL_IPTABLES,  /* one of iptables-nft: Docker's and ufw's, mostly */
     FIREWALL_LEGACY,    /* of iptables-legacy, which nftables does not know of */
     FIREWALL_FIREWALLD, /* only firewalld may change it */
+    FIREWALL_IP6TABLES, /* ip6tables-nft */
     FIREWALL__TOOL_COUNT
 };
 

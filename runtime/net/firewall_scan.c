@@ -41,9 +41,10 @@ static void read_hook(const struct nlattr *nest, uint32_t *hook, int32_t *priori
 static enum firewall_tool tool_of(const struct firewall_chain *c) {
     if (str_eq(c->table, "firewalld")) return FIREWALL_FIREWALLD;
     bool iptables =
-        c->family == NFPROTO_IPV4 && str_eq(c->table, "filter") &&
+        c->family != NFPROTO_INET && str_eq(c->table, "filter") &&
         (str_eq(c->name, "INPUT") || str_eq(c->name, "FORWARD") || str_eq(c->name, "OUTPUT"));
-    return iptables ? FIREWALL_IPTABLES : FIREWALL_NFT;
+    if (!iptables) return FIREWALL_NFT;
+    return c->family == NFPROTO_IPV6 ? FIREWALL_IP6TABLES : FIREWALL_IPTABLES;
 }
 
 void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
@@ -51,7 +52,7 @@ void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
         return;
     struct firewall_chain c = {
         .family = ((const struct nfgenmsg *) mnl_nlmsg_get_payload(h))->nfgen_family};
-    if (c.family != NFPROTO_IPV4 && c.family != NFPROTO_INET) return;
+    if (c.family != NFPROTO_IPV4 && c.family != NFPROTO_IPV6 && c.family != NFPROTO_INET) return;
     const struct nlattr *a;
     uint32_t hook = NF_INET_NUMHOOKS, policy = htonl(NF_ACCEPT);
     int32_t priority = 0;
@@ -72,8 +73,11 @@ void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
     c.hook = hook;
     c.drops = ntohl(policy) == NF_DROP;
     c.tool = tool_of(&c);
-    if (c.family == NFPROTO_IPV4 && c.tool == FIREWALL_NFT && str_eq(c.table, "security")) return;
+    if (c.family != NFPROTO_INET && c.tool == FIREWALL_NFT && str_eq(c.table, "security")) return;
     if (c.tool == FIREWALL_FIREWALLD && hook != NF_INET_FORWARD) return; /* one stands for all */
+    /* Tasks send their DNS queries over IPv4, so IPv6 input needs no rule. */
+    if (c.family == NFPROTO_IPV6 && (hook == NF_INET_LOCAL_IN || c.tool == FIREWALL_FIREWALLD))
+        return;
     f->chains[f->n++] = c;
 }
 

@@ -22,7 +22,8 @@
 #include "fastpath.h"
 #include "ifname.h"
 #include "iproute.h"
-#include "link_remove.h"
+#include "ipv6_forwarding.h"
+#include "ipv6_routes.h"
 #include "multicast.h"
 #include "nft.h"
 #include "overlay.h"
@@ -34,6 +35,7 @@
 #include "rules.h"
 #include "rules_encryption.h"
 #include "state_int.h"
+#include "subnet_check.h"
 #include "watch.h"
 
 enum {
@@ -48,7 +50,7 @@ enum {
 
 struct net {
     struct net_config cfg;
-    char *record, *key_path;
+    char *record, *ipv6_record, *key_path;
     struct nft *nft;
     struct devices devices;
     struct wireguard wireguard;
@@ -110,20 +112,6 @@ size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
     return found;
 }
 
-static int check_config(const struct net_config *cfg, struct err *err) {
-    const uint32_t pools[2][2] = {{cfg->task_pool, cfg->task_pool_prefix},
-                                  {cfg->vip_pool, cfg->vip_pool_prefix}};
-    for (int i = 0; i < 2; i++) {
-        uint32_t prefix = pools[i][1];
-        if (prefix < 8 || prefix > 30 || (pools[i][0] & (UINT32_MAX >> prefix)) != 0)
-            return err_say(err, -EINVAL, "the %s pool is not a valid subnet", i ? "VIP" : "task");
-    }
-    uint32_t shorter = pools[0][1] < pools[1][1] ? pools[0][1] : pools[1][1];
-    if ((pools[0][0] ^ pools[1][0]) >> (32 - shorter) == 0)
-        return err_say(err, -EINVAL, "the task pool and the VIP pool overlap");
-    return 0;
-}
-
 /* Our owned table beside whatever an earlier agent left; the first apply replaces that. */
 static int take_hold(struct net *n, struct err *err) {
     static const struct net_own alone;
@@ -179,7 +167,7 @@ static bool concerns(const void *arg, uint32_t subnet, uint32_t prefix_len) {
 }
 
 int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
-    int r = check_config(cfg, err);
+    int r = subnet_check_pools(cfg, err);
     if (r < 0) return r;
     struct net *n = mem_zalloc(sizeof *n);
     if (!n) return err_set(err, -ENOMEM, "network");
@@ -191,8 +179,11 @@ int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     if (cfg->record) n->record = mem_strdup(cfg->record);
     if (cfg->wireguard) n->key_path = mem_strdup(cfg->wireguard);
     n->cfg.record = n->record;
+    n->cfg.ipv6_record = n->ipv6_record = cfg->ipv6_record ? mem_strdup(cfg->ipv6_record) : NULL;
+    ipv6_forwarding_recall(&n->cfg);
     n->cfg.wireguard = NULL; /* until there is a key */
-    if (!n->loaded || (cfg->record && !n->record) || (cfg->wireguard && !n->key_path))
+    if (!n->loaded || (cfg->record && !n->record) || (cfg->ipv6_record && !n->ipv6_record) ||
+        (cfg->wireguard && !n->key_path))
         r = err_set(err, -ENOMEM, "network");
     if (r == 0) nft_load_modules();
     if (r == 0) r = watch_open(&n->watch, err);
@@ -228,6 +219,7 @@ void net_free(struct net *n) {
     egress_filter_clear(&n->egress);
     buf_fini(&n->text);
     mem_free(n->record);
+    mem_free(n->ipv6_record);
     mem_free(n->key_path);
     mem_free(n);
 }
@@ -237,7 +229,7 @@ void net_free(struct net *n) {
 static int load_admit(struct net *n, struct err *err) {
     struct err cause = {0};
     buf_reset(&n->text);
-    net__rules_admit(&n->text);
+    net__rules_admit(&n->text, false);
     multicast_write_all(&n->multicast, &n->text);
     int r = commit(n, NFT_REPLACE, &cause);
     if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
@@ -245,6 +237,19 @@ static int load_admit(struct net *n, struct err *err) {
         report(n, "this kernel lacks nft_dup_ipv4: connections to published ports appear to come "
                   "from the host, and containers have no multicast");
     n->not_admitted = r < 0;
+    return 0;
+}
+
+/* Without nft_dup_ipv6, the proxy serves IPv6 clients. */
+static int load_admit6(struct net *n, struct err *err) {
+    struct err cause = {0};
+    buf_reset(&n->text);
+    net__rules_admit(&n->text, true);
+    int r = commit(n, NFT_REPLACE, &cause);
+    if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
+    if (r < 0)
+        log_warn("net.ipv6", "what=\"published ports hide IPv6 clients' addresses\" err=\"%s\"",
+                 cause.text);
     return 0;
 }
 
@@ -272,6 +277,8 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
         *err = said;
     }
     if (r == 0) r = load_admit(n, err);
+    if (r == 0 && n->cfg.ipv6) r = load_admit6(n, err);
+    if (r == 0) r = ipv6_forwarding_enable(&n->cfg, err);
     if (r < 0) return err_wrap(err, r, "cannot load the network rules");
     net__state_trimmed(s, INT64_MAX);
     n->whole = false;
@@ -282,7 +289,8 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
 
 static int load(struct net *n, struct net__state *wanted, struct err *err) {
     bool other_chains = memcmp(&n->loaded->own, &wanted->own, sizeof wanted->own) != 0;
-    if (n->whole || other_chains) return load_whole(n, wanted, err);
+    if (n->whole || other_chains || net__state_ipv6_remapped(n->loaded, wanted))
+        return load_whole(n, wanted, err);
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
     net__rules_encryption(&n->text, n->loaded, wanted);
@@ -323,6 +331,14 @@ static bool same_networks(const struct net__state *a, const struct net__state *b
             memcmp(a->networks, b->networks, a->n_networks * sizeof *a->networks) == 0);
 }
 
+static int plan_ipv6(struct net *n, const struct net_view *view, struct err *err) {
+    int r = ipv6_forwarding_plan(&n->cfg, view, err);
+    if (r > 0) n->whole = true;
+    n->watch.dual_stack = n->conntrack.dual_stack = n->cfg.ipv6;
+    if (r < 0) return r;
+    return n->whole ? 0 : ipv6_forwarding_enable(&n->cfg, err);
+}
+
 static int ensure_devices(struct net *n, const struct net__state *want, struct buf *log,
                           struct err *err) {
     char before[sizeof n->devices.conflict];
@@ -343,6 +359,10 @@ static void settle_overlay(struct net *n, const struct net__state *want, struct 
     bool known = same && !n->whole && !n->dirty.overlay && !n->new_key;
     int r = known ? overlay_change(&n->devices.rt, &n->wireguard, n->loaded, want, &err)
                   : overlay_ensure(&n->devices.rt, &n->wireguard, want, log, &err);
+    int r6 = want->dual_stack ? ipv6_routes_ensure(&n->devices.rt, want, overlay_encrypted_mtu(),
+                                                   r ? NULL : &err)
+                              : 0;
+    if (r == 0) r = r6;
     n->dirty.overlay = r < 0;
     if (r == 0) snprintf(err.text, sizeof err.text, "%s", want->unreachable);
     if (err.text[0] && !str_eq(n->overlay_error, err.text)) report(n, err.text);
@@ -370,6 +390,7 @@ static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     ct_flush_note(&n->forget, n->loaded, wanted);
     net__state_free(n->loaded);
     n->loaded = wanted;
+    n->conntrack.ipv6 = wanted->ipv6;
     n->applied = true;
     forget_far_when_due(n);
     return 0;
@@ -389,38 +410,11 @@ void net_set_pools(struct net *n, const struct pools *p) {
     n->whole = true;
 }
 
-/* Made whatever the host reaches there. */
-static bool is_never_refused(const struct net *n, const struct net__network *w) {
-    return !n->cfg.pool_is_chosen && net__in_pool(&n->cfg, w->subnet);
-}
-
-/* A route that leads to more than the whole pool says little of who is in it. */
-static int check_free(struct net *n, const struct net__network *w, struct err *err) {
-    uint32_t widest = net__in_pool(&n->cfg, w->subnet) ? n->cfg.task_pool_prefix : IPROUTE_WIDEST;
-    return iproute_check_free(&n->devices.rt, w->subnet, w->prefix_len, widest, err);
-}
-
-/* A subnet that the user chose may be the host's own: his gateway's address would be ours then.
- * Only before anything of the network is there; what comes later is told by devices_ensure. */
-static int refuse_taken(struct net *n, struct net__state *wanted, struct err *err) {
-    for (size_t i = 0; i < wanted->n_networks; i++) {
-        struct net__network *w = &wanted->networks[i];
-        char gateway[IF_NAMESIZE];
-        if (w->refused) continue;
-        ifname_of_gateway(w->id, gateway);
-        if (is_never_refused(n, w) || net_link_exists(gateway)) continue;
-        int r = check_free(n, w, NULL);
-        if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "cannot list the routes");
-        if (r < 0) w->refused = NET__TAKEN;
-    }
-    net__state_drop_refused(wanted);
-    return 0;
-}
-
 int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     struct net__state *wanted = NULL;
-    int r = net__state_from_view(&n->cfg, want, &wanted, err);
-    if (r == 0) r = refuse_taken(n, wanted, err);
+    int r = plan_ipv6(n, want, err);
+    if (r == 0) r = net__state_from_view(&n->cfg, want, &wanted, err);
+    if (r == 0) r = subnet_refuse_taken(&n->devices.rt, &n->cfg, wanted, err);
     if (r < 0) {
         net__state_free(wanted);
         return r;
@@ -498,7 +492,8 @@ bool net_refuses(const struct net *n, uint32_t network) {
 int net_check_refused(struct net *n, uint32_t network, struct err *err) {
     const struct net__network *w = net__state_network(n->loaded, network);
     if (!w || !w->refused) return 0;
-    if (w->refused == NET__TAKEN) return check_free(n, w, err);
+    if (w->refused == NET__TAKEN)
+        return subnet_check_free(&n->devices.rt, &n->cfg, n->loaded, w, err);
     return err_say(err, -EADDRINUSE, "%s", net__refusal_text(w->refused));
 }
 
@@ -534,7 +529,8 @@ static int repair_devices(struct net *n, struct err *err) {
     buf_init(&log, REPORT_MAX);
     size_t before = n->devices.n_uplinks;
     int r = n->dirty.devices ? ensure_devices(n, n->loaded, &log, err) : 0;
-    if (r == 0 && n->dirty.overlay) {
+    if (r == 0) r = plan_ipv6(n, NULL, err);
+    if (r == 0 && (n->dirty.overlay || n->cfg.ipv6)) {
         settle_overlay(n, n->loaded, &log);
         fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, n->loaded);
     }
@@ -652,27 +648,7 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {
     return due <= now_mono_ms ? 0 : (int) (due - now_mono_ms);
 }
 
-/* --- links, connections, the end --- */
-
-void net_link_name(const char *sandbox, uint32_t network, char ret[static NET_IFNAME_MAX]) {
-    static const char digits[] = "abcdefghijklmnopqrstuvwxyz234567";
-    uint64_t hash = str_hash(sandbox, strlen(sandbox));
-    uint64_t both[2] = {hash, network};
-    hash = str_hash(both, sizeof both);
-    memcpy(ret, "olv", 3);
-    for (int i = 3; i < NET_IFNAME_MAX - 1; i++, hash >>= 5) ret[i] = digits[hash & 31];
-    ret[NET_IFNAME_MAX - 1] = 0;
-}
-
-bool net_link_exists(const char *name) {
-    return ifname_index(name) != 0;
-}
-
-int net_link_delete(const char *name, struct err *err) {
-    unsigned index = ifname_index(name);
-    int r = index ? link_remove(index) : 0;
-    return r < 0 ? err_set(err, r, "cannot delete the link %s", name) : 0;
-}
+/* --- connections, the end --- */
 
 int net_connections(struct net *n, struct net_connections *v, size_t n_v, struct err *err) {
     return conntrack_scan(&n->conntrack, v, n_v, err);
@@ -683,9 +659,12 @@ int net_forget(struct net *n, struct net_connections *v, size_t n_v, struct err 
 }
 
 int net_teardown(struct net *n, struct err *err) {
+    bool dual_stack = n->cfg.ipv6;
+    int r = ipv6_forwarding_restore(&n->cfg, err);
+    if (r < 0) return r;
     buf_reset(&n->text);
-    net__rules_remove(&n->text);
-    int r = commit(n, NFT_REPLACE, err);
+    net__rules_remove(&n->text, dual_stack);
+    r = commit(n, NFT_REPLACE, err);
     if (r < 0) return err_wrap(err, r, "cannot remove the network rules");
     egress_filter_clear(&n->egress);
     r = overlay_remove(&n->devices.rt, err);
@@ -693,9 +672,11 @@ int net_teardown(struct net *n, struct err *err) {
     struct net__state *nothing = net__state_new();
     if (!nothing) return err_set(err, -ENOMEM, "network");
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, nothing);
+    if (r == 0 && dual_stack) r = ipv6_routes_ensure(&n->devices.rt, nothing, 0, err);
     if (r == 0) r = ct_flush_all(&n->conntrack, &n->cfg, n->loaded, err);
     net__state_free(n->loaded);
     n->loaded = nothing;
+    n->conntrack.ipv6 = NULL;
     watch_drain(&n->watch, &n->dirty); /* our own doing */
     n->dirty = (struct watch_events){0};
     n->whole = true;

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "agent.pb-c.h"
+#include "proto/base/cidr.h"
 #include "proto/base/err.h"
 #include "proto/base/host.h"
 #include "proto/model/node_path.h"
@@ -37,7 +38,8 @@ struct net_config {
     const char
         *record; /* file that names the uplinks which forward because of us (RUN/net-uplinks), so
                   * that a later agent can put them back; NULL = forgotten at the end. Copied. */
-    const char *wireguard; /* file with this node's private key for WireGuard; NULL = without.
+    const char *ipv6_record; /* the same for IPv6 (ipv6_forwarding.h). Copied. */
+    const char *wireguard;   /* file with this node's private key for WireGuard; NULL = without.
                             * Copied. */
     /* The on_* callbacks are optional and run in net_dispatch. This one reports a repair or its failure. */
     void (*on_repair)(void *arg, const char *text);
@@ -51,7 +53,9 @@ struct net_config {
     bool (*forwards)(void *arg, const Orlop__Port *port);
     void *arg;
     /* Found out by net itself: */
-    bool no_timeouts; /* the kernel lacks custom conntrack timeouts */
+    bool no_timeouts;     /* the kernel lacks custom conntrack timeouts */
+    bool ipv6;            /* a view has had a dual-stack network; stays set until teardown */
+    bool no_ipv6_transit; /* IPv6 forwarding is enabled only for Orlop */
     struct net_reached
         reached; /* the only parts of the pool for which task traffic may leave the node */
 };
@@ -69,6 +73,7 @@ struct net_egress {
     uint32_t address;
     const char *tenant, *service; /* policies (proto/model/egress.h) */
     uint64_t send_bytes;          /* per second; 0: unlimited */
+    struct cidr address6;         /* on the same link; zeros: none */
 };
 
 /* This node's overlay identity. Number 0 means a single node, without an overlay. */

@@ -258,13 +258,18 @@ int netlink_parse_route(const struct nlmsghdr *h, struct netlink_route *ret) {
 }
 
 int netlink_list(struct netlink *n, uint16_t type, size_t size, netlink_each_cb each, void *arg) {
+    return netlink_list_family(n, AF_INET, type, size, each, arg);
+}
+
+int netlink_list_family(struct netlink *n, uint8_t af, uint16_t type, size_t size,
+                        netlink_each_cb each, void *arg) {
     enum { TRIES = 8 };
     int r = -EINTR;
     for (int i = 0; r == -EINTR && i < TRIES; i++) {
         _Alignas(struct nlmsghdr) char buf[256];
         unsigned char *family; /* the first member of every rtnetlink header */
         struct nlmsghdr *h = netlink_begin(buf, type, 0, size, &family);
-        *family = AF_INET;
+        *family = af;
         r = netlink_dump(n, h, each, arg);
     }
     return r == -EINTR ? 0 : r;

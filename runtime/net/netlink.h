@@ -42,6 +42,8 @@ struct nlmsghdr *netlink_begin(void *buf, uint16_t type, uint16_t flags, size_t 
  * EACH may see duplicates. */
 must_use int netlink_list(struct netlink *n, uint16_t type, size_t size, netlink_each_cb each,
                           void *arg);
+must_use int netlink_list_family(struct netlink *n, uint8_t af, uint16_t type, size_t size,
+                                 netlink_each_cb each, void *arg);
 /* Adds ADDRESS/32 with link scope to the link INDEX. -EEXIST. */
 must_use int netlink_add_address(struct netlink *n, uint32_t index, uint32_t address);
 

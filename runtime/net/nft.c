@@ -151,6 +151,7 @@ void nft_load_modules(void) {
                                        "nft_nat",
                                        "nft_masq",
                                        "nft_dup_ipv4",
+                                       "nft_dup_ipv6",
                                        "nft_numgen",
                                        "nft_fib_inet",
                                        "veth",

@@ -6,7 +6,7 @@
 #include "netlink.h"
 
 struct nft_element {
-    uint32_t key[4];     /* as the kernel stores it: each part is padded to 4 bytes */
+    uint32_t key[10];    /* as the kernel stores it: each part is padded to 4 bytes */
     uint64_t packets;    /* of its counter; 0 without one */
     uint64_t expires_ms; /* remaining lifetime; 0 without a timeout */
 };

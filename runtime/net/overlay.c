@@ -12,6 +12,7 @@
 #include <sys/ioctl.h>
 
 #include "ifname.h"
+#include "ipv6_routes.h"
 #include "link_remove.h"
 #include "overlay_netlink.h"
 #include "proto/base/fd.h"
@@ -79,8 +80,9 @@ static bool fits(const struct overlay__device *d, const struct net_own *own) {
            memcmp(d->mac, mac, sizeof mac) == 0;
 }
 
-static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu, struct buf *log,
-                         struct err *err) {
+static int ensure_device(struct netlink *rt, const struct net__state *want, int mtu,
+                         struct buf *log, struct err *err) {
+    const struct net_own *own = &want->own;
     struct overlay__device d;
     uint32_t wanted = (uint32_t) mtu - headers(own);
     int r = overlay__query(rt, &d);
@@ -92,7 +94,8 @@ static int ensure_device(struct netlink *rt, const struct net_own *own, int mtu,
         r = overlay__make(rt, own, wanted);
         if (r == 0) note(log, "device " OVERLAY_DEVICE);
     }
-    if (r == 0) r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, false);
+    if (r == 0)
+        r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, want->dual_stack);
     if (r == 0 && net__hop(own->number, &own->address) == NET__HOPS + own->number)
         r = overlay__add_address(rt, OVERLAY_DEVICE, net__hop(own->number, &own->address));
     if (r == -EOPNOTSUPP)
@@ -131,6 +134,7 @@ struct change {
     uint32_t link, source;
     uint32_t sealed_link, sealed_mtu; /* by WireGuard */
     size_t n_made;
+    bool dual_stack;
 };
 
 static struct overlay__route back_to(const struct change *c, const struct net__peer *p) {
@@ -147,14 +151,19 @@ static struct overlay__route route_of(const struct change *c, const struct net__
                                    .mtu = p->sealed ? c->sealed_mtu : 0};
 }
 
+uint32_t overlay_encrypted_mtu(void) {
+    int mtu = mtu_of(OVERLAY_DEVICE);
+    return mtu > 0 ? (uint32_t) mtu - WIREGUARD_HEADERS : 0;
+}
+
 /* The devices are there. */
 static struct change begin(struct netlink *rt, const struct net__state *want) {
-    int mtu = mtu_of(OVERLAY_DEVICE);
     return (struct change){.rt = rt,
                            .link = ifname_index(OVERLAY_DEVICE),
                            .source = net__hop(want->own.number, &want->own.address),
                            .sealed_link = ifname_index(WIREGUARD_DEVICE),
-                           .sealed_mtu = mtu > 0 ? (uint32_t) mtu - WIREGUARD_HEADERS : 0};
+                           .sealed_mtu = overlay_encrypted_mtu(),
+                           .dual_stack = want->dual_stack};
 }
 
 /* What is there already is right: strays have been removed before. */
@@ -171,24 +180,41 @@ static uint32_t sealed_link(const struct change *c, const struct net__peer *p) {
     return net__is_encrypted(p) ? c->sealed_link : 0;
 }
 
+/* Adds or deletes RULE for each family in use. */
+static int change_rule(struct change *c, bool add, struct overlay__rule rule) {
+    int r = 0;
+    for (int v6 = 0; r == 0 && v6 <= c->dual_stack; v6++) {
+        rule.v6 = v6;
+        r = overlay__rule(c->rt, add, &rule);
+        r = add ? made(c, r) : gone(r);
+    }
+    return r;
+}
+
+static int change_next_hop6(const struct change *c, bool add, const struct net__peer *p) {
+    uint8_t mac[6];
+    overlay_mac(p->number, mac);
+    return c->dual_stack ? ipv6_next_hop(c->rt, add, c->link, p->number, mac) : 0;
+}
+
 static int put_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__rule rule = rule_of(p);
     struct overlay__route back = back_to(c, p);
     if (net__is_encrypted(p) && !c->sealed_link) return -ENODEV; /* 0 would mean cleartext */
     int r = overlay__forwarding_entry(c->rt, true, c->link, sealed_link(c, p), p);
     if (r == 0) r = overlay__neighbour(c->rt, true, c->link, p);
     if (r == 0) r = made(c, overlay__route(c->rt, true, c->link, c->source, &back));
-    if (r == 0) r = made(c, overlay__rule(c->rt, true, &rule));
+    if (r == 0) r = change_rule(c, true, rule_of(p));
+    if (r == 0) r = change_next_hop6(c, true, p);
     return r;
 }
 
 static int drop_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__rule rule = rule_of(p);
     struct overlay__route back = back_to(c, p);
-    int r = gone(overlay__rule(c->rt, false, &rule));
+    int r = change_rule(c, false, rule_of(p));
     if (r == 0) r = gone(overlay__route(c->rt, false, c->link, 0, &back));
     if (r == 0) r = gone(overlay__neighbour(c->rt, false, c->link, p));
     if (r == 0) r = gone(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
+    if (r == 0) r = gone(change_next_hop6(c, false, p));
     return r;
 }
 
@@ -304,7 +330,8 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
     do {
         s->want = want;
         s->n_routes = s->n_rules = 0;
-        r = netlink_list(rt, RTM_GETRULE, sizeof(struct fib_rule_hdr), find_rule, s);
+        r = netlink_list_family(rt, AF_UNSPEC, RTM_GETRULE, sizeof(struct fib_rule_hdr), find_rule,
+                                s);
         if (r == 0 && link) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_route, s);
         for (size_t i = 0; r == 0 && i < s->n_rules; i++)
             r = gone(overlay__rule(rt, false, &s->rules[i]));
@@ -326,8 +353,10 @@ int overlay_remove(struct netlink *rt, struct err *err) {
 
 static int put_all(struct change *c, const struct net__state *want) {
     int r = 0;
-    for (size_t i = 0; r == 0 && i < array_len(frame_rules); i++)
-        r = made(c, overlay__rule(c->rt, true, &frame_rules[i]));
+    for (size_t i = 0; i < array_len(frame_rules); i++)
+        keep_first(&r, change_rule(c, true, frame_rules[i]));
+    const struct cidr own = ipv6_of_node(want->own.number);
+    if (c->dual_stack) keep_first(&r, made(c, ipv6_add_address(c->rt, c->link, &own)));
     for (size_t i = 0; i < want->n_peers; i++) keep_first(&r, put_peer(c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++) keep_first(&r, put_remote(c, &want->remotes[i]));
     return r;
@@ -343,7 +372,7 @@ int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct
     if (!want->own.number) return overlay_remove(rt, err);
     int mtu = underlay_mtu(&want->host, err);
     if (mtu < 0) return mtu;
-    int r = ensure_device(rt, &want->own, mtu, log, err);
+    int r = ensure_device(rt, want, mtu, log, err);
     if (r == 0 && wireguard->family)
         r = wireguard_ensure(wireguard, rt, (uint32_t) mtu - WIREGUARD_HEADERS, want, err);
     if (r < 0) return r;

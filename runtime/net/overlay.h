@@ -25,6 +25,8 @@ must_use int overlay_restore_peer(struct netlink *rt, const struct net__state *s
                                   const struct net__peer *p);
 /* True if the MTU of the host's interface has changed, so that overlay_ensure is needed. */
 bool overlay_mtu_is_stale(const struct net__state *s);
+/* The MTU of routes to peers with WireGuard; 0 without an overlay. */
+uint32_t overlay_encrypted_mtu(void);
 must_use int overlay_remove(struct netlink *rt, struct err *err);
 
 #endif

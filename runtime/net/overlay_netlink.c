@@ -236,21 +236,25 @@ int overlay__parse_route(const struct nlmsghdr *h, struct overlay__route *ret) {
 
 /* --- rules --- */
 
+/* Added to the priorities of IPv6 rules, so that they cannot skip the rule of wireguard.c. */
+enum { IPV6_RULE_OFFSET = 5 };
+
 int overlay__rule(struct netlink *rt, bool add, const struct overlay__rule *r) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct fib_rule_hdr *f;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWRULE : RTM_DELRULE,
                                        add ? NLM_F_CREATE | NLM_F_EXCL : 0, sizeof *f, &f);
-    f->family = AF_INET;
+    uint32_t offset = r->v6 ? IPV6_RULE_OFFSET : 0;
+    f->family = r->v6 ? AF_INET6 : AF_INET;
     f->action = r->action;
     f->flags = r->invert ? FIB_RULE_INVERT : 0;
-    mnl_attr_put_u32(h, FRA_PRIORITY, r->place);
+    mnl_attr_put_u32(h, FRA_PRIORITY, r->place + offset);
     mnl_attr_put_u8(h, FRA_PROTOCOL, OVERLAY_PROTOCOL);
     if (r->local) mnl_attr_put_strz(h, FRA_IIFNAME, "lo");
     if (r->mask) mnl_attr_put_u32(h, FRA_FWMARK, r->mark);
     if (r->mask) mnl_attr_put_u32(h, FRA_FWMASK, r->mask);
     if (r->table) mnl_attr_put_u32(h, FRA_TABLE, r->table);
-    if (r->target) mnl_attr_put_u32(h, FRA_GOTO, r->target);
+    if (r->target) mnl_attr_put_u32(h, FRA_GOTO, r->target + offset);
     return netlink_talk(rt, h);
 }
 
@@ -272,7 +276,10 @@ int overlay__parse_rule(const struct nlmsghdr *h, struct overlay__rule *ret) {
         if (type == FRA_TABLE && f->action == FR_ACT_TO_TBL) (void) netlink_u32(a, &v.table);
         if (type == FRA_GOTO) (void) netlink_u32(a, &v.target);
     }
-    if (f->family != AF_INET || !ours) return -EBADMSG;
+    v.v6 = f->family == AF_INET6 && v.place >= OVERLAY_RULES + IPV6_RULE_OFFSET;
+    if ((f->family != AF_INET && !v.v6) || !ours) return -EBADMSG;
+    if (v.v6) v.place -= IPV6_RULE_OFFSET;
+    if (v.v6 && v.target) v.target -= IPV6_RULE_OFFSET;
     *ret = v;
     return 0;
 }

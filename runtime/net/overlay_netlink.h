@@ -41,6 +41,7 @@ struct overlay__rule {
     uint8_t action;     /* FR_ACT_* */
     bool invert, local; /* local: match only this host's own packets */
     uint32_t mark, mask, table, target;
+    bool v6;
 };
 must_use int overlay__rule(struct netlink *rt, bool add, const struct overlay__rule *r);
 

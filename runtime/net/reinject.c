@@ -16,13 +16,13 @@
 #include "proto/base/str.h"
 #include "state.h"
 
-#define OUT "ola0"
+#define OUT REINJECT_OUT
 enum {
     HOP = 0xa9fe4f52,        /* REINJECT_HOP */
     ADDRESS = HOP - 1,       /* a device without one accepts nothing from elsewhere */
     WHOLE_DATAGRAMS = 65535, /* first packets come put together */
 };
-static const unsigned char in_mac[6] = {0x02, 0x4f, 0x52, 0, 0, 1};
+const uint8_t reinject_in_mac[6] = {0x02, 0x4f, 0x52, 0, 0, 1};
 
 bool reinject_is_device(const char *name) {
     return str_eq(name, OUT) || str_eq(name, REINJECT_IN);
@@ -60,7 +60,7 @@ static int make_pair(struct netlink *rt, bool *ret_new) {
     mnl_attr_put_strz(h, IFLA_IFNAME, REINJECT_IN);
     mnl_attr_put_u32(h, IFLA_GROUP, NET__GROUP_BASE);
     mnl_attr_put_u32(h, IFLA_MTU, WHOLE_DATAGRAMS);
-    mnl_attr_put(h, IFLA_ADDRESS, sizeof in_mac, in_mac);
+    mnl_attr_put(h, IFLA_ADDRESS, sizeof reinject_in_mac, reinject_in_mac);
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
@@ -101,7 +101,7 @@ static int add_neighbour(struct netlink *rt, bool *ret_new) {
     nd->ndm_ifindex = (int) ifname_index(OUT);
     nd->ndm_state = NUD_PERMANENT;
     mnl_attr_put_u32(h, NDA_DST, htonl(HOP));
-    mnl_attr_put(h, NDA_LLADDR, sizeof in_mac, in_mac);
+    mnl_attr_put(h, NDA_LLADDR, sizeof reinject_in_mac, reinject_in_mac);
     return talk(rt, h, ret_new);
 }
 

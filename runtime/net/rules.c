@@ -5,10 +5,12 @@
 #include <netinet/in.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "overlay.h"
 #include "proto/base/str.h"
+#include "rules_family.h"
 
 /* What each kind of forward uses. */
 static const struct kind {
@@ -18,11 +20,11 @@ static const struct kind {
     const char *slots;    /* key . mark -> target */
     const char *dnat;
 } kinds[NET__KIND__COUNT] = {
-    [NET__VIP] = {'n', "served", "svc", "ep", "dnat ip to ip daddr . meta mark map @ep"},
+    [NET__VIP] = {'n', "served", "svc", "ep", "dnat $ip to $ip daddr . meta mark map @ep$6"},
     [NET__PUB_ANY] = {'p', "held", "pub", "pub_ep",
-                      "dnat ip to meta l4proto . th dport . meta mark map @pub_ep"},
+                      "$family dnat $ip to meta l4proto . th dport . meta mark map @pub_ep$6"},
     [NET__PUB_ONE] = {'h', "heldh", "pubh", "pubh_ep",
-                      "dnat ip to ip daddr . meta l4proto . th dport . meta mark map @pubh_ep"},
+                      "dnat $ip to $ip daddr . meta l4proto . th dport . meta mark map @pubh_ep$6"},
 };
 
 /* --- elements: consecutive ones of one set are put into one command --- */
@@ -30,11 +32,25 @@ static const struct kind {
 struct writer {
     struct buf *out;
     const char *verb, *table, *set; /* of the command that is open; NULL = none */
+    bool v6;                        /* elements go to the IPv6 sets */
+    const struct ipv6_map *ipv6;    /* of the state that they come from */
 };
 
 static void writer_end(struct writer *w) {
     if (w->set) buf_puts(w->out, " }\n");
     w->set = NULL;
+}
+
+static void use_family(struct writer *w, bool v6) {
+    if (w->v6 != v6) writer_end(w);
+    w->v6 = v6;
+}
+
+/* Writes the address of a task or gateway in W's family. False if it has none. */
+static bool address_text(const struct writer *w, uint32_t ipv4, char ret[static CIDR_TEXT_MAX]) {
+    struct cidr address;
+    if (!w->v6) return str_from_ipv4(ipv4, ret);
+    return ipv6_map_to_ipv6(w->ipv6, ipv4, &address) && cidr_text(&address, ret);
 }
 
 printf_like(5, 6) static void element(struct writer *w, const char *verb, const char *table,
@@ -43,7 +59,7 @@ printf_like(5, 6) static void element(struct writer *w, const char *verb, const 
         buf_puts(w->out, ", ");
     } else {
         writer_end(w);
-        buf_printf(w->out, "%s element inet %s %s { ", verb, table, set);
+        buf_printf(w->out, "%s element inet %s %s%s { ", verb, table, set, w->v6 ? "6" : "");
         w->verb = verb;
         w->table = table;
         w->set = set;
@@ -64,40 +80,45 @@ static const char in_hold[] = HOLD;
 
 /* --- forwards --- */
 
-enum { KEY_MAX = 64, CHAINS_KEPT = 64 };
+enum { KEY_MAX = 80, CHAINS_KEPT = 64 };
 enum { PIECES_PER_S = 256, PIECES_AT_ONCE = 1024 }; /* a tenant keeps some 20 MiB with them */
 
-static const char *key_text(const struct net__key *k, char buf[static KEY_MAX]) {
-    char ip[STR_IPV4_MAX];
+/* Also switches W to the key's family. */
+static const char *key_text(struct writer *w, const struct net__key *k, char buf[static KEY_MAX]) {
+    char ip[CIDR_TEXT_MAX];
+    use_family(w, k->address6.v6);
+    const char *address = w->v6 ? cidr_text(&k->address6, ip) : str_from_ipv4(k->address, ip);
     const char *protocol = k->protocol == IPPROTO_UDP ? "udp" : "tcp";
     if (k->kind == NET__VIP) {
-        snprintf(buf, KEY_MAX, "%s", str_from_ipv4(k->address, ip));
+        snprintf(buf, KEY_MAX, "%s", address);
     } else if (k->kind == NET__PUB_ANY) {
         snprintf(buf, KEY_MAX, "%s . %u", protocol, k->port);
     } else {
-        snprintf(buf, KEY_MAX, "%s . %s . %u", str_from_ipv4(k->address, ip), protocol, k->port);
+        snprintf(buf, KEY_MAX, "%s . %s . %u", address, protocol, k->port);
     }
     return buf;
 }
 
 static void slot_add(struct writer *w, const struct net__forward *f, uint32_t i) {
-    char key[KEY_MAX], ip[STR_IPV4_MAX], port[16] = "";
+    char key[KEY_MAX], ip[CIDR_TEXT_MAX], port[16] = "";
+    key_text(w, &f->key, key);
+    if (!address_text(w, (uint32_t) (f->slots[i] >> 16), ip)) return;
     if (f->key.kind != NET__VIP)
         snprintf(port, sizeof port, " . %u", (unsigned) (f->slots[i] & 0xffff));
-    element(w, add, in_table, kinds[f->key.kind].slots, "%s . 0x%x : %s%s", key_text(&f->key, key),
-            MARK + i, str_from_ipv4((uint32_t) (f->slots[i] >> 16), ip), port);
+    element(w, add, in_table, kinds[f->key.kind].slots, "%s . 0x%x : %s%s", key, MARK + i, ip,
+            port);
 }
 
 static void slot_delete(struct writer *w, const struct net__forward *f, uint32_t i) {
     char key[KEY_MAX];
-    element(w, del, in_table, kinds[f->key.kind].slots, "%s . 0x%x", key_text(&f->key, key),
+    element(w, del, in_table, kinds[f->key.kind].slots, "%s . 0x%x", key_text(w, &f->key, key),
             MARK + i);
 }
 
 static void verdict(struct writer *w, const char *verb, const struct net__forward *f) {
     char key[KEY_MAX];
     const struct kind *k = &kinds[f->key.kind];
-    key_text(&f->key, key);
+    key_text(w, &f->key, key);
     if (verb == del) {
         element(w, verb, in_table, k->verdicts, "%s", key);
     } else {
@@ -108,17 +129,18 @@ static void verdict(struct writer *w, const char *verb, const struct net__forwar
 /* What has a verdict at all: see after_dnat, and dnat_in. */
 static void served(struct writer *w, const char *verb, const struct net__forward *f) {
     char key[KEY_MAX];
-    element(w, verb, in_table, kinds[f->key.kind].served, "%s", key_text(&f->key, key));
+    element(w, verb, in_table, kinds[f->key.kind].served, "%s", key_text(w, &f->key, key));
 }
 
 /* Where there are other machines: they answer on this port, too. */
 static bool is_anywhere(const struct net__state *s, const struct net__forward *f) {
-    return s->own.number && f && f->key.kind == NET__PUB_ANY && f->n_live > 0 && !f->here;
+    return s->own.number && f && f->key.kind == NET__PUB_ANY && f->n_live > 0 && !f->here &&
+           !f->key.address6.v6;
 }
 
 static void anywhere(struct writer *w, const char *verb, const struct net__forward *f) {
     char key[KEY_MAX];
-    element(w, verb, in_table, "anywhere", "%s", key_text(&f->key, key));
+    element(w, verb, in_table, "anywhere", "%s", key_text(w, &f->key, key));
 }
 
 /* The shared chain that chooses one of N slots. */
@@ -135,7 +157,9 @@ static void chain(struct buf *out, struct net__state *s, uint32_t kind, uint32_t
                    "add rule inet " TABLE " %c%u meta mark set numgen random mod %u offset 0x%x\n",
                    k->chain, n, k->chain, n, n, MARK);
     }
+    size_t start = out->len;
     buf_printf(out, "add rule inet " TABLE " %c%u %s\n", k->chain, n, k->dnat);
+    rules_expand_families(out, start, s->dual_stack);
 }
 
 /* A service that grows to thousands has had a chain of each size, and whatever changes would cost more for
@@ -162,15 +186,17 @@ static void drop_chains(struct buf *out, const struct net__state *loaded, struct
 static void network_element(struct writer *w, const char *verb, const void *item) {
     const struct net__network *n = item;
     const char *tables[] = {in_table, in_hold};
-    if (n->refused) return;
-    char ip[STR_IPV4_MAX], gateway[STR_IPV4_MAX];
-    str_from_ipv4(n->subnet, ip);
-    str_from_ipv4(n->gateway, gateway);
+    const struct ipv6_map_network *dual = w->v6 ? ipv6_map_network(w->ipv6, n->subnet) : NULL;
+    struct cidr range = cidr_of_ipv4(n->subnet);
+    char subnet[CIDR_TEXT_MAX], gateway[CIDR_TEXT_MAX];
+    if (n->refused || !address_text(w, n->gateway, gateway)) return;
+    range.prefix_len = (uint8_t) n->prefix_len;
+    cidr_text(dual ? &dual->v6.subnet : &range, subnet);
     for (int i = 0; i < 2; i++) {
-        element(w, verb, tables[i], "ours", "%u", n->id);
+        if (!w->v6) element(w, verb, tables[i], "ours", "%u", n->id);
         element(w, verb, tables[i], "gateway", "%u . %s", n->id, gateway);
-        element(w, verb, tables[i], "samenet", "%s/%u . %s/%u", ip, n->prefix_len, ip,
-                n->prefix_len);
+        element(w, verb, tables[i], "samenet", "%s . %s", subnet, subnet);
+        if (w->v6) continue;
         if (n->internal) element(w, verb, tables[i], "internal", "%u", n->id);
         if (n->of_tenant) element(w, verb, tables[i], "tenants", "%u", n->id);
     }
@@ -193,13 +219,14 @@ static void share_element(struct writer *w, const char *verb, const void *item) 
 
 static void self_element(struct writer *w, const char *verb, const void *item) {
     const struct net__self *s = item;
-    char a[STR_IPV4_MAX], b[STR_IPV4_MAX], g[STR_IPV4_MAX];
-    str_from_ipv4(s->source, a);
-    str_from_ipv4(s->destination, b);
+    char a[CIDR_TEXT_MAX], b[CIDR_TEXT_MAX], g[CIDR_TEXT_MAX];
+    if (!address_text(w, s->source, a) || !address_text(w, s->destination, b) ||
+        !address_text(w, s->gateway, g))
+        return;
     if (verb == del) {
         element(w, verb, in_table, "self", "%s . %s", a, b);
     } else {
-        element(w, verb, in_table, "self", "%s . %s : %s", a, b, str_from_ipv4(s->gateway, g));
+        element(w, verb, in_table, "self", "%s . %s : %s", a, b, g);
     }
 }
 
@@ -282,20 +309,36 @@ static void machine_element(struct writer *w, const char *verb, const void *item
     if (m->unproven) element(w, verb, in_table, "unproven", "%s", ip);
 }
 
+/* Allows node NUMBER to send from ADDRESS. */
+static void source_element(struct writer *w, const char *verb, const char *set, uint32_t number,
+                           const char *address) {
+    char mac[OVERLAY_MAC_TEXT];
+    overlay_mac_text(number, mac);
+    element(w, verb, in_table, set, "%s . %s", mac, address);
+    element(w, verb, in_hold, set, "%s . %s", mac, address);
+}
+
 static void place_element(struct writer *w, const char *verb, const void *item) {
     const struct net__place *p = item;
-    const char *tables[] = {in_table, in_hold};
-    char ip[STR_IPV4_MAX], mac[OVERLAY_MAC_TEXT];
-    overlay_mac_text(p->number, mac);
-    for (int i = 0; i < 2; i++)
-        element(w, verb, tables[i], p->prefix_len == 32 ? "singles" : "blocks", "%s . %s", mac,
-                str_from_ipv4(p->subnet, ip));
+    struct cidr first = cidr_of_ipv4(p->subnet);
+    char ip[CIDR_TEXT_MAX];
+    if (w->v6 && !ipv6_map_block(w->ipv6, p->subnet, p->prefix_len, &first)) return;
+    if (w->v6) first.prefix_len = 128;
+    source_element(w, verb, p->prefix_len == 32 ? "singles" : "blocks", p->number,
+                   cidr_text(&first, ip));
+}
+
+static void static_element(struct writer *w, const char *verb, const void *item) {
+    const struct net__static *s = item;
+    char ip[CIDR_TEXT_MAX];
+    if (address_text(w, s->address, ip)) source_element(w, verb, "singles", s->number, ip);
 }
 
 static void open_element(struct writer *w, const char *verb, const void *item) {
     const struct net__open *o = item;
-    char ip[STR_IPV4_MAX];
-    element(w, verb, in_table, "opens", "%s . %s . %u", str_from_ipv4(o->address, ip),
+    char ip[CIDR_TEXT_MAX];
+    if (!address_text(w, o->address, ip)) return;
+    element(w, verb, in_table, "opens", "%s . %s . %u", ip,
             o->protocol == IPPROTO_UDP ? "udp" : "tcp", o->port);
 }
 
@@ -377,7 +420,7 @@ static void pieces_chain(struct buf *out, const struct net__state *loaded,
                "  chain pieces { type filter hook prerouting priority -450; policy accept;\n"
                "    ip frag-off & 0x3fff == 0 accept\n"
                "    iifgroup != @tenants accept\n"
-               "    meta nfproto ipv6 drop\n"
+               "    meta nfproto ipv6 %s\n"
                "    meta length > 1500 drop\n"
                "    fib saddr . iif oif missing drop\n"
                "    meta mark set 0 meta mark set meta iifgroup . meta mark map @owners update "
@@ -385,30 +428,47 @@ static void pieces_chain(struct buf *out, const struct net__state *loaded,
                "    meta mark set 0\n"
                "  }\n"
                "}\n",
-               PIECES_PER_S, PIECES_AT_ONCE);
+               wanted->dual_stack ? "exthdr frag missing accept" : "drop", PIECES_PER_S,
+               PIECES_AT_ONCE);
+}
+
+static void missing_machines6(struct writer *w, const char *verb, const struct net__state *a,
+                              const struct net__state *b) {
+    char ip[CIDR_TEXT_MAX];
+    for (size_t i = 0; i < a->n_machines6; i++) {
+        const struct cidr *m = &a->machines6[i];
+        if (b->n_machines6 && bsearch(m, b->machines6, b->n_machines6, sizeof *m, cidr_compare))
+            continue;
+        element(w, verb, in_table, "machines", "%s", cidr_text(m, ip));
+        element(w, verb, in_hold, "machines", "%s", ip);
+    }
 }
 
 /* VERB for everything beside the forwards that A has and B has not. */
 static void sets(struct writer *w, const char *verb, const struct net__state *a,
                  const struct net__state *b) {
-    each_missing(w, verb, network_element, sizeof *a->networks, a->networks, a->n_networks,
-                 b->networks, b->n_networks);
-    each_missing(w, verb, share_element, sizeof *a->shares, a->shares, a->n_shares, b->shares,
-                 b->n_shares);
-    each_missing(w, verb, self_element, sizeof *a->selfs, a->selfs, a->n_selfs, b->selfs,
-                 b->n_selfs);
-    each_missing(w, verb, cross_element, sizeof *a->crosses, a->crosses, a->n_crosses, b->crosses,
-                 b->n_crosses);
-    each_missing(w, verb, uplink_element, sizeof *a->uplinks, a->uplinks, a->n_uplinks, b->uplinks,
-                 b->n_uplinks);
-    each_missing(w, verb, peer_element, sizeof *a->peers, a->peers, a->n_peers, b->peers,
-                 b->n_peers);
-    each_missing(w, verb, machine_element, sizeof *a->machines, a->machines, a->n_machines,
-                 b->machines, b->n_machines);
-    each_missing(w, verb, place_element, sizeof *a->places, a->places, a->n_places, b->places,
-                 b->n_places);
-    each_missing(w, verb, open_element, sizeof *a->opens, a->opens, a->n_opens, b->opens,
-                 b->n_opens);
+#define EACH_MISSING(cb, list)                                                                     \
+    each_missing(w, verb, cb, sizeof *a->list, a->list, a->n_##list, b->list, b->n_##list)
+    w->ipv6 = a->ipv6;
+    use_family(w, false);
+    EACH_MISSING(network_element, networks);
+    EACH_MISSING(share_element, shares);
+    EACH_MISSING(self_element, selfs);
+    EACH_MISSING(cross_element, crosses);
+    EACH_MISSING(uplink_element, uplinks);
+    EACH_MISSING(peer_element, peers);
+    EACH_MISSING(machine_element, machines);
+    EACH_MISSING(place_element, places);
+    EACH_MISSING(open_element, opens);
+    if (!a->dual_stack) return;
+    use_family(w, true);
+    EACH_MISSING(network_element, networks);
+    EACH_MISSING(self_element, selfs);
+    EACH_MISSING(place_element, places);
+    EACH_MISSING(open_element, opens);
+    EACH_MISSING(static_element, statics);
+    missing_machines6(w, verb, a, b);
+#undef EACH_MISSING
 }
 
 void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net__state *s) {
@@ -420,6 +480,7 @@ void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net_
     share_chains(out, &nothing, s);
     pieces_chain(out, &nothing, s);
     sets(&w, add, s, &nothing);
+    writer_end(&w);
     for (size_t i = 0; i < s->n_forwards; i++)
         chain(out, s, s->forwards[i].key.kind, s->forwards[i].n_live);
     for (size_t i = 0; i < s->n_forwards; i++)
@@ -446,7 +507,9 @@ static void slots(struct writer *w, const char *verb, const struct net__forward 
                   const struct net__forward *f) {
     for (uint32_t i = 0; i < f->n_live; i++) {
         bool there = i < loaded_slots(old);
-        if (there && old->slots[i] == f->slots[i]) continue;
+        /* A stale IPv6 slot may date from an earlier network with the same IPv4 subnet. */
+        bool current = there && (!f->key.address6.v6 || i < old->n_live);
+        if (current && old->slots[i] == f->slots[i]) continue;
         if (verb == add) slot_add(w, f, i);
         if (verb == del && there) slot_delete(w, f, i);
     }
@@ -496,7 +559,8 @@ void net__rules_trim(struct buf *out, const struct net__state *s, int64_t now_mo
     writer_end(&w);
 }
 
-void net__rules_remove(struct buf *out) {
+void net__rules_remove(struct buf *out, bool dual_stack) {
+    if (dual_stack) buf_puts(out, "table ip6 " TABLE "\ndelete table ip6 " TABLE "\n");
     buf_puts(out, "table ip " TABLE "\n"
                   "delete table ip " TABLE "\n"
                   "table inet " TABLE "\n"

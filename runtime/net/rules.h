@@ -18,7 +18,7 @@ void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net_
 
 /* The reinjection table (reinject.h). It is separate because a kernel without `dup` rejects it; the proxy then serves
  * the ports. */
-void net__rules_admit(struct buf *out);
+void net__rules_admit(struct buf *out, bool v6);
 
 /* From LOADED to WANTED, which net__state_settle() has put in order. Empty text: nothing to do. */
 void net__rules_delta(struct buf *out, const struct net__state *loaded, struct net__state *wanted);
@@ -26,6 +26,6 @@ void net__rules_delta(struct buf *out, const struct net__state *loaded, struct n
 /* Remove the stale slots that are due. */
 void net__rules_trim(struct buf *out, const struct net__state *s, int64_t now_mono_ms);
 
-void net__rules_remove(struct buf *out);
+void net__rules_remove(struct buf *out, bool dual_stack);
 
 #endif

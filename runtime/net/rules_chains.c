@@ -1,35 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The static chains of both tables. Rules in far() apply only with several nodes. */
+/* The static chains of both tables. Rules in far() apply only with several nodes. rules_family.h explains the
+ * placeholders. DNS, and `cross` for tasks in several networks, are needed only for IPv4. */
 #include <stdio.h>
 
 #include "overlay.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "reinject.h"
+#include "rules_family.h"
 #include "rules_int.h"
 
 /* Sets that both tables have, because both filter. */
 static const char shared_sets[] = "  set ours { type devgroup; }\n"
                                   "  set internal { type devgroup; }\n"
                                   "  set tenants { type devgroup; }\n"
-                                  "  set gateway { type devgroup . ipv4_addr; }\n"
-                                  "  set samenet { type ipv4_addr . ipv4_addr; flags interval; }\n"
+                                  "  set gateway$6 { type devgroup . $addr; }\n"
+                                  "  set samenet$6 { type $addr . $addr; flags interval; }\n"
                                   "  set crossok { type ipv4_addr . devgroup; }\n"
                                   "  set uplink { type ifname; }\n"
                                   "  set uplink_self { type ifname . ifname; }\n";
 
 static const char maps[] =
-    "  map self { type ipv4_addr . ipv4_addr : ipv4_addr; }\n"
+    "  map self$6 { type $addr . $addr : $addr; }\n"
     "  map cross { type ipv4_addr . devgroup : ipv4_addr; }\n"
-    "  map svc { type ipv4_addr : verdict; }\n"
-    "  set served { type ipv4_addr; }\n"
-    "  map ep { type ipv4_addr . mark : ipv4_addr; }\n"
-    "  set held { type inet_proto . inet_service; }\n"
-    "  set heldh { type ipv4_addr . inet_proto . inet_service; }\n"
-    "  map pub { type inet_proto . inet_service : verdict; }\n"
-    "  map pub_ep { type inet_proto . inet_service . mark : ipv4_addr . inet_service; }\n"
-    "  map pubh { type ipv4_addr . inet_proto . inet_service : verdict; }\n"
-    "  map pubh_ep { type ipv4_addr . inet_proto . inet_service . mark : ipv4_addr . "
+    "  map svc$6 { type $addr : verdict; }\n"
+    "  set served$6 { type $addr; }\n"
+    "  map ep$6 { type $addr . mark : $addr; }\n"
+    "  set held$6 { type inet_proto . inet_service; }\n"
+    "  set heldh$6 { type $addr . inet_proto . inet_service; }\n"
+    "  map pub$6 { type inet_proto . inet_service : verdict; }\n"
+    "  map pub_ep$6 { type inet_proto . inet_service . mark : $addr . inet_service; }\n"
+    "  map pubh$6 { type $addr . inet_proto . inet_service : verdict; }\n"
+    "  map pubh_ep$6 { type $addr . inet_proto . inet_service . mark : $addr . "
     "inet_service; }\n"
     "  map owners { type devgroup . mark : mark; }\n"
     "  map asking { type devgroup : verdict; }\n"
@@ -37,23 +39,25 @@ static const char maps[] =
     "  set conns { type mark; size 65536; flags dynamic; }\n"
     "  set crowded { type mark; size 65536; flags dynamic,timeout; }\n";
 
-enum { SUBNET_MAX = STR_IPV4_MAX + 4 };
+enum { SUBNET_MAX = 2 * CIDR_TEXT_MAX };
 
 static void vip_pool(const struct net_config *cfg, char ret[static SUBNET_MAX]) {
     char ip[STR_IPV4_MAX];
-    snprintf(ret, SUBNET_MAX, "%s/%u", str_from_ipv4(cfg->vip_pool, ip), cfg->vip_pool_prefix & 63);
+    snprintf(ret, SUBNET_MAX, "${%s/%u|" IPV6_VIP_POOL "}", str_from_ipv4(cfg->vip_pool, ip),
+             cfg->vip_pool_prefix & 63);
 }
 
 /* Is an address of a packet one of our networks'? It is in the same network as itself. Only new
  * connections get as far as a rule that asks this. */
-#define SOURCE_IS_OURS "ip saddr . ip saddr @samenet"
-#define TARGET_IS_OURS "ip daddr . ip daddr @samenet"
+#define SOURCE_IS_OURS "$ip saddr . $ip saddr @samenet$6"
+#define TARGET_IS_OURS "$ip daddr . $ip daddr @samenet$6"
 
 #define OVERLAY "0x4f52ffff"
 #define SEALED "0x4f52fffe"
 #define ADMITTED "0x4f520000" /* of REINJECT_IN */
 #define PORT "7671"
 #define OWN_PORTS "7671-7672"
+#define BLOCK_MASK "${255.255.255.240|ffff:ffff:ffff:ffff:ffff:ffff:ffff:fff0}"
 _Static_assert(NET__GROUP_OVERLAY == 0x4f52ffff && NET__GROUP_SEALED == 0x4f52fffe, "as the texts");
 _Static_assert(NET__GROUP_BASE == 0x4f520000 && NET__BLOCK == 28, "as the texts");
 _Static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
@@ -84,6 +88,17 @@ static const char *far(const struct net_own *own, const char *rules) {
     return own && own->number ? rules : "";
 }
 
+static const char *if_ipv6(const struct net_config *cfg, const char *rules) {
+    return cfg->ipv6 ? rules : "";
+}
+
+/* Link-local and multicast addresses. Neighbours are static, so this excludes router advertisements and redirects
+ * at no loss. A routing header would hide the real destination from the rules. */
+#define ONLY_ROUTABLE_IPV6                                                                         \
+    "    ip6 saddr fe00::/7 drop\n    ip6 daddr fe00::/7 drop\n    meta nfproto ipv6 exthdr rt "   \
+    "exists drop\n"
+#define NO_IPV6 "    meta nfproto ipv6 drop\n"
+
 /* Behind the headers of UDP and VXLAN, and who a frame is for: who it says that it is from. A machine has one
  * such name, so that what is inside can be judged by it. */
 #define INNER_SENDER "@th,176,48"
@@ -91,13 +106,13 @@ static const char *far(const struct net_own *own, const char *rules) {
 static const char far_sets[] =
     "  map peers { typeof ip saddr . " INNER_SENDER " : verdict; size 4096; }\n"
     "  map peers6 { typeof ip6 saddr . " INNER_SENDER " : verdict; size 4096; }\n"
-    "  set machines { type ipv4_addr; }\n"
-    "  set blocks { type ether_addr . ipv4_addr; }\n"
-    "  set singles { type ether_addr . ipv4_addr; }\n";
+    "  set machines$6 { type $addr; }\n"
+    "  set blocks$6 { type ether_addr . $addr; }\n"
+    "  set singles$6 { type ether_addr . $addr; }\n";
 static const char far_maps[] =
     "  set unproven { type ipv4_addr; }\n"
     "  set anywhere { type inet_proto . inet_service; }\n"
-    "  set opens { type ipv4_addr . inet_proto . inet_service; }\n"
+    "  set opens$6 { type $addr . inet_proto . inet_service; }\n"
     "  map entry { type ether_addr : mark; }\n"
     "  map zone { typeof ether saddr : ct zone; }\n"
     "  set home { type ipv4_addr . ipv4_addr; }\n"
@@ -132,7 +147,8 @@ static void frames_in(struct buf *out, const struct net_own *own) {
 /* What says that it comes from a task comes from the machine where that lives: each speaks for its own. Others
  * are clients of published ports: one may have the same port of his own in use with two machines whose
  * connections end at one task of ours, so each machine has a zone, and the task sees two ports. */
-static void guard_far(struct buf *out, const struct net_own *own, const struct judge *j) {
+static void guard_far(struct buf *out, const struct net_config *cfg, const struct net_own *own,
+                      const struct judge *j) {
     buf_printf(out,
                "  chain plain {\n"
                "    notrack\n"
@@ -145,42 +161,49 @@ static void guard_far(struct buf *out, const struct net_own *own, const struct j
                "  chain unsealed {\n",
                j->last);
     frames_in(out, own);
-    buf_printf(
-        out,
-        "    drop\n"
-        "  }\n"
-        "  chain client {\n"
-        "    meta nfproto ipv6 drop\n"
-        "    " SOURCE_IS_OURS " drop\n"
-        "    fib saddr type local drop\n"
-        "%s"
-        "  }\n"
-        "  chain frame {\n"
-        "    " TO_LOOPBACK " drop\n"
-        "    ether saddr . ip saddr & 255.255.255.240 @blocks fib saddr . iif oif exists %s\n"
-        "    ether saddr . ip saddr @singles fib saddr . iif oif exists %s\n"
-        "    goto client\n"
-        "  }\n",
-        j->zones, j->good, j->good);
+    buf_printf(out,
+               "    drop\n"
+               "  }\n"
+               "  chain client {\n"
+               "%s"
+               "    " SOURCE_IS_OURS " drop\n"
+               "    fib saddr type local drop\n"
+               "%s"
+               "  }\n"
+               "  chain frame {\n"
+               "    %s drop\n"
+               "    ether saddr . $ip saddr & " BLOCK_MASK
+               " @blocks$6 fib saddr . iif oif exists %s\n"
+               "    ether saddr . $ip saddr @singles$6 fib saddr . iif oif exists %s\n"
+               "    goto client\n"
+               "  }\n",
+               cfg->ipv6 ? ONLY_ROUTABLE_IPV6 : NO_IPV6, j->zones,
+               cfg->ipv6 ? "ip daddr 127.0.0.0/8" : TO_LOOPBACK, j->good, j->good);
 }
 
 /* Dropping what may never pass, before anything remembers it: this sees every packet, hence the
- * link group by its bits and not by a set. IPv6 of tasks does not exist yet: nothing of it passes
- * either. The source of each packet is judged, not only of the first: a forged one could end a neighbour's
+ * link group by its bits and not by a set. 
+ * The source of each packet is judged, not only of the first: a forged one could end a neighbour's
  * connection. */
-static void guard(struct buf *out, const struct net_own *own, const struct judge *j) {
+static void guard(struct buf *out, const struct net_config *cfg, const struct net_own *own,
+                  const struct judge *j) {
     static const char doors[] = "    iifgroup vmap { " OVERLAY " : goto frame, " SEALED
                                 " : goto unsealed, " ADMITTED " : goto admitted }\n";
     bool others = own && own->number;
-    if (others) guard_far(out, own, j);
+    if (others) guard_far(out, cfg, own, j);
+    if (cfg->ipv6)
+        buf_printf(out,
+                   "  chain inside6 {\n" ONLY_ROUTABLE_IPV6
+                   "    fib saddr . iif oif missing drop\n%s  }\n",
+                   j->last);
     buf_printf(out,
                "  chain admitted {\n"
+               "%s"
                "    " TO_LOOPBACK " drop\n"
                "    ip frag-off set 0 accept\n"
                "  }\n"
                "  chain inside {\n"
-               "%s"
-               "    meta nfproto ipv6 drop\n"
+               "%s%s"
                "    " TO_LOOPBACK " drop\n"
                "    " TO_METADATA " drop\n"
                "    fib saddr . iif oif missing drop\n"
@@ -189,11 +212,13 @@ static void guard(struct buf *out, const struct net_own *own, const struct judge
                "  chain guard { type filter hook prerouting priority %s; policy accept;\n"
                "%s"
                "    meta iifgroup & 0xffff0000 == 0x%x goto inside\n",
+               if_ipv6(cfg, "    meta nfproto ipv6 accept\n"),
                others ? doors
                : own  ? "    iifgroup " ADMITTED " goto admitted\n"
                       : "    iifgroup " ADMITTED " goto admitted\n"
                         "    iifgroup { " OVERLAY ", " SEALED " } accept\n",
-               j->last, j->priority, j->first, NET__GROUP_BASE);
+               cfg->ipv6 ? "    meta nfproto ipv6 goto inside6\n" : NO_IPV6, j->last, j->priority,
+               j->first, NET__GROUP_BASE);
     if (others) frames_in(out, own);
     /* The name server knows its asker by the source, which a neighbour of the host can forge. */
     buf_puts(out, "    udp dport 53 iifname != \"lo\" ip saddr . ip daddr @samenet drop\n"
@@ -204,22 +229,31 @@ static void guard(struct buf *out, const struct net_own *own, const struct judge
 /* Out of the node. What nobody has of the pool would leave by the default route: it is refused, but where
  * the host has a route of its own. */
 static void leave(struct buf *out, const struct net_config *cfg) {
-    static const char leaving[] = "    iifgroup @ours iifgroup != @internal oifgroup != @ours "
-                                  "ip daddr . ip daddr != @samenet ip daddr";
+    static const char leaving[] = "    iifgroup @ours iifgroup != @internal oifgroup != @ours";
     /* What clouds tell each machine, with its keys, and not at a link-local address: of Alibaba, of Azure. */
     static const char clouds[] = "    iifgroup @tenants oifgroup != @ours ip daddr "
                                  "{ 100.100.100.200, 168.63.129.16 } drop\n";
+    /* The metadata services of AWS, Google, Oracle, Akamai and Scaleway, and 169.254.0.0/16 through NAT64. For tenants
+     * also the private IPv4 ranges, which have the other nodes, and `clouds`. */
+    static const char ipv6[] =
+        "    iifgroup @ours oifgroup != @ours ip6 daddr { fd00:ec2::/32, fd20:ce::254, "
+        "fd00:c1::a9fe:0/112, fd00:a9fe:a9fe::1, fd00:42::42, 64:ff9b::a9fe:0/112 } drop\n"
+        "    iifgroup @tenants ip6 daddr { 64:ff9b::a00:0/104, 64:ff9b::6440:0/106, "
+        "64:ff9b::ac10:0/108, 64:ff9b::c0a8:0/112, 64:ff9b::a83f:8110, 64:ff9b:1::/48 } drop\n";
     /* By any other protocol a tenant would be the node itself, as nat_post gives it no port of its own: the other end of
      * a tunnel would believe it, and send it what is for the node. */
-    static const char protocols[] = "    iifgroup @tenants oifgroup != @ours meta l4proto != { "
-                                    "tcp, udp, icmp } goto refuse_host\n";
+    static const char protocols[] =
+        "    iifgroup @tenants oifgroup != @ours $family meta l4proto != { "
+        "tcp, udp, ${icmp|ipv6-icmp} } goto refuse_host\n";
     char ip[STR_IPV4_MAX];
     buf_puts(out, clouds);
+    buf_puts(out, if_ipv6(cfg, ipv6));
     buf_puts(out, protocols);
-    buf_printf(out, "%s != %s/%u accept\n", leaving, str_from_ipv4(cfg->task_pool, ip),
-               cfg->task_pool_prefix);
+    buf_printf(
+        out, "%s $ip daddr . $ip daddr != @samenet$6 $ip daddr != ${%s/%u|" IPV6_POOL "} accept\n",
+        leaving, str_from_ipv4(cfg->task_pool, ip), cfg->task_pool_prefix);
     for (size_t i = 0; i < cfg->reached.n; i++)
-        buf_printf(out, "%s %s/%u accept\n", leaving,
+        buf_printf(out, "%s ip daddr . ip daddr != @samenet ip daddr %s/%u accept\n", leaving,
                    str_from_ipv4(cfg->reached.parts[i].subnet, ip),
                    cfg->reached.parts[i].prefix_len);
 }
@@ -230,7 +264,7 @@ static void leave(struct buf *out, const struct net_config *cfg) {
 
 /* So would an answer to that port, which passes as established. The kernel there asks nothing from it, but its tasks
  * may leave by it, chosen or given by masquerading. */
-#define NO_FRAMES_AS_ANSWERS "    udp sport " PORT " ip saddr @machines drop\n"
+#define NO_FRAMES_AS_ANSWERS "    udp sport " PORT " $ip saddr @machines$6 drop\n"
 
 /* Conntrack does not know by which device a packet comes: a neighbour of the host who guesses one port would have a
  * part in what two tasks say to each other. TCP has its sequence numbers, and pays no look into a set. */
@@ -242,6 +276,18 @@ static void leave(struct buf *out, const struct net_config *cfg) {
 #define REPLIES_TO_BROADCAST                                                                       \
     "    ct state invalid icmp type echo-reply oifgroup @ours oifgroup != "                        \
     "@tenants iifgroup @ours ip saddr . ip daddr @samenet accept\n"
+
+/* IPv6 forwarding is global, but must not make the host a router for others. With br_netfilter, bridged frames pass
+ * this hook too. The set recognises them, because nftables cannot compare iif with oif. */
+static const char transit_chain[] =
+    "  set bridges { type iface_index . iface_index; size 65536; flags dynamic,timeout; }\n"
+    "  chain transit6 {\n"
+    "    meta iifkind \"bridge\" update @bridges { iif . iif timeout 1m } iif . oif @bridges "
+    "accept\n"
+    "    drop\n"
+    "  }\n";
+static const char to_transit[] =
+    "    meta nfproto ipv6 iifgroup != @ours oifgroup != @ours goto transit6\n";
 
 /* Who may pass through the host. What has been answered was judged when it began: first, for it is
  * nearly every packet. What conntrack cannot place would pass with the address of a task where the
@@ -270,20 +316,22 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
                    "%s"
                    "  }\n",
                    t->published);
+    if (cfg->no_ipv6_transit) buf_puts(out, transit_chain);
     buf_printf(out,
                "  chain through { type filter hook forward priority %s; policy accept;\n"
                "%s" NO_FORGED_DATAGRAMS "    ct state established,related accept\n"
+               "%s"
                "    iifgroup != @ours oifgroup != @ours iifname . oifname @uplink_self accept\n"
                "    iifgroup != @ours oifgroup != @ours meta nfproto ipv4 iifname @uplink drop\n"
                "    iifgroup != @ours oifgroup != @ours accept\n" REPLIES_TO_BROADCAST
                "    ct state invalid drop\n"
                "%s"
-               "    oifgroup @ours iifgroup @ours ip saddr . ip daddr @samenet accept\n"
+               "    oifgroup @ours iifgroup @ours $ip saddr . $ip daddr @samenet$6 accept\n"
                "%s"
                "    iifgroup @ours ip saddr . meta oifgroup @crossok accept\n"
-               "    iifgroup != @internal ct status dnat ct original ip daddr != %s oifgroup != "
+               "    iifgroup != @internal ct status dnat ct original $ip daddr != %s oifgroup != "
                "@internal accept\n",
-               t->priority, t->first, t->counted,
+               t->priority, t->first, cfg->no_ipv6_transit ? to_transit : "", t->counted,
                far(own, "    iifgroup " OVERLAY " goto from_far\n"), vips);
     buf_puts(out, far(own, "    iifgroup @ours oifgroup != @ours " NO_FRAMES));
     buf_puts(out, t->other_machines);
@@ -295,26 +343,28 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
  * network is internal or a tenant's, the host's services, but not by another network's gateway
  * address. Asked before routing, where there is a chain anyway: each one more costs every packet of
  * the host. */
-static void to_host(struct buf *out, const struct net_own *own, const char *refuse) {
+static void to_host(struct buf *out, const struct net_config *cfg, const struct net_own *own,
+                    const char *refuse) {
     buf_printf(
         out,
         "  chain refuse_host {\n%s  }\n"
         "  chain to_host {\n"
         "    ct state related accept\n"
-        "%s"
+        "%s%s"
         "    meta l4proto { tcp, udp } th dport 53 meta iifgroup . ip daddr @gateway accept\n"
         "    iifgroup @internal goto refuse_host\n"
         "    iifgroup @tenants goto refuse_host\n"
-        "    meta iifgroup . ip daddr @gateway accept\n"
+        "    meta iifgroup . $ip daddr @gateway$6 accept\n"
         "    " TARGET_IS_OURS " goto refuse_host\n"
         "  }\n",
-        refuse, far(own, "    iifgroup " OVERLAY " drop\n    " NO_FRAMES));
+        refuse, if_ipv6(cfg, ACCEPT_FIRST_OF_BLOCK),
+        far(own, "    iifgroup " OVERLAY " drop\n    " NO_FRAMES));
 }
 /* An ICMP error is `related` to whatever connection it quotes, and passes with that. A tenant's must quote one with an
  * end in its own network. */
 #define NO_ERRORS_OF_OTHERS                                                                        \
-    "    ct state related iifgroup @tenants ip saddr . ct original ip saddr != @samenet "          \
-    "ip saddr . ct reply ip saddr != @samenet drop\n"
+    "    ct state related iifgroup @tenants $ip saddr . ct original $ip saddr != @samenet$6 "      \
+    "$ip saddr . ct reply $ip saddr != @samenet$6 drop\n"
 
 #define TO_HOST "    iifgroup @ours fib daddr type != unicast goto to_host\n"
 
@@ -326,7 +376,7 @@ static const char counted[] = "    iifgroup != @ours oifgroup vmap @asked\n"
                               "    iifgroup " OVERLAY " oifgroup vmap @asked\n";
 
 /* And to names: a task's `dns` may be another task, which the task's own machine asks. */
-static const char to_published[] = "    ip daddr . meta l4proto . th dport @opens accept\n"
+static const char to_published[] = "    $ip daddr . meta l4proto . th dport @opens$6 accept\n"
                                    "    meta l4proto { tcp, udp } th dport 53 accept\n"
                                    "    drop\n";
 
@@ -344,21 +394,25 @@ static const char ask_machine[] =
     "    meta l4proto . th dport @anywhere meta l4proto . th dport vmap @pub\n"
     "  }\n";
 static const char to_machines[] =
-    "    iifgroup @tenants oifgroup != @ours ip daddr @machines goto refuse_host\n";
+    "    iifgroup @tenants oifgroup != @ours $ip daddr @machines$6 goto refuse_host\n";
 static const char no_machines[] =
-    "    iifgroup @tenants oifgroup != @ours ip daddr @machines drop\n";
+    "    iifgroup @tenants oifgroup != @ours $ip daddr @machines$6 drop\n";
 
 /* A task of two networks, as in `cross`. Who asks a port of this machine whose task is on his own: his address must
  * not come back to him as another's. And a task that asks a published port of another network: there it is a client,
  * as this machine is. */
 static void nat_far(struct buf *out, const struct net_own *own) {
-    char ip[STR_IPV4_MAX];
+    char ip[STR_IPV4_MAX], ip6[CIDR_TEXT_MAX];
+    const struct cidr node = ipv6_of_node(own->number);
+    str_from_ipv4(net__hop(own->number, &own->address), ip);
+    cidr_text(&node, ip6);
     buf_printf(out,
                "    oifgroup " OVERLAY " snat ip to ip saddr . ip daddr map @far\n"
-               "    oifgroup " OVERLAY " ip saddr . rt ip nexthop @home snat ip to %s\n"
+               "    oifgroup " OVERLAY
+               " $ip saddr ${. rt ip nexthop @home|@machines6} snat $ip to ${%s|%s}\n"
                "    oifgroup " OVERLAY " " SOURCE_IS_OURS
-               " ip saddr . ip daddr != @samenet snat ip to %s\n",
-               str_from_ipv4(net__hop(own->number, &own->address), ip), ip);
+               " $ip saddr . $ip daddr != @samenet$6 snat $ip to ${%s|%s}\n",
+               ip, ip6, ip, ip6);
 }
 
 /* Who was given a task that does not answer is given one again when TCP repeats itself, after a second: its
@@ -397,38 +451,46 @@ static void ask_name(struct buf *out, const struct net_config *cfg) {
                cfg->no_timeouts ? "" : "    meta l4proto udp ct timeout set \"names\"\n");
 }
 
-static void nat(struct buf *out, const struct net_own *own, const char *vips) {
+static void nat(struct buf *out, const struct net_config *cfg, const struct net_own *own,
+                const char *vips) {
+    /* Link-local connections cannot be routed, so the proxy serves them. */
+    const char *link_local =
+        if_ipv6(cfg, "    ip6 saddr fe80::/10 accept\n    ip6 daddr fe80::/10 accept\n");
     /* DNS of a gateway comes before a published port 53. Internal networks have no published ports.
      */
     buf_printf(out,
                "  chain ask {\n"
-               "    ip daddr . meta l4proto . th dport @heldh meta mark set 0x%x accept\n"
-               "    meta l4proto . th dport @held meta mark set 0x%x accept\n"
+               "    $ip daddr . meta l4proto . th dport @heldh$6 meta mark set 0x%x accept\n"
+               "    $family meta l4proto . th dport @held$6 meta mark set 0x%x accept\n"
                "  }\n"
                "%s"
                "  chain dnat_in { type nat hook prerouting priority dstnat; policy accept;\n"
-               "    ip daddr %s ip daddr vmap @svc\n"
+               "    $ip daddr %s $ip daddr vmap @svc$6\n"
                "%s"
                "    fib daddr type != local accept\n"
                "%s"
                "    meta l4proto { tcp, udp } th dport 53 meta iifgroup . ip daddr @gateway goto "
                "ask_name\n"
                "    iifgroup @internal accept\n"
+               "%s"
                "    iifname != \"" REINJECT_IN "\" iifgroup != @ours jump ask\n"
-               "    ip daddr . meta l4proto . th dport vmap @pubh\n"
-               "    meta l4proto . th dport vmap @pub\n"
+               "    $ip daddr . meta l4proto . th dport vmap @pubh$6\n"
+               "    $family meta l4proto . th dport vmap @pub$6\n"
                "  }\n",
                REINJECT_MARK, REINJECT_MARK, far(own, ask_machine), vips, far(own, ask_machines),
-               far(own, "    iifgroup " OVERLAY " accept\n"));
-    buf_puts(out, "  chain dnat_out { type nat hook output priority -100; policy accept;\n"
-                  "    ip daddr 127.0.0.0/8 accept\n"
-                  "    fib daddr type != local accept\n"
-                  "    ip daddr . meta l4proto . th dport vmap @pubh\n"
-                  "    meta l4proto . th dport vmap @pub\n"
-                  "  }\n"
-                  "  chain nat_post { type nat hook postrouting priority srcnat; policy accept;\n"
-                  "    snat ip to ip saddr . ip daddr map @self\n"
-                  "    snat ip to ip saddr . meta oifgroup map @cross\n");
+               far(own, "    iifgroup " OVERLAY " accept\n"), link_local);
+    buf_printf(out,
+               "  chain dnat_out { type nat hook output priority -100; policy accept;\n"
+               "    $ip daddr ${127.0.0.0/8|::1} accept\n"
+               "%s"
+               "    fib daddr type != local accept\n"
+               "    $ip daddr . meta l4proto . th dport vmap @pubh$6\n"
+               "    $family meta l4proto . th dport vmap @pub$6\n"
+               "  }\n"
+               "  chain nat_post { type nat hook postrouting priority srcnat; policy accept;\n"
+               "    snat $ip to $ip saddr . $ip daddr map @self$6\n"
+               "    snat ip to ip saddr . meta oifgroup map @cross\n",
+               link_local);
     if (*far(own, "x")) nat_far(out, own);
     /* Who chose the port that he leaves by would speak as the host's program there, or as a published one, and get
      * what is sent to that. */
@@ -453,7 +515,7 @@ static void vip_refused(struct buf *out, const struct net_own *own, const char *
     static const char entry[] = NO_FRAMES_AS_ANSWERS
         "    iifgroup " OVERLAY " fib daddr oif missing drop\n"
         "    iifgroup " OVERLAY
-        " ip saddr . ip saddr != @samenet ct mark set ether saddr map @entry\n";
+        " $ip saddr . $ip saddr != @samenet$6 ct mark set ether saddr map @entry\n";
     buf_printf(
         out,
         "  chain after_dnat { type filter hook prerouting priority -99; policy accept;\n"
@@ -462,9 +524,9 @@ static void vip_refused(struct buf *out, const struct net_own *own, const char *
         "    meta iifgroup & 0xffff0000 == 0x%x iifgroup != " ADMITTED " iifgroup != @ours drop\n"
         "%s"
         "    ct state new ct status dnat fib daddr oifname != \"ol*\" " TARGET_IS_OURS " drop\n"
-        "    ip daddr @served iifgroup @ours drop\n"
-        "    ip daddr %s iifgroup @ours meta l4proto tcp reject with tcp reset\n"
-        "    ip daddr %s iifgroup @ours reject\n"
+        "    $ip daddr @served$6 iifgroup @ours drop\n"
+        "    $ip daddr %s iifgroup @ours meta l4proto tcp reject with tcp reset\n"
+        "    $ip daddr %s iifgroup @ours reject\n"
         "    meta mark & 0xff000000 == 0x%x meta mark set 0\n"
         "    iifgroup vmap @asking\n" TO_HOST "  }\n"
         "  chain unmark_out { type filter hook output priority -99; policy accept;\n"
@@ -483,23 +545,24 @@ static void shared(struct buf *out, const struct net_own *own) {
 void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct net_own *own) {
     char vips[SUBNET_MAX];
     vip_pool(cfg, vips);
+    size_t start = out->len;
     buf_puts(out, "table inet " HOLD " { flags owner; }\n"
                   "delete table inet " HOLD "\n"
                   "table inet " HOLD " { flags owner;\n");
     shared(out, own);
-    guard(out, own, &hold_judge);
+    guard(out, cfg, own, &hold_judge);
     /* Without the published ports, which are many: it is alone only until the other table is back. */
     through(
         out, cfg, own,
         &(struct passage){"filter + 10", "", "", "    accept\n", silent, far(own, no_machines)});
-    to_host(out, own, silent);
+    to_host(out, cfg, own, silent);
     /* A VIP comes here only while the other table is missing: what is sent again finds it back. */
     buf_printf(out,
                "  chain after_dnat { type filter hook prerouting priority -98; policy accept;\n"
                "    meta iifgroup & 0xffff0000 != 0x4f520000 accept\n"
                "    ct state established accept\n" NO_ERRORS_OF_OTHERS
                "    ct state related accept\n"
-               "    ip daddr %s iifgroup @ours drop\n" TO_HOST "  }\n",
+               "    $ip daddr %s iifgroup @ours drop\n" TO_HOST "  }\n",
                vips);
     buf_puts(out,
              "  chain nat_pre { type nat hook prerouting priority dstnat; policy accept;\n  }\n"
@@ -507,39 +570,42 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
              "  chain nat_out { type nat hook output priority -100; policy accept;\n  }\n"
              "  chain nat_post { type nat hook postrouting priority srcnat; policy accept;\n  }\n"
              "}\n");
+    rules_expand_families(out, start, cfg->ipv6);
 }
 
 /* Behind everybody's `input` chains; see reinject.h. What comes back and is published no more must not
  * go round again. */
-void net__rules_admit(struct buf *out) {
+void net__rules_admit(struct buf *out, bool v6) {
+    const char *family = v6 ? "ip6" : "ip";
     buf_printf(out,
-               "table ip " TABLE "\n"
-               "delete table ip " TABLE "\n"
-               "table ip " TABLE " {\n"
+               "table %s " TABLE "\n"
+               "delete table %s " TABLE "\n"
+               "table %s " TABLE " {\n"
                "  chain admit { type filter hook input priority 300; policy accept;\n"
                "    meta mark != 0x%x accept\n"
-               "    iifname != \"" REINJECT_IN "\" dup to " REINJECT_HOP "\n"
+               "    iifname != \"" REINJECT_IN "\" dup to %s\n"
                "    drop\n"
                "  }\n"
                "}\n",
-               REINJECT_MARK);
+               family, family, family, REINJECT_MARK, v6 ? REINJECT_HOP6 : REINJECT_HOP);
 }
 
 void net__rules_chains(struct buf *out, const struct net_config *cfg, const struct net_own *own) {
     char vips[SUBNET_MAX];
     vip_pool(cfg, vips);
+    size_t start = out->len;
     buf_puts(out, "table inet " TABLE "\n"
                   "delete table inet " TABLE "\n"
                   "table inet " TABLE " {\n");
     shared(out, own);
     buf_puts(out, maps);
     buf_puts(out, far(own, far_maps));
-    guard(out, own, &own_judge);
+    guard(out, cfg, own, &own_judge);
     retry(out, cfg);
     end_soon(out, cfg);
     ask_name(out, cfg);
-    nat(out, own, vips);
-    to_host(out, own, refusal);
+    nat(out, cfg, own, vips);
+    to_host(out, cfg, own, refusal);
     vip_refused(out, own, vips);
     buf_printf(
         out,
@@ -550,6 +616,7 @@ void net__rules_chains(struct buf *out, const struct net_config *cfg, const stru
                               far(own, to_machines)});
     buf_puts(out, far(own, frames_out));
     buf_puts(out, "}\n");
+    rules_expand_families(out, start, cfg->ipv6);
     if (*far(own, "x")) {
         buf_puts(out, "add element inet " TABLE " ours { " OVERLAY " }\n"
                       "add element inet " HOLD " ours { " OVERLAY " }\n");

@@ -23,7 +23,7 @@ static bool any_encrypted(const struct net__state *s) {
 
 /* The rules drop: VXLAN outside WireGuard; packets for remote containers outside VXLAN; and responses that must return
  * through the node where their connection entered. */
-static void add_chain(struct buf *out, const char *table) {
+static void add_chain(struct buf *out, const char *table, bool dual_stack) {
     _Static_assert(NET__BLOCK == 28, "the mask below");
     buf_printf(
         out,
@@ -37,11 +37,12 @@ static void add_chain(struct buf *out, const char *table) {
         "    udp dport %d " INNER_RECEIVER " @encrypted_peers drop\n"
         "    ip daddr & 255.255.255.240 @remote_blocks drop\n"
         "    ip daddr @remote_singles drop\n"
+        "%s"
         "    ct mark & 0xff000000 == 0x%x ct direction reply drop\n"
         "  }\n"
         "}\n",
         table, str_eq(table, HOLD) ? " flags owner;" : "", NET__GROUP_BASE, DEFAULT_OVERLAY_PORT,
-        OVERLAY_MARK);
+        dual_stack ? "    ip6 daddr . ip6 daddr @samenet6 drop\n" : "", OVERLAY_MARK);
 }
 
 static void delete_chain(struct buf *out, const char *table) {
@@ -108,7 +109,7 @@ void net__rules_encryption(struct buf *out, const struct net__state *old,
     for (size_t i = 0; i < array_len(tables); i++) {
         if (had && !has) delete_chain(out, tables[i]);
         if (!has) continue;
-        if (!had) add_chain(out, tables[i]);
+        if (!had) add_chain(out, tables[i], want->dual_stack);
         write_difference(&(struct difference){out, "delete", tables[i], old, want});
         write_difference(&(struct difference){out, "add", tables[i], want, old});
     }

@@ -26,6 +26,9 @@ void net__state_free(struct net__state *s) {
     mem_free(s->remotes);
     mem_free(s->places);
     mem_free(s->opens);
+    mem_free(s->statics);
+    mem_free(s->machines6);
+    ipv6_map_free(s->owned_ipv6);
     mem_free(s);
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "net.h"
+#include "proto/model/ipv6_map.h"
 #include "proto/model/limits.h"
 
 enum {
@@ -35,6 +36,8 @@ struct net__key {
     uint32_t address;  /* VIP, or the host address that a port is published on; else 0 */
     uint32_t protocol; /* IPPROTO_*; 0 for a VIP */
     uint32_t port;
+    struct cidr address6; /* if .v6, it replaces `address`, and the forward is for IPv6 */
+    uint16_t unused;      /* keys are compared as words */
 };
 
 /* Where a slot leads: address << 16 | port (0 = the port asked for). */
@@ -116,7 +119,19 @@ struct net__uplink { /* forwarding was enabled by Orlop */
     char name[IF_NAMESIZE];
 };
 
+struct net__static { /* a task with an ipv6_address on another node */
+    uint32_t address, number;
+};
+
+/* Tasks appear under their IPv4 addresses, which `ipv6` translates. */
 struct net__state {
+    bool dual_stack;             /* net_config.ipv6 */
+    const struct ipv6_map *ipv6; /* owned_ipv6, or in a part the loaded state's */
+    struct ipv6_map *owned_ipv6;
+    struct net__static *statics; /* by address */
+    size_t n_statics;
+    struct cidr *machines6; /* as `machines`, all unverified; sorted */
+    size_t n_machines6;
     struct net__forward *forwards; /* by key */
     size_t n_forwards;
     bool doubled;           /* two services claimed one address or port; only one got it */
@@ -196,6 +211,9 @@ void net__part_fini(struct net__part *part);
 
 /* Drops the remote blocks of rejected networks. Call after `refused` changes. */
 void net__state_drop_refused(struct net__state *s);
+
+/* True if an IPv4 address translates differently in the two states, so that a delta would miss its IPv6 elements. */
+bool net__state_ipv6_remapped(const struct net__state *a, const struct net__state *b);
 
 const struct net__peer *net__state_peer(const struct net__state *s, uint32_t number);
 const struct net__network *net__state_network(const struct net__state *s, uint32_t id);

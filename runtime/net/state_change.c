@@ -134,6 +134,8 @@ int net__state_part(const struct net_config *cfg, const struct net__state *loade
     if (r == 0) {
         memcpy(p.old->chains, loaded->chains, sizeof p.old->chains);
         p.old->own = loaded->own;
+        p.old->dual_stack = loaded->dual_stack;
+        p.old->ipv6 = loaded->ipv6;
         r = cut(loaded, change, p.new, p.old);
         if (r == 0 && loaded->n_opens - p.old->n_opens + p.new->n_opens > NET__TARGETS_MAX)
             r = -EAGAIN;

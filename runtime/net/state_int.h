@@ -17,6 +17,9 @@ must_use int net__state_from_change(const struct net_config *cfg, const struct n
 /* Adds the other nodes and their address blocks. */
 must_use int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
                                   const struct net_view *view, struct err *err);
+/* These need the networks, and the remote blocks, respectively. -ENOMEM. */
+must_use int net__state_add_ipv6(struct net__state *s, const struct net_view *view);
+must_use int net__state_add_ipv6_peers(struct net__state *s, const struct net_view *view);
 /* Ports of mode host lead to none but LOCAL tasks. */
 must_use int net__state_keep_here(struct net__state *s, const struct net_local *local,
                                   size_t n_local, struct err *err);

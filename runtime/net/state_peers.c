@@ -324,6 +324,8 @@ int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
     int r = add_peers(s, cfg, view, &peers, err);
     if (r == 0) r = add_remotes(s, view, &peers, err);
     if (r == 0 && add_machines(s, cfg, view) < 0) r = err_set(err, -ENOMEM, "machines");
+    if (r == 0 && s->dual_stack && net__state_add_ipv6_peers(s, view) < 0)
+        r = err_set(err, -ENOMEM, "machines");
     mem_free(peers.v);
     return r;
 }

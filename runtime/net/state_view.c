@@ -311,17 +311,33 @@ static int add_forward(struct net__state *s, const struct net__key *key,
     return 0;
 }
 
+static bool has_ipv6(const struct net__state *s, const Orlop__ViewService *v) {
+    const struct net__network *n = s->ipv6 ? net__state_network(s, v->network) : NULL;
+    return n && ipv6_map_network(s->ipv6, n->subnet);
+}
+
+/* False if P is not published in this family, or only on an address that the proxy serves. */
+static bool port_key(const Orlop__Port *p, bool v6, struct net__key *ret) {
+    static const struct cidr unroutable[] = {
+        {{127}, 8, false}, {{[15] = 1}, 128, true}, {{0xfe, 0x80}, 10, true}};
+    const struct cidr any = {.prefix_len = v6 ? 128 : 32, .v6 = v6};
+    struct cidr host = any;
+    if (!str_empty(p->host_ip) && (!cidr_parse(p->host_ip, &host) || host.v6 != v6)) return false;
+    for (size_t i = 0; i < array_len(unroutable); i++)
+        if (cidr_contains(&unroutable[i], &host)) return false;
+    *ret = (struct net__key){.kind = cidr_compare(&host, &any) ? NET__PUB_ONE : NET__PUB_ANY,
+                             .protocol = ip_protocol(p),
+                             .port = p->published};
+    if (v6) ret->address6 = host;
+    return v6 || ret->kind == NET__PUB_ANY || str_to_ipv4(p->host_ip, &ret->address) == 0;
+}
+
 static int add_port(struct net__state *s, const struct net_config *cfg, const Orlop__ViewService *v,
                     const Orlop__Port *p) {
-    struct net__key key = {.kind = NET__PUB_ANY, .port = p->published};
+    struct net__key key;
     if (p->published == 0 || (cfg->forwards && !cfg->forwards(cfg->arg, p))) return 0;
-    key.protocol = ip_protocol(p);
-    if (!str_empty(p->host_ip)) {
-        /* Loopback and IPv6 addresses are the proxy's alone. */
-        if (str_to_ipv4(p->host_ip, &key.address) < 0 || key.address >> 24 == 127) return 0;
-        if (key.address != 0) key.kind = NET__PUB_ONE;
-    }
-    return add_forward(s, &key, v, p);
+    int r = port_key(p, false, &key) ? add_forward(s, &key, v, p) : 0;
+    return r == 0 && has_ipv6(s, v) && port_key(p, true, &key) ? add_forward(s, &key, v, p) : r;
 }
 
 static int add_service(struct net__state *s, const struct net_config *cfg,
@@ -329,6 +345,10 @@ static int add_service(struct net__state *s, const struct net_config *cfg,
     int r = 0;
     if (v->vip != 0)
         r = add_forward(s, &(struct net__key){.kind = NET__VIP, .address = v->vip}, v, NULL);
+    if (r == 0 && v->vip != 0 && has_ipv6(s, v)) {
+        const struct net__key key = {.kind = NET__VIP, .address6 = ipv6_vip(v->network, v->vip)};
+        r = add_forward(s, &key, v, NULL);
+    }
     for (size_t i = 0; r == 0 && i < v->n_ports; i++) r = add_port(s, cfg, v, v->ports[i]);
     return r;
 }
@@ -374,7 +394,7 @@ static int add_services(struct net__state *s, const struct net_config *cfg,
         n += services[i]->n_ports;
         n_left += loads[i].wrong != NULL;
     }
-    s->forwards = mem_array(n + 1, sizeof *s->forwards);
+    s->forwards = mem_array((s->ipv6 ? 2 * n : n) + 1, sizeof *s->forwards);
     s->left = mem_array(n_left + 1, sizeof *s->left);
     if (!s->forwards || !s->left) return err_set(err, -ENOMEM, "services");
     for (size_t i = 0; r == 0 && i < n_services; i++) {
@@ -490,6 +510,8 @@ int net__state_from_view(const struct net_config *cfg, const struct net_view *vi
     struct net__state *s = net__state_new();
     if (!s) return err_set(err, -ENOMEM, "network state");
     int r = add_networks(s, cfg, view, err);
+    if (r == 0 && cfg->ipv6 && net__state_add_ipv6(s, view) < 0)
+        r = err_set(err, -ENOMEM, "networks");
     if (r == 0) r = add_shares(s, view, err);
     if (r == 0 && view->own.number) r = net__state_add_peers(s, cfg, view, err);
     if (r == 0) r = add_services(s, cfg, view->services, view->n_services, err);
@@ -513,6 +535,8 @@ int net__state_from_change(const struct net_config *cfg, const struct net__state
     s->networks = loaded->networks; /* borrowed while the rest is checked */
     s->n_networks = loaded->n_networks;
     s->own = loaded->own;
+    s->dual_stack = loaded->dual_stack;
+    s->ipv6 = loaded->ipv6;
     int r = add_services(s, cfg, change->services, change->n_services, err);
     if (r == 0 && s->n_left) r = -EAGAIN; /* noted with all others */
     for (size_t i = 0; r == 0 && i < s->n_forwards; i++)

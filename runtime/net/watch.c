@@ -12,6 +12,7 @@
 
 #include "devices.h"
 #include "iproute.h"
+#include "ipv6_routes.h"
 #include "overlay.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -41,7 +42,7 @@ int watch_open(struct watch *w, struct err *err) {
     static const int nft_groups[] = {NFNLGRP_NFTABLES};
     static const int rt_groups[] = {RTNLGRP_LINK,      RTNLGRP_IPV4_IFADDR,  RTNLGRP_IPV4_ROUTE,
                                     RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_ROUTE,
-                                    RTNLGRP_IPV6_RULE};
+                                    RTNLGRP_IPV6_RULE, RTNLGRP_IPV6_IFADDR,  RTNLGRP_IPV6_NETCONF};
     *w = (struct watch){0};
     int r = 0;
     w->nft = subscribe(NETLINK_NETFILTER, nft_groups, array_len(nft_groups), &r);
@@ -225,7 +226,43 @@ static void about_switch(const struct nlmsghdr *h, struct watch_events *ev) {
     if (found && (forwarding == 0 || index == (uint32_t) NETCONFA_IFINDEX_ALL)) ev->devices = true;
 }
 
+static bool is_global_setting(const struct nlmsghdr *h) {
+    const struct nlattr *a;
+    uint32_t index = 0;
+    netlink_attrs(a, h, sizeof(struct netconfmsg)) {
+        if (mnl_attr_get_type(a) == NETCONFA_IFINDEX) (void) netlink_u32(a, &index);
+    }
+    return index == (uint32_t) NETCONFA_IFINDEX_ALL || index == (uint32_t) NETCONFA_IFINDEX_DEFAULT;
+}
+
+/* Returns true if the message needs no further handling. Each task's link announces its settings, and the kernel
+ * (port 0) announces the deletion of its routes: neither may cause a repair. */
+static bool about_ipv6(const struct watch *w, const struct nlmsghdr *h, struct watch_events *ev) {
+    const struct rtmsg *route = mnl_nlmsg_get_payload(h);
+    const struct ifaddrmsg *address = mnl_nlmsg_get_payload(h);
+    if (mnl_nlmsg_get_payload_len(h) < sizeof *route || route->rtm_family != AF_INET6) return false;
+    switch (h->nlmsg_type) {
+    case RTM_NEWADDR:
+    case RTM_DELADDR:
+        if (address->ifa_scope == RT_SCOPE_LINK) return true;
+        ev->routes = true;
+        if (w->dual_stack && h->nlmsg_type == RTM_DELADDR) ev->devices = ev->overlay = true;
+        return true;
+    case RTM_NEWNETCONF:
+        if (w->dual_stack && is_global_setting(h)) ev->devices = true;
+        return true;
+    case RTM_DELROUTE:
+        if (w->dual_stack && h->nlmsg_pid && h->nlmsg_pid != w->route_port &&
+            (route->rtm_protocol == IPV6_ROUTE_PROTOCOL || route->rtm_dst_len == 128))
+            ev->devices = true;
+        return false;
+    default:
+        return false;
+    }
+}
+
 void watch__rt_message(const struct watch *w, const struct nlmsghdr *h, struct watch_events *ev) {
+    if (about_ipv6(w, h, ev)) return;
     switch (h->nlmsg_type) {
     case RTM_NEWLINK:
     case RTM_DELLINK:

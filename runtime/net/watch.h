@@ -20,6 +20,7 @@ struct watch {
     /* Are addresses of ours in this subnet? Asked for each change of a route. NULL = nowhere. */
     bool (*concerns)(const void *arg, uint32_t subnet, uint32_t prefix_len);
     const void *concerns_arg;
+    bool dual_stack; /* IPv6 needs repairs too */
 };
 
 enum { WATCH_LINKS = 64 };

@@ -105,8 +105,9 @@ static void test_addresses_come_from_complete_answer_records(void **state) {
         dns_parse_addresses(cut, n, &q, &a);
         assert_int_equal(a.n, n < 53 ? 0 : n < 72 ? 1 : 2);
     }
-    assert_int_equal(a.v[0], 0x0b000001);
-    assert_int_equal(a.v[1], 0x0b000002);
+    char text[CIDR_TEXT_MAX];
+    assert_string_equal(cidr_text(&a.v[0], text), "11.0.0.1");
+    assert_string_equal(cidr_text(&a.v[1], text), "11.0.0.2");
     assert_int_equal(a.ttl_s, 256);
 }
 

@@ -35,7 +35,11 @@ static void apply_source(struct net_egress e) {
 }
 
 static void restrict_a1(const char *tenant, const char *service) {
-    apply_source((struct net_egress){"a1", addresses[A1], tenant, service, 0});
+    apply_source((struct net_egress){.task = "a1",
+                                     .address = addresses[A1],
+                                     .tenant = tenant,
+                                     .service = service,
+                                     .send_bytes = 0});
 }
 
 static bool reaches(int task, uint32_t address, uint16_t port) {
@@ -49,9 +53,14 @@ static void commit(void) {
     if (net_commit_egress(w.net, &err) < 0) fail_msg("%s", err.text);
 }
 
-static void resolve(const char *name, uint32_t address) {
+static void record(const char *name, uint32_t ipv4, uint32_t ttl_s) {
+    const struct cidr address = cidr_of_ipv4(ipv4);
     assert_int_equal(
-        egress_filter_resolved(net_egress_filter(w.net), addresses[A1], name, address, 1), 0);
+        egress_filter_resolved(net_egress_filter(w.net), addresses[A1], name, &address, ttl_s), 0);
+}
+
+static void resolve(const char *name, uint32_t address) {
+    record(name, address, 1);
     commit();
 }
 
@@ -116,7 +125,11 @@ static void test_a_name_opens_only_its_public_addresses(void **state) {
     assert_true(reaches(A1, PUBLIC, 80));
     assert_false(reaches(A1, OUTSIDE, 80));
     assert_false(reaches(A1, PUBLIC2, 80));
-    apply_source((struct net_egress){"successor", addresses[A1], "*.a.test:80", "", 0});
+    apply_source((struct net_egress){.task = "successor",
+                                     .address = addresses[A1],
+                                     .tenant = "*.a.test:80",
+                                     .service = "",
+                                     .send_bytes = 0});
     assert_false(reaches(A1, PUBLIC, 80));
 }
 
@@ -124,10 +137,7 @@ static void test_resolved_addresses_are_bounded(void **state) {
     (void) state;
     restrict_a1("a.test", "");
     resolve("a.test", PUBLIC);
-    for (uint32_t i = 0; i < EGRESS_RESOLVED_MAX; i++)
-        assert_int_equal(egress_filter_resolved(net_egress_filter(w.net), addresses[A1], "a.test",
-                                                PUBLIC2 + i, UINT32_MAX),
-                         0);
+    for (uint32_t i = 0; i < EGRESS_RESOLVED_MAX; i++) record("a.test", PUBLIC2 + i, UINT32_MAX);
     commit();
     assert_false(reaches(A1, PUBLIC, 80));
     assert_true(reaches(A1, PUBLIC2, 80));
@@ -195,7 +205,8 @@ static void test_the_send_rate_is_limited(void **state) {
     (void) state;
     char data[1000] = "";
     int64_t received = 0, began_ms = clock_mono_ms();
-    apply_source((struct net_egress){"a1", addresses[A1], "", "", RATE});
+    apply_source((struct net_egress){
+        .task = "a1", .address = addresses[A1], .tenant = "", .service = "", .send_bytes = RATE});
     auto_fd int server = world_listen(w.outside, SOCK_DGRAM, 80);
     auto_fd int client = world_connect(w.task[A1], SOCK_DGRAM, OUTSIDE, 80);
     for (int i = 0; i < DATAGRAMS; i++) {
@@ -204,7 +215,11 @@ static void test_the_send_rate_is_limited(void **state) {
         for (ssize_t n; (n = recv(server, data, sizeof data, MSG_DONTWAIT)) > 0;) received += n;
     }
     assert_in_range(received, 1, BURST + RATE * (clock_mono_ms() - began_ms) / 1000);
-    apply_source((struct net_egress){"a1", addresses[A1], "", "", UINT64_MAX});
+    apply_source((struct net_egress){.task = "a1",
+                                     .address = addresses[A1],
+                                     .tenant = "",
+                                     .service = "",
+                                     .send_bytes = UINT64_MAX});
     assert_true(reaches(A1, OUTSIDE, 80));
 }
 
