@@ -24,5 +24,7 @@ int client_check_app_supported(struct client *c, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_networks; i++)
         if (app->networks[i]->macvlan)
             return client_require_state_version(c, RULES_MACVLAN, "macvlan");
+    for (size_t i = 0; i < app->n_networks; i++)
+        if (app->networks[i]->ipv6) return client_require_state_version(c, RULES_IPV6, "IPv6");
     return 0;
 }

@@ -52,12 +52,6 @@ static void creation_fini(struct creation *k) {
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
 }
 
-static bool is_v6(const struct strv *l) {
-    for (size_t i = 0; i < l->n; i++)
-        if (strchr(l->v[i], ':')) return true;
-    return false;
-}
-
 static bool is_word(const char *s, const char *a, const char *b, const char *c) {
     return !s || str_eq(s, a) || str_eq(s, b) || str_eq(s, c);
 }
@@ -74,10 +68,6 @@ static const char *unsupported(const struct creation *k, const char *name) {
         return "--scope must be local, swarm or global";
     if (!is_word(k->ipam_driver, "default", "", "") || k->ipam_options.n)
         return "--ipam-driver, --ipam-opt: addresses come from Orlop's own pool";
-    if (k->ipv6 || is_v6(&k->subnets) || is_v6(&k->gateways) || is_v6(&k->ranges))
-        return "containers have IPv4 addresses only";
-    if (k->subnets.n > 1 || k->gateways.n > 1 || k->ranges.n > 1)
-        return "a network can have only one subnet";
     if (k->ingress) return "--ingress: published ports are reached on every node without it";
     if (k->config_only || k->config_from)
         return "--config-only, --config-from: give each network its options";
@@ -107,33 +97,48 @@ static int check(const struct creation *k, const char *name) {
     return 0;
 }
 
-/* "NAME=ADDRESS"; the name is for people. */
-static char **addresses(const struct strv *aux, struct arena *a) {
-    char **list = need(arena_copy_words(a, aux->v, aux->n));
-    for (size_t i = 0; i < aux->n; i++) {
-        char *eq = strchr(list[i], '=');
-        if (eq) list[i] = eq + 1;
+/* Sets *RET to the value in L of one family, or "". Returns how many there are. */
+static size_t pick(const struct strv *l, bool v6, char **ret) {
+    static char none[] = "";
+    size_t n = 0;
+    *ret = none;
+    for (size_t i = 0; i < l->n; i++)
+        if ((strchr(l->v[i], ':') != NULL) == v6 && n++ == 0) *ret = l->v[i];
+    return n;
+}
+
+static int set_subnet(const struct creation *k, bool v6, Orlop__Network *n, struct arena *a) {
+    struct network_subnet c = {.aux_addresses =
+                                   need(arena_alloc(a, (k->aux.n + 1) * sizeof(char *)))};
+    if (pick(&k->subnets, v6, &c.subnet) > 1 || pick(&k->gateways, v6, &c.gateway) > 1 ||
+        pick(&k->ranges, v6, &c.ip_range) > 1)
+        return cli_fail(EXIT_USAGE, "a network can have only one subnet of each address family");
+    for (size_t i = 0; i < k->aux.n; i++) { /* NAME=ADDRESS; the name is not stored */
+        char *equals = strchr(k->aux.v[i], '='), *address = equals ? equals + 1 : k->aux.v[i];
+        if ((strchr(address, ':') != NULL) == v6) c.aux_addresses[c.n_aux_addresses++] = address;
     }
-    return list;
+    bool given = *c.subnet || *c.gateway || *c.ip_range || c.n_aux_addresses;
+    const char *why = given ? network_set_subnet(n, v6, &c) : NULL;
+    return why ? cli_fail(EXIT_USAGE, "%s", why) : 0;
 }
 
 static int create(struct cli *cli, const struct creation *k, char *name, struct arena *a) {
     Orlop__Network n = ORLOP__NETWORK__INIT;
     Orlop__Macvlan macvlan = ORLOP__MACVLAN__INIT;
+    Orlop__Ipv6Config ipv6 = ORLOP__IPV6_CONFIG__INIT;
+    if (k->ipv6) n.ipv6 = &ipv6;
     if (is_macvlan(k)) n.macvlan = &macvlan;
     n.name = n.key = name;
     n.internal = k->internal;
-    if (k->subnets.n) n.subnet = k->subnets.v[0];
-    if (k->gateways.n) n.gateway = k->gateways.v[0];
-    if (k->ranges.n) n.ip_range = k->ranges.v[0];
-    n.aux_addresses = addresses(&k->aux, a);
-    n.n_aux_addresses = k->aux.n;
     n.labels = subcommand_pairs(&k->labels, a);
     n.n_labels = k->labels.n;
     auto_client struct client *c = NULL;
     int r = apply_options(k, &n, a);
+    if (!r) r = set_subnet(k, false, &n, a);
+    if (!r) r = set_subnet(k, true, &n, a);
     if (!r) r = client_open(cli, &c);
     if (!r && n.macvlan) r = client_require_state_version(c, RULES_MACVLAN, "macvlan");
+    if (!r && n.ipv6) r = client_require_state_version(c, RULES_IPV6, "IPv6");
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;
@@ -150,7 +155,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
         {'d', "driver", "DRIVER", OPT_TEXT, &k.driver,
          "bridge or overlay (the same), or macvlan with --subnet and -o parent=INTERFACE"},
         {0, "subnet", "CIDR", OPT_LIST, &k.subnets,
-         "subnet (default: allocated from the cluster's pool)"},
+         "subnet, once for each address family (default: from the cluster's pool)"},
         {0, "gateway", "ADDRESS", OPT_LIST, &k.gateways,
          "gateway (default: the subnet's first address)"},
         {0, "ip-range", "CIDR", OPT_LIST, &k.ranges,
@@ -162,7 +167,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
          "Docker driver option; most are unsupported"},
         {0, "attachable", NULL, OPT_FLAG, &k.attachable, "ignored: networks are always attachable"},
         {0, "scope", "SCOPE", OPT_TEXT, &k.scope, "ignored: networks always span all nodes"},
-        {0, "ipv6", NULL, OPT_FLAG, &k.ipv6, NULL},
+        {0, "ipv6", NULL, OPT_FLAG, &k.ipv6, "also give containers IPv6 addresses"},
         {0, "ingress", NULL, OPT_FLAG, &k.ingress, NULL},
         {0, "ipam-driver", "NAME", OPT_TEXT, &k.ipam_driver, NULL},
         {0, "ipam-opt", "KEY=VALUE", OPT_LIST, &k.ipam_options, NULL},

@@ -78,9 +78,19 @@ uint32_t cf_m_mode(struct cf_manifest *m, const struct cf_node *map) {
 
 /* ---- networks and volumes: those that a service uses ---- */
 
-static bool v6(const struct cf_node *config) {
-    const char *subnet = cf_get_str(config, "subnet");
-    return subnet && strchr(subnet, ':');
+static void add_subnet(struct cf_manifest *m, Orlop__Network *net, const struct cf_node *entry) {
+    const struct cf_node *aux = cf_get(entry, "aux_addresses");
+    struct network_subnet c = {.subnet = cf_m_text(m, cf_get_str(entry, "subnet")),
+                               .gateway = cf_m_text(m, cf_get_str(entry, "gateway")),
+                               .ip_range = cf_m_text(m, cf_get_str(entry, "ip_range"))};
+    for (uint32_t i = 0; aux && i < aux->n; i++)
+        CF_M_ADD(m, c.aux_addresses, c.n_aux_addresses, cf_m_text(m, aux->entries[i].value->s));
+    bool v6 = strchr(c.subnet, ':');
+    const char *why = network_set_subnet(net, v6, &c);
+    if (v6 && !net->ipv6)
+        cf_warn(m->c, entry, "ignored", "the subnet has no effect without `enable_ipv6: true`");
+    else if (why)
+        cf_refuse(m->c, entry, "%s", why);
 }
 
 static void refuse_in_network(struct cf_manifest *m, const struct cf_node *n) {
@@ -91,16 +101,8 @@ static void refuse_in_network(struct cf_manifest *m, const struct cf_node *n) {
         cf_refuse(c, n,
                   "the network %s is predefined by Docker: write `network_mode: %s` in the service",
                   name, name);
-    if (cf_get_bool(n, "enable_ipv6"))
-        cf_refuse(c, cf_get(n, "enable_ipv6"),
-                  "`enable_ipv6` is not supported: containers have IPv4 addresses only");
     if (cf_is(cf_get(n, "enable_ipv4"), CF_BOOL) && !cf_get_bool(n, "enable_ipv4"))
         cf_refuse(c, cf_get(n, "enable_ipv4"), "a network without IPv4 is not supported");
-    const struct cf_node *config = cf_get(cf_get(n, "ipam"), "config");
-    for (uint32_t i = 0; config && i < config->n; i++) {
-        if (i || v6(config->items[i]))
-            cf_refuse(c, config->items[i], "only one IPv4 subnet for a network is supported");
-    }
 }
 
 static void network_options(struct cf_manifest *m, Orlop__Network *net, const struct cf_node *map) {
@@ -124,21 +126,15 @@ static void add_network(struct cf_manifest *m, const char *key, const struct cf_
     const char *driver = cf_get_str(n, "driver");
     if (driver && str_eq(driver, "macvlan") && !cf_get_bool(n, "external"))
         orlop__macvlan__init(net->macvlan = cf_m_alloc(m, sizeof *net->macvlan));
+    if (cf_get_bool(n, "enable_ipv6") && !cf_get_bool(n, "external"))
+        orlop__ipv6_config__init(net->ipv6 = cf_m_alloc(m, sizeof *net->ipv6));
     network_options(m, net, cf_get(n, "driver_opts"));
     net->key = cf_m_text(m, key);
     net->name = cf_m_text(m, cf_get_str(n, "name"));
     net->internal = cf_get_bool(n, "internal");
     net->external = cf_get_bool(n, "external");
     const struct cf_node *config = cf_get(cf_get(n, "ipam"), "config");
-    if (config && config->n && !v6(config->items[0])) {
-        net->subnet = cf_m_text(m, cf_get_str(config->items[0], "subnet"));
-        net->gateway = cf_m_text(m, cf_get_str(config->items[0], "gateway"));
-        net->ip_range = cf_m_text(m, cf_get_str(config->items[0], "ip_range"));
-        const struct cf_node *aux = cf_get(config->items[0], "aux_addresses");
-        for (uint32_t i = 0; aux && i < aux->n; i++)
-            CF_M_ADD(m, net->aux_addresses, net->n_aux_addresses,
-                     cf_m_text(m, aux->entries[i].value->s));
-    }
+    for (uint32_t i = 0; config && i < config->n; i++) add_subnet(m, net, config->items[i]);
     struct err err = {0};
     bool named = value_resource(net->key, NULL) == 0 && value_resource(net->name, NULL) == 0;
     if (named && check_network(net, &err) < 0) cf_issue(m->c, n, "value", "%s", err.text);

@@ -106,6 +106,7 @@ static void add_network(struct cf_manifest *m, Orlop__Service *s, const char *ke
     cf_m_texts(m, cf_get(n, "aliases"), &net->aliases, &net->n_aliases);
     more_aliases(m, s, net);
     net->ipv4_address = cf_m_text(m, cf_get_str(n, "ipv4_address"));
+    net->ipv6_address = cf_m_text(m, cf_get_str(n, "ipv6_address"));
     net->mac_address = mac_address(m, n);
     net->interface_name = cf_m_text(m, cf_get_str(n, "interface_name"));
     if (!*net->interface_name) net->interface_name = cf_m_text(m, prefixed_interface(m, s, key));

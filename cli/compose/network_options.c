@@ -21,7 +21,7 @@ static const struct {
     {BRIDGE "inhibit_ipv4", "false", "the node always has the gateway address"},
     {BRIDGE "default_bridge", "false", "there is no default bridge"},
     {"com.docker.network.enable_ipv4", "true", "containers always have IPv4 addresses"},
-    {"com.docker.network.enable_ipv6", "false", "containers have IPv4 addresses only"},
+    {BRIDGE "gateway_mode_ipv6", "nat", "outbound traffic is always masqueraded"},
 };
 
 static bool has_value(const char *text, const char *value) {
@@ -46,6 +46,10 @@ static const char *apply(Orlop__Network *n, const char *key, char *value) {
     for (size_t i = 0; i < array_len(fixed); i++)
         if (str_eq(key, fixed[i].key))
             return has_value(value, fixed[i].value) ? NULL : fixed[i].why;
+    if (str_eq(key, "com.docker.network.enable_ipv6"))
+        return has_value(value, n->ipv6 ? "true" : "false")
+                   ? NULL
+                   : "it must agree with `enable_ipv6` or --ipv6";
     if (str_eq(key, "com.docker.network.driver.mtu")) return set_mtu(n, value);
     if (str_eq(key, NETWORK_OPTION_HOST_IP))
         return str_to_ipv4(value, &address) < 0 ? "expected an IPv4 address" : NULL;
@@ -68,4 +72,17 @@ enum network_option network_option_apply(Orlop__Network *n, const char *key, cha
     bool for_services = str_eq(key, NETWORK_OPTION_PREFIX) ||
                         (str_eq(key, NETWORK_OPTION_HOST_IP) && !str_eq(value, "0.0.0.0"));
     return for_services ? NETWORK_OPTION_FOR_SERVICES : NETWORK_OPTION_APPLIED;
+}
+
+const char *network_set_subnet(Orlop__Network *n, bool v6, const struct network_subnet *c) {
+    Orlop__Ipv6Config *ipv6 = n->ipv6;
+    if (v6 && !ipv6) return "an IPv6 subnet needs `enable_ipv6: true` or --ipv6";
+    if (*(v6 ? ipv6->subnet : n->subnet))
+        return "a network can have only one subnet of each address family";
+    *(v6 ? &ipv6->subnet : &n->subnet) = c->subnet;
+    *(v6 ? &ipv6->gateway : &n->gateway) = c->gateway;
+    *(v6 ? &ipv6->ip_range : &n->ip_range) = c->ip_range;
+    *(v6 ? &ipv6->aux_addresses : &n->aux_addresses) = c->aux_addresses;
+    *(v6 ? &ipv6->n_aux_addresses : &n->n_aux_addresses) = c->n_aux_addresses;
+    return NULL;
 }

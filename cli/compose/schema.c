@@ -343,7 +343,7 @@ static const struct cf_key network_use_keys[] = {
     {"aliases", LIST, .flags = CF_UNIQUE, .identity = cf_id_text, DOES, .fine = value_alias},
     {"interface_name", TEXT, DOES, .fine = value_interface},
     {"ipv4_address", TEXT, DOES, .fine = value_ipv4},
-    {"ipv6_address", TEXT, REFUSES("containers have IPv4 addresses only")},
+    {"ipv6_address", TEXT, DOES},
     {"link_local_ips", LIST, .flags = CF_UNIQUE, .identity = cf_id_text,
      REFUSES("containers cannot reach 169.254.0.0/16")},
     {"mac_address", TEXT, DOES, .fine = value_mac_or_zero,
@@ -522,7 +522,7 @@ static const struct cf_table subnet_table = {KEYS(subnet_keys)};
 static const struct cf_key i_subnet = {"", OBJECT(subnet_table)};
 static const struct cf_key ipam_keys[] = {
     {"driver", TEXT, ONLY("addresses come from Orlop's own pool", "default")},
-    {"config", .type = &t_subnets, .item = &i_subnet, PARTLY("only one IPv4 subnet")},
+    {"config", .type = &t_subnets, .item = &i_subnet, PARTLY("one IPv4 and one IPv6 subnet")},
     {"options", .type = &t_options, .value = &i_text, REFUSES("Orlop's IPAM has no options")},
 };
 static const struct cf_table ipam_table = {KEYS(ipam_keys)};
@@ -539,7 +539,7 @@ static const struct cf_key network_keys[] = {
     {"external", EXTERNAL, DOES, .why = "created by another app or by `orlop network create`"},
     {"internal", FLAG, DOES},
     {"enable_ipv4", FLAG, .flags = CF_KEEP, PARTLY("always on")},
-    {"enable_ipv6", FLAG, .flags = CF_KEEP, PARTLY("containers have IPv4 addresses only")},
+    {"enable_ipv6", FLAG, .flags = CF_KEEP, DOES},
     {"attachable", FLAG, WARNS("only containers are attached")},
     {"labels", KEYVALUE, DOES},
 };

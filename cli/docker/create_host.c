@@ -270,9 +270,11 @@ static void add_network(json_t *file, json_t *networks, const char *name, const 
     bool bridge = is_bridge(name);
     json_t *out = need(json_object()), *aliases = json_object_get(endpoint, "Aliases");
     const char *key = bridge ? CREATE_BRIDGE : name, *mac = schema_text(endpoint, "MacAddress"),
-               *address = schema_text(json_object_get(endpoint, "IPAMConfig"), "IPv4Address");
+               *address = schema_text(json_object_get(endpoint, "IPAMConfig"), "IPv4Address"),
+               *address6 = schema_text(json_object_get(endpoint, "IPAMConfig"), "IPv6Address");
     if (json_array_size(aliases)) create_set(out, "aliases", json_deep_copy(aliases));
     if (*address) create_set(out, "ipv4_address", json_string(address));
+    if (*address6) create_set(out, "ipv6_address", json_string(address6));
     if (*mac) create_set(out, "mac_address", json_string(mac));
     create_set(networks, key, out);
     create_set(json_object_get(file, "networks"), key,

@@ -39,7 +39,7 @@ static const struct schema mount[] = {{"Type Source Target Consistency", SCHEMA_
                                       {0}};
 
 static const struct schema addresses[] = {
-    {"IPv4Address", SCHEMA_TEXT, NULL}, {"IPv6Address LinkLocalIPs", SCHEMA_REFUSED, NULL}, {0}};
+    {"IPv4Address IPv6Address", SCHEMA_TEXT, NULL}, {"LinkLocalIPs", SCHEMA_REFUSED, NULL}, {0}};
 
 /* Its last row is what Docker itself says of an endpoint: clients that make a container anew send it back. */
 const struct schema create_endpoint_schema[] = {

@@ -13,6 +13,7 @@
 #include "cli/output/render.h"
 #include "fields.h"
 #include "proto/base/mem.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/shared_ns.h"
 
 json_t *docker_texts(char *const *v, size_t n) {
@@ -200,22 +201,28 @@ static void add_network(json_t *to, const char *name, const char *address, const
                          address, "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress", ""));
 }
 
-static void add_subnet(json_t *to, const struct docker_subnet *s, uint32_t address,
+static void add_subnet(json_t *to, const struct docker_subnet *s, const Orlop__TaskAddress *a,
                        const struct docker_related *x) {
     const Orlop__NetworkInfo *n = s->network;
     char quad[STR_IPV4_MAX];
-    if (docker_subnet_has(s, address))
-        add_network(to, n->name, str_from_ipv4(address, quad), n->gateway, s->bits, x);
+    struct ipv6_network v6;
+    if (!docker_subnet_has(s, a->address)) return;
+    add_network(to, n->name, str_from_ipv4(a->address, quad), n->gateway, s->bits, x);
+    if (!ipv6_network_parse(n->ipv6, &v6)) return;
+    json_t *endpoint = json_object_get(to, n->name);
+    create_set(endpoint, "IPv6Gateway", json_string(n->ipv6->gateway));
+    create_set(endpoint, "GlobalIPv6Address", json_string(a->address6));
+    create_set(endpoint, "GlobalIPv6PrefixLen", json_integer(v6.subnet.prefix_len));
 }
 
 static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
                         const struct docker_related *x) {
     json_t *object = need(json_object());
     for (size_t i = 0; i < t->n_addresses; i++) {
-        uint32_t address = t->addresses[i]->address;
         struct docker_subnet one;
         for (size_t k = 0; k < x->n_networks; k++)
-            if (docker_subnet_of(x->networks[k], &one)) add_subnet(object, &one, address, x);
+            if (docker_subnet_of(x->networks[k], &one))
+                add_subnet(object, &one, t->addresses[i], x);
     }
     for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
         add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
@@ -270,6 +277,23 @@ json_t *docker_volume(const Orlop__VolumeInfo *v) {
         docker_pairs(v->labels, v->n_labels), "Options", docker_pairs(v->options, v->n_options)));
 }
 
+static json_t *with_ipv6(const Orlop__NetworkInfo *n, json_t *j) {
+    const Orlop__Ipv6Config *c = n->ipv6;
+    if (!c || !j) return need(j);
+    create_set(j, "EnableIPv6", json_true());
+    create_push(json_object_get(json_object_get(j, "IPAM"), "Config"),
+                json_pack("{s:s, s:s, s:s*}", "Subnet", c->subnet, "Gateway", c->gateway, "IPRange",
+                          *c->ip_range ? c->ip_range : NULL));
+    for (size_t i = 0; i < n->n_containers; i++) {
+        const Orlop__NetworkContainer *in = n->containers[i];
+        json_t *one = json_object_get(json_object_get(j, "Containers"),
+                                      container_id(in->container, in->task));
+        create_set(one, "IPv6Address",
+                   json_sprintf("%s%s", in->address6, c->subnet + strcspn(c->subnet, "/")));
+    }
+    return j;
+}
+
 json_t *docker_network(const Orlop__NetworkInfo *n) {
     json_t *containers = need(json_object());
     const char *bits = strchr(n->subnet, '/');
@@ -277,12 +301,13 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
         create_set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
                    json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
                              json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
-    return need(json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name",
-                          n->name, "Id", n->name, "Created", docker_stamp(n->created_unix_ms),
-                          "Scope", "swarm", "Driver", n->macvlan ? "macvlan" : "overlay",
-                          "Internal", (int) n->internal, "IPAM", "Config", "Subnet", n->subnet,
-                          "Gateway", n->gateway, "Containers", containers, "Labels",
-                          docker_pairs(n->labels, n->n_labels)));
+    return with_ipv6(n, json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}",
+                                  "Name", n->name, "Id", n->name, "Created",
+                                  docker_stamp(n->created_unix_ms), "Scope", "swarm", "Driver",
+                                  n->macvlan ? "macvlan" : "overlay", "Internal", (int) n->internal,
+                                  "IPAM", "Config", "Subnet", n->subnet, "Gateway", n->gateway,
+                                  "Containers", containers, "Labels",
+                                  docker_pairs(n->labels, n->n_labels)));
 }
 
 json_t *docker_node(const Orlop__NodeInfo *n) {

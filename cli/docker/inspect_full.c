@@ -171,8 +171,11 @@ static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
     add_options(to, s, n->network);
     if (*schema_text(to, "IPAddress"))
         create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
-    if (*n->ipv4_address)
-        create_set(to, "IPAMConfig", json_pack("{s:s}", "IPv4Address", n->ipv4_address));
+    if (*n->ipv4_address || *n->ipv6_address)
+        create_set(to, "IPAMConfig",
+                   json_pack("{s:s*, s:s*}", "IPv4Address",
+                             *n->ipv4_address ? n->ipv4_address : NULL, "IPv6Address",
+                             *n->ipv6_address ? n->ipv6_address : NULL));
     docker_add_defaults(to, "{'IPAMConfig': null, 'IPv6Gateway': '',"
                             "'GlobalIPv6Address': '', 'GlobalIPv6PrefixLen': 0}");
     json_decref(aliases);

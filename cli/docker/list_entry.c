@@ -7,6 +7,7 @@
 #include "inspect.h"
 #include "labels.h"
 #include "proto/base/mem.h"
+#include "proto/model/ipv6.h"
 #include "proto/model/shared_ns.h"
 
 enum { STATUS_MAX = 64 << 10 };
@@ -96,17 +97,21 @@ static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
 
 /* IN NULL: it has no address there. */
 static void write_network(struct dump *d, size_t *n, const char *name,
-                          const struct docker_subnet *in, uint32_t address) {
+                          const struct docker_subnet *in, const Orlop__TaskAddress *a) {
+    struct ipv6_network v6;
+    bool dual = in && ipv6_network_parse(in->network->ipv6, &v6);
     char id[DOCKER_ID_MAX], quad[STR_IPV4_MAX];
     next(d, n);
     text(d, "\"", name);
     dump_raw(d, "\":{\"NetworkID\":\"");
     dump_raw(d, docker_id_of(name, id));
-    text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(address, quad) : "");
+    text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(a->address, quad) : "");
     text(d, "\",\"Gateway\":\"", in ? in->network->gateway : "");
     number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
-    dump_raw(d, ",\"MacAddress\":\"\",\"IPv6Gateway\":\"\",\"GlobalIPv6Address\":\"\","
-                "\"GlobalIPv6PrefixLen\":0,\"Aliases\":null,\"DNSNames\":null,\"DriverOpts\":null,"
+    text(d, ",\"MacAddress\":\"\",\"IPv6Gateway\":\"", dual ? in->network->ipv6->gateway : "");
+    text(d, "\",\"GlobalIPv6Address\":\"", dual ? a->address6 : "");
+    number(d, "\",\"GlobalIPv6PrefixLen\":", dual ? v6.subnet.prefix_len : 0);
+    dump_raw(d, ",\"Aliases\":null,\"DNSNames\":null,\"DriverOpts\":null,"
                 "\"IPAMConfig\":null,\"Links\":null}");
 }
 
@@ -115,12 +120,12 @@ static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struc
     size_t n = 0;
     for (size_t i = 0; i < t->n_addresses; i++) {
         const struct docker_subnet *in = docker_index_subnet(x, t->addresses[i]->address);
-        if (in) write_network(d, &n, in->network->name, in, t->addresses[i]->address);
+        if (in) write_network(d, &n, in->network->name, in, t->addresses[i]);
     }
     for (size_t i = 0; !t->n_addresses && i < at->n_networks; i++)
-        write_network(d, &n, at->networks[i], NULL, 0);
+        write_network(d, &n, at->networks[i], NULL, NULL);
     if (*at->network_mode && !shared_ns_container(at->network_mode))
-        write_network(d, &n, at->network_mode, NULL, 0);
+        write_network(d, &n, at->network_mode, NULL, NULL);
 }
 
 static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {

@@ -70,7 +70,7 @@ static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
         json_t *one = json_object_get(all, container_id(in->container, in->task));
         create_set(one, "EndpointID", json_string(docker_endpoint_id(in->task, n->name, id)));
         create_set(one, "MacAddress", json_string(""));
-        create_set(one, "IPv6Address", json_string(""));
+        if (!n->ipv6) create_set(one, "IPv6Address", json_string(""));
     }
 }
 
@@ -82,7 +82,10 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     if (*n->ip_range) create_set(addresses, "IPRange", json_string(n->ip_range));
     add_sent(j, addresses, schema_text(labels, DOCKER_MADE));
     (void) json_object_del(labels, DOCKER_MADE);
-    create_push(json_object_get(json_object_get(j, "IPAM"), "Config"), addresses);
+    json_t *subnets = json_object_get(json_object_get(own, "IPAM"), "Config");
+    ensure(json_array_set_new(subnets, 0, addresses) == 0);
+    create_set(json_object_get(j, "IPAM"), "Config", json_incref(subnets));
+    create_set(j, "EnableIPv6", json_boolean(n->ipv6));
     create_set(j, "Created", docker_stamp(n->created_unix_ms));
     create_set(j, "Internal", json_boolean(n->internal));
     if (n->macvlan) {

@@ -61,10 +61,10 @@ static const struct schema ipam_shape[] = {{"Driver", SCHEMA_TEXT, NULL},
                                            {0}};
 static const struct schema network_shape[] = {
     {"Name Driver Scope", SCHEMA_TEXT, NULL},
-    {"CheckDuplicate Internal Attachable EnableIPv4", SCHEMA_FLAG, NULL},
+    {"CheckDuplicate Internal Attachable EnableIPv4 EnableIPv6", SCHEMA_FLAG, NULL},
     {"IPAM", SCHEMA_OBJECT, ipam_shape},
     {"Labels Options", SCHEMA_PAIRS, NULL},
-    {"EnableIPv6 Ingress ConfigOnly ConfigFrom", SCHEMA_REFUSED, NULL},
+    {"Ingress ConfigOnly ConfigFrom", SCHEMA_REFUSED, NULL},
     {0}};
 
 static void say_network(struct call *c) {
@@ -107,6 +107,8 @@ static void apply_options(struct call *c, Orlop__Network *n) {
 static void keep_sent(struct call *c, Orlop__Network *n) {
     const json_t *ipam = json_object_get(c->body, "IPAM"),
                  *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
+    if (strchr(schema_text(addresses, "Subnet"), ':'))
+        addresses = json_array_get(json_object_get(ipam, "Config"), 1);
     const char *scope = schema_text(c->body, "Scope");
     bool overlay = str_eq(schema_text(c->body, "Driver"), "overlay");
     if (!*scope) scope = overlay ? "swarm" : "local";
@@ -138,31 +140,35 @@ void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct
     call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, ret, why);
 }
 
+static const char *read_subnet(struct call *c, const json_t *entry, Orlop__Network *n) {
+    json_t *aux = json_object_get(entry, "AuxiliaryAddresses"), *v;
+    const char *name;
+    struct network_subnet s = {.subnet = call_text(c, schema_text(entry, "Subnet")),
+                               .gateway = call_text(c, schema_text(entry, "Gateway")),
+                               .ip_range = call_text(c, schema_text(entry, "IPRange")),
+                               .aux_addresses = need(arena_alloc(
+                                   &c->arena, (json_object_size(aux) + 1) * sizeof(char *)))};
+    json_object_foreach(aux, name, v) {
+        s.aux_addresses[s.n_aux_addresses++] = call_text(c, json_string_value(v));
+    }
+    return network_set_subnet(n, strchr(s.subnet, ':'), &s);
+}
+
 static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n) {
-    const json_t *all = json_object_get(ipam, "Config"), *one = json_array_get(all, 0);
-    json_t *aux = json_object_get(one, "AuxiliaryAddresses"), *v;
-    const char *name, *driver = json_string_value(json_object_get(ipam, "Driver"));
+    const json_t *all = json_object_get(ipam, "Config");
+    const char *why = NULL, *driver = json_string_value(json_object_get(ipam, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "default")) {
         call_refuse(c, 400, "IPAM.Driver %s is not supported by Orlop", driver);
         return false;
     }
-    if (strchr(schema_text(one, "Subnet"), ':')) {
-        call_refuse(c, 400, "IPAM.Config: IPv6 is not supported by Orlop");
+    if (json_is_false(json_object_get(c->body, "EnableIPv4")) && n->ipv6) {
+        call_refuse(c, 400, "EnableIPv4: a network without IPv4 is not supported by Orlop");
         return false;
     }
-    if (json_array_size(all) > 1) {
-        call_refuse(c, 400, "IPAM.Config: Orlop supports only one subnet");
-        return false;
-    }
-    n->subnet = call_text(c, schema_text(one, "Subnet"));
-    n->gateway = call_text(c, schema_text(one, "Gateway"));
-    n->ip_range = call_text(c, schema_text(one, "IPRange"));
-    n->aux_addresses =
-        need(arena_alloc(&c->arena, (json_object_size(aux) + 1) * sizeof *n->aux_addresses));
-    json_object_foreach(aux, name, v) {
-        n->aux_addresses[n->n_aux_addresses++] = call_text(c, json_string_value(v));
-    }
-    return true;
+    for (size_t i = 0; !why && i < json_array_size(all); i++)
+        why = read_subnet(c, json_array_get(all, i), n);
+    if (why) call_refuse(c, 400, "IPAM.Config: %s", why);
+    return !why;
 }
 
 void docker_create_network(struct call *c) {
@@ -181,6 +187,8 @@ void docker_create_network(struct call *c) {
         call_refuse(c, 400, "Driver: unsupported network driver %s", driver);
         return;
     }
+    Orlop__Ipv6Config ipv6 = ORLOP__IPV6_CONFIG__INIT;
+    if (schema_flag(c->body, "EnableIPv6")) n.ipv6 = &ipv6;
     if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
     n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
     apply_options(c, &n);

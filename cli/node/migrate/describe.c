@@ -260,15 +260,27 @@ static void merge_file(const json_t *found, json_t *file, const char *key, json_
     json_decref(one);
 }
 
-static bool has_fixed_address(const json_t *file, const char *network) {
+static bool has_fixed_address(const json_t *file, const char *network, bool v6) {
     json_t *each;
     const char *key;
     json_object_foreach(json_object_get(file, "services"), key, each) {
         if (*schema_text(json_object_get(json_object_get(each, "networks"), network),
-                         "ipv4_address"))
+                         v6 ? "ipv6_address" : "ipv4_address"))
             return true;
     }
     return false;
+}
+
+/* Only the subnets that static addresses need. */
+static void keep_subnets(const json_t *file, const char *name, const json_t *config,
+                         json_t *network) {
+    json_auto_t *kept = need(json_array());
+    for (size_t i = 0; i < json_array_size(config); i++) {
+        const char *subnet = schema_text(json_array_get(config, i), "Subnet");
+        if (has_fixed_address(file, name, strchr(subnet, ':')))
+            create_push(kept, json_pack("{s:s}", "subnet", subnet));
+    }
+    if (json_array_size(kept)) create_set(network, "ipam", json_pack("{s:O}", "config", kept));
 }
 
 /* What the app has made is its own again; the rest is external. */
@@ -277,13 +289,11 @@ static void declare_networks(const json_t *found, json_t *file) {
     const char *name;
     json_object_foreach(json_object_get(file, "networks"), name, each) {
         const json_t *its = json_object_get(json_object_get(found, "Networks"), name);
-        const char *subnet =
-            schema_text(json_array_get(swarm_get(its, "IPAM.Config"), 0), "Subnet");
         if (!inventory_is_own(found, its)) continue;
         drop(each, "external");
         if (schema_flag(its, "Internal")) create_set(each, "internal", json_true());
-        if (has_fixed_address(file, name))
-            create_set(each, "ipam", json_pack("{s:[{s:s}]}", "config", "subnet", subnet));
+        if (schema_flag(its, "EnableIPv6")) create_set(each, "enable_ipv6", json_true());
+        keep_subnets(file, name, swarm_get(its, "IPAM.Config"), each);
     }
 }
 

@@ -227,15 +227,16 @@ static void plan_network(const struct migration_input *in, const Orlop__Network 
         inventory_note(&p->notes,
                        "the network %s uses the driver %s and becomes an ordinary network", n->name,
                        driver);
-    if (schema_flag(its, "EnableIPv6"))
+    if (schema_flag(its, "EnableIPv6") && !n->ipv6)
         inventory_note(&p->notes, "the network %s loses IPv6", n->name);
     json_array_foreach(swarm_get(its, "IPAM.Config"), i, each) {
-        if (*n->subnet && str_eq(driver, "bridge") &&
-            str_eq(n->subnet, schema_text(each, "Subnet")))
+        const char *subnet = schema_text(each, "Subnet");
+        if (*subnet && str_eq(driver, "bridge") &&
+            (str_eq(subnet, n->subnet) || (n->ipv6 && str_eq(subnet, n->ipv6->subnet))))
             inventory_note(&p->obstacles,
                            "Docker keeps %s for its network %s, to allow --undo: pass a file with "
                            "another subnet with -f",
-                           n->subnet, n->name);
+                           subnet, n->name);
     }
     note_neighbours(in, n->name, p);
 }

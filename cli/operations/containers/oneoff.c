@@ -164,7 +164,7 @@ static void name_in(Orlop__ServiceNetwork *n, const struct oneoff *o, char *own,
     n->aliases = all;
     n->n_aliases = count;
     n->no_service_name = true;
-    n->ipv4_address = n->mac_address = none; /* they are the service's */
+    n->ipv4_address = n->ipv6_address = n->mac_address = none; /* they are the service's */
 }
 
 static bool shares_with(const Orlop__Service *s, const char *other) {

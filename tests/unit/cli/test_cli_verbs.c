@@ -383,8 +383,8 @@ static void test_network_create_refuses_what_it_cannot_do(void **state) {
     struct rig *r = *state;
     static const char *const bad[][2] = {
         {"-d ipvlan x", "--driver: only bridge, overlay and macvlan"},
-        {"--ipv6 x", "IPv4 addresses only"},
-        {"--subnet fd00::/64 x", "IPv4 addresses only"},
+        {"--gateway fd00::1 x", "or --ipv6"},
+        {"--subnet fd00::/64 x", "or --ipv6"},
         {"--subnet 10.5.0.0/24 --subnet 10.6.0.0/24 x", "only one subnet"},
         {"--scope moon x", "--scope must be"},
         {"--ipam-driver dhcp x", "Orlop's own pool"},

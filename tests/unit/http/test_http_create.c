@@ -292,8 +292,8 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
         {"{\"Image\":\"a\",\"HostConfig\":{\"NetworkMode\":\"container:b\"}}",
          "HostConfig.NetworkMode"},
         {"{\"Image\":\"a\",\"NetworkingConfig\":{\"EndpointsConfig\":{\"n\":{\"IPAMConfig\":"
-         "{\"IPv6Address\":\"fd00::9\"}}}}}",
-         "NetworkingConfig.EndpointsConfig.n.IPAMConfig.IPv6Address"},
+         "{\"LinkLocalIPs\":[\"fe80::9\"]}}}}}",
+         "NetworkingConfig.EndpointsConfig.n.IPAMConfig.LinkLocalIPs"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {

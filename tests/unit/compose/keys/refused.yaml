@@ -18,7 +18,7 @@ services: {a: {image: x, networks: [n]}}
 networks: {n: {enable_ipv4: false}}
 ---
 services: {a: {image: x, networks: [n]}}
-networks: {n: {enable_ipv6: true}}
+networks: {n: {enable_ipv6: true, ipam: {config: [{subnet: "fd00:1::/64"}, {subnet: "fd00:2::/64"}]}}}
 ---
 services: {a: {image: x, networks: [n]}}
 networks: {n: {driver_opts: {com.docker.network.bridge.enable_icc: "false"}}}

@@ -197,3 +197,6 @@ services:
     image: x
     use_api_socket: true
     pre_start: [{command: [x], image: y, user: "5", privileged: true, working_dir: /w, environment: {A: a}}]
+---
+services: {a: {image: x, networks: {n: {ipv6_address: "fd00::5"}}}}
+networks: {n: {enable_ipv6: true, ipam: {config: [{subnet: "fd00::/64"}]}}}
