@@ -79,6 +79,7 @@ static void make_view(void) {
     network.subnet = TASK_POOL;
     network.prefix_len = 16;
     network.gateway = TASK_POOL + 1;
+    netloop_add_ipv6(&network);
     services = mem_array(n, sizeof *services);
     local = mem_array(n * REPLICAS, sizeof *local);
     for (size_t i = 0; i < n; i++) services[i] = make_service(i);

@@ -2,6 +2,7 @@
 #include "netloop.h"
 
 #include <poll.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -15,4 +16,11 @@ void netloop(struct net *net) {
         if (p[0].revents) return;
         net_dispatch(net);
     }
+}
+
+void netloop_add_ipv6(Orlop__ViewNetwork *n) {
+    static Orlop__Ipv6Config config = ORLOP__IPV6_CONFIG__INIT;
+    static char subnet[] = "fd00::/64";
+    config.subnet = subnet;
+    if (getenv("BENCH_IPV6")) n->ipv6 = &config;
 }

@@ -8,4 +8,7 @@
 
 void netloop(struct net *net);
 
+/* Gives N the IPv6 subnet fd00::/64 if BENCH_IPV6 is set. */
+void netloop_add_ipv6(Orlop__ViewNetwork *n);
+
 #endif

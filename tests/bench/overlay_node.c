@@ -43,6 +43,7 @@ int main(int argc, char **argv) {
     network.subnet = TASKS;
     network.prefix_len = 16;
     network.gateway = TASKS + 1;
+    netloop_add_ipv6(&network);
     network.routes = routes;
     network.n_routes = 1;
     Orlop__Endpoint endpoint = ORLOP__ENDPOINT__INIT, *endpoints[] = {&endpoint};

@@ -20,3 +20,9 @@ unshare --net="$test_dir/outside" ip link set lo up &&
 nsenter --net="$test_dir/outside" python3 "${test_root:?}/tests/lib/internet.py" >"$queries" &
 internet_pid=$!
 wait_until 30 grep -qx ready "$queries" || fail "the outside servers do not start"
+
+# Adds IPv6 to the LAN (fd77::2) and the internet (2a00::1 to 2a00::3). The test must route the latter.
+internet_enable_ipv6() {
+    printf 'address add %s dev eth0 nodad\n' fd77::2/64 2a00::{1,2,3} | outside ip -batch - &&
+        ip address add fd77::1/64 dev lan nodad || fail "cannot add IPv6 to the outside network"
+}

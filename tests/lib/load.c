@@ -77,7 +77,15 @@ static struct {
     int half_close, reset;
 } opt = {.requests = 1, .answer = sizeof(struct load_answer), .timeout_ms = 10000};
 
-static struct sockaddr_in targets[TARGETS_MAX];
+static struct target {
+    const char *host;
+    uint16_t port;
+    union {
+        struct sockaddr any;
+        struct sockaddr_in v4;
+        struct sockaddr_in6 v6;
+    } address;
+} targets[TARGETS_MAX];
 static int n_targets;
 static struct conns waiting = TAILQ_HEAD_INITIALIZER(waiting);
 static struct conns pausing = TAILQ_HEAD_INITIALIZER(pausing);
@@ -185,13 +193,13 @@ static void end(struct conn *c) {
     live--;
 }
 
-static void tell(const struct sockaddr_in *to, enum kind k, const char *state, uint64_t got,
+static void tell(const struct target *to, enum kind k, const char *state, uint64_t got,
                  uint32_t asked) {
     static unsigned told;
     if (told++ >= TOLD_MAX) return;
     fprintf(stderr, "load: after %.3f s: %s:%u %s while %s, after %lu bytes of answer %u\n",
-            (double) (now_ns() - start_ns) / 1e9, inet_ntoa(to->sin_addr), ntohs(to->sin_port),
-            kind_name[k], state, got, asked);
+            (double) (now_ns() - start_ns) / 1e9, to->host, to->port, kind_name[k], state, got,
+            asked);
 }
 
 static void fail(struct conn *c, enum kind k) {
@@ -295,14 +303,15 @@ static void on_event(struct conn *c) {
 
 static void open_one(int64_t due_ns) {
     int target = (int) (opened++ % (unsigned) n_targets);
-    const struct sockaddr_in *to = &targets[target];
+    const struct target *to = &targets[target];
     requests++;
     if (now_ns() - due_ns > LATE_NS) late++;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), one = 1;
+    int fd = socket(to->address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
+        one = 1;
     struct conn *c = fd < 0 ? NULL : calloc(1, sizeof *c);
     int error = c ? 0 : errno;
     if (c) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-    if (c && connect(fd, (const struct sockaddr *) to, sizeof *to) < 0 && errno != EINPROGRESS)
+    if (c && connect(fd, &to->address.any, sizeof to->address) < 0 && errno != EINPROGRESS)
         error = errno;
     if (error) {
         kinds[kind_of(error)]++;
@@ -390,12 +399,19 @@ static uint64_t number(const char *text, uint64_t max) {
 
 static void add_target(char *text) {
     char *colon = strrchr(text, ':');
-    struct sockaddr_in *to = &targets[n_targets];
+    struct target *to = &targets[n_targets];
     if (n_targets == TARGETS_MAX || !colon) usage(text);
     *colon = 0;
-    to->sin_family = AF_INET;
-    to->sin_port = htons((uint16_t) number(colon + 1, 65535));
-    if (inet_pton(AF_INET, text, &to->sin_addr) != 1) usage(text);
+    to->host = text;
+    to->port = (uint16_t) number(colon + 1, 65535);
+    struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(to->port)};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(to->port)};
+    if (inet_pton(AF_INET, text, &v4.sin_addr) == 1)
+        to->address.v4 = v4;
+    else if (inet_pton(AF_INET6, text, &v6.sin6_addr) == 1)
+        to->address.v6 = v6;
+    else
+        usage(text);
     n_targets++;
 }
 

@@ -174,8 +174,8 @@ static void on_term(int sig) {
 static int listen_on(const char *port) {
     char *rest;
     unsigned long number = strtoul(port, &rest, 10);
-    struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons((uint16_t) number)};
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    struct sockaddr_in6 a = {.sin6_family = AF_INET6, .sin6_port = htons((uint16_t) number)};
+    int one = 1, fd = socket(AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || *rest || number == 0 || number > 65535) return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
     if (bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 || listen(fd, BACKLOG) < 0) return -1;
