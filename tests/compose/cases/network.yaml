@@ -149,3 +149,27 @@ macvlan external:
   inside: reaches peer
   after: can "the LAN reaches it" await get 172.30.6.64; fact driver jq -r '.Driver, .Options.parent' <(api /networks/lan)
   finally: can "network is kept" engine network rm lan
+ipv6:
+  main: {ports: ["8080:80"], networks: {default: {ipv6_address: "fd00:30::9"}}}
+  services:
+    peer: {networks: {default: {ipv6_address: "fd00:30::7"}}}
+    automatic: {}
+    outsider: {networks: {other: {ipv6_address: "fd00:31::7"}}}
+  networks:
+    default: {enable_ipv6: true, ipam: {config: [{subnet: "fd00:30::/64", gateway: "fd00:30::fe", ip_range: "fd00:30:0:0:1::/80"}]}}
+    other: {enable_ipv6: true, internal: true, ipam: {config: [{subnet: 172.30.16.0/24}, {subnet: "fd00:31::/120"}]}}
+  inside: |
+    fact address sh -c "ip -o -6 address show eth0 scope global | awk '{print \$4}'"
+    fact gateway sh -c "ip -6 route | awk '/^default/ {print \$3}'"
+    reaches "[fd00:30::7]"
+    by_aaaa() { get "[$(nslookup -type=aaaa "$1." | awk '/^Name/ {getline; print $2}')]"; }
+    for service in peer automatic; do can "AAAA of $service" await by_aaaa $service; done
+    can "reverse lookup" await sh -c 'nslookup fd00:30::7 | grep peer'
+    can "reaches another network" ping -c 1 -W 1 fd00:31::7
+  after: |
+    can "published on loopback" await get "[::1]:8080"
+    can "published on the gateway" await get "[fd00:30::fe]:8080"
+    can "address in ip_range" inside automatic sh -c 'ip -6 address | grep "fd00:30::1:\|fd00:30:0:0:1:"'
+    fact inspect inspect main '.NetworkSettings.Networks[] | [.GlobalIPv6Address, .GlobalIPv6PrefixLen, .IPv6Gateway, .IPAMConfig]'
+    network() { api "/networks/${PROJECT}_default" | jq -cS '[.EnableIPv6, (.IPAM.Config[] | select(.Subnet | contains(":")))]'; }
+    fact network network

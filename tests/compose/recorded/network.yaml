@@ -57,6 +57,28 @@ ipam:
     mac: 02:00:00:00:00:09
     main resolves to: 172.30.0.9
     peer: 172.30.0.65 02:00:00:00:00:07
+ipv6:
+  case: 401d24ae
+  changes:
+    AAAA of automatic: 'yes'
+    AAAA of peer: 'yes'
+    address: fd00:30::9/64
+    address in ip_range: 'yes'
+    container automatic-1: running
+    container outsider-1: running
+    container peer-1: running
+    events automatic-1: create start die(115) destroy
+    events outsider-1: create start die(115) destroy
+    events peer-1: create start die(115) destroy
+    gateway: fd00:30::fe
+    hosts ID: ADDRESS fd00:30::9
+    inspect: '["fd00:30::9",64,"fd00:30::fe",{"IPv6Address":"fd00:30::9"}]'
+    network: '[true,{"Gateway":"fd00:30::fe","IPRange":"fd00:30:0:0:1::/80","Subnet":"fd00:30::/64"}]'
+    published on loopback: 'yes'
+    published on the gateway: 'yes'
+    reaches [fd00:30::7]: 'yes'
+    reaches another network: 'no'
+    reverse lookup: 'yes'
 macvlan external:
   case: d06cf6d6
   changes:
