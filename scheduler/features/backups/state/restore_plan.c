@@ -242,6 +242,20 @@ static bool rewrite_revision(struct restore_plan *p, Orlop__App *app) {
     return restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app);
 }
 
+/* They are not renamed: after two nodes have merged, a copy could be on the same node as its original. */
+static void warn_of_copy_targets(struct restore_plan *p, const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__SnapshotPolicy *policy = app->services[i]->snapshot;
+        for (size_t k = 0; policy && k < policy->n_copies; k++) {
+            const char *target = policy->copies[k];
+            if (!str_starts(target, "s3:") && !state_node(p->present, target))
+                ADD_LINE(p, warnings,
+                         "%s: `snapshot.copies` of %s still names node %s; update its Compose file",
+                         app->name, app->services[i]->name, target);
+        }
+    }
+}
+
 static void rewrite_apps(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     size_t kept = 0;
@@ -249,6 +263,7 @@ static void rewrite_apps(struct restore_plan *p) {
         Orlop__SnapshotApp *app = m->apps[i];
         if (*app->origin) app->origin = new_node_name(p, app->origin);
         for (size_t k = 0; k < app->n_history; k++) rewrite_revision(p, app->history[k]);
+        if (app->spec) warn_of_copy_targets(p, app->spec);
         if (app->spec && rewrite_revision(p, app->spec))
             ADD_LINE(p, warnings,
                      "%s: its placement constraints will name the new nodes; update its Compose "
