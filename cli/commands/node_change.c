@@ -198,11 +198,15 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const bool *force = ctx;
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     (void) a;
-    int r = node_data_report(c, name, !*force, NULL);
+    bool loses_data = false;
+    int r = node_data_report(c, name, !*force, &loses_data);
     if (r) return r;
     q.node = name;
     q.force = *force;
-    return client_write(c, ORLOP__METHOD__NODE_REMOVE, &q.base);
+    r = client_write(c, ORLOP__METHOD__NODE_REMOVE, &q.base);
+    if (!r && loses_data)
+        render_message("removed node %s; the cluster no longer has that data", name);
+    return r;
 }
 
 int node_rm(struct cli *cli, int argc, char **argv) {

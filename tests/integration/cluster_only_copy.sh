@@ -54,6 +54,7 @@ echo "the other replicas start without it"
 expect_code 0 o -f db.yaml up -d
 wait_until 60 running db 2 || fail "not 2 of 3: $(o why db)"
 expect_code 0 o node rm --force "$node"
+expect_match "the result" "removed node $node" "$out"
 expect_match "rm --force" "volume $volume" "$out"
 wait_until 60 running db 3 || fail "not 3 of 3: $(o why db)"
 
