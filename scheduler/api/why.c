@@ -120,7 +120,8 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
     why_printf(w,
                "%s: waiting for that node. If its disk is lost, `orlop app rollback %s "
-               "--snapshot NAME` restores a copy stored elsewhere, or `orlop node rm "
+               "--snapshot NAME` restores a snapshot that is on another node or imported, or "
+               "`orlop node rm "
                "--force %s` starts with an empty volume",
                name, t->service->name, t->node->name);
 }

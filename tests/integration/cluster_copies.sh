@@ -98,6 +98,7 @@ secret wrong guess && secret offsite open-sesame || fail "secrets"
 expect_code 5 o snapshot copy three s3:none
 o snapshot copy three s3:wrong 2>out && fail "a wrong key was taken"
 expect_match "a wrong key" "SignatureDoesNotMatch" "$(cat out)"
+expect_code 0 o snapshot create --name remote
 write_app "!= m1" "m3, 's3:offsite'"
 expect_code 0 o up --wait
 say confidential-four
@@ -115,10 +116,15 @@ roll_back from-store
 expect "what the store had" "$four" "$(state)"
 
 echo "without its node"
+expect_code 0 o snapshot copy remote s3:offsite
 machine_kill 2
 is_down() { o node ls | grep -q '^m2 .*down'; }
 wait_until 60 is_down || fail "m2 is not down"
 expect_code 0 o snapshot export three file
+expect_code 1 o app rollback --snapshot remote
+expect_match "only the store has it" "download its copy from s3:offsite" "$out"
+expect_code 0 o snapshot import --name downloaded bucket/remote.*.snapshot
+roll_back downloaded
 roll_back four
 expect "from the copy" "$four" "$(state)"
 machine_boot 2

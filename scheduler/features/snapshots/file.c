@@ -195,13 +195,23 @@ static bool may_see_all(const struct arrival_row *w, const struct node *n, struc
     return true;
 }
 
+/* A rollback restores the volumes of a node that is down on the node that has the snapshot. */
+static const struct node *substitute_node(const struct arrival_row *w, struct slots *asked) {
+    void *value;
+    for (size_t i = 0; map_next(&w->app->state->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && may_see_all(w, n, asked)) return n;
+    }
+    return snap_trusted_node(w->app->state);
+}
+
 /* Where a rollback will want most of it, and where the app may be anyway; else on a scheduler's node. */
 static const struct node *node_of_app(const struct arrival_row *w) {
     const Orlop__Snap *from = w->content->snap;
     const struct state *s = w->app->state;
     char name[TENANT_FULL_MAX];
     struct slots asked = {0};
-    bool is_placed = false;
+    bool is_placed = false, is_down = false;
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
@@ -209,13 +219,16 @@ static const struct node *node_of_app(const struct arrival_row *w) {
         const struct node *n = home ? state_node(s, home) : NULL;
         if (n && n->up && may_see_all(w, n, &asked)) return n;
         is_placed |= n && n->up;
+        is_down |= n && !n->up;
     }
     for (size_t i = 0; map_next(&w->app->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct node *n = list_entry(it, struct task, service_link)->node;
             if (n && n->up && may_see_all(w, n, &asked)) return n;
             is_placed |= n && n->up;
+            is_down |= n && !n->up;
         }
+    if (is_down) return substitute_node(w, &asked);
     return is_placed ? snap_trusted_node(s) : NULL;
 }
 

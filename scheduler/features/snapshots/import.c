@@ -151,6 +151,11 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, m, &m->pack) == 0)
         return 0;
     m->pack = NULL;
+    if (!conn)
+        return err_say(why, -EHOSTDOWN,
+                       "node %s is not connected; retry when it is back, or when `orlop node ls` "
+                       "shows it as down",
+                       m->node);
     return err_say(why, -EHOSTDOWN, "cannot send a request to node %s now", m->node);
 }
 

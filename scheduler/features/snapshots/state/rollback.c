@@ -53,6 +53,12 @@ int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p, st
     char name[TENANT_FULL_MAX];
     bool is_lost = true;
     for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
+    if (b->s->rules >= RULES_ONLY_COPY && b->snap->n_copies && !snap_holder(b->s, p, NULL))
+        return err_say(
+            why, -EHOSTDOWN,
+            "no running node has %.60s of this snapshot; download its copy from %.40s, run "
+            "`orlop snapshot import --name NEW FILE`, and roll back to NEW",
+            snap_place_name(b->snap->app, p->place, name), b->snap->copies[0]);
     if (is_lost)
         return err_say(
             why, -EHOSTDOWN,
