@@ -36,6 +36,7 @@ services:
     restart: unless-stopped
     deploy: {placement: {constraints: [node.hostname == m1]}}
 YAML
+[ "$cluster_family" = 4 ] || echo 'networks: {default: {enable_ipv6: true, ipam: {config: [{subnet: "fd00:6::/64"}]}}}' >>compose.yaml
 on 1 orlop up --wait >out 2>&1 || fail "up: $(cat out)"
 ask() { on 1 orlop exec -T a-client-1 sh -c 'nc -w 20 web 80 </dev/null'; }
 answers() { [ "$(ask)" = hello ]; }
@@ -56,3 +57,21 @@ wait_until 60 cluster_is 2 1 || fail "machine 1 is not back: $(on 1 orlop node l
 wait_until 30 answers || fail "no answer after a power cut: $(ask 2>&1)"
 expect "the key after a power cut" "$key" "$(sha256sum "$test_dir/1/state/cluster/wireguard.key")"
 expect "frames in plain text after it" 0 "$(packets plain)"
+[ "$cluster_family" = 6 ] || exit 0
+
+# Without Orlop's routes, an established IPv6 flow between containers must not follow the host's default route.
+nft 'add rule bridge cables from ip6 daddr fd00:6::/64 counter name plain' || fail "no counter"
+web=$(on 1 orlop exec -T a-web-1 ip -6 address | grep -o 'fd00:6:[0-9a-f:]*') || fail "web has no IPv6 address"
+client=$(as 1 node_processes | head -n 1)
+icmp() { awk -v name="Icmp6$1" '$1 == name {print $2}' "/proc/$client/net/snmp6"; }
+icmp_above() { [ "$(icmp "$1")" -gt "$2" ]; }
+expect_code 0 on 1 orlop exec -d a-client-1 ping "$web"
+wait_until 30 icmp_above InEchoReplies 0 || fail "no response over IPv6"
+agent=$(as 1 holder agent)
+kill -STOP "$agent" # it would restore them
+on 1 sh -ec 'ip -6 route flush table all dev olx0; ip -6 route flush table all type unreachable
+    ip -6 route get "$0" | grep -q eth0' "$web" && wait_until 30 icmp_above OutEchos $(($(icmp OutEchos) + 2))
+sent=$?
+kill -CONT "$agent"
+expect "packets were sent without the routes" 0 $sent
+expect "unencrypted IPv6 packets" 0 "$(packets plain)"
