@@ -30,6 +30,8 @@ struct client {
     struct bus_conn *conn;
     struct failover *failover; /* NULL: there is only one address */
     struct ssh_transport *ssh; /* NULL: a direct connection */
+    client_ssh_check *ssh_check;
+    char *context; /* for ssh_check */
     struct timer timer;
     uv_signal_t signals[2];
     bool has_signals;
@@ -157,24 +159,43 @@ static void await_connection(struct client *c, bool up) {
     timer_stop(&c->timer);
 }
 
+static int check_ssh_host(struct client *c, struct err *err) {
+    const char *url = ssh_transport_host(c->ssh);
+    auto_free char *tenant = need(mem_strdup(c->tenant));
+    unsigned retry_ms = client_set_retry_ms(c, 0);
+    struct err why = {0};
+    client_act_for(c, "");
+    int r = c->ssh_check(c, c->context, url, &why);
+    client_act_for(c, tenant);
+    (void) client_set_retry_ms(c, retry_ms);
+    if (r == 0) return 0;
+    ssh_transport_disconnect(c->ssh);
+    return err_say(err, r, "%s: %s", url, why.text);
+}
+
 static int connect_ssh(struct client *c, struct err *err) {
     int r = -ENOENT;
     for (size_t i = 0; r < 0 && r != -EINTR && i < ssh_transport_hosts(c->ssh); i++) {
         const char *url = NULL;
+        if (i && err) fprintf(stderr, "orlop: skipping %s\n", err->text);
         r = ssh_transport_listen(c->ssh, &url, err);
         if (r == 0 && !c->conn) r = bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
         if (r < 0) return r;
         await_connection(c, true);
         r = ssh_transport_attach(c->ssh, err);
         uv_update_time(&c->loop); /* the login has blocked the loop */
+        if (r == 0 && c->ssh_check) r = check_ssh_host(c, err);
         if (r < 0) await_connection(c, false);
     }
     return r;
 }
 
-int client_dial_ssh(const struct strv *urls, struct client **ret, struct err *err) {
+int client_dial_ssh(const struct strv *urls, client_ssh_check *check, const char *context,
+                    struct client **ret, struct err *err) {
     auto_client struct client *c = need(mem_zalloc(sizeof *c));
     c->ssh = ssh_transport_new(urls);
+    c->ssh_check = check;
+    c->context = need(mem_strdup(context));
     int r = setup(c, NULL, err);
     if (r == 0) r = connect_ssh(c, err);
     if (r == 0) *ret = steal_ptr(&c);
@@ -221,6 +242,7 @@ void client_close(struct client *c) {
     while (uv_loop_close(&c->loop) == UV_EBUSY) client_run_once(c);
     failover_free(c->failover);
     ssh_transport_free(c->ssh);
+    mem_free(c->context);
     mem_free(c->tenant);
     mem_free(c);
 }

@@ -28,8 +28,13 @@ must_use int client_dial(const char *url, const struct identity *id, unsigned wa
 /* Connects to one of SCHEDULERS that can serve requests (failover.h). client_try selects again before each retry. */
 must_use int client_dial_any(const Orlop__Members *schedulers, const struct identity *id,
                              struct client **ret, struct err *err);
-/* Connects through ssh to the first of URLS that works. client_try reconnects, to the next one. */
-must_use int client_dial_ssh(const struct strv *urls, struct client **ret, struct err *err);
+/* Decides whether a new connection to URL may be used. Its requests are not retried. */
+typedef int client_ssh_check(struct client *c, const char *context, const char *url,
+                             struct err *err);
+/* Connects through ssh to the first of URLS that works and passes CHECK (optional), which receives a copy of CONTEXT.
+ * client_try reconnects, to the next one. */
+must_use int client_dial_ssh(const struct strv *urls, client_ssh_check *check, const char *context,
+                             struct client **ret, struct err *err);
 void client_close(struct client *c); /* NULL allowed */
 static inline void client__auto_close(struct client **c) {
     client_close(*c);

@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "cluster_identity.h"
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -105,12 +106,19 @@ void context_list_read(const char *name, const char *list, struct strv *ret) {
         if (*line) ensure(strv_add(ret, line) == 0);
 }
 
+/* Commands can run in parallel. Returns a descriptor, or -1 if the directory is missing or read-only. */
+static int lock_lists(const char *name) {
+    auto_free char *dir = file_of(name, ".");
+    int lock = dir && access(dir, W_OK) == 0 ? open(dir, O_RDONLY | O_CLOEXEC) : -1;
+    if (lock >= 0) (void) flock(lock, LOCK_EX);
+    return lock;
+}
+
 int context_list_add(const char *name, const char *list, const char *item) {
     auto_strv struct strv items = {0};
-    auto_free char *path = file_of(name, list), *dir = file_of(name, ".");
-    auto_fd int lock = dir ? open(dir, O_RDONLY | O_CLOEXEC) : -1;
+    auto_free char *path = file_of(name, list);
+    __attribute__((unused)) auto_fd int lock = lock_lists(name);
     struct buf text;
-    if (lock >= 0) (void) flock(lock, LOCK_EX); /* nodes can be added in parallel */
     context_list_read(name, list, &items);
     if (strv_has(&items, item)) return 0;
     size_t key = strcspn(item, " ") + 1;
@@ -121,6 +129,48 @@ int context_list_add(const char *name, const char *list, const char *item) {
     int r = write_file(path, buf_str(&text));
     buf_fini(&text);
     return r;
+}
+
+/* Writes FIRST, then ITEMS without OMIT; both may be "". A failure is printed, but does not stop the command. */
+static void rewrite_list(const char *name, const char *list, const char *first,
+                         const struct strv *items, const char *omit) {
+    auto_free char *path = file_of(name, list);
+    struct buf text;
+    buf_init(&text, 2 * (size_t) LIST_BYTES);
+    if (*first) buf_printf(&text, "%s\n", first);
+    for (size_t i = 0; i < items->n; i++)
+        if (!str_eq(items->v[i], omit)) buf_printf(&text, "%s\n", items->v[i]);
+    if (!buf_error(&text)) (void) write_file(path, buf_str(&text));
+    buf_fini(&text);
+}
+
+void context_forget_node(const char *name, const char *node) {
+    auto_strv struct strv hosts = {0}, urls = {0};
+    auto_free char *prefix = need(mem_printf("%s ", node));
+    auto_fd int lock = lock_lists(name);
+    context_list_read(name, CONTEXT_HOSTS, &hosts);
+    context_list_read(name, CONTEXT_SSH, &urls);
+    for (size_t i = 0; lock >= 0 && i < hosts.n; i++) {
+        if (!str_starts(hosts.v[i], prefix)) continue;
+        const char *url = hosts.v[i] + strlen(prefix);
+        bool is_scheduler = strv_has(&urls, url);
+        if (is_scheduler && urls.n == 1) return;
+        if (is_scheduler) rewrite_list(name, CONTEXT_SSH, "", &urls, url);
+        rewrite_list(name, CONTEXT_HOSTS, "", &hosts, hosts.v[i]);
+    }
+}
+
+int context_check_host(struct client *c, const char *context, const char *url, struct err *err) {
+    auto_strv struct strv known = {0}, marks = {0}, urls = {0};
+    context_list_read(context, CONTEXT_CLUSTER, &known);
+    int r = cluster_identity_check(c, &known, &marks, err);
+    auto_fd int lock = r < 0 ? -1 : lock_lists(context);
+    if (lock < 0) return r;
+    if (marks.n) rewrite_list(context, CONTEXT_CLUSTER, "", &marks, "");
+    context_list_read(context, CONTEXT_SSH, &urls);
+    if (urls.n && !str_eq(urls.v[0], url) && strv_has(&urls, url))
+        rewrite_list(context, CONTEXT_SSH, url, &urls, url);
+    return 0;
 }
 
 /* The scheduler's own certificate is of another CA than ours when that has been replaced. */
@@ -197,5 +247,6 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
 int context_open(const char *name, struct client **ret, struct err *err) {
     auto_strv struct strv urls = {0};
     context_list_read(name, CONTEXT_SSH, &urls);
-    return urls.n ? client_dial_ssh(&urls, ret, err) : open_as(name, true, ret, err);
+    return urls.n ? client_dial_ssh(&urls, context_check_host, name, ret, err)
+                  : open_as(name, true, ret, err);
 }

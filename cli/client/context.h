@@ -24,12 +24,17 @@ bool context_exists(const char *name);
 must_use int context_select(const char *name);
 
 /* Lists in a context's directory, one item per line. */
-#define CONTEXT_SSH "ssh"     /* URLs of schedulers; only an SSH context has it */
-#define CONTEXT_HOSTS "hosts" /* "NODE URL", from `orlop node add` */
+#define CONTEXT_SSH "ssh"         /* URLs of schedulers; only an SSH context has it */
+#define CONTEXT_HOSTS "hosts"     /* "NODE URL", from `orlop node add` */
+#define CONTEXT_CLUSTER "cluster" /* of an SSH context: cluster_identity.h */
 /* A missing list is empty. */
 void context_list_read(const char *name, const char *list, struct strv *ret);
 /* Adds ITEM, replacing any item with the same first word. Returns an exit code. */
 must_use int context_list_add(const char *name, const char *list, const char *item);
+/* Drops the address of a removed NODE, unless the context has no other. */
+void context_forget_node(const char *name, const char *node);
+/* Checks and records the cluster's identity, and makes the URL the first one to try. */
+client_ssh_check context_check_host;
 
 /* Connects to a usable scheduler of the context. Returns 0 or a negative errno. */
 must_use int context_open(const char *name, struct client **ret, struct err *err);

@@ -57,6 +57,14 @@ void ssh_transport_free(struct ssh_transport *t) {
     mem_free(t);
 }
 
+void ssh_transport_disconnect(struct ssh_transport *t) {
+    ssh_kill(&t->ssh);
+}
+
+const char *ssh_transport_host(const struct ssh_transport *t) {
+    return t->urls.v[(t->attempts - 1) % t->urls.n];
+}
+
 size_t ssh_transport_hosts(const struct ssh_transport *t) {
     return t->urls.n;
 }

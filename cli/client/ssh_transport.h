@@ -19,6 +19,8 @@ void ssh_transport_free(struct ssh_transport *t); /* NULL allowed */
 must_use int ssh_transport_listen(struct ssh_transport *t, const char **ret_url, struct err *err);
 /* Call when the bus has connected. Tries the next host; blocks until ssh has logged in. */
 must_use int ssh_transport_attach(struct ssh_transport *t, struct err *err);
+void ssh_transport_disconnect(struct ssh_transport *t);
+const char *ssh_transport_host(const struct ssh_transport *t); /* URL of the last _attach */
 size_t ssh_transport_hosts(const struct ssh_transport *t);
 
 #endif

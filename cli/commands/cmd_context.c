@@ -143,7 +143,8 @@ static int create_ssh(const char *name, const char *url) {
     int r = find_new_dir(name, dir);
     if (r) return r;
     ensure(strv_add(&urls, url) == 0);
-    if (client_dial_ssh(&urls, &c, &err) < 0) return cli_fail(EXIT_NOT_RUNNING, "%s", err.text);
+    if (client_dial_ssh(&urls, NULL, name, &c, &err) < 0)
+        return cli_fail(EXIT_NOT_RUNNING, "%s", err.text);
     unsigned retry_ms = client_set_retry_ms(c, 0);
     r = client_try(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
                    &response, &err);
@@ -158,6 +159,7 @@ static int create_ssh(const char *name, const char *url) {
                     &a, &response);
     if (!r) r = context_list_add(name, CONTEXT_SSH, url);
     if (r) return r;
+    (void) context_check_host(c, name, url, &err); /* only records the identity */
     printf("%s: admin, through %s\n", name, url);
     print_how_to_use(name);
     return 0;
