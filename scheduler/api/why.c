@@ -280,7 +280,8 @@ static void explain_own(struct why *w, const struct service *svc) {
     explain_rest(w, svc);
     explain_replicas(w, svc);
     if (st->outdated) explain_blocker(w, svc, st);
-    if (st->outdated) explain_outdated(w, svc, st->outdated);
+    if (st->outdated && st->update != ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK)
+        explain_outdated(w, svc, st->outdated);
     if (*st->update_text) why_printf(w, "%s: %s", svc->name, st->update_text);
     if (!st->settled || *st->update_text) w->healthy = false;
     char older[64] = "";
