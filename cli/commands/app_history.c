@@ -119,6 +119,14 @@ static json_t *show_time(json_t *value, const struct field_of *of) {
               : json_string("unknown");
 }
 
+static json_t *show_result(json_t *value, const struct field_of *of) {
+    size_t n = json_array_size(value);
+    (void) of;
+    if (!n) return json_string("-");
+    return json_sprintf("%s%s failed", json_string_value(json_array_get(value, 0)),
+                        n > 1 ? " and others" : "");
+}
+
 static json_t *show_user(json_t *value, const struct field_of *of) {
     (void) of;
     return json_string_length(value) ? json_incref(value) : json_string("unknown");
@@ -129,6 +137,7 @@ static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NUL
                                       {"User", "user", show_user, COLUMN, NULL},
                                       {"Services", "services", NULL, COLUMN, NULL},
                                       {"NewImages", "new_images", show_images, COLUMN, NULL},
+                                      {"Result", "failed", show_result, COLUMN, NULL},
                                       {"Changes", "changes", NULL, COLUMN, NULL},
                                       {0}};
 

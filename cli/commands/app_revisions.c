@@ -21,8 +21,8 @@ static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
-               "differs in more than replica counts. With SERVICEs, roll back only those. Volume\n"
-               "data is unchanged unless --snapshot or --backup is given.",
+               "did not fail and differs in more than replica counts. With SERVICEs, roll back\n"
+               "only those. Volume data is unchanged unless --snapshot or --backup is given.",
     .examples = "orlop app rollback shop\n"
                 "orlop app rollback shop api --to 3\n"
                 "orlop app rollback shop --snapshot before-upgrade\n"
@@ -61,16 +61,16 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
-        if (!r && revisions_differ(newest->app, (*ret)->app, names->operands, (size_t) names->n))
-            return 0;
+        if (!r && revisions_is_target(newest, *ret, names)) return 0;
     }
     if (r) return r;
     for (int i = 0; i < names->n; i++)
         if (!revisions_service(newest->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
-    return cli_fail(EXIT_NOT_FOUND,
-                    "%s has no earlier revision that changes %s; see 'orlop app history'", app,
-                    names->n ? names->operands[0] : "anything");
+    return cli_fail(
+        EXIT_NOT_FOUND,
+        "%s has no earlier revision that changes %s and did not fail; see 'orlop app history'", app,
+        names->n ? names->operands[0] : "anything");
 }
 
 static bool is_service_here(struct cli *cli, struct client *c, const char *service,

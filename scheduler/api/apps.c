@@ -16,6 +16,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/leftovers.h"
@@ -257,7 +258,8 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     m.revision = p->revision;
     m.kept = kept;
     m.n_kept = a->n_history + 1;
-    if (shown(p->app, &arena, &app))
+    m.failed = app_history_failures(a, p, true, &arena, &m.n_failed);
+    if (m.failed && shown(p->app, &arena, &app))
         bus_respond_pb(stream, &m.base);
     else
         no_memory(stream);

@@ -27,8 +27,8 @@ static void respond(struct bus_stream *stream, const struct arena *arena,
         bus_fail(stream, -ENOMEM, "out of memory");
 }
 
-/* The revision that served before an unfinished update, or else the newest that differs. */
-static uint64_t rollback_target(const struct app *a) {
+/* The revision that served before an unfinished update, or else the newest that differs and did not fail. */
+static uint64_t rollback_target(const struct app *a, struct arena *arena) {
     uint64_t good = a->spec->revision;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -36,8 +36,9 @@ static uint64_t rollback_target(const struct app *a) {
         if (p && p->revision < good) good = p->revision;
     }
     if (good != a->spec->revision) return good;
-    for (size_t i = 0; i < a->n_history; i++)
-        if (revisions_differ(a->spec->app, a->history[i]->app, NULL, 0))
+    for (size_t i = 0, failed; i < a->n_history; i++)
+        if (app_history_failures(a, a->history[i], true, arena, &failed) && !failed &&
+            revisions_differ(a->spec->app, a->history[i]->app, NULL, 0))
             return a->history[i]->revision;
     return 0;
 }
@@ -52,6 +53,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
         m->user = p->author;
+        if (!(m->failed = app_history_failures(a, p, false, arena, &m->n_failed))) return false;
         ret->revisions[ret->n_revisions++] = m;
     }
     return ret->revisions != NULL;
@@ -62,7 +64,7 @@ void api__app_history(struct sched *s, struct bus_stream *stream, const Protobuf
     if (!a) return;
     Orlop__AppHistory m = ORLOP__APP_HISTORY__INIT;
     SCOPED_ARENA(arena, API_BUDGET_BYTES);
-    m.rollback_revision = rollback_target(a);
+    m.rollback_revision = rollback_target(a, &arena);
     respond(stream, &arena, list_revisions(a, &arena, &m) ? &m.base : NULL);
 }
 

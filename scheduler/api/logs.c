@@ -452,10 +452,10 @@ static struct known *know(struct logs *l, const struct task *t) {
         mem_free(k);
         return NULL;
     }
-    const struct task *newest = state_newest(t->service, t->slot);
+    const struct spec_service *now = rule_wanted(t->service);
     state_task_name(t, k->name);
     k->revision = t->spec->revision;
-    k->replaced = newest && !spec_is_alike(newest->def, t->def);
+    k->replaced = now && !rule_lives(t) && !spec_is_alike(now, t->def);
     k->ended = l->first && l->req->tail > 0 && rule_final(t) && has_tail_elsewhere(l, t);
     return k;
 }
@@ -610,13 +610,16 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     const Orlop__LogsRequest *r = (const void *) req;
     struct err why = {0};
     bool in_app = true;
-    if (!r->n_services && !state_app(&s->state, r->app))
-        err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
+    const struct app *a = state_app(&s->state, r->app);
+    if (!r->n_services && !a) err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
     for (size_t i = 0; i < r->n_services && !why.code; i++) {
         in_app = in_app && names_has_log(&s->state, r->app, r->services[i], true);
         if (!in_app && !names_has_log(&s->state, r->app, r->services[i], false))
             (void) names_unknown(&s->state, r->app, r->services[i], &why);
     }
+    if (!why.code && a && in_app && r->revision > a->spec->revision)
+        err_say(&why, -ENOENT, "app %s has no revision %llu", tenant_bare(a->name),
+                (unsigned long long) r->revision);
     if (!why.code) (void) !check_share(s, tenant_of(sched_payer(s, r->app)), &why);
     if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);

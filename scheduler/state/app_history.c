@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "update.h"
 
 enum { AUDIT_BUDGET_BYTES = 1 << 20 };
 
@@ -15,10 +16,53 @@ static void set_author(struct spec *p, const char *user) {
     if (strlen(user) < sizeof p->author) memcpy(p->author, user, strlen(user) + 1);
 }
 
+/* DEF is of the revision that A's services were last updated to. */
+static bool is_failing(const struct app *a, const struct spec_service *def) {
+    const struct service *svc = map_get(&a->services, def->def->name);
+    if (!svc) return false;
+    const struct task *t = def->once || def->awaited ? state_newest(svc, 1) : NULL;
+    return update_has_failed(svc) ||
+           (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
+}
+
+char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
+                            struct arena *arena, size_t *ret_n) {
+    char **names = arena_alloc(arena, (p->app->n_services + 1) * sizeof *names);
+    *ret_n = 0;
+    for (size_t i = 0; names && i < p->app->n_services; i++) {
+        const struct spec_service *def = &p->services[i];
+        if (!(p == a->spec ? is_failing(a, def) : def->failed)) continue;
+        const struct spec_service *now = changed ? spec_find(a->spec, def->def->name) : NULL;
+        if (!now || !spec_is_alike(now, def)) names[(*ret_n)++] = def->def->name;
+    }
+    return names;
+}
+
+static bool is_abandoned_canary(const struct service *svc, const struct spec_service *def) {
+    const struct spec_service *next = spec_find(svc->app->spec, svc->name);
+    return def->def->canary && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
+           !svc->update.promoted && !(next && spec_is_alike(next, def));
+}
+
+/* An update can span several revisions with the same definition, as after `scale`. They fail together. */
+static void record_result(const struct app *a, struct spec_service *def) {
+    const struct service *svc = map_get(&a->services, def->def->name);
+    def->failed = svc && (is_failing(a, def) || is_abandoned_canary(svc, def));
+    for (size_t i = 1; def->failed && svc->update.good && i < a->n_history; i++) {
+        struct spec *p = a->history[i];
+        const struct spec_service *same = spec_find(p, svc->name);
+        if (!same || !spec_is_alike(same, def)) return;
+        p->services[same - p->services].failed = true;
+    }
+}
+
 int app_history_record_revision(struct app *a) {
     const struct state *s = a->state;
     if (s->rules < RULES_HISTORY) return 0;
     a->spec->created_ms = s->now_ms;
+    struct spec *previous = app_history_at(a, 1);
+    for (size_t i = 0; previous && i < previous->app->n_services; i++)
+        record_result(a, &previous->services[i]);
     if (!s->audit.len) return 0;
     SCOPED_ARENA(arena, AUDIT_BUDGET_BYTES);
     const Orlop__Journal *j =
@@ -65,16 +109,28 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
     out->authors = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     if (!out->authors) return -ENOMEM;
     for (size_t i = 0; (p = app_history_at(a, i)); i++) {
-        if (!p->created_ms) continue;
+        size_t n_failed = 0;
+        char **failed = i ? app_history_failures(a, p, false, arena, &n_failed) : NULL;
+        if (i && !failed) return -ENOMEM;
+        if (!p->created_ms && !n_failed) continue;
         Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);
         if (!m) return -ENOMEM;
         orlop__snapshot_author__init(m);
         m->revision = p->revision;
         m->time_unix_ms = p->created_ms;
         m->user = p->author;
+        m->failed = failed;
+        m->n_failed = n_failed;
         out->authors[out->n_authors++] = m;
     }
     return 0;
+}
+
+static void mark_failed(struct spec *p, const Orlop__SnapshotAuthor *m) {
+    for (size_t i = 0; i < m->n_failed; i++) {
+        const struct spec_service *def = spec_find(p, m->failed[i]);
+        if (def) p->services[def - p->services].failed = true;
+    }
 }
 
 int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
@@ -84,6 +140,7 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             if (m->authors[k]->revision != p->revision) continue;
             p->created_ms = m->authors[k]->time_unix_ms;
             set_author(p, m->authors[k]->user);
+            mark_failed(p, m->authors[k]);
         }
     a->instance = m->instance;
     if (!m->n_log_nodes) return 0;

@@ -13,6 +13,11 @@ must_use int app_history_begin(struct app *a);
 must_use int app_history_record_deletion(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
 
+/* Lists, in ARENA, the services of A's revision P whose update or one-shot run failed. CHANGED: only those that the
+ * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
+char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
+                            struct arena *arena, size_t *ret_n);
+
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
 struct spec *app_history_at(const struct app *a, size_t index);
 

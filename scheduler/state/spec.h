@@ -34,6 +34,7 @@ struct spec_service {
     uint32_t first_template, n_templates; /* its range in spec.templates */
     bool once;                            /* runs to completion: a job, or `awaited` */
     bool awaited;                         /* another service waits for its completion */
+    bool failed;                          /* set when the next revision comes: app_history.h */
     bool for_managers;                    /* its docker.sock gives its node administrator access */
 };
 

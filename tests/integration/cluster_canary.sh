@@ -149,7 +149,7 @@ expect_code 0 ask up
 await_serves three
 expect_match "the event" "promoted: the canary returned 5xx for 0 of [1-9]" "$(ask events --since 1h --no-follow)"
 
-echo "== abort and promote by hand; a rollback has no canary stage"
+echo "== abort and promote by hand"
 release four "$long"
 expect_code 0 ask up -d
 await_serves "four three"
@@ -162,8 +162,20 @@ await_serves "four three"
 expect_code 0 ask canary promote
 expect_code 0 ask up
 await_serves four
-expect_code 0 on 1 timeout 300 orlop app rollback --to 1
-await_serves one
+
+echo "== a rollback skips releases that were never promoted, and has no canary stage"
+release five "$long"
+expect_code 0 ask up -d
+release five '{share: 25%, duration: 2h}'
+expect_code 0 ask up -d
+expect_code 0 ask canary abort
+release six "$long"
+expect_code 0 ask up -d
+release seven "$short"
+expect_code 0 ask up
+expect_code 0 on 1 timeout 300 orlop app rollback
+await_serves four
+expect "the reverted release" "2 web failed" "$(ask app history --format '{{.Revision}} {{.Result}}' | grep '^2 ')"
 load_stop
 echo "${failures?} of ${requests?} requests have failed"
 expect "failed requests" 0 "$failures"

@@ -78,6 +78,31 @@ wait_until 60 noted "logs from before .* have expired" --revision 1 brief-one ||
 expect "expired" "" "$(releases --revision 1 brief)"
 expect "a later period" "" "$(notes --since 2100-01-01 brief)"
 
+echo "== failed revisions"
+cat >flaky.yaml <<'EOF'
+x-box: &box {image: busybox, network_mode: none, stop_signal: SIGKILL}
+services:
+  migrate: {<<: *box, command: [test, $R, -ne, "3"]}
+  web:
+    <<: *box
+    command: [sh, -c, "echo release $R; test $R -ne 2 && touch /ok && exec sleep inf"]
+    healthcheck: {test: [CMD, test, -e, /ok], interval: 1h, start_period: 1h, start_interval: 100ms}
+    deploy: {update_config: {monitor: 1ms, failure_action: rollback}}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+EOF
+flaky() { R=$2 expect_code "$1" ask -p flaky -f flaky.yaml up; }
+flaky 0 1
+flaky 6 2
+has_prefixes() { [ "$(ask -p flaky logs --since 1d web | tr -s ' ' | LC_ALL=C sort -u | paste -sd ,)" = "flaky-web-1 (rev 2) | release 2,flaky-web-1 | release 1" ]; }
+wait_until 60 has_prefixes || fail "prefixes: $(ask -p flaky logs web)"
+expect_code 5 ask -p flaky logs --revision 99
+flaky 6 3
+flaky 0 4
+expect "results" "-,migrate failed,web failed,-" "$(ask app history flaky --format '{{.Result}}' | sed 's/ and others//' | paste -sd ,)"
+expect_code 0 ask app rollback flaky
+expect_match "the default target" "revision 5 restores revision 1" "$out"
+expect_code 0 ask -p flaky down
+
 echo "== rotation, and a tenant's app of the same name"
 cat >loud.yaml <<'EOF'
 services:

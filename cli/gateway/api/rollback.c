@@ -61,13 +61,13 @@ static void apply_old(struct call *c) {
 
 static void try_older(struct call *c) {
     struct rollback *r = c->data;
-    if (r->old &&
-        revisions_differ(r->newest->app, r->old->app, r->wish->services, r->wish->n_services))
+    if (r->old && revisions_is_target(r->newest, r->old, &r->names))
         apply_old(c);
     else if (++r->tried < r->newest->n_kept)
         ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);
     else
-        reply_status(c, 404, -ENOENT, "no stored revision of %s differs from the current one in %s",
+        reply_status(c, 404, -ENOENT,
+                     "no stored revision of %s differs from the current one in %s and did not fail",
                      r->wish->app, r->wish->n_services ? r->wish->services[0] : "anything");
 }
 

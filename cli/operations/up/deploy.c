@@ -115,9 +115,10 @@ static const char *word_of(const Orlop__ServiceStatus *s) {
     if (is_awaited(s)) return "running";
     if (is_stopped(s)) return "stopped";
     if (s->settled && s->ended) return "exited with code 0";
-    if (s->settled && s->silent) return "running, nothing listens on its published port yet";
+    if (s->settled && s->silent) return "running, nothing listens on its port yet";
     if (s->settled) return s->oneshot_done ? "completed" : "ready";
     if (!str_empty(s->blocker)) return "blocked";
+    if (s->canary) return "canary release";
     if (s->outdated || s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return "updating";
     return s->ready < s->replicas ? "waiting" : "finishing";
 }

@@ -16,3 +16,10 @@ uint64_t revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecA
         if (newest->kept[i] == good) return good;
     return 0;
 }
+
+bool revisions_is_target(const Orlop__AppSpecAnswer *newest, const Orlop__AppSpecAnswer *old,
+                         const struct args *names) {
+    for (size_t i = 0; i < old->n_failed; i++)
+        if (!names->n || up_is_named(names, old->failed[i])) return false;
+    return revisions_differ(newest->app, old->app, names->operands, (size_t) names->n);
+}
