@@ -5,6 +5,7 @@
 
 #include "agent/core/pending_call.h"
 #include "agent/prepare/prepared.h"
+#include "agent/store/proxy.h"
 #include "agent/task/preflight_host.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -112,6 +113,17 @@ static void drop_own_ports(const struct preflight *p, const struct ports *ports,
     s->n_ports = n;
 }
 
+static void check_route_proxy(const struct astore_proxy *proxy, const Orlop__Service *s,
+                              struct err *err) {
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const Orlop__Port *port = s->ports[i];
+        if (port->protocol != ORLOP__PORT__PROTOCOL__UDP &&
+            (port->published == proxy->http_port || port->published == proxy->https_port))
+            (void) err_say(err, -EADDRINUSE, "port %u/tcp is taken by Orlop's route proxy",
+                           port->published);
+    }
+}
+
 /* --- the request --- */
 
 /* [pool] */
@@ -119,8 +131,9 @@ static void check_host(void *ctx) {
     struct preflight *p = ctx;
     struct port_owners listeners = {0};
     for (size_t i = 0; i < p->request->n_services && !p->call.cancelled; i++)
-        p->errors[i].code =
-            preflight_host_check(p->request, p->request->services[i], &listeners, &p->errors[i]);
+        if (!p->errors[i].code)
+            p->errors[i].code = preflight_host_check(p->request, p->request->services[i],
+                                                     &listeners, &p->errors[i]);
     port_owners_fini(&listeners);
 }
 
@@ -147,8 +160,10 @@ void preflight_serve(struct core *core, const struct ports *ports, struct places
         preflight_free(p);
         return;
     }
-    for (size_t i = 0; i < p->request->n_services; i++)
+    for (size_t i = 0; i < p->request->n_services; i++) {
         drop_own_ports(p, ports, p->request->services[i]);
+        check_route_proxy(&astore_info(core->store)->proxy, p->request->services[i], &p->errors[i]);
+    }
     pending_call_accept(&p->call, stream);
     core->jobs++; /* until respond */
     core_queue(core, CORE_QUERIES, p->request->app, check_host, try_next_mount, p);

@@ -18,6 +18,8 @@ struct node_check {
     struct preflight *of;
     const char *node;
     struct strv services; /* in the order of the request */
+    size_t
+        n_placed; /* the first of them would run on the node; it only publishes the ports of the others */
     struct node_call *call;
     bool responded;
 };
@@ -86,13 +88,26 @@ static void set_error(const struct node_check *n, const char *service, const cha
     }
 }
 
+/* The container would still start, so this is a remark, as it is for `up`. One node is named. */
+static void note_port(const struct node_check *n, const char *service, const char *error) {
+    struct err note;
+    (void) err_say(&note, -EADDRINUSE, "not reachable through node %s, where %s", n->node, error);
+    for (size_t i = 0; i < n->of->plan->n_changes; i++) {
+        Orlop__DryRunChange *c = n->of->plan->changes[i];
+        if (!starts(c) || !str_eq(c->service, service)) continue;
+        if (!*c->text) c->text = keep_text(n->of, note.text);
+        return;
+    }
+}
+
 static void on_response(void *ctx, struct node_call *call, const void *message) {
     struct node_check *n = ctx;
     const Orlop__PreflightResponse *m = message;
     (void) call;
     n->responded = m && m->n_errors == n->services.n;
     for (size_t i = 0; n->responded && i < n->services.n; i++)
-        if (*m->errors[i]) set_error(n, n->services.v[i], m->errors[i]);
+        if (*m->errors[i])
+            (i < n->n_placed ? set_error : note_port)(n, n->services.v[i], m->errors[i]);
 }
 
 static void on_done(void *ctx, const struct node_call *call, const struct err *err) {
@@ -147,6 +162,21 @@ static Orlop__Service *reduce(const struct spec *spec, const Orlop__Service *fro
     return s;
 }
 
+static bool is_on_every_node(const Orlop__Port *p) {
+    return p->published && !p->host && (!*p->host_ip || str_eq(p->host_ip, "0.0.0.0"));
+}
+
+static Orlop__Service *ports_of(const Orlop__Service *from, struct arena *a) {
+    Orlop__Service *s = arena_alloc(a, sizeof *s);
+    if (!s) return NULL;
+    orlop__service__init(s);
+    s->name = from->name;
+    s->ports = arena_alloc(a, (from->n_ports + 1) * sizeof *s->ports);
+    for (size_t i = 0; s->ports && i < from->n_ports; i++)
+        if (is_on_every_node(from->ports[i])) s->ports[s->n_ports++] = from->ports[i];
+    return s->ports ? s : NULL;
+}
+
 static int add_networks(const struct state *after, const struct spec *spec,
                         Orlop__PreflightRequest *q, struct arena *a) {
     Orlop__Network *all = arena_alloc(a, (spec->app->n_networks + 1) * sizeof *all);
@@ -178,8 +208,9 @@ static int send_request(struct sched *s, const struct state *after, const struct
     q.services = arena_alloc(&a, (n->services.n + 1) * sizeof *q.services);
     int r = q.services ? add_networks(after, app->spec, &q, &a) : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n->services.n; i++) {
+        const Orlop__Service *def = spec_find(app->spec, n->services.v[i])->def;
         q.services[q.n_services++] =
-            reduce(app->spec, spec_find(app->spec, n->services.v[i])->def, &a);
+            i < n->n_placed ? reduce(app->spec, def, &a) : ports_of(def, &a);
         if (!q.services[i]) r = -ENOMEM;
     }
     if (r == 0)
@@ -189,18 +220,46 @@ static int send_request(struct sched *s, const struct state *after, const struct
     return r;
 }
 
-static void add_container(struct preflight *p, Orlop__DryRunChange *c) {
-    static char too_many[] = "a dry run checks at most 64 nodes", no_memory[] = "out of memory";
+/* Returns NULL if there are too many nodes, or no memory. */
+static struct node_check *add_check(struct preflight *p, const char *node, const char *service) {
     size_t i = 0;
-    while (i < p->n_nodes && !str_eq(p->nodes[i].node, c->node)) i++;
-    if (i == NODES_MAX) {
-        c->unchecked = too_many;
-        return;
+    while (i < p->n_nodes && !str_eq(p->nodes[i].node, node)) i++;
+    if (i == NODES_MAX) return NULL;
+    if (i == p->n_nodes)
+        p->nodes[p->n_nodes++] = (struct node_check){.of = p, .node = keep_text(p, node)};
+    struct node_check *n = &p->nodes[i];
+    return strv_has(&n->services, service) || strv_add(&n->services, service) == 0 ? n : NULL;
+}
+
+static void add_publishers(struct preflight *p, const struct state *after,
+                           const Orlop__Service *s) {
+    bool publishes = false;
+    void *value;
+    for (size_t i = 0; i < s->n_ports; i++) publishes |= is_on_every_node(s->ports[i]);
+    for (size_t i = 0; publishes && map_next(&after->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (n->up && !add_check(p, n->name, s->name)) return;
     }
-    if (i == p->n_nodes) p->nodes[p->n_nodes++] = (struct node_check){.of = p, .node = c->node};
-    struct strv *services = &p->nodes[i].services;
-    if (!strv_has(services, c->service) && strv_add(services, c->service) < 0)
-        c->unchecked = no_memory;
+}
+
+static void choose_checks(struct preflight *p, const struct state *after, const struct spec *spec) {
+    static char too_many[] = "a dry run checks at most 64 nodes";
+    const char *previous = "";
+    for (size_t i = 0; i < p->plan->n_changes; i++) {
+        Orlop__DryRunChange *c = p->plan->changes[i];
+        if (!starts(c) || !spec_find(spec, c->service)) continue;
+        struct node_check *n = add_check(p, c->node, c->service);
+        if (n)
+            n->n_placed = n->services.n;
+        else
+            c->unchecked = too_many;
+    }
+    for (size_t i = 0; i < p->plan->n_changes; i++) { /* they are grouped by service */
+        const Orlop__DryRunChange *c = p->plan->changes[i];
+        if (!starts(c) || str_eq(c->service, previous) || !spec_find(spec, c->service)) continue;
+        previous = c->service;
+        add_publishers(p, after, spec_find(spec, c->service)->def);
+    }
 }
 
 void preflight_respond(struct sched *s, struct bus_stream *stream, const struct state *after,
@@ -220,10 +279,7 @@ void preflight_respond(struct sched *s, struct bus_stream *stream, const struct 
     }
     p->stream = stream;
     bus_stream_accept(stream, &client_ops, p);
-    for (size_t i = 0; i < p->plan->n_changes; i++) {
-        Orlop__DryRunChange *c = p->plan->changes[i];
-        if (starts(c) && spec_find(app->spec, c->service)) add_container(p, c);
-    }
+    choose_checks(p, after, app->spec);
     for (size_t i = 0; i < p->n_nodes; i++) {
         int r = send_request(s, after, app, &p->nodes[i]);
         if (r == 0)

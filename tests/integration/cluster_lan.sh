@@ -98,6 +98,11 @@ echo "== a dry run asks the chosen node"
 echo "{name: dry, services: {a: {$box, $(at 2), ports: ['192.0.2.1:8080:80']}}}" >compose.yaml
 predicts() { grep -Eq "$1" <<<"$(o up --dry-run 2>&1)"; }
 wait_until 60 predicts "Error: .*no address 192.0.2.1" || fail "the dry run: $(o up --dry-run 2>&1)"
+echo "{name: host, services: {a: {image: busybox, command: [httpd, -f, -p, '8080'], stop_signal: SIGKILL, network_mode: host, $(at 1)}}}" >host.yaml
+expect_code 0 o -f host.yaml up
+sed -i s/192.0.2.1:// compose.yaml
+wait_until 60 predicts "Created on m2: not reachable through node m1, where port 8080/tcp is taken by httpd" ||
+    fail "a port on another node: $(o up --dry-run 2>&1)"
 machine_kill 2
 predicts "Not checked: |Waiting: " || fail "a dry run without its node: $(o up --dry-run 2>&1)"
 machine_boot 2

@@ -46,9 +46,12 @@ refused "network p_default: .*lan" "" "networks: {default: {ipam: {config: [{sub
 refused "no interface missing" "" "networks: {default: {driver: macvlan, driver_opts: {parent: missing}, ipam: {config: [{subnet: 192.0.2.0/24}]}}}"
 
 token=$(orlop token create --api --role admin 2>hint) && url=$(grep -o 'http://[^/]*' hint) || fail "no API: $(<hint)"
-expect_match "the HTTP API" "p-a-1 would not start on .*no interface missing" \
-    "$(jq -Rs '{name: "p", dry_run: true, files: {"compose.yaml": .}}' compose.yaml |
-        curl -s --noproxy '*' -H "Authorization: Bearer $token" -d @- "$url/api/v1/deploy")"
+api_predicts() {
+    out=$(jq -Rs '{name: "p", dry_run: true, files: {"compose.yaml": .}}' compose.yaml |
+        curl -s --noproxy '*' -H "Authorization: Bearer $token" -d @- "$url/api/v1/deploy")
+    [[ $out == *"p-a-1 would not start on "*"no interface missing"* ]]
+}
+wait_until 60 api_predicts || fail "the HTTP API: $out"
 
 kill "$listener" && wait "$listener"
 before=$(sysctl net.core.somaxconn kernel.msgmax)
