@@ -28,7 +28,9 @@ struct cf_node *cf_canon_none(struct compose_project *c, const struct cf_node *n
 struct cf_node *cf_canon_per_replica(struct compose_project *c, const struct cf_node *n,
                                      const struct cf_key *k) {
     const struct cf_node *flag = cf_canon_bool(c, n, k);
-    if (cf_is(flag, CF_BOOL) && flag->b) c->per_replica = n;
+    if (!cf_is(flag, CF_BOOL) || !flag->b) return NULL;
+    c->per_replica = n;
+    c->per_replica_path = cf_strdup(c, cf_path(c));
     return NULL;
 }
 

@@ -128,6 +128,7 @@ struct compose_project {
     const struct cf_node *whole;    /* finished model, for looking up issue paths */
     const struct cf_node
         *per_replica; /* a `per_replica: true`, which the model omits; NULL: none */
+    const char *per_replica_path;
 
     size_t pending_len;
     char *pending;                              /* heap: the secret being read */

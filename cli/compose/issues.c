@@ -53,7 +53,7 @@ static void add(struct compose_project *c, const struct cf_node *at, bool warnin
         cf_leave(c, 0);
         (void) find_path(c, c->whole, at); /* not there: a default of ours, no path */
     }
-    i->path = printable(c, cf_path(c));
+    i->path = printable(c, at && at == c->per_replica ? c->per_replica_path : cf_path(c));
     i->kind = cf_strdup(c, kind);
     i->text = text;
     i->warning = warning;

@@ -305,7 +305,7 @@ static const struct cf_key pre_start_keys[] = {
     {"working_dir", TEXT, DOES, .fine = value_path},
     {"environment", .type = &t_env, .item = &i_text, .value = &i_scalar, DOES,
      .fine = value_variable},
-    {"per_replica", .type = &t_per_replica}, /* see cf_m_pre_start */
+    {"per_replica", .type = &t_per_replica, REFUSES("a step runs once for all replicas")},
 };
 static const struct cf_table pre_start_table = {KEYS(pre_start_keys)};
 static const struct cf_key i_pre_start = {"", OBJECT(pre_start_table)};

@@ -190,10 +190,10 @@ struct network {
     struct list app_link, changed;
     uint64_t ver; /* log index of the last change that nodes must see */
     int64_t created_ms;
-    Orlop__Network *def; /* standalone only: its definition, in `arena` */
+    Orlop__Network *def;     /* standalone only: its definition, in `arena` */
     Orlop__Macvlan *macvlan; /* one allocation; NULL: a routed network */
     struct net_ipv6 *ipv6;   /* net_ipv6.h; NULL: IPv4 only */
-    char *left_by;       /* standalone only: its former app; NULL if a user created it */
+    char *left_by;           /* standalone only: its former app; NULL if a user created it */
     struct arena arena;
 };
 

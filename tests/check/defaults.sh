@@ -5,7 +5,7 @@ bad=0
 # value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
 value() {
     local text
-    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
@@ -34,7 +34,7 @@ says reference/limits "$(value CHECK_SERVICES_MAX) services, $(value LIMIT_REPLI
 says reference/limits "$(value CHECK_CONTENT_BYTES 1024) KiB each, $(mib CHECK_CONTENTS_BYTES) per app"
 says reference/limits "$(value LIMIT_SERVICE_MOUNTS) mounts, including secrets and configs; $(value LIMIT_NETWORKS) networks"
 says reference/limits "$(value LIMIT_PORTS) per app"
-says reference/limits "$(value SLOTS_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
+says reference/limits "$(value NODE_PATH_NODES_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
 says reference/limits "a backup | $(mib BACKUP_MAX)"
 says reference/limits "a Compose file | $(mib CF_FILE_BYTES)"
 says reference/limits "more than $(mib STREAM_RATE) a second"

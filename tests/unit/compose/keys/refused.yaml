@@ -1,6 +1,8 @@
 # Keys of which some values are done (the code of the manifest looks): these are refused, each for its own key.
 services: {a: {image: x, platform: windows/amd64}}
 ---
+services: {a: {image: x, pre_start: [{command: [x], per_replica: true}]}}
+---
 services: {a: {image: x, volumes_from: ["container:b"]}, b: {image: x, scale: 2, ports: [{target: 80, mode: host}]}}
 ---
 services: {a: {image: x, logging: {options: {other: x}}}}

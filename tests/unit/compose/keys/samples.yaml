@@ -94,6 +94,31 @@ secrets: {s: {environment: VARIABLE}}
 configs: {file: {file: a.env}}
 ---
 services:
+  released: {image: x, x-orlop: {route: c.test, canary: {share: 20%, duration: 7m}, log_retention: 3d}}
+  moved: {image: x, x-orlop: {route: {host: b.test, redirect: {to: "https://a.test", keep_path: false, permanent: true}}}}
+  private: {image: x, x-orlop: {route: {host: d.test, basic_auth: {secret: s}}}}
+  options:
+    image: x
+    x-orlop:
+      route:
+        host: a.test
+        path: /x
+        https_redirect: false
+        allow: [192.0.2.0/24]
+        maintenance: true
+        maintenance_page: later
+        maintenance_allow: [192.0.2.1]
+        rate_limit: {requests: 5, period: 7s, burst: 9}
+        basic_auth: {users: ["a:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M="], realm: r, user_header: X-User}
+        forward_auth: {url: "http://released:80/check", copy_headers: [X-Group]}
+        strip_prefix: true
+        add_prefix: /y
+        request_headers: {X-A: a}
+        response_headers: {X-B: b}
+        sticky: true
+secrets: {s: {file: htpasswd}}
+---
+services:
   idle: {image: x, isolation: microvm, x-orlop: {suspend_after: 5m}}
 ---
 services:
