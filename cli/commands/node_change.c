@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cli/client/context.h"
 #include "cli/client/open.h"
 #include "cli/client/wait.h"
 #include "cli/output/render.h"
@@ -194,28 +195,35 @@ int node_demote(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &demote_usage, NULL, demote_one, NULL, argc, argv);
 }
 
+struct node_removal {
+    const struct cli *cli;
+    bool force;
+};
+
 static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    const bool *force = ctx;
+    const struct node_removal *rm = ctx;
+    char context[CONTEXT_NAME_MAX];
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     (void) a;
     bool loses_data = false;
-    int r = node_data_report(c, name, !*force, &loses_data);
+    int r = node_data_report(c, name, !rm->force, &loses_data);
     if (r) return r;
     q.node = name;
-    q.force = *force;
+    q.force = rm->force;
     r = client_write(c, ORLOP__METHOD__NODE_REMOVE, &q.base);
     if (!r && loses_data)
         render_message("removed node %s; the cluster no longer has that data", name);
+    if (!r && context_current(rm->cli, context)) context_forget_node(context, name);
     return r;
 }
 
 int node_rm(struct cli *cli, int argc, char **argv) {
-    bool force = false;
+    struct node_removal rm = {.cli = cli};
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force,
+        {'f', "force", NULL, OPT_FLAG, &rm.force,
          "remove it even if it is up or has the only copy of volumes or snapshots"},
         {0}};
-    return each_run(cli, &rm_usage, opts, rm_one, &force, argc, argv);
+    return each_run(cli, &rm_usage, opts, rm_one, &rm, argc, argv);
 }
 
 /* --- rebalance ------------------------------------------------------------------------------ */

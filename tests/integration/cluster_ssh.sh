@@ -56,6 +56,8 @@ expect_match "the users in the audit log" "^local ann@m[1-3],local gil@m[1-3]$" 
 refused 4 "in the group orlop" laptop orlop context create x --host ssh://bob@192.0.2.3
 sshd_stop 1
 expect_code 0 laptop orlop app ls # through another scheduler
+expect_code 0 laptop orlop app ls
+[[ $out != *192.0.2.1* ]] || fail "the unreachable host is tried first again: $out"
 sshd_start 1
 
 echo "== node upgrade"
@@ -83,7 +85,25 @@ expect_match "the interrupted step" "m3 already runs" "$out"
 expect "agents that were not restarted" "" "$(agents | grep -Fx "$agents")"
 expect "containers" "$containers" "$(containers)"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
+
+echo "== a host loses its state, and runs another Orlop"
+urls=$laptop_home/.config/orlop/contexts/cluster/ssh
+wipe_m3() { on 3 orlop dev --stop >/dev/null && rm -rf "$test_dir/3/state" || fail "cannot wipe m3"; }
+wipe_m3
+for command in "dev --detach" init; do # a standalone node, then another cluster
+    expect_code 0 laptop ssh root@192.0.2.3 orlop "$command"
+    refused 4 "not in this context's cluster" laptop orlop --context sudo app ls
+    laptop sort -t @ -k 2 -r -o "$urls" "$urls" # m3 comes first
+    expect_code 0 laptop orlop app ls -q
+    expect_match "the fallback" "skipping ssh://ann@192.0.2.3.* site$" "${out//$'\n'/ }"
+done
+expect_code 0 laptop orlop node demote m3
+expect_code 0 laptop orlop node rm --force m3
+! grep 192.0.2.3 "$urls" || fail "the context keeps a removed node"
 [ -n "${ORLOP_FULL-}" ] || exit 0
+wipe_m3
+expect_code 0 laptop orlop node add ann@192.0.2.3
+wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 
 echo "== a slow login; a login script that prints; Ctrl-C"
 expect_code 0 with_ssh_option 'Match exec "sleep 12"' laptop orlop app ls
