@@ -21,12 +21,6 @@ must_use int net_ipv6_init(struct network *n, const Orlop__Ipv6Config *config);
 void net_ipv6_free(struct net_ipv6 *v6);
 bool net_ipv6_is_compatible(const struct network *n, const Orlop__Ipv6Config *config);
 
-/* Checks that TENANT can create the validated network DEF. */
-must_use int net_ipv6_check_new(const struct state *s, const char *tenant,
-                                const Orlop__Network *def, struct err *why);
-/* Checks all networks and static addresses of a new revision. */
-must_use int net_ipv6_check_spec(const struct state *s, const struct spec *p, struct err *why);
-
 /* False if the automatic address of IPV4 is the gateway, an aux address, or held as a static address. */
 bool net_ipv6_automatic_is_free(const struct network *n, uint32_t ipv4);
 /* Returns the IPv4 address whose automatic address is TEXT, or 0. */

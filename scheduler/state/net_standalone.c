@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "net.h"
-#include "net_ipv6.h"
+#include "net_ipv6_check.h"
 #include "net_macvlan.h"
 #include "policy.h"
 #include "proto/base/mem.h"

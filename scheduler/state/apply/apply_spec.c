@@ -12,6 +12,7 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_ipv6.h"
+#include "scheduler/state/net_ipv6_check.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
