@@ -215,6 +215,8 @@ static void observe(void *ctx, const struct change *c) {
         c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_NODE_REMOVED ||
         c->kind == CHANGE_PLACING || c->kind == CHANGE_MEMBERS)
         sched_plan_all(s);
+    /* After an upgrade without downtime, it may support global services that it could not run before. */
+    if (c->kind == CHANGE_NODE_REGISTERED && c->node->up) sched_plan_all(s);
     if (c->kind == CHANGE_RESTORED) { /* nodes say Hello to the new incarnation, in time */
         s->restores++;
         agents_follow(s->agents);

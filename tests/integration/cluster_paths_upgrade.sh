@@ -29,6 +29,19 @@ check_mesh "with an old scheduler"
 upgrade 1
 check_mesh "with a new scheduler"
 
+# A dual-stack service avoids the old node, which still forwards its published port.
+cat >"$test_dir/six.yaml" <<'YAML'
+services:
+  web: {image: busybox, command: [nc, -ll, -p, "80", -e, echo, six], stop_signal: KILL, ports: ["8086:80"], deploy: {mode: global}}
+networks: {default: {enable_ipv6: true}}
+YAML
+six() { on 1 orlop -p six -f "$test_dir/six.yaml" "$@"; }
+six_runs_on() { [ "$(six ps | grep -ow 'm[123]' | sort | xargs)" = "$1" ]; }
+six_responds() { [ "$(busybox nc -w 3 "$(address 2)" 8086 </dev/null)" = six ]; }
+wait_until 60 six up -d || fail "up with IPv6: $(six up -d 2>&1)"
+wait_until 60 six_responds || fail "the old node does not forward the port: $(six why)"
+wait_until 60 six_runs_on "m1 m3" || fail "dual-stack replicas: $(six ps)"
+
 # By the time that a real fault is reported, a false one about m2 would be too.
 drop "iifname . oifname { m1 . m3, m3 . m1 }"
 await_problem "node m3 cannot reach node m1"
@@ -38,3 +51,4 @@ repair
 await_paths_ok
 upgrade 2
 check_mesh "after the upgrade"
+wait_until 60 six_runs_on "m1 m2 m3" || fail "the upgraded node gets no dual-stack replica: $(six ps)"
