@@ -78,7 +78,12 @@ static int make(int proc, const char *sandbox, const struct prepare_network *net
 
 int relink_make(int proc, const char *sandbox, const struct prepare_network *networks, size_t n,
                 struct err *err) {
-    return make(proc, sandbox, networks, n, false, err);
+    bool dual_stack = false;
+    for (size_t i = 0; i < n; i++) dual_stack = dual_stack || networks[i].address6.v6;
+    int made = make(proc, sandbox, networks, n, false, err);
+    /* After a connect or disconnect, the IPv6 default route may belong to another existing link. */
+    int r = made >= 0 && dual_stack ? make(proc, sandbox, networks, n, true, err) : 0;
+    return r < 0 ? r : made;
 }
 
 static void run_widen(void *ctx) {

@@ -578,6 +578,16 @@ int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *link
     return r;
 }
 
+/* A failure is ignored: the container may have disabled IPv6. */
+static void renew_route6(int netlink, const Orlop__SandboxLink *l) {
+    struct link6 v6;
+    struct attach_batch b;
+    if (!*l->address6 || parse_link6(l, &v6, NULL) < 0) return;
+    attach_batch_init(&b);
+    add_route6(&b, 0, &v6.route, &v6.gateway);
+    (void) !attach_batch_run(&b, netlink, NULL);
+}
+
 /* The route to the gateway says which link it is. */
 int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     auto_fd int inside = open_netlink();
@@ -585,6 +595,7 @@ int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err) {
     for (size_t i = 0; i < n; i++) {
         const Orlop__SandboxLink *l = links[i];
         if (*l->macvlan_parent) continue;
+        renew_route6(inside, l);
         struct attach_batch b;
         attach_batch_init(&b);
         add_route(&b, 0, l->address & net_mask(l->prefix_len), l->prefix_len, l->gateway);

@@ -22,7 +22,7 @@ void attach_host_close(struct attach_host *h);
 must_use int attach_links(const struct attach_host *host, Orlop__SandboxLink *const *links,
                           size_t n, struct err *err);
 
-/* Adds an IP route to each link's whole network, which may have grown. Any thread. */
+/* Adds an IP route to each link's whole network, which may have grown, and renews its `route6`. Any thread. */
 must_use int attach_widen(Orlop__SandboxLink *const *links, size_t n, struct err *err);
 
 /* Replaces the addresses of existing devices with those of LINKS. Any thread. */

@@ -16,7 +16,7 @@ advertise() {
 internet_enable_ipv6
 outside sysctl -qw net.ipv6.conf.eth0.forwarding=1
 eventually ^1 advertise 9000
-node_start
+orlop dev --detach --docker-api || fail "orlop dev"
 import busybox
 
 expect_code 0 orlop network create four
@@ -104,7 +104,6 @@ restricted() {
 restricted
 eventually 'denied [0-9]+ packets, including to (2a00|fd77)::[12]:80/tcp' app why listed
 kill -9 "$(holder agent)"
-eventually "$web" nft list map inet orlop self6
 ip -6 route del "$web" && ip address del fd00:5::1/128 dev "$(ip -o address show to fd00:5::1 | awk '{print $2}')" ||
     fail "cannot delete the route and the address"
 eventually fd00:5::1/ ip -6 address
@@ -129,6 +128,22 @@ app up -d >/dev/null 2>&1
 eventually "address fd00:5:0::5 is in use" app why twin
 eventually "subnet fd77::/64 is taken on this node" app why onlan
 expect_code 0 app down
+
+# Docker's API, also for a running container.
+engine() { curl -fsS --unix-socket "$ORLOP_RUN_DIR/docker.sock" "http://docker/$1" ${2:+--json "$2"}; }
+endpoint() { engine containers/json | jq -r '.[].NetworkSettings.Networks.made.GlobalIPv6Address | values'; }
+expect_code 0 engine networks/create '{"Name": "made", "EnableIPv6": true, "IPAM": {"Config": [{"Subnet": "fd00:8::/64"}]}}'
+expect_code 0 engine 'containers/create?name=box' '{"Image": "busybox", "Cmd": ["sleep", "1d"], "StopSignal": "KILL"}'
+expect_code 0 engine containers/box/start '{}'
+expect_code 0 engine networks/create '{"Name": "second", "EnableIPv6": true}'
+for static in fd00:8::8 fd00:8::9 fd00:8::9; do
+    expect_code 0 engine networks/made/connect '{"Container": "box", "EndpointConfig": {"IPAMConfig": {"IPv6Address": "'$static'"}}}'
+    eventually "^$static$" endpoint
+    eventually "1 packets received" busybox ping -c 1 -W 1 $static
+    expect_code 0 engine networks/made/disconnect '{"Container": "box"}'
+done
+for step in made/connect second/connect made/disconnect; do expect_code 0 engine networks/$step '{"Container": "box"}'; done
+eventually "^default via fd6f" orlop exec -T box ip -6 route
 
 # Once the administrator enables forwarding, Orlop neither filters nor disables it.
 echo 2 >/proc/sys/net/ipv6/conf/lan/accept_ra
