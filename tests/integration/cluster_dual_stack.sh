@@ -23,20 +23,21 @@ $(service host "$(at 2), network_mode: host")
 networks: {default: {enable_ipv6: true, ipam: {config: [{subnet: "fd00:6::/64"}]}}}
 YAML
 expect_code 0 app up --wait
-near=$(address_of near)
-download() { inside near wget -qO- "$(url "$1")large" | wc -c; }
+# A node reconnects to report new addresses, which would interrupt an exec.
+for node in 1 2; do eventually 2001:db8::$((3 - node)) on $node nft list set inet orlop machines6; done
+sees_near() { fetch near "$(aaaa near "$1")" | grep -F "[$(address_of near)]"; }
+to_near() { fetch fixed "$(address_of near)"; }
+download() { inside near wget -qO- "$(url "$(aaaa near "$1")")large" | wc -c; }
 connected() {
-    for name in far tasks.far fixed tasks.fixed; do
-        eventually ^fd aaaa near $name
-        eventually "^$near$" fetch near "$(aaaa near $name)"
-    done
-    for name in far fixed; do eventually ^300000$ download "$(aaaa near $name)"; done
-    eventually ^fd00:6::6$ fetch fixed "$near"
+    for name in far tasks.far fixed tasks.fixed; do eventually ^fd00 sees_near $name; done
+    for name in far fixed; do eventually ^300000$ download $name; done
+    eventually ^fd00:6::6$ to_near
     for node in 1 2; do eventually ^2001:db8::254$ get 2001:db8::$node 8080; done
 }
 connected
-far=$(address_of far)
-expect "connections outside the fast path" "" "$(on 1 conntrack -L -f ipv6 -s "$near" -d "$far" 2>/dev/null)"
+near=$(address_of near) far=$(address_of far)
+outside_fast_path() { fetch near "$far" >/dev/null && on 1 conntrack -D -s "$near" -d "$far"; }
+eventually " 0 flow entries" outside_fast_path
 eventually "1 packets received" inside near ping -c 1 -W 1 -s 4000 "$far"
 eventually ^fd6f fetch host 2001:db8::1 8080 # through the other node, back to its own
 eventually ^2001:db8::1$ fetch near 2001:db8::2
@@ -56,7 +57,7 @@ eventually "1 packets received" inside a ping -c 1 -W 1 -s 4000 "$(address_of b)
 on 2 ip address add 2001:db8::22/64 dev eth0 nodad preferred_lft 0
 eventually 2001:db8::22 on 1 nft list set inet orlop machines6
 for target in "${targets[@]}" 2001:db8::22; do refused a "$target"; done
-refused b 2001:db8::2
+eventually "Connection refused" fetch b 2001:db8::2
 eventually ^fd6f fetch a 2001:db8::1 8080
 expect_code 0 app down
 options=(-p six)
@@ -69,8 +70,6 @@ machine_on 1
 add_ipv6 1
 machine_boot 1
 on 2 sh -c 'ip -6 route flush table all proto 81; ip -6 rule del priority 207'
-eventually ^fd00 address_of near
-near=$(address_of near)
 connected
 expect_code 0 app down
 
