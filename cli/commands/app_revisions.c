@@ -112,6 +112,10 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
             (unsigned long long) done->revision, done->changed ? "restores" : "already matches",
             (unsigned long long) old->revision);
+    for (size_t i = 0; i < old->n_failed; i++)
+        if (!names->n || up_is_named(names, old->failed[i]))
+            fprintf(stderr, "orlop: warning: service %s failed in revision %llu\n", old->failed[i],
+                    (unsigned long long) old->revision);
     return 0;
 }
 

@@ -101,6 +101,8 @@ flaky 0 4
 expect "results" "-,migrate failed,web failed,-" "$(ask app history flaky --format '{{.Result}}' | sed 's/ and others//' | paste -sd ,)"
 expect_code 0 ask app rollback flaky
 expect_match "the default target" "revision 5 restores revision 1" "$out"
+expect_code 0 ask app rollback -d --to 2 flaky
+expect_match "a failed target" "warning: service web failed in revision 2" "$out"
 expect_code 0 ask -p flaky down
 
 echo "== rotation, and a tenant's app of the same name"

@@ -83,9 +83,13 @@ test("numbers", () => {
 });
 
 test("a service's rollback offers the last good revision, or the one before it changed", () => {
-  const revisions = ["db changed", "web=3", "web changed", ""].map((changes, i) => ({ changes, revision: 4 - i }));
+  const history = ["db changed", "web=3", "web changed", ""];
+  const revisions = history.map((changes, i) => ({ changes, revision: 4 - i, failed: [] }));
   const target = (...args) => rollbackTarget({ revisions, rollback_revision: 3 }, ...args);
   assert.deepEqual([target(), target("web"), target("web", 2), target("web", 99)], [3, 1, 2, 1]);
+  revisions[1].failed = ["db"];
+  revisions[3].failed = ["web"];
+  assert.deepEqual([target("db"), target("web")], [2, 0]);
 });
 
 test("a log search has valid times, whatever the address contains", () => {

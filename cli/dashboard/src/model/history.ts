@@ -4,13 +4,16 @@ import type { AppHistory, LogsRequest, RequestCounts, RouteStatsList } from "../
 import { count, number } from "./format";
 import type { Status } from "./status";
 
-/** The revision to offer first; 0 if there is none. For one service, it is the last before that service changed. */
+/** The revision to offer first; 0 if there is none. For a service, it is the last good one before its change. */
 export function rollbackTarget({ revisions, rollback_revision }: AppHistory, service = "", good = 0) {
   if (!service) return rollback_revision;
   if (revisions.slice(1).some(({ revision }) => revision === good)) return good;
   const changed = revisions.findIndex(({ changes }) => changes.split(", ").includes(`${service} changed`));
-  return changed < 0 ? rollback_revision : (revisions[changed + 1]?.revision ?? 0);
+  if (changed < 0) return rollback_revision;
+  return revisions.slice(changed + 1).find(({ failed }) => !failed.includes(service))?.revision ?? 0;
 }
+
+export const failures = (services: string[]) => (services.length ? `${services.join(", ")} failed` : "");
 
 export function errorRate(requests: number, errors: number): Status {
   if (!requests) return { tone: "idle", word: "no requests" };

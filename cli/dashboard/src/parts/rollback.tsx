@@ -5,7 +5,7 @@ import { call } from "../link/api";
 import { useAnswer } from "../link/poll";
 import type { Service } from "../model/cluster";
 import { moment } from "../model/format";
-import { rollbackTarget } from "../model/history";
+import { failures, rollbackTarget } from "../model/history";
 import type { Action } from "./action";
 import { Failure } from "./basics";
 import { Diff } from "./diff";
@@ -29,9 +29,11 @@ function Target({ app, service }: { app: string; service?: Service }) {
         Target
         <select name="to" required value={to || ""} onChange={(event) => setChosen(Number(event.currentTarget.value))}>
           {!to && <option value="">{answer ? "Select a revision" : "Loading…"}</option>}
-          {older.map(({ revision, time_unix_ms, user }) => (
+          {older.map(({ revision, time_unix_ms, user, failed }) => (
             <option key={revision} value={revision}>
-              {[`Revision ${revision}`, time_unix_ms && moment(time_unix_ms), user].filter(Boolean).join(", ")}
+              {[`Revision ${revision}`, time_unix_ms && moment(time_unix_ms), user, failures(failed)]
+                .filter(Boolean)
+                .join(", ")}
             </option>
           ))}
         </select>

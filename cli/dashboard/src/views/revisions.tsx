@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import type { RevisionInfo, RevisionStats } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { moment } from "../model/format";
-import { errorRateOf } from "../model/history";
+import { errorRateOf, failures } from "../model/history";
 import { href } from "../model/location";
 import { ActionButton } from "../parts/action";
 import { Failure, State } from "../parts/basics";
@@ -31,7 +31,7 @@ function imagesOf(info: RevisionInfo, previous?: RevisionInfo) {
 }
 
 function Revision({ app, info, previous, current, stats }: Props) {
-  const { revision, time_unix_ms, user, changes } = info;
+  const { revision, time_unix_ms, user, changes, failed } = info;
   const [open, setOpen] = useState(false);
   const counts = stats.filter((s) => s.revision === revision).map(({ total }) => total);
   return (
@@ -42,6 +42,7 @@ function Revision({ app, info, previous, current, stats }: Props) {
             {`Revision ${revision}`} {revision === current && <small class="muted">current</small>}
           </h3>
           <p class="muted">{`${time_unix_ms ? moment(time_unix_ms) : "Time unknown"}${user && ` by ${user}`}`}</p>
+          {failed.length > 0 && <State of={{ tone: "bad", word: failures(failed) }} />}
         </div>
         <div>
           {changes}
