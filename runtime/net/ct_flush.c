@@ -68,8 +68,31 @@ void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
 
 /* --- networks --- */
 
+struct ipv6_change {
+    const struct ipv6_map *old, *new;
+};
+
+static bool loses_owner(const struct ipv6_change *x, const struct cidr *address) {
+    uint32_t owner = ipv6_map_to_ipv4(x->old, address);
+    return owner && owner != ipv6_map_to_ipv4(x->new, address);
+}
+
+static bool has_released_ipv6(const void *arg, const struct conntrack_entry *e) {
+    return e->source6.v6 && (loses_owner(arg, &e->source6) || loses_owner(arg, &e->reply_source6));
+}
+
+/* A task's own flush is rate limited, and finds its IPv6 entries only while the map has its address. */
+static void flush_released_ipv6(struct conntrack *c, const struct ipv6_change *x) {
+    bool any = !ipv6_map_same_statics(x->old, x->new);
+    for (size_t i = 0; x->old && i < x->old->n_networks; i++)
+        any |= loses_owner(x, &x->old->networks[i].v6.gateway);
+    int r = any ? conntrack_forget(c, has_released_ipv6, x, NULL) : 0;
+    if (r < 0) log_debug("net.forget", "what=ipv6 err=\"%s\"", err_text(r));
+}
+
 void ct_flush_networks(struct conntrack *c, const struct net_config *cfg,
                        const struct net__state *old, const struct net__state *new) {
+    flush_released_ipv6(c, &(struct ipv6_change){old->ipv6, new->ipv6});
     for (size_t i = 0; i < old->n_networks; i++) {
         const struct net__network *n = &old->networks[i];
         if (n->refused || net__in_pool(cfg, n->subnet) || net__state_network(new, n->id)) continue;

@@ -22,7 +22,7 @@ void ct_flush_fini(struct ct_flush *f);
 /* Deletes UDP entries that reached the host while their port had no backend. */
 void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
                        const struct net__state *new);
-/* Deletes the entries of removed networks whose subnet may be reused. */
+/* Deletes the entries of removed networks whose subnet may be reused, and those of released IPv6 addresses. */
 void ct_flush_networks(struct conntrack *c, const struct net_config *cfg,
                        const struct net__state *old, const struct net__state *new);
 /* Deletes the entries of all current and former networks, at teardown. */

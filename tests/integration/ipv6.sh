@@ -129,6 +129,13 @@ eventually "address fd00:5:0::5 is in use" app why twin
 eventually "subnet fd77::/64 is taken on this node" app why onlan
 expect_code 0 app down
 
+# A removed network leaves no conntrack entry that could misdirect the next user of its subnet.
+expect_code 0 orlop network create --ipv6 --subnet fd00:9::/64 brief
+eventually fd00:9::1/ ip -6 address
+expect_code 0 conntrack -I -p udp -s fd00:9::1 -d fd77::2 --sport 9 --dport 9 -t 3600
+expect_code 0 orlop network rm brief
+eventually '^0$' sh -c 'conntrack -L -s fd00:9::1 2>/dev/null | wc -l'
+
 # Docker's API, also for a running container.
 engine() { curl -fsS --unix-socket "$ORLOP_RUN_DIR/docker.sock" "http://docker/$1" ${2:+--json "$2"}; }
 endpoint() { engine containers/json | jq -r '.[].NetworkSettings.Networks.made.GlobalIPv6Address | values'; }
