@@ -31,6 +31,7 @@ enum {
     RULES_SUSPEND = 8,         /* suspend_after: its status and disk quota */
     RULES_ROUTE_OPTIONS = 8,   /* Route.options, wildcard hosts, upstream proxies */
     RULES_BACKUPS = 8,         /* EntryBackup */
+    RULES_NETWORK_RETURNS = 8, /* a rollback returns to the network of the old replicas */
     RULES_ACME = 8,    /* DNS challenges, account binding, renewal times, challenge tokens */
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
     RULES_NEWEST = 8,

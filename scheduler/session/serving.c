@@ -4,6 +4,7 @@
 #include "proto/model/microvm.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_place.h"
 
 struct serving serving_of(const struct service *svc, const struct node *n) {
     struct serving v = {n, SIZE_MAX};
@@ -41,11 +42,17 @@ static bool is_known_to_answer(const struct task *t) {
            (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY || has_watched_ports(t));
 }
 
-static bool could_take(const struct serving *v, const struct task *t, uint32_t network) {
-    if (!rule_serving_to(t, v->node) || t->status.n_silent_ports > v->least_silent) return false;
+enum { ANY_NETWORK = 0 };
+
+static bool is_on(const struct task *t, uint32_t network) {
     for (size_t i = 0; i < t->n_addresses; i++)
         if (t->addresses[i].network == network) return true;
-    return false;
+    return network == ANY_NETWORK;
+}
+
+static bool could_take(const struct serving *v, const struct task *t, uint32_t network) {
+    return rule_serving_to(t, v->node) && t->status.n_silent_ports <= v->least_silent &&
+           is_on(t, network);
 }
 
 /* A port of mode host leads to tasks of that machine alone. */
@@ -64,6 +71,48 @@ bool serving_takes(const struct serving *v, const struct task *t, uint32_t netwo
     for (const struct task *o = t->older; o && !is_known_to_answer(t); o = o->older)
         if (could_take(v, o, network) && can_stand_in(o, t)) return false;
     return true;
+}
+
+static bool is_routed(const struct network *n) {
+    return n && !n->internal && !n->macvlan;
+}
+
+static uint32_t first_routed_in_spec(const struct service *svc, const struct spec *spec) {
+    const struct spec_service *def = state_def_in(spec, svc);
+    for (size_t i = 0; def && i < def->def->n_networks; i++) {
+        const struct network *n =
+            state_network_of(svc->app->state, spec, def->def->networks[i]->network);
+        if (is_routed(n)) return n->id;
+    }
+    return 0;
+}
+
+static uint32_t first_routed_of_task(const struct task *t) {
+    for (size_t i = 0; i < t->n_addresses; i++)
+        if (is_routed(state_network(t->service->app->state, t->addresses[i].network)))
+            return t->addresses[i].network;
+    return 0;
+}
+
+uint32_t serving_entry_network(const struct service *svc, const struct node *n) {
+    const struct spec_service *def = rule_wanted(svc);
+    uint32_t wanted = def ? first_routed_in_spec(svc, state_spec_of(svc)) : 0, former = 0;
+    if (!wanted) return 0;
+    /* This runs for every node, so it counts tasks only if some can be on another network. */
+    if (svc->n_vips <= def->def->n_networks &&
+        (!svc->update.good || first_routed_in_spec(svc, svc->update.good) == wanted))
+        return wanted;
+    const struct serving v = serving_of(svc, n);
+    int64_t lead = 0;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        uint32_t network = is_on(t, wanted) ? wanted : first_routed_of_task(t);
+        if (!network || !serving_takes(&v, t, ANY_NETWORK)) continue;
+        if (t->node == n && rule_has_host_port(def)) return network;
+        lead += network == wanted ? 1 : -1;
+        if (network != wanted) former = network;
+    }
+    return lead < 0 ? former : wanted;
 }
 
 bool serving_endpoint(const struct serving *v, const struct task *t, uint32_t network,

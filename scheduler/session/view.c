@@ -273,16 +273,6 @@ static const struct spec_service *speaker(const struct service *svc, const struc
     return t->def;
 }
 
-/* Published ports belong to the first network that leads outside. */
-static bool is_outer(const struct state *s, const struct spec *spec, const struct spec_service *def,
-                     uint32_t network) {
-    for (size_t i = 0; i < def->def->n_networks; i++) {
-        const struct network *n = state_network_of(s, spec, def->def->networks[i]->network);
-        if (n && !n->internal && !n->macvlan) return n->id == network;
-    }
-    return false;
-}
-
 static void list_endpoints(struct build *b, Orlop__ViewService *out, const struct service *svc,
                            uint32_t network) {
     size_t n = 0;
@@ -383,7 +373,8 @@ static void add_hostname(struct build *b, Orlop__ViewService *out, const Orlop__
     out->aliases = all;
 }
 
-static void add_on_network(struct build *b, const struct service *svc, const struct vip *v) {
+static void add_on_network(struct build *b, const struct service *svc, const struct vip *v,
+                           bool is_entry) {
     const struct state *s = b->r->s;
     const struct spec *spec;
     const struct spec_service *def = speaker(svc, &spec);
@@ -412,12 +403,10 @@ static void add_on_network(struct build *b, const struct service *svc, const str
     out->n_links = def ? def->def->n_external_links : 0;
     if (!joins || (svc->removed && !svc->oneoff)) shorten_left_over(out);
     const struct spec_service *wanted = rule_wanted(svc);
-    if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) &&
-        is_outer(s, spec, wanted, v->network))
+    if (wanted && !rule_oneoff_over(svc) && rule_has_ports(svc) && is_entry)
         add_ports(b, out, svc, wanted);
     feature_each (f, view_service) {
-        if (wanted && is_outer(s, spec, wanted, v->network) &&
-            f->view_service(svc, b->r->node, &b->arena, out) < 0)
+        if (wanted && is_entry && f->view_service(svc, b->r->node, &b->arena, out) < 0)
             b->error = -ENOMEM;
     }
     out->depends_done = wanted && state__has_fact(svc, wanted->hash);
@@ -458,7 +447,9 @@ static void add_services(struct build *b) {
     }
     for (; it != head && !b->error; it = it->next) {
         const struct service *svc = list_entry(it, struct service, changed);
-        for (size_t i = 0; i < svc->n_vips; i++) add_on_network(b, svc, &svc->vips[i]);
+        uint32_t entry = serving_entry_network(svc, b->r->node);
+        for (size_t i = 0; i < svc->n_vips; i++)
+            add_on_network(b, svc, &svc->vips[i], svc->vips[i].network == entry);
         add_fact(b, svc);
     }
 }

@@ -520,6 +520,25 @@ int net_retire(struct state *s, struct network *n) {
     return n->n_users ? 0 : delete_network(s, n);
 }
 
+struct network *net_find_retired(const struct app *a, const Orlop__Network *def) {
+    if (!a || a->removing || a->state->rules < RULES_NETWORK_RETURNS) return NULL;
+    struct network *found = NULL;
+    list_each (it, &a->networks) {
+        struct network *n = list_entry(it, struct network, app_link);
+        if (!str_eq(n->key, def->key) || !net_is_compatible(a->state, n, def)) continue;
+        if (!n->retired) return NULL;
+        if (!found || n->id < found->id) found = n; /* a snapshot may change the list's order */
+    }
+    return found;
+}
+
+int net_reinstate(struct state *s, struct network *n) {
+    char name[STATE_NETWORK_KEY_MAX];
+    n->retired = false;
+    state__touch_network(s, n);
+    return map_set(&s->network_names, state__network_key(n->tenant, n->name, name), n);
+}
+
 static int leave(struct state *s, struct network *n) {
     ensure(n->n_users > 0);
     n->n_users--;
@@ -557,6 +576,15 @@ static bool was_an_end(const struct state *s, const struct network *n, uint32_t 
            !index_get(&n->reserved, address);
 }
 
+static const struct node *node_with_address(const struct state *s, const char *address) {
+    list_each (it, &s->nodes_changed) {
+        const struct node *n = list_entry(it, struct node, changed);
+        for (size_t i = 0; i < n->inventory->n_addresses; i++)
+            if (str_eq(n->inventory->addresses[i], address)) return n;
+    }
+    return NULL;
+}
+
 int net_address_free(const struct state *s, const struct network *n, uint32_t address,
                      const struct service *svc, struct err *why) {
     char text[STR_IPV4_MAX];
@@ -565,6 +593,9 @@ int net_address_free(const struct state *s, const struct network *n, uint32_t ad
         address == n->gateway || was_an_end(s, n, address))
         return err_say(why, -EINVAL, "address %s is not a host address in network %s",
                        str_from_ipv4(address, text), n->name);
+    const struct node *node =
+        n->macvlan ? node_with_address(s, str_from_ipv4(address, text)) : NULL;
+    if (node) return err_say(why, -EADDRINUSE, "address %s belongs to node %s", text, node->name);
     const struct service *owner = index_get(&n->reserved, address);
     if (owner && owner != svc)
         return err_say(why, -EADDRINUSE, "address %s is reserved for service %s",

@@ -63,6 +63,10 @@ must_use int net_define(struct network *n, const Orlop__Network *def, const char
 void net_free_network(struct network *n);
 /* Deletes N, which no spec declares any more, as soon as it has no users. */
 must_use int net_retire(struct state *s, struct network *n);
+/* Finds a retired network of A (may be NULL) that matches DEF, as after the rollback of a change to it. */
+struct network *net_find_retired(const struct app *a, const Orlop__Network *def);
+/* Undoes net_retire(). -ENOMEM. */
+must_use int net_reinstate(struct state *s, struct network *n);
 /* Make SVC's VIPs match its spec and its living tasks. */
 must_use int net_settle_vips(struct state *s, struct service *svc);
 /* Give up all VIPs but those for which KEEP (NULL: none) says true. */

@@ -57,7 +57,8 @@ static int check_external(const struct state *s, const struct spec *p,
     return ipv6_check_static(n && n->ipv6 ? n->ipv6->config : NULL, use->ipv6_address, why);
 }
 
-int net_ipv6_check_spec(const struct state *s, const struct spec *p, struct err *why) {
+int net_ipv6_check_spec(const struct state *s, const struct app *a, const struct spec *p,
+                        struct err *why) {
     const Orlop__App *app = p->app;
     int r = 0;
     for (size_t i = 0; !r && i < app->n_networks; i++) {
@@ -65,7 +66,7 @@ int net_ipv6_check_spec(const struct state *s, const struct spec *p, struct err 
         if (!def->ipv6 || def->external) continue;
         const struct network *n = state_network_of(s, p, def->key);
         bool kept = n && !n->retired && str_eq(n->key, def->key) && net_is_compatible(s, n, def);
-        if (!kept) r = net_ipv6_check_new(s, app->tenant, def, why);
+        if (!kept && !net_find_retired(a, def)) r = net_ipv6_check_new(s, app->tenant, def, why);
         if (!r) r = check_siblings(app, i, why);
     }
     for (size_t i = 0; i < app->n_services; i++)

@@ -9,6 +9,7 @@
 must_use int net_ipv6_check_new(const struct state *s, const char *tenant,
                                 const Orlop__Network *def, struct err *why);
 /* Checks all networks and static addresses of a new revision. */
-must_use int net_ipv6_check_spec(const struct state *s, const struct spec *p, struct err *why);
+must_use int net_ipv6_check_spec(const struct state *s, const struct app *a, const struct spec *p,
+                                 struct err *why);
 
 #endif

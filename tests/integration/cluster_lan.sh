@@ -46,6 +46,11 @@ refused "bypass the egress policy" "x-orlop: {egress: [public]}" "name: lan, ext
 refused "micro-VMs do not support" "isolation: microvm" "name: lan, external: true"
 refused "needs the option .parent" "" "driver: macvlan"
 refused "needs the subnet" "" "driver: macvlan, driver_opts: {parent: eth0}"
+echo "{name: twin, services: {a: {$box, networks: {lan: {ipv4_address: 192.0.2.2}}}}, networks: {lan: {external: true}}}" >twin.yaml
+expect_code 0 o -f twin.yaml up -d
+names_the_node() { o -f twin.yaml why 2>&1 | grep "192.0.2.2 belongs to node m2"; }
+wait_until 60 names_the_node || fail "a node's address: $(o -f twin.yaml why)"
+expect_code 0 o -f twin.yaml down
 expect_code 0 o tenant create t
 expect_match "a tenant's network" "must not have a macvlan" "$(o --tenant t network create "${lan[@]}" own 2>&1)"
 refused "must not have a macvlan" "" "driver: macvlan, driver_opts: {parent: eth0}, ipam: {config: [{subnet: 198.51.100.0/24}]}" --tenant t

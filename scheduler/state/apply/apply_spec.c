@@ -82,8 +82,9 @@ static int check_network(const struct state *s, const struct app *a, const struc
     if (named && named->app != a)
         return err_say(why, -EEXIST, "network %s belongs to app %s (external: true joins it)",
                        def->name, tenant_bare(named->app->name));
-    const struct network *own = own_network(a, def->key);
+    const struct network *own = own_network(a, def->key), *retired = net_find_retired(a, def);
     if (!*def->subnet) return 0;
+    if (retired) return check_gateway(retired, def, why);
     if (own && net_is_compatible(s, own, def)) return check_gateway(own, def, why);
     uint32_t subnet, prefix_len;
     if (str_to_cidr4(def->subnet, &subnet, &prefix_len) < 0)
@@ -92,11 +93,11 @@ static int check_network(const struct state *s, const struct app *a, const struc
                        def->subnet);
     int r = net_check_pools(s, subnet, prefix_len, why);
     if (r < 0) return err_wrap(why, r, "network %s", def->key);
-    if (own && own->subnet == subnet && !net_ipv6_is_compatible(own, def->ipv6))
-        return err_say(
-            why, -EBUSY,
-            "network %s has a fixed subnet: run `orlop down` before changing its IPv6 settings",
-            def->name);
+    if (own && value_subnets_overlap(own->subnet, own->prefix_len, subnet, prefix_len))
+        return err_say(why, -EADDRINUSE,
+                       "network %s must be recreated, and subnet %s overlaps its current one: run "
+                       "`orlop down` first",
+                       def->name, def->subnet);
     return net_subnet_free(s, subnet, prefix_len, p->app->tenant, why);
 }
 
@@ -177,7 +178,7 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
     if (!r) r = check_oneoffs(s, a, p, why);
     if (!r && !s->admitted) r = state_policy.check_isolation(s, a, p->app, why);
     if (!r) r = check_inside(p, why);
-    if (!r) r = net_ipv6_check_spec(s, p, why);
+    if (!r) r = net_ipv6_check_spec(s, a, p, why);
     if (!r) r = check_pool(s, a, p, why);
     return !r && a ? check_joined(s, a, p, why) : r;
 }
@@ -192,6 +193,8 @@ static int create_networks(struct state *s, struct app *a, bool with_subnet, str
         int r = 0;
         if (n)
             net_take_back(s, a, n);
+        else if ((n = net_find_retired(a, def)))
+            r = net_reinstate(s, n);
         else
             r = net_create(s, a, a->spec->app->tenant, def, &n, why);
         if (r < 0) return r;
@@ -233,6 +236,20 @@ static bool take_update(struct state *s, struct service *svc, struct spec *old,
     return true;
 }
 
+/* A replica that was reverted during a failed update has the good revision, but the failed revision's network. */
+static void renew_stranded(struct state *s, struct service *svc) {
+    if (s->rules < RULES_NETWORK_RETURNS || state_spec_of(svc) != svc->app->spec ||
+        rule_is_oneshot(svc))
+        return;
+    list_each (it, &svc->tasks) {
+        struct task *t = list_entry(it, struct task, service_link);
+        for (size_t i = 0; i < t->n_addresses && rule_lives(t); i++) {
+            const struct network *n = state_network(s, t->addresses[i].network);
+            if (n && n->retired && n->app == svc->app && rule_current(t)) t->renew = true;
+        }
+    }
+}
+
 static int take_service(struct state *s, struct app *a, struct spec *old,
                         const struct spec_service *def, struct taken *ret) {
     struct service *svc = map_get(&a->services, def->def->name);
@@ -250,6 +267,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
     ret->changed = take_update(s, svc, old, def, edited, ret->forced);
     svc->removed = false;
+    if (edited) renew_stranded(s, svc);
     state__touch_service(s, svc);
     int r = net_reserve(s, svc);
     return r < 0 ? r : net_settle_vips(s, svc);
