@@ -13,7 +13,9 @@
 #include "agent/prepare/resources.h"
 #include "proto/base/fd.h"
 #include "proto/base/sysctl.h"
+#include "proto/model/ipv6.h"
 #include "runtime/net/iproute.h"
+#include "runtime/net/ipv6_routes.h"
 
 /* Binds an ephemeral port, so that no program that starts meanwhile finds its own port taken. */
 static bool has_address(const char *ip) {
@@ -46,16 +48,18 @@ static int check_port(const Orlop__Port *p, bool for_tenant, struct port_owners 
 
 static int check_subnet(const Orlop__Network *n, struct err *err) {
     uint32_t subnet, prefix_len;
+    struct ipv6_network v6;
     struct netlink rt;
     if (n->macvlan)
         return net_link_exists(n->macvlan->parent)
                    ? 0
                    : err_say(err, -ENODEV, "network %s: this node has no interface %s", n->name,
                              n->macvlan->parent);
-    if (str_to_cidr4(n->subnet, &subnet, &prefix_len) < 0) return 0;
     int r = netlink_open(&rt, NETLINK_ROUTE, err);
     if (r < 0) return r;
-    r = iproute_check_free(&rt, subnet, prefix_len, IPROUTE_WIDEST, err);
+    if (str_to_cidr4(n->subnet, &subnet, &prefix_len) == 0)
+        r = iproute_check_free(&rt, subnet, prefix_len, IPROUTE_WIDEST, err);
+    if (r == 0 && ipv6_network_parse(n->ipv6, &v6)) r = ipv6_check_free(&rt, &v6.subnet, err);
     netlink_close(&rt);
     return r < 0 ? err_wrap(err, r, "network %s", n->name) : 0;
 }

@@ -43,6 +43,9 @@ refused "missing.*No such file" "volumes: ['vol:/x']" "volumes: {vol: {driver_op
 refused "sysctl net.ipv4.missing" "sysctls: {net.ipv4.missing: 1}"
 refused "rejected the value many" "sysctls: {net.core.somaxconn: many}"
 refused "network p_default: .*lan" "" "networks: {default: {ipam: {config: [{subnet: 192.0.2.0/25}]}}}"
+ip address add 2001:db8::1/64 dev lan nodad || fail "cannot add an IPv6 address"
+refused "2001:db8::/64 is taken" "" "networks: {default: {enable_ipv6: true, ipam: {config: [{subnet: '2001:db8::/64'}]}}}"
+ip address del 2001:db8::1/64 dev lan
 refused "no interface missing" "" "networks: {default: {driver: macvlan, driver_opts: {parent: missing}, ipam: {config: [{subnet: 192.0.2.0/24}]}}}"
 
 token=$(orlop token create --api --role admin 2>hint) && url=$(grep -o 'http://[^/]*' hint) || fail "no API: $(<hint)"
