@@ -120,6 +120,8 @@ static int check_subnet(const Orlop__Network *def, const struct ipv6_network *n,
     static const struct cidr global = {{0x20}, 3, true}, unique_local = {{0xfc}, 7, true};
     const Orlop__Ipv6Config *c = def->ipv6;
     uint32_t ipv4, ipv4_len;
+    if (!strchr(c->subnet, '/'))
+        return err_say(err, -EINVAL, "subnet %s needs a prefix length, such as /64", c->subnet);
     if (!cidr_contains(&global, &n->subnet) && !cidr_contains(&unique_local, &n->subnet))
         return err_say(err, -EINVAL, "subnet %s is not within 2000::/3 or fc00::/7", c->subnet);
     if (ipv6_overlaps_pool(&n->subnet))
@@ -161,10 +163,11 @@ int ipv6_check_static(const Orlop__Ipv6Config *c, const char *text, struct err *
     if (!ipv6_network_parse(c, &n) || ipv6_overlaps_pool(&n.subnet))
         return err_say(err, -EINVAL,
                        "ipv6_address needs a network with enable_ipv6 and an IPv6 subnet");
-    if (!ipv6_parse(text, &address) || !is_host(&n.subnet, &address) ||
-        cidr_compare(&address, &n.gateway) == 0)
+    if (!ipv6_parse(text, &address) || !is_host(&n.subnet, &address))
         return err_say(err, -EINVAL, "ipv6_address %.60s is not a usable address in %s", text,
                        c->subnet);
+    if (cidr_compare(&address, &n.gateway) == 0)
+        return err_say(err, -EINVAL, "ipv6_address %.60s is the gateway of %s", text, c->subnet);
     for (size_t i = 0; i < c->n_aux_addresses; i++)
         if (ipv6_parse(c->aux_addresses[i], &aux) && cidr_compare(&aux, &address) == 0)
             return err_say(err, -EINVAL, "ipv6_address %s is one of the aux_addresses", text);

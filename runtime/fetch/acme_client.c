@@ -33,7 +33,8 @@ bool acme_refused(struct acme_client *t, const json_t *problem) {
     const char *more =
         acme_text(json_array_get(json_object_get(problem, "subproblems"), 0), "detail");
     if (!type)
-        return acme_fail(t, "the ACME server refuses without a reason (HTTP %ld)", t->status);
+        return acme_fail(t, "the ACME server responded with HTTP %ld%s", t->status,
+                         t->status == 404 ? "; check the URL of its directory" : "");
     if (str_starts(type, PROBLEM_PREFIX)) type += strlen(PROBLEM_PREFIX);
     return acme_fail(t, "the ACME server refuses (%.60s): %s%s%s", type, detail ? detail : "",
                      more ? ": " : "", more ? more : "");

@@ -117,7 +117,12 @@ struct tally {
     size_t nodes[BARRIERS];
     const struct node *closed, *down, *closest; /* with room, but for that; who lacks least */
     struct gap gap;                             /* of the closest */
+    const struct node *lacks_device;            /* the one that explains NO_DEVICE best */
 };
+
+static size_t device_relevance(const struct node *n) {
+    return *n->inventory->device_error ? SIZE_MAX : n->inventory->n_devices;
+}
 
 static void count(const struct place *p, const struct node *n, struct tally *t) {
     const struct gap gap = gap_of(p, n);
@@ -127,6 +132,9 @@ static void count(const struct place *p, const struct node *n, struct tally *t) 
     t->nodes[b]++;
     if (b == MODE && has_room && !t->closed) t->closed = n;
     if (b == DOWN && has_room && !t->down) t->down = n;
+    if (b == NO_DEVICE &&
+        (!t->lacks_device || device_relevance(n) > device_relevance(t->lacks_device)))
+        t->lacks_device = n;
     if (b != MEMORY && b != CPU) return;
     if (t->closest && weight_of(p, &gap) >= weight_of(p, &t->gap)) return;
     t->closest = n;
@@ -184,6 +192,10 @@ static void add_remedy(const struct place *p, const struct tally *t, struct buf 
         if (t->gap.cpu_millis) buf_printf(b, "%.10g CPUs", (double) t->gap.cpu_millis / 1000);
     } else if (!t->down && t->nodes[TAKEN] && how && how->max_replicas_per_node) {
         buf_puts(b, "; a higher `max_replicas_per_node` would make room");
+    } else if (t->lacks_device && !t->down && !t->nodes[RESERVED]) {
+        struct err why = {0};
+        if (devices_check_present(t->lacks_device, p->def->def, &why) < 0)
+            buf_printf(b, "; %s", why.text);
     }
     if (t->down && !t->closed) buf_printf(b, "; %s has room, but is down", t->down->name);
 }
