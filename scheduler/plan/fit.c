@@ -378,7 +378,8 @@ static uint64_t scan_any(const struct fit *f, const struct fit_class *c, uint64_
     const uint8_t *sharing = f->one.gpus && !f->has_locals ? f->nodes.gpu_sharing : NULL;
     for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
         uint64_t key = t->key;
-        if (sharing && key != FIT_OUT) key = key_with(key, sharing[fit_row_in(key)], 0);
+        if (key >= best) continue;
+        if (sharing) key = key_with(key, sharing[fit_row_in(key)], 0);
         if (key >= best || fit_lacks(t, &least)) continue;
         key = true_key(f, t->key);
         best = key < best ? key : best;
