@@ -30,9 +30,9 @@ static bool is_clearly_worse(const Orlop__CanaryCounts *m) {
     if (m->new_errors < MIN_ERRORS || !m->old_requests) return false;
     double a = (double) m->new_errors, b = (double) m->new_requests - a;
     double c = (double) m->old_errors, d = (double) m->old_requests - c;
-    if (a / (a + b) - c / (c + d) < MIN_RATE_INCREASE || a * d < MIN_ODDS_RATIO * b * c)
+    if (a / (a + b) - c / (c + d) < MIN_RATE_INCREASE || a * d < (double) MIN_ODDS_RATIO * b * c)
         return false;
-    return (1 + relative_tail(a, b, c, d)) * CHANCE_ONE_IN < relative_tail(b, a, d, c);
+    return (1 + relative_tail(a, b, c, d)) * (double) CHANCE_ONE_IN < relative_tail(b, a, d, c);
 }
 
 enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
