@@ -207,6 +207,7 @@ static const struct row {
     ROW(USAGE_HISTORY, usage_history_request),
     ROW(METRICS, metrics_request),
     ROW(NODE_COUNTERS, node_counters_request),
+    ROW(NODE_PREFLIGHT, preflight_request),
     ROW(PORT_FORWARD, port_forward_request),
     ROW(WEBHOOK_ADD, webhook_add_request),
     ROW(WEBHOOK_REMOVE, webhook_remove_request),
