@@ -40,17 +40,17 @@ bool node_support_needs_ipv6(const struct state *s, const struct spec_service *d
 }
 
 int node_support_check(const struct node *n, const struct spec_service *def, struct err *why) {
-    const Orlop__Inventory *has = n->inventory;
-    if (has->rules < RULES_EGRESS && node_support_needs_egress(n->state, def))
+    const Orlop__Inventory *has = n->inventory; /* read last: it is rarely in the CPU cache */
+    if (node_support_needs_egress(n->state, def) && has->rules < RULES_EGRESS)
         return err_say(why, -ENOSPC,
                        "%s has an egress policy, which node %s cannot enforce: upgrade the node",
                        def->def->name, n->name);
-    if (!has->ipv6 && node_support_needs_ipv6(n->state, def))
+    if (node_support_needs_ipv6(n->state, def) && !has->ipv6)
         return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s %s", def->def->name,
                        n->name,
                        has->rules < RULES_IPV6 ? "runs an older release" : "has IPv6 disabled");
     /* rule_allows explains a node without any micro-VMs. */
-    if (*has->microvms && !str_eq(has->microvms, "kvm") && node_support_needs_kvm(n->state, def))
+    if (node_support_needs_kvm(n->state, def) && *has->microvms && !str_eq(has->microvms, "kvm"))
         return err_say(why, -ENOSPC,
                        "%s belongs to an untrusted tenant and requires KVM; node %s uses emulation",
                        def->def->name, n->name);
