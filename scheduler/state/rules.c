@@ -42,13 +42,28 @@ static const struct spec_service *newest_def(const struct service *svc,
     return state_def_in(state_newest_spec(svc), svc);
 }
 
-static uint32_t replicas_by(const struct service *svc, const struct spec_service *w) {
+static uint32_t replicas_requested(const struct service *svc, const struct spec_service *w) {
     if (w && w->def->autoscale) return autoscale_within(w->def, svc->scale.replicas);
     if (!w || !w->def->replicas || !spec_is_global(w)) return w ? w->def->replicas : 0;
     const struct state *s = svc->app->state;
     const struct spec_service *back = rule_reverted_def(svc);
     /* Quotas count one for each node, and numbers have gaps: only a global service leaves those out. */
     return back && !spec_is_global(back) ? (uint32_t) map_len(&s->nodes) : s->last_number;
+}
+
+static bool allows_one_replica(const Orlop__Service *def) {
+    for (size_t i = 0; i < def->n_networks; i++)
+        if (*def->networks[i]->ipv4_address || *def->networks[i]->ipv6_address) return true;
+    return *def->container_name;
+}
+
+/* The last good revision may not allow the count of the failed one. */
+static uint32_t replicas_by(const struct service *svc, const struct spec_service *newest) {
+    uint32_t count = replicas_requested(svc, newest);
+    if (count <= 1 || !svc->update.good || !state_version_at_least(svc, RULES_LAST_GOOD))
+        return count;
+    const struct spec_service *w = rule_wanted(svc);
+    return w && w != newest && !spec_is_global(w) && allows_one_replica(w->def) ? 1 : count;
 }
 
 uint32_t rule_replicas(const struct service *svc) {

@@ -17,7 +17,7 @@
 #include "proto/base/str.h"
 #include "scenario.h"
 
-enum { TRACE_MAX = 1 << 20, FILES_MAX = 128 };
+enum { TRACE_MAX = 1 << 20, FILES_MAX = 256 };
 
 static void test_scenario_gives_its_trace(void **state) {
     const char *name = *state;
