@@ -3,13 +3,14 @@
  * Every scheduler must derive the same state from the same entries, including an older release in a mixed cluster
  * and a newer one replaying an old log. Behaviour therefore changes only at an EntryRules entry, which is written
  * once all schedulers support the new version.
- * This header has the gates of the newest version: operations on a degraded cluster, and admission on the leader.
- * Those of released versions are in scheduler/state/compat.h. */
+ * The gates of versions 2 to 7 are in scheduler/state/compat.h. */
 #ifndef ORLOP_PROTO_MODEL_STATE_VERSION_H
 #define ORLOP_PROTO_MODEL_STATE_VERSION_H
 
 enum {
     RULES_FIRST = 1,
+
+    /* Release 0.4.0. What apply does under this version must never change. */
     RULES_LAST_GOOD = 8,       /* replacements use the last revision that passed its gates */
     RULES_INDEPENDENT = 8,     /* a stuck replica, job run or volume blocks nothing else */
     RULES_ONLY_COPY = 8,       /* giving up the only copy of data needs --force */
@@ -34,7 +35,9 @@ enum {
     RULES_NETWORK_RETURNS = 8, /* a rollback returns to the network of the old replicas */
     RULES_ACME = 8,    /* DNS challenges, account binding, renewal times, challenge tokens */
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
-    RULES_NEWEST = 8,
+
+    /* Not released yet. */
+    RULES_NEWEST = 9,
 };
 
 #endif
