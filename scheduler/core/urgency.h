@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Which log entries may use the reserve of a full disk. Loop thread only. No I/O. See
- * tests/integration/disk_recovery.sh */
+ * tests/integration/disk/disk_recovery.sh */
 #ifndef ORLOP_SCHEDULER_CORE_URGENCY_H
 #define ORLOP_SCHEDULER_CORE_URGENCY_H
 

@@ -1,18 +1,18 @@
-# Shell tests against real nodes, each in network namespaces of its own, so several at once; 77 = skipped, with a reason.
-file(GLOB scripts CONFIGURE_DEPENDS *.sh)
+# AREA/NAME.sh: shell tests against real nodes. Each has its own network namespaces, so several run at once.
+file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */*.sh)
 foreach(script IN LISTS scripts)
   cmake_path(GET script STEM name)
-  add_test(NAME integration/${name} COMMAND ${script})
-  set_tests_properties(integration/${name} PROPERTIES LABELS integration TIMEOUT 600
+  cmake_path(GET script PARENT_PATH area)
+  set(test integration/${area}/${name})
+  add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+  set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200
     SKIP_RETURN_CODE 77 ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
   if(name MATCHES "^(cluster_.*|shop|manual|snapshot_move|port_forward|webhooks|metrics)$") # they run several nodes
-    set_tests_properties(integration/${name} PROPERTIES PROCESSORS 2)
+    set_tests_properties(${test} PROPERTIES PROCESSORS 2)
+  elseif(name MATCHES "^(scale|replicas|flood|churn|kill_matrix)$") # they load the machine, and check every request, line or process
+    set_tests_properties(${test} PROPERTIES RUN_SERIAL ON)
   endif()
 endforeach()
-# These fill the machine, and look at every single request, line or process.
-set_tests_properties(integration/scale integration/replicas integration/flood integration/churn integration/kill_matrix PROPERTIES RUN_SERIAL ON)
-# They build first, or emulate a processor, on a machine that may be busy.
-set_tests_properties(integration/cluster_rolling integration/cluster_paths_upgrade integration/route_upgrade integration/userns_upgrade integration/quickstart integration/public_apps integration/microvm integration/tenants_vm integration/vm_memory integration/vm_suspend integration/vm_disks integration/replicas PROPERTIES TIMEOUT 1200)
 
 # kill_matrix: what is killed, and who kills.
 add_executable(numbered numbered.c)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds the release that caused errors, reads its logs five deployments later, and rolls back to a named revision.
-// Also covers job runs, route metrics and a canary. Run by tests/integration/dashboard_incident.sh.
+// Also covers job runs, route metrics and a canary. Run by tests/integration/api/dashboard_incident.sh.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";

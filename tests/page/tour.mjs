@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The browser test of tests/integration/dashboard.sh. It checks the dashboard against the command line.
+// The browser test of tests/integration/api/dashboard.sh. It checks the dashboard against the command line.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { browser, complaints, examine, expectComplaints, go, open, orlop, press, see } from "./browser.mjs";

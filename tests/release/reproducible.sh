@@ -13,5 +13,5 @@ diff -r "$work/first" "$work/second"
 ls -l "$work/first"
 expect "archives over 20 MB" "" "$(find "$work/first" -name '*-linux-*.tar.gz' -size +20000000c)"
 for system in glibc-2.34 bookworm trixie; do
-    ORLOP_RELEASE=$work/first "$tree/tests/integration/release.sh" $system
+    ORLOP_RELEASE=$work/first "$tree/tests/integration/release/release.sh" $system
 done

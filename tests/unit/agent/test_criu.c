@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Who may have its memory kept and get it back, and what is read for CRIU. The rest: tests/integration/snapshot_criu.sh. */
+/* Who may have its memory kept and get it back, and what is read for CRIU. The rest: tests/integration/snapshots/snapshot_criu.sh. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

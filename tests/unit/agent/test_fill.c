@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One place of a swap, cut short before each rename in turn. What a power cut does to it: tests/integration/snapshot.sh. */
+/* One place of a swap, cut short before each rename in turn. What a power cut does to it: tests/integration/snapshots/snapshot.sh. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

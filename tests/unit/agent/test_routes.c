@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The commands for the proxy, from what it says it has. With HAProxy itself: tests/integration/routes.sh. */
+/* The commands for the proxy, from what it says it has. With HAProxy itself: tests/integration/routes/routes.sh. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

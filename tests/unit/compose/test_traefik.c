@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Traefik's labels: messages, closed routes, and the choice among routers. integration/traefik_labels.sh compares the
+/* Traefik's labels: messages, closed routes, and the choice among routers. integration/routes/traefik_labels.sh compares the
  * served routes with Traefik's. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Prometheus' text format. That Prometheus reads it, tests/integration/metrics.sh shows. */
+/* Prometheus' text format. That Prometheus reads it, tests/integration/monitoring/metrics.sh shows. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Webhooks without a receiver: the state, letters, the queue. With one: tests/integration/webhooks.sh. */
+/* Webhooks without a receiver: the state, letters, the queue. With one: tests/integration/monitoring/webhooks.sh. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Folders into a store and out again. tests/integration/snapstore.sh runs this on file systems of its own: there
+/* Folders into a store and out again. tests/integration/snapshots/snapstore.sh runs this on file systems of its own: there
  * ORLOP_TEST_FOLDER says where, and the command ORLOP_TEST_REMOUNT brings that back after a power cut. */
 #include <setjmp.h>
 #include <stdarg.h>

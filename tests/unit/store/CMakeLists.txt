@@ -2,7 +2,7 @@ orlop_unit_test(test_store SOURCES test_store.c LIBS orlop_store PkgConfig::raft
 orlop_unit_test(test_carry SOURCES test_carry.c LIBS orlop_store orlop_test_damage orlop_test_power PkgConfig::raft)
 target_compile_definitions(test_carry PRIVATE SAMPLES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/libraft" STORED_DIR="${CMAKE_CURRENT_BINARY_DIR}/stored")
 foreach(release IN ITEMS 0.1.0 0.2.0)
-  file(ARCHIVE_EXTRACT INPUT ${PROJECT_SOURCE_DIR}/tests/integration/stored/${release}.tar.xz
+  file(ARCHIVE_EXTRACT INPUT ${PROJECT_SOURCE_DIR}/tests/integration/upgrade/stored/${release}.tar.xz
     DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/stored/${release} PATTERNS raft)
   file(REMOVE ${CMAKE_CURRENT_BINARY_DIR}/stored/${release}/raft/orlop-log-reserve)
 endforeach()

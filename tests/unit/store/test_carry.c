@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Logs that release 0.2 has written (libraft/: shut down, or killed; with snapshots and without), and those of whole nodes of
- * 0.1 and 0.2 (integration/stored), open whole; also when the start is killed or its power is cut at any step, or a byte of
+ * 0.1 and 0.2 (integration/upgrade/stored), open whole; also when the start is killed or its power is cut at any step, or a byte of
  * theirs is damaged: then all is there, or a sentence names the file. Never other entries than those that were written. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -319,7 +319,7 @@ static void test_it_goes_on_whenever_its_saver_goes(void **state) {
     }
 }
 
-/* --- faults in a suspension; tests/integration/vm_suspend.sh has the rest --- */
+/* --- faults in a suspension; tests/integration/microvm/vm_suspend.sh has the rest --- */
 
 static struct vm start_idle_vm(int state_file) {
     Orlop__VmSuspend s = ORLOP__VM_SUSPEND__INIT;

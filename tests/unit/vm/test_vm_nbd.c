@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The disk server with valid, out-of-range and random requests. tests/integration/vm_disks.sh runs it with QEMU. */
+/* The disk server with valid, out-of-range and random requests. tests/integration/microvm/vm_disks.sh runs it with QEMU. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -84,7 +84,7 @@ static void test_an_unrequested_stop_is_a_failure(void **state) {
     assert_int_equal(event(&m, "STOP", &err), 0);
 }
 
-/* tests/integration/vm_disks.sh measures the effect. */
+/* tests/integration/microvm/vm_disks.sh measures the effect. */
 static void test_disks_share_one_rate_limit(void **state) {
     (void) state;
     auto_free char *text = words(false);

@@ -1,0 +1,114 @@
+#!/bin/bash
+# Webhooks of a cluster with three schedulers. The receivers are in this test's own namespace.
+. "$(dirname "$0")/../../lib/cluster.sh"
+export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_CERTS_DIRS=$test_dir/certs.d
+unset HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
+receivers=()
+test_cleanup() { [ ${#receivers[@]} = 0 ] || { kill "${receivers[@]}" && wait "${receivers[@]}"; }; }
+receive() {
+    "$test_root/tests/integration/monitoring/webhooks.py" "$(address 254)" "$1" "$PWD" "${@:2}" >"receiver.$1" &
+    receivers+=($!)
+    wait_until 30 grep -q listens "receiver.$1" || fail "no receiver"
+}
+at=1 # the machine that is asked
+ask() { on $at orlop "$@"; }
+add() { ask webhook add "$1" "$url/$1" "${@:2}" >"$1.secret" || fail "webhook add $*"; }
+shows() { [[ $(ask webhook ls --filter "name=^$1\$" --format '{{.Delivered}} {{.Waiting}} {{.Dropped}} {{.Result}}') == $2 ]]; }
+await() { wait_until 60 shows "$@" || fail "webhook $1 is not '$2': $(ask webhook ls)"; }
+network() { ask network create "$1" >/dev/null || fail "network create $1"; }
+
+cluster_new 3
+mkdir "$test_dir/shop" && cd "$test_dir/shop" || exit 1
+url=http://$(address 254):8000
+receive 8000
+
+echo "== what is refused"
+for wrong in "ftp${url#http}" "http://" "$url/a b" "${url#http://}"; do expect_code 1 ask webhook add x "$wrong"; done
+expect_code 1 ask webhook add "no name" "$url"
+expect_code 1 ask webhook add x "$url" --kind node.dwon
+expect_match "a kind that there is not" "unknown event kind 'node.dwon'" "$out"
+echo "hunter2" >plain && expect_code 2 ask webhook add x "$url" --secret-file plain
+echo "whsec_c2hvcnQ=" >short && expect_code 1 ask webhook add x "$url" --secret-file short
+expect_code 5 ask webhook rm x
+ask tenant create acme >/dev/null 2>&1 || fail "tenant create"
+for who in "viewer --role viewer" "acme --tenant acme"; do
+    # shellcheck disable=SC2086 # several words
+    orlop context create "${who%% *}" --host "$(address 1)" --token "$(ask token create ${who#* } 2>/dev/null)" >/dev/null || fail "context $who"
+    expect_code 7 orlop --context "${who%% *}" webhook add x "$url"
+    expect_code 7 orlop --context "${who%% *}" webhook ls
+done
+expect "webhooks" "" "$(ask webhook ls -q)"
+
+echo "== filters, and the signature"
+echo "whsec_$(head -c 25 /dev/urandom | base64)" >shop.secret
+expect "no secret is printed" "" "$(echo "$url/shop/hush" | ask webhook add shop - --app shop --kind 'app.*' --secret-file shop.secret)"
+add nets --kind network.created --kind scheduler.leader
+expect_code 1 ask webhook add nets "$url"
+ask image import "$images/busybox.tar" busybox >/dev/null || fail "import"
+echo 'services: {web: {image: busybox, deploy: {replicas: 0}}}' >compose.yaml
+expect_code 0 ask -p other up -d
+expect_code 0 ask up -d
+network one
+await shop "1 0 0 HTTP 204"
+await nets "1 0 0 HTTP 204"
+expect "of an app" "signed app.applied shop" "$(cut -d ' ' -f 3-5 shop.got)"
+expect "of a kind" "signed network.created - one" "$(cut -d ' ' -f 3-6 nets.got)"
+
+echo "== a receiver that fails: again, with the same id, and in order; no redirect is followed"
+echo 307 >nets.status
+network two && network three
+await nets "1 2 0 HTTP 307"
+rm nets.status
+await nets "3 0 0 HTTP 204"
+expect "attempts" "204 one 307 two 204 two 204 three" "$(cut -d ' ' -f 1,6 nets.got | uniq | xargs)"
+expect "ids" 3 "$(cut -d ' ' -f 2 nets.got | sort -u | wc -l)"
+echo 410 >nets.status
+network four
+await nets "3 0 1 HTTP 410; dropped"
+
+echo "== Slack and Discord; a secret with a BOM and CRLF"
+expect_code 2 ask webhook add x "$url" --payload irc
+add slack --payload slack --app chat --kind app.applied
+add discord --payload discord --app chat --kind app.applied
+expect "printed secrets" "" "$(cat slack.secret discord.secret)"
+cp shop.secret bom.secret
+printf '\xef\xbb\xbf%s\r\n' "$(cat bom.secret)" >bom.txt
+expect_code 0 ask webhook add bom "$url/bom" --app chat --kind app.applied --secret-file bom.txt
+expect_code 0 ask -p chat up -d
+for name in slack discord bom; do await $name "1 0 0 HTTP 204"; done
+expect_match "Slack's text" "^app.applied chat" "$(jq -r .text slack.chat)"
+expect_match "Discord's content" "^app.applied chat" "$(jq -r .content discord.chat)"
+add quiet --payload slack --app none
+expect "the default kinds" "slack problem.* service.update" "$(ask webhook ls --filter name=quiet --format json | jq -r '.[0] | .format, .kinds[]' | xargs)"
+expect_code 0 ask webhook rm slack discord bom quiet
+
+echo "== TLS"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=receiver -addext "subjectAltName=IP:$(address 254)" \
+    -keyout key.pem -out cert.pem 2>/dev/null || fail "openssl"
+receive 8443 cert.pem key.pem
+url=https://$(address 254):8443 add tls --kind network.removed
+ask network rm one >/dev/null || fail "network rm"
+await tls "0 1 0 the certificate of * is not trusted*"
+install -D cert.pem "$ORLOP_CERTS_DIRS/$(address 254):8443/ca.crt"
+await tls "1 0 0 HTTP 204"
+expect "removed" tls "$(ask webhook rm tls)"
+
+echo "== secrets are nowhere"
+ask webhook ls --format json >list
+expect "the address" "$url" "$(ask webhook ls --filter name=shop --format '{{.Host}}')"
+expect "secrets" "" "$(cut -c 7- shop.secret nets.secret | grep -rlF -f - -e hush list "$test_dir"/[123]/run/logs)"
+
+echo "== another leader: what waited is lost, nothing comes twice, and it says that it leads"
+echo 503 >nets.status
+network five
+await nets "3 1 1 HTTP 503"
+old=$(leader)
+machine_kill "$old"
+at=$((old % 3 + 1))
+rm nets.status
+: >nets.got
+network six
+wait_until 60 grep -q ' six ' nets.got || fail "nothing from the new leader: $(ask webhook ls)"
+expect "from the new leader" "scheduler.leader - network.created six" "$(grep -v '^503' nets.got | cut -d ' ' -f 4,6 | uniq | xargs)"
+expect "who sends" "$(address "$(leader $at)")" "$(tail -n 1 nets.got | cut -d ' ' -f 7)"
+expect "forged ones" "" "$(grep FORGED ./*.got)"

@@ -1,0 +1,110 @@
+#!/bin/bash
+# Three schedulers of the previous release (or of the build ORLOP_OLDER) are upgraded one after the other while people
+# write. With one and with two of them upgraded, each version leads once, and sends its snapshot to one that was away. No write
+# that was acknowledged is lost or done twice, and the containers run on.
+previous=97d0d64f
+if [ -z "${ORLOP_OLDER-}" ]; then
+    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
+    ORLOP_OLDER=$("$(dirname "$0")/../../lib/release_build" $previous) || exit 1
+fi
+export ORLOP_TEST_SNAPSHOT_ENTRIES=64
+. "$(dirname "$0")/../../lib/cluster.sh"
+for m in 1 2 3; do orlop_build[$m]=$ORLOP_OLDER; done
+cluster_new 3
+cd "$test_dir" || exit 1
+on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail import
+printf 'name: kept\nservices:\n  idle: {image: busybox, command: sleep 9999, stop_signal: SIGKILL, deploy: {replicas: 3}}\n' >compose.yaml
+on 1 orlop up >/dev/null || fail up
+pids() { for m in 1 2 3; do as $m node_processes; done | sort; }
+before=$(pids)
+
+writer() { # K: by way of machine K, until the file `end` is there
+    local n code
+    for ((n = 0; ; n++)); do
+        code=0
+        on "$1" "$ORLOP_BUILD/tests/integration/writer" "w$1-$n" "$test_dir/end" >>"acked$1" 2>>"say$1" || code=$?
+        [ $code = 1 ] && [ ! -e end ] || break
+        wait_until 120 knows_a_leader "$1"
+    done
+    [ $code != 2 ] || echo "refused: $(tail -n 1 "say$1")" >>refused
+}
+knows_a_leader() { [ -n "$(leader "$1")" ]; }
+touch acked1 acked2 acked3
+writers=()
+test_cleanup() { kill "${writers[@]}" 2>/dev/null; }
+for m in 1 2 3; do
+    writer $m &
+    writers+=($!)
+done
+written() { [ "$(cat acked* | wc -l)" -ge "$1" ]; }
+goes_on() { wait_until 120 written $(($(cat acked* | wc -l) + 300)) || fail "no writes $1: $(tail -n 2 say*; on 1 orlop node ls)"; }
+all_there() { wait_until 120 cluster_is 3 3 || fail "they are not together $1: $(on 1 orlop node ls)"; }
+version() { [ "${orlop_build[$1]}" = "$ORLOP_OLDER" ] && echo older || echo newer; }
+
+# Who is away for several snapshots gets one of the leader's.
+away() {
+    local pid
+    pid=$(as "$1" holder scheduler)
+    kill -STOP "$pid"
+    goes_on "without machine $1"
+    kill -KILL "$pid"
+    all_there "behind machine $1's absence"
+}
+# The leader is killed until machine N leads.
+make_leader() {
+    local i now
+    for ((i = 0; i < 40; i++)); do
+        now=$(leader)
+        [ "$now" != "$1" ] || return 0
+        [ -z "$now" ] || kill -KILL "$(as "$now" holder scheduler)"
+        goes_on "behind an election"
+        all_there "behind an election"
+    done
+    fail "machine $1 is never elected"
+}
+# As `systemctl restart`, but without notice: all of Orlop's processes end, the containers live on.
+processes() { for role in anchor keeper proxy scheduler agent; do as "$1" holder $role; done; }
+has_ended() { [ -z "$(processes "$1")" ]; }
+upgrade() {
+    local old
+    mapfile -t old < <(processes "$1")
+    kill -STOP "${old[@]}" # a keeper that sees its anchor die would start another
+    kill -KILL "${old[@]}"
+    orlop_build[$1]=$ORLOP_BUILD
+    wait_until 30 has_ended "$1" || fail "the processes of machine $1 do not end"
+    machine_boot "$1"
+    all_there "behind machine $1's upgrade"
+    [ -e "$1/state/raft/log" ] || fail "machine $1 has not carried its log over"
+    goes_on "behind machine $1's upgrade"
+}
+
+goes_on "at first"
+for m in 1 2; do
+    upgrade $m
+    for pair in "$m 3" "3 $m"; do
+        read -r leads follows <<<"$pair"
+        make_leader "$leads"
+        away "$follows"
+        echo "$m upgraded: the $(version "$leads") one has led, the $(version "$follows") one has caught up"
+    done
+done
+upgrade 3
+touch end
+wait "${writers[@]}"
+writers=()
+
+# Each scheduler's own state is looked at, as it leads.
+cat acked* | awk '$2 == "+" {print $3}' | sort >made
+cat acked* | awk '$2 == "-" {print $3}' | sort >removed
+goes_on() { :; }
+for m in 1 2 3; do
+    make_leader $m
+    on $m orlop secret ls | awk 'NR > 1 {print $1}' | sort >there
+    # Who was cut off within a removal does not know whether it was done: the secret before his last one.
+    awk -F- '{key = $1 "-" $2; if ($3 > last[key]) last[key] = $3} END {for (k in last) print k "-" last[k] - 1}' made | sort >unsure
+    expect "acknowledged and lost on machine $m" "" "$(comm -23 made removed | comm -23 - there | comm -23 - unsure)"
+    expect "removed and there on machine $m" "" "$(comm -12 removed there)"
+done
+expect "refused" "" "$(cat refused 2>/dev/null)"
+expect "processes of the containers" "$before" "$(pids)"
+echo "$(cat acked* | wc -l) writes were acknowledged"
