@@ -11,11 +11,7 @@ store=$test_dir/images canary=$test_dir/canary
 trap 'rm -rf "$test_dir"' EXIT
 mkdir "$canary" "$test_dir/tars"
 cp "$programs/hostile_store" "$programs/../../runtime/image/archive/orlop-import" "$test_dir" # it looks beside itself
-fail() {
-    echo "FAILED: $*"
-    exit 1
-}
-expect() { [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"; }
+. "$test_root/tests/lib/expect.sh"
 # import FILE NAME: its sentence in $said, the memory that it took (KiB) in $memory; returns 0 or 1
 import() {
     local code=0

@@ -1,6 +1,6 @@
 # Sourced by the integration tests of clusters: several machines on this one.
 #
-#   . "$(dirname "$0")/../lib/cluster.sh"    re-executes the test in new namespaces, as node.sh does
+#   . "$(dirname "$0")/../../lib/cluster.sh"  re-executes the test in new namespaces, as node.sh does
 #   cluster_new 3; on 2 orlop ps; machine_kill 2; machine_boot 2
 #
 # Machine N is called mN and has the address 192.0.2.N: network, mount and UTS namespace, RUN, STATE and a boot id of its
@@ -13,6 +13,7 @@
 
 machines=() # the numbers of those that have power
 declare -A holder_of boot_id orlop_build # holder_of: a process that does nothing but keep a machine's namespaces
+case_variables+=(machines holder_of boot_id orlop_build)
 export PATH=$ORLOP_BUILD/cli:$PATH
 
 # as N COMMAND...: with the environment of machine N, but here: for the functions of node.sh. as 2 holder scheduler
@@ -139,6 +140,7 @@ machine_stop() { ! [ -d "$test_dir/$1/run" ] || on "$1" orlop dev --stop >/dev/n
 cluster_end() {
     local code=$? m
     trap - EXIT
+    trap : PIPE # the reader of the output may be gone
     if [ $code != 0 ]; then for m in "${machines[@]}"; do
         echo "=== machine $m"
         as "$m" node_logs

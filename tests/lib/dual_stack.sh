@@ -15,9 +15,8 @@ aaaa() { inside "$1" nslookup -type=aaaa "$2." | awk '/^Name/ {getline; print $2
 url() { case $1 in *:*) echo "http://[$1]:${2-80}/" ;; *) echo "http://$1:${2-80}/" ;; esac; }
 fetch() { inside "$1" wget -qO- "$(url "${@:2}")"; }
 get() { curl -fsS --noproxy '*' -m 10 "$(url "$@")"; }
-# eventually PATTERN COMMAND...: waits until the command's output matches.
+# For `eventually`: ignores the brackets around IPv6 addresses.
 output_matches() { "${@:2}" 2>&1 | tr -d '[]' | grep -E -- "$1" >/dev/null; }
-eventually() { wait_until 30 output_matches "$@" || fail "${*:2}: expected '$1', got '$("${@:2}" 2>&1)'"; }
 refused() { expect_match "$1 to $2" "Connection refused" "$(inside "$1" wget -qO- "$(url "${@:2}")" 2>&1)"; }
 # pings_received SERVICE FAMILY
 pings_received() {

@@ -1,4 +1,4 @@
-# Sourced by shell tests: what they say when something is not as expected, and how they wait.
+# Sourced by shell tests: assertions, waiting, and named cases.
 # shellcheck shell=bash
 fail() {
     echo "FAILED: $*"
@@ -41,3 +41,63 @@ expect_code() {
     out=$("$@" 2>&1) || code=$?
     [ "$code" = "$want" ] || fail "$*: expected exit code $want, got $code: $out"
 }
+# expect_output CODE PATTERN COMMAND...: the exit code, and a line of stdout or stderr
+expect_output() {
+    expect_code "$1" "${@:3}"
+    expect_match "${*:3}" "$2" "$out"
+}
+# expect_empty NAME COMMAND...: the command succeeds, in every stage of its pipelines, and prints nothing on stdout.
+# A grep without a match counts as a success.
+expect_empty() {
+    local output
+    output=$(
+        set -o pipefail
+        # shellcheck disable=SC2317 # called by the command
+        grep() { command grep "$@" || [ $? = 1 ]; }
+        "${@:2}"
+    ) || fail "$1: exit code $? from ${*:2}: $output"
+    expect "$1" "" "$output"
+}
+# expect_absent NAME PATTERN COMMAND...: the command succeeds, and no line of its stdout matches
+expect_absent() {
+    local output
+    output=$("${@:3}") || fail "$1: exit code $? from ${*:3}: $output"
+    expect_empty "$1" grep -aE -- "$2" <<<"$output"
+}
+# output_matches PATTERN COMMAND...: a condition on stdout and stderr, whatever the exit code
+output_matches() { grep -Eq -- "$1" <<<"$("${@:2}" 2>&1)"; }
+# eventually PATTERN COMMAND...: repeats the command until its output matches
+eventually() { wait_until 120 output_matches "$@" || fail "${*:2}: expected '$1', got '$("${@:2}" 2>&1)'"; }
+
+# run_cases [NAME...]: runs the functions case_NAME, by default all in the order of their definition, and fails if any fails.
+# Each runs in a subshell, so that a failure does not hide the later cases. Only an assertion fails a case, not its last command.
+# Of the variables that a case sets, only those named in case_variables outlive it.
+case_variables=()
+run_cases() {
+    local case_name case_names=("$@") failed_cases=() case_state case_start
+    [ $# != 0 ] || mapfile -t case_names < <(
+        shopt -s extdebug
+        for case_name in $(compgen -A function case_); do declare -F "$case_name"; done | sort -nk 2 | sed 's/^case_//; s/ .*//'
+    )
+    [ ${#case_names[@]} != 0 ] || fail "the script defines no case"
+    for case_name in "${case_names[@]}"; do declare -F "case_$case_name" >/dev/null || fail "there is no case $case_name"; done
+    case_state=$(mktemp -p "${test_dir:-/tmp}" .case-XXXXXX)
+    for case_name in "${case_names[@]}"; do
+        case_start=$SECONDS
+        if (
+            trap save_case_variables EXIT
+            "case_$case_name"
+            exit 0
+        ); then
+            echo "ok: $case_name ($((SECONDS - case_start)) s)"
+        else
+            echo "FAILED: case $case_name"
+            failed_cases+=("$case_name")
+        fi
+        # shellcheck source=/dev/null
+        . "$case_state"
+    done
+    rm -f "$case_state"
+    [ ${#failed_cases[@]} = 0 ] || fail "${#failed_cases[@]} of ${#case_names[@]} cases: ${failed_cases[*]}"
+}
+save_case_variables() { declare -p case_variables "${case_variables[@]}" 2>/dev/null | sed 's/^declare /declare -g /' >"$case_state"; }

@@ -1,6 +1,6 @@
 # Sourced by the integration tests: one Orlop with a network and a mount namespace, RUN and STATE of its own.
 #
-#   . "$(dirname "$0")/../lib/node.sh"     re-executes the test in new namespaces
+#   . "$(dirname "$0")/../../lib/node.sh"  re-executes the test in new namespaces
 #   node_start; orlop ARGS...; node_stop
 #
 # ORLOP_BUILD: the build directory (default build/release). When the test ends, however it ends, the node
@@ -14,12 +14,11 @@ test_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
 images=${ORLOP_TEST_IMAGES:-$test_root/deploy/images/out}
 
-[ "$(id -u)" = 0 ] || { echo "SKIP: needs root"; exit 77; }
 [ -x "$ORLOP_BUILD/cli/orlop" ] || { echo "SKIP: $ORLOP_BUILD/cli/orlop is not built"; exit 77; }
-if [ "${NODE_INSIDE-}" != 1 ]; then
-    NODE_INSIDE=1 exec unshare --net --mount --propagation private "$0" "$@"
-fi
-ip link set lo up
+# shellcheck source=tests/lib/namespace.sh
+. "$test_root/tests/lib/namespace.sh"
+# shellcheck source=tests/lib/watchdog.sh
+. "$test_root/tests/lib/watchdog.sh"
 
 test_dir=$(mktemp -d /tmp/orlop-it-XXXXXX)
 export ORLOP_RUN_DIR=$test_dir/run ORLOP_STATE_DIR=$test_dir/state
@@ -52,6 +51,7 @@ node_cgroup() {
 }
 LEFTOVERS_CGROUPS=$(node_cgroup)
 export LEFTOVERS_CGROUPS
+case_variables+=(LEFTOVERS_CGROUPS ORLOP_TEST_BOOT_ID)
 "$test_root/tests/check/leftovers" save "$saved"
 # node_cgroups FIND-ARGS...: what is below it, in every hierarchy.
 node_cgroups() { find /sys/fs/cgroup -path "*/$(node_cgroup)*" "$@" 2>/dev/null; }
@@ -88,6 +88,7 @@ import() { for i in "$@"; do orlop image import "$images/$i.tar" "$i" >/dev/null
 at_end() {
     local code=$?
     trap - EXIT
+    trap : PIPE # the reader of the output may be gone
     [ $code = 0 ] || node_logs
     [ ! -d "$ORLOP_RUN_DIR" ] || orlop dev --stop >/dev/null 2>&1 || { echo "FAILED: dev --stop at the end"; code=1; }
     local log
@@ -104,4 +105,5 @@ at_end() {
     rm -f "$saved"
     exit $code
 }
+watchdog_start
 trap at_end EXIT

@@ -2,7 +2,7 @@
 # Debian's Docker runs in a tenant's privileged micro-VM with the packaged kernel: overlay2, limits, a bridge, a published
 # port and masquerading. Emulated where there is no KVM. Needs the network for its image.
 set -u
-if [ "${NODE_INSIDE-}" != 1 ]; then
+if [ -z "${fixtures-}" ]; then
     fixtures=$(mktemp -d /var/tmp/orlop-docker-XXXXXX)
     export fixtures
     trap 'rm -rf --one-file-system "$fixtures"' EXIT
@@ -10,7 +10,7 @@ if [ "${NODE_INSIDE-}" != 1 ]; then
     mapfile -t sources < <(find /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources -size +0 2>/dev/null)
     PATH=/usr/sbin:/usr/bin:/sbin:/bin mmdebstrap --quiet --variant=extract --include=docker.io,busybox-static \
         "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$fixtures/docker.tar" "${sources[@]}" || exit 1
-    NODE_INSIDE=1 unshare --net --mount --propagation private "$0"
+    "$0"
     exit
 fi
 ORLOP_TEST_PATIENCE=5

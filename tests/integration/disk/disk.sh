@@ -4,7 +4,6 @@
 #
 # STATE is a file system of 512 MiB (ext4 on a loop device; ORLOP_DISK_FS=tmpfs or no loop devices: a tmpfs), RUN
 # a tmpfs of 8 MiB.
-[ "${NODE_INSIDE-}" = 1 ] || NODE_INSIDE=1 exec unshare --net --mount --propagation private "$0" "$@"
 . "$(dirname "$0")/../../lib/node.sh"
 fs=${ORLOP_DISK_FS:-ext4}
 app=$test_dir/d S=$ORLOP_STATE_DIR R=$ORLOP_RUN_DIR

@@ -1,7 +1,7 @@
 #!/bin/bash
 # The tests of the store of snapshots, on file systems of their own: XFS has reflinks, a tmpfs has times that tell nothing
 # of mappings, and a disk of one's own can be filled, and can lose its power.
-[ "${NODE_INSIDE-}" = 1 ] || NODE_INSIDE=1 exec unshare --mount --propagation private "$0" "$@"
+. "$(dirname "$0")/../../lib/namespace.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/../../lib/expect.sh"
 tests=${ORLOP_BUILD:-$here/../../../build/release}/tests/unit/snapshot/test_snapstore
