@@ -19,7 +19,7 @@ for dependency in ca-certificates libnftables; do
     expect_match "the .deb's dependencies" $dependency "$(dpkg-deb -f orlop_*.deb Depends)"
     expect_match "the .rpm's dependencies" $dependency "$(rpm --dbpath "$work/db" -qp --requires orlop-*.rpm)"
 done
-expect "libraries that must be the host's" "" "$(find archive/lib -name 'libnft*' -o -name 'libxtables*' -o -name 'libc.so*')"
+expect_empty "libraries that must be the host's" find archive/lib -name 'libnft*' -o -name 'libxtables*' -o -name 'libc.so*'
 mapfile -t dashboard < <(sed -n 's/^== //p' archive/libexec/orlop/www/licenses.txt)
 for package in libssl3 libgnutls30 libarchive-dev libc6-dev preact "${dashboard[@]}"; do # direct, indirect, static and npm
     expect_match "the SBOM" "^$package" "$(jq -r '.packages[].name' orlop-*.spdx.json)"

@@ -6,6 +6,7 @@
 set -u
 export LC_ALL=C
 test_root=$(cd "$(dirname "$0")/../.." && pwd)
+. "$test_root/tests/lib/namespace.sh"
 . "$test_root/tests/lib/expect.sh"
 ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
 [ -x "$ORLOP_BUILD/tests/hostile/hostile_api" ] || { echo "SKIP: hostile_api is not built"; exit 77; }
@@ -25,7 +26,7 @@ refuse() {
     out=$(ulimit -v 1500000; timeout 30 "$ORLOP_BUILD/cli/orlop" config 2>&1) || code=$?
     case $code in 1 | 2 | 3) ;; *) fail "$1: exit code $code: $(head -c 300 <<<"$out")" ;; esac
     [ ${#out} -gt 15 ] || fail "$1: no sentence"
-    expect "control characters in $1" "" "$(LC_ALL=C tr -d '\11\12\40-\176\200-\377' <<<"$out")"
+    expect_empty "control characters in $1" eval "LC_ALL=C tr -d '\11\12\40-\176\200-\377' <<<\"\$out\""
 }
 head='services: {a: {image: x}}'
 { # ten levels of ten aliases

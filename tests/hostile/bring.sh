@@ -53,7 +53,7 @@ i7() {
     found=$(orlop exec -T image /bin/sh -c 'find / -xdev -name file; find /link /relative /data "$1" -name file' x "$canary" 2>/dev/null)
     expect "files of the host in a container" "" "$found"
     expect "the host's folder" "file" "$(ls -A "$canary")"
-    expect "copies in our state" "" "$(grep -rlsF content-of-the-host "$ORLOP_STATE_DIR")"
+    expect "copies in our state" "" "$(grep -rlsF content-of-the-host "$ORLOP_STATE_DIR" || true)"
 }
 
 # Nothing of the host runs with a container's environment (CVE-2025-23266). The loader writes a file for each
@@ -63,7 +63,7 @@ a11() {
     [ -n "$(find "$test_dir" -maxdepth 1 -name 'loaded.*' -print -delete)" ] || fail "the trap does not work"
     expect "the variable in the container" all "$(orlop exec -T image /bin/sh -c 'echo $LD_DEBUG')"
     orlop restart image >/dev/null 2>&1 || fail restart
-    expect "programs of the host with a container's environment" "" "$(find "$test_dir" -maxdepth 1 -name 'loaded.*')"
+    expect_empty "programs of the host with a container's environment" find "$test_dir" -maxdepth 1 -name 'loaded.*'
     for pid in $(role_pids); do
         ! tr '\0' '\n' <"/proc/$pid/environ" | grep -q ^LD_ || fail "$(cat "/proc/$pid/comm") has it"
     done
@@ -141,7 +141,7 @@ a7() {
     (cd "$test_dir" && grep -rlaFZ --devices=skip "$secret" run state) | while IFS= read -rd '' f; do
         ! setpriv --reuid 65534 --regid 65534 --clear-groups test -r "$test_dir/$f" || echo "$f"
     done >"$test_dir/readable"
-    expect "files with a secret that anybody reads" "" "$(cat "$test_dir/readable")"
+    expect_empty "files with a secret that anybody reads" cat "$test_dir/readable"
     found=$({
         orlop config --no-interpolate
         orlop config

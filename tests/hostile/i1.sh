@@ -25,5 +25,5 @@ for tar in "$test_dir"/tars/*.tar; do
     n=$((n + 1))
 done
 [ $n -gt 55 ] || fail "only $n archives"
-expect "left in the store's tmp" "" "$(ls -A "$store/tmp")"
+expect_empty "left in the store's tmp" ls -A "$store/tmp"
 echo "$n archives"

@@ -13,4 +13,4 @@ for bomb in bomb.tar.gz bomb.tar.zst; do
     echo "$bomb: $memory KiB; $said"
     [ "$(du -s "$store" | cut -f1)" -lt 128 ] || fail "$bomb: $(du -s "$store")"
 done
-expect "left in the store's tmp" "" "$(ls -A "$store/tmp")"
+expect_empty "left in the store's tmp" ls -A "$store/tmp"

@@ -22,7 +22,7 @@ begun "$good"
 kill -KILL "$reader" # no other signal from outside reaches the first of a pid namespace
 if wait $importer; then fail "an image of half an archive"; fi
 expect "why" "import: orlop-import was killed by signal 9 (possibly low on memory)" "$(cat "$test_dir/said")"
-expect "left in the store's tmp" "" "$(ls -A "$store/tmp")"
+expect_empty "left in the store's tmp" ls -A "$store/tmp"
 
 begun "$good"
 kill -KILL $importer
@@ -30,4 +30,4 @@ exec 4<&-
 wait $importer 2>/dev/null
 while kill -0 "$reader" 2>/dev/null && ! grep -q '^State:.*Z' "/proc/$reader/status" 2>/dev/null; do :; done
 import "$good" good:1 || fail "the next import: $said"
-expect "left in the store's tmp" "" "$(ls -A "$store/tmp")"
+expect_empty "left in the store's tmp" ls -A "$store/tmp"

@@ -73,7 +73,7 @@ r11() {
     agents() { cat /sys/fs/cgroup/*/release_agent 2>/dev/null; }
     before=$(agents)
     for service in plain other; do
-        expect "ways out of $service" "" "$(orlop exec -T $service /bin/attack cgroup 2>&1)"
+        expect_empty "ways out of $service" eval 'orlop exec -T $service /bin/attack cgroup 2>&1'
         # The namespace hides where the group lies: no name of ours, no "..".
         expect "groups as $service sees them" "" \
             "$(orlop exec -T $service cat /proc/self/cgroup | grep -v ':/$')"
@@ -93,13 +93,13 @@ i8() {
     [ -n "$(find "$ORLOP_STATE_DIR" -perm -4000 -type f)" ] || fail "no set-user-id file to protect"
     as_nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
     # ...and out of reach: by walking, and by its whole name.
-    expect "walk of the state" "" "$(as_nobody find "$ORLOP_STATE_DIR" -mindepth 1 2>/dev/null)"
+    expect "walk of the state" "" "$(as_nobody find "$ORLOP_STATE_DIR" -mindepth 1 2>/dev/null || true)"
     find "$ORLOP_STATE_DIR" -type f -size -200k | head -n 2000 >"$test_dir/names"
     chmod 644 "$test_dir/names"
     expect "files of the state by name" "" \
         "$(as_nobody sh -c 'while read -r f; do [ ! -r "$f" ] || echo "$f"; done <'"$test_dir/names")"
-    expect "run directory" "" "$(as_nobody find "$ORLOP_RUN_DIR" -type f -readable 2>/dev/null)"
-    expect "run directory, to write" "" "$(as_nobody find "$ORLOP_RUN_DIR" -writable ! -type l 2>/dev/null)"
+    expect "run directory" "" "$(as_nobody find "$ORLOP_RUN_DIR" -type f -readable 2>/dev/null || true)"
+    expect "run directory, to write" "" "$(as_nobody find "$ORLOP_RUN_DIR" -writable ! -type l 2>/dev/null || true)"
     # Nor to a local user whose number a container's user has, who owns the streams there.
     as_app() { setpriv --reuid 1000 --regid 1000 --clear-groups "$@"; }
     streams=$(find "$ORLOP_RUN_DIR/fifo" -type p -uid 1000)
@@ -116,7 +116,7 @@ i8() {
 # container that scans its gateway and the host's addresses.
 a3() {
     local s sockets gateway found
-    expect "abstract sockets of this network namespace" "" "$(grep -o '@.*' /proc/net/unix)"
+    expect_empty "abstract sockets of this network namespace" grep -o '@.*' /proc/net/unix
     sockets=$(find "$ORLOP_RUN_DIR" "$ORLOP_STATE_DIR" -type s)
     [ "$(wc -l <<<"$sockets")" -ge 3 ] || fail "where are the sockets? $sockets"
     for s in $sockets; do
@@ -134,13 +134,13 @@ a3() {
     done
     # From inside: nothing of ours by name, and of the host's ports only what it may have.
     orlop exec -T more /bin/attack scan >"$test_dir/inside"
-    expect "unix sockets in a container" "" "$(cat "$test_dir/inside")"
+    expect_empty "unix sockets in a container" cat "$test_dir/inside"
     gateway=$(orlop exec -T more ip route | awk '$1 == "default" { print $3 }')
     expect_match "a gateway" '^10\.' "$gateway"
     found=$(orlop exec -T more /bin/attack scan "$gateway" 127.0.0.1)
-    expect "what the gateway answers on" "" "$(grep -vE ':53 answers|drops packets' <<<"$found")"
+    expect_empty "what the gateway answers on" grep -vE ':53 answers|drops packets' <<<"$found"
     # Listeners of this namespace: names, and the published port on the address that was written.
-    expect "listeners" "" "$(ss -Hlnt | awk '{ print $4 }' | grep -vE '^10\.[0-9.]+(%[^:]*)?:53$|^127\.0\.0\.1:8070$')"
+    expect_empty "listeners" eval "ss -Hlnt | awk '{ print \$4 }' | grep -vE '^10\.[0-9.]+(%[^:]*)?:53\$|^127\.0\.0\.1:8070\$'"
 }
 
 failed=

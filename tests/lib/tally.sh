@@ -54,6 +54,6 @@ tally_check() {
     cut -d' ' -f1 "$test_dir/acknowledged" | sort >"$test_dir/due"
     for file in /data/n /anonymous/n; do
         orlop exec -T tally cat $file >"$test_dir/kept" || fail "$1: $file cannot be read"
-        expect "$1: acknowledged, and not in $file" "" "$(tr -d '\0' <"$test_dir/kept" | sort | comm -23 "$test_dir/due" - | head -n 3)"
+        expect_empty "$1: acknowledged, and not in $file" eval "tr -d '\0' <\"\$test_dir/kept\" | sort | comm -23 \"\$test_dir/due\" - | head -n 3"
     done
 }

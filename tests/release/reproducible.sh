@@ -11,7 +11,7 @@ options=(--from "file://$tree" --commit "$(git -C "$tree" rev-parse HEAD)" "$@")
 (umask 077 && TZ=Asia/Tokyo TMPDIR=$work "$tree/deploy/release" "${options[@]}" "$work/second")
 diff -r "$work/first" "$work/second"
 ls -l "$work/first"
-expect "archives over 20 MB" "" "$(find "$work/first" -name '*-linux-*.tar.gz' -size +20000000c)"
+expect_empty "archives over 20 MB" find "$work/first" -name '*-linux-*.tar.gz' -size +20000000c
 for system in glibc-2.34 bookworm trixie; do
     ORLOP_RELEASE=$work/first "$tree/tests/integration/release/release.sh" $system
 done

@@ -25,7 +25,7 @@ node_is_up() { orlop node ls | grep -w up; }
 installer /job/orlop-*.tar.gz
 expect "the unit" enabled "$(systemctl is-enabled orlop)"
 wait_until 60 node_is_up || fail "the node is not up"
-expect "doctor's errors" "" "$(orlop doctor | grep ^lacks)"
+expect_absent "doctor's errors" ^lacks orlop doctor
 orlop image import busybox.tar busybox
 mkdir app && cd app
 printf 'FROM busybox\nRUN echo built >/file\n' >Dockerfile
@@ -56,5 +56,5 @@ wait_until 60 orlop exec -T one grep built /file || fail "exec fails after the u
 expect "the container's process" "$container" "$(container_pid)"
 
 installer --remove --purge
-expect processes "" "$(container_pid || pgrep orlop)"
-expect files "" "$(find /opt /etc /var/lib -name '*orlop*')"
+expect processes "" "$(container_pid || pgrep orlop || true)"
+expect_empty files find /opt /etc /var/lib -name '*orlop*'

@@ -2,6 +2,7 @@
 # tests/vm/kvm.sh STEP: micro-VMs under real KVM, in the guest. The steps of one boot share a node, in the order of `tests`.
 # shellcheck disable=SC2016 # the guests' shells expand those
 set -u
+[ -e /job/environment ] || { echo "$0 changes the whole machine, so it runs only in the guest of tests/vm/run" >&2; exit 2; }
 # shellcheck source=tests/lib/expect.sh
 . "$(dirname "$0")/../lib/expect.sh"
 PATH=$ORLOP_BUILD/cli:$PATH
@@ -58,7 +59,7 @@ step_cold() {
     expect_match "the clock source" '^kvm-clock$' "$out"
     expect_match "an RTC, without which the boot stalls" '^rtc0$' "$out"
     expect_match "the CPU's flags" '^flags.* sse2' "$out"
-    expect "nested virtualization" "" "$(grep -owE 'svm|vmx' <<<"$out")"
+    expect_empty "nested virtualization" grep -owE 'svm|vmx' <<<"$out"
     expect_match "a peer by name" '^t-peer-1$' "$out"
     [ -e /job/kernel.deb ] && kernel='[0-9.]*-orlop' || kernel=$(uname -r | tr + .)
     expect_match "the kernel that Orlop finds" "^Linux version $kernel " "$out"
@@ -126,7 +127,7 @@ step_snapshots() {
 
 step_down() {
     ok orlop down -v
-    expect "QEMU processes" "" "$(pgrep ^qemu)"
+    expect "QEMU processes" "" "$(pgrep ^qemu || true)"
 }
 
 step_tenant() {
@@ -162,7 +163,7 @@ step_doctor() {
     ok orlop doctor --microvm
     grep microvm <<<"$out"
     expect "measurements" 3 "$(grep -Ec '^ok +microvm +(cold start|warm start|memory overhead): [1-9]' <<<"$out")"
-    [ ! -e /job/kernel.deb ] || expect "notes about the packaged kernel" "" "$(grep -E '^note +microvm' <<<"$out")"
+    [ ! -e /job/kernel.deb ] || expect_empty "notes about the packaged kernel" grep -E '^note +microvm' <<<"$out"
 }
 
 step_vcpus() {

@@ -2,6 +2,7 @@
 # tests/vm/service.sh STEP: in the guest, Orlop as it is installed, under systemd. The steps run in the order of the
 # list `tests`; what one leaves the next one finds, also after a reboot.
 set -u
+[ -e /job/environment ] || { echo "$0 changes the whole machine, so it runs only in the guest of tests/vm/run" >&2; exit 2; }
 export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/../lib/expect.sh"
@@ -89,7 +90,7 @@ YAML
     containers >$work/containers
     running || fail "not $n_containers containers: $(cat $work/containers)"
     # Where things lie: containers in a folder of their own, our processes in the unit, without sub-groups.
-    expect "sub-groups of the unit" "" "$(find $unit -mindepth 1 -type d)"
+    expect_empty "sub-groups of the unit" find $unit -mindepth 1 -type d
     expect "processes of the unit" "agent anchor keeper proxy scheduler" "$(roles)"
     for pid in $(cut -d ' ' -f 2 $work/containers); do
         expect_match "cgroup of $pid" '^0::/orlop/' "$(cat "/proc/$pid/cgroup")"
@@ -170,7 +171,7 @@ released() {
         name=127.0.0.1:5000/$image
         orlop image import "$ORLOP_TEST_IMAGES/$image.tar" $name && orlop push $name && orlop image rm $name || fail "$image into the registry"
     done
-    expect "images before up" "" "$(orlop image ls | tail -n +2)"
+    expect_empty "images before up" eval 'orlop image ls | tail -n +2'
     cp -r "$here/../../deploy/examples/shop" $shop
     patient $shop/compose.yaml
     sed -i 's|image: |&127.0.0.1:5000/|' $shop/compose.yaml
@@ -195,7 +196,7 @@ over_released() {
     (cd $shop && orlop up --wait --pull always) || fail "an update"
     expect "the update" 1 "$(cd $shop && orlop exec -T redis sh -c 'echo $NEW')"
     (cd $shop && orlop app rollback) || fail "back to what $old stored"
-    expect "the rollback" "" "$(cd $shop && orlop exec -T redis sh -c 'echo $NEW')"
+    expect_empty "the rollback" eval "cd \$shop && orlop exec -T redis sh -c 'echo \$NEW'"
     [ "$(visits)" -gt "$before" ] || fail "visits went back: $(visits), before $before"
     echo "from $old to $version on $(. /etc/os-release && echo "$PRETTY_NAME")"
 }
@@ -270,13 +271,13 @@ removed() {
     (cd $shop && orlop down -v >/dev/null) || fail "down shop"
     dpkg -r orlop || fail "dpkg -r"
     [ -d /var/lib/orlop/volumes ] || fail "the volumes went with the package"
-    expect "cgroups" "" "$(find /sys/fs/cgroup/orlop $unit -type d 2>/dev/null)"
-    expect "tables" "" "$(nft list tables | grep orlop)"
-    expect "links" "" "$(ip -o link show | grep -o 'ol[vg][^:@]*')"
-    expect "mounts" "" "$(grep -E ' /(var/lib|run)/orlop' /proc/self/mounts)"
-    expect "processes" "" "$(find /proc -maxdepth 2 -name exe -exec readlink {} + 2>/dev/null | grep orlop)"
+    expect "cgroups" "" "$(find /sys/fs/cgroup/orlop $unit -type d 2>/dev/null || true)"
+    expect_absent "tables" orlop nft list tables
+    expect_empty "links" eval "ip -o link show | grep -o 'ol[vg][^:@]*'"
+    expect_empty "mounts" grep -E ' /(var/lib|run)/orlop' /proc/self/mounts
+    expect "processes" "" "$(find /proc -maxdepth 2 -name exe -exec readlink {} + 2>/dev/null | grep orlop || true)"
     dpkg -P orlop || fail "dpkg -P"
-    expect "files" "" "$(find / -xdev \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print)"
+    expect "files" "" "$(find / -xdev \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print || true)"
 }
 
 "$1"

@@ -8,7 +8,7 @@ export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_HTTPS=7443 PYTHONPATH=$test_root/
 export -f holder
 
 expect_match "what scripts read of a start" '^orlop is running: [^#]*$' "$(node_start | xargs)"
-expect "plain ports while there is no token" "" "$(ss -Hltn 'src 127.0.0.1')"
+expect_empty "plain ports while there is no token" ss -Hltn 'src 127.0.0.1'
 python3 "$test_root/tests/integration/api/api.py" "$images/busybox.tar" "$@" || fail "api.py"
 python3 "$test_root/tests/lib/crowd.py" 7443 || fail "one address ends the handshakes of others"
 node_stop
@@ -28,7 +28,7 @@ expect_match "a port that is named" '^http://127.0.0.1:7443/#' "$(orlop dashboar
 node_stop
 ORLOP_HTTP=off ORLOP_HTTPS=7443,localhost ORLOP_HTTPS_CERT=$PWD/cert.pem ORLOP_HTTPS_KEY=$PWD/key.pem node_start >/dev/null
 expect_match "its link" '^https://localhost:7443/#login=' "$(orlop dashboard)"
-expect "with ORLOP_HTTP=off" "" "$(ss -Hltn 'src 127.0.0.1')"
+expect_empty "with ORLOP_HTTP=off" ss -Hltn 'src 127.0.0.1'
 expect_match "a given certificate" '"openapi":"3.1' "$(described cert.pem)"
 certify
 expect_match "its successor" '"openapi":"3.1' "$(described cert.pem)"

@@ -75,7 +75,7 @@ wait_until 30 no_yes || fail "the program does not hear that its client has gone
 forward admin web 0:7000
 client many "$port" 100
 client pressure "$port"
-expect "complaints" "" "$(cat "$errors")"
+expect_empty "complaints" cat "$errors"
 
 echo "== the replica is replaced; the scheduler starts again"
 client hold "$port" >held &

@@ -97,7 +97,7 @@ expect_code 1 orlop backup restore "$test_dir/typo" --passphrase-file ../passphr
 expect_match "a wrong address" "there is no repository at that address" "$out"
 expect_code 0 orlop backup restore --dry-run "${repository[@]}"
 expect_match "the plan" "notes: its data is older, from backup $good" "$out"
-expect "apps after these" "" "$(orlop app ls -q)"
+expect_empty "apps after these" orlop app ls -q
 
 # Damages every copy of the contents of "note".
 cp -a ../repository/data ../intact
@@ -134,7 +134,7 @@ lacks_path() { orlop why outside 2>&1 | grep -F "$test_dir/outside"; }
 wait_until 60 lacks_path && mkdir ../outside || fail "a host path that is not in the backup: $(orlop why outside)"
 wait_until 60 orlop exec -T outside true || fail "it does not start with its host path: $(orlop why outside)"
 wait_until 60 backup_is_idle || fail "the restore does not end"
-expect "snapshots" "" "$(orlop snapshot ls -q)"
+expect_empty "snapshots" orlop snapshot ls -q
 expect_code 1 orlop backup run
 expect_match "after a restore" "paused" "$out"
 wait_until 60 has_problem "backups are paused" || fail "no problem: $(orlop status)"

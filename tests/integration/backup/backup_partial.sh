@@ -58,4 +58,4 @@ expect_match "a mount point" "cannot replace mount point" "$out"
 umount files
 expect_code 0 orlop app rollback shop --backup latest --binds
 expect "all but the excluded service" "one one two" "$(words shop) $(orlop -p shop exec -T cache cat /data/word)"
-expect "temporary snapshots" "" "$(orlop snapshot ls -q)"
+expect_empty "temporary snapshots" orlop snapshot ls -q

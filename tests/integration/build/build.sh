@@ -211,8 +211,8 @@ P
 expect_code 0 orlop image import twin twin
 expect_code 0 folder of-twin $'FROM twin\nLABEL step=same'
 expect_code 0 folder of-busybox $'FROM busybox\nLABEL step=same'
-expect "whose config" "" "$(orlop image inspect -f '{{.Config.Env}}' of-busybox | grep WHOSE)"
-expect "the history has steps alone" "" "$(orlop image history of-busybox | grep orlop)"
+expect_absent "whose config" WHOSE orlop image inspect -f '{{.Config.Env}}' of-busybox
+expect_absent "the history has steps alone" orlop orlop image history of-busybox
 
 # A cache that builds on an image which is gone would fail every build: it goes, too.
 mkdir -p root/bin && cp "$(command -v busybox)" root/bin/sh && orlop image import -q root gone >/dev/null || fail "import"

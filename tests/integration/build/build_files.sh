@@ -150,7 +150,7 @@ $built"
 
 # A file that is only mounted counts for the cache; nothing else does.
 expect_code 0 orlop build node
-expect "steps that are done again" "" "$(printf '%s\n' "$out" | awk '/^STEP/ {step = $0} /^-->/ && !/Using cache/ {print step}')"
+expect_empty "steps that are done again" eval "printf '%s\n' \"\$out\" | awk '/^STEP/ {step = \$0} /^-->/ && !/Using cache/ {print step}'"
 echo other >node/package.json
 expect_code 0 orlop build node
 expect "what is mounted" "other" "$(orlop run --rm -T --no-deps --entrypoint cat node node_modules/list 2>/dev/null </dev/null | head -n 1)"

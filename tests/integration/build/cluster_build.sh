@@ -53,7 +53,7 @@ expect_match "the node" "building on m1" "$out"
 expect "the container" "link sub one more it's first single $(sha256sum <token)" \
     "$(inside 'ls -A /context; cat /context/link /more /word /conf/setting /single /sum' | paste -sd ' ')"
 expect_code 0 on 2 orlop image inspect extra
-expect "copies of the secret" "" "$(grep -rlsF -D skip -f token "$test_dir"/1/{state,run/logs})"
+expect "copies of the secret" "" "$(grep -rlsF -D skip -f token "$test_dir"/1/{state,run/logs} || true)"
 expect_code 0 laptop orlop up
 [[ $out != *sending* ]] || fail "unchanged files were sent again: $out"
 echo second >conf/setting
@@ -134,7 +134,7 @@ for fragment in 'none|cannot fetch none' 'main:outside|has no directory' '--help
     expect_code 1 laptop orlop build -t git "file://$PWD/repo#${fragment%|*}"
     expect_match "$fragment" "${fragment#*|}" "$out"
 done
-expect "checkouts" "" "$(find tmp "$mirrors" -name 'orlop-git-*' -o -name .git)"
+expect_empty "checkouts" find tmp "$mirrors" -name 'orlop-git-*' -o -name .git
 
 echo "== 10,000 files; a connection that breaks during the upload"
 mkdir -p large/src

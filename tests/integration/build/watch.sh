@@ -82,5 +82,5 @@ kill -INT "$watcher"
 wait_until 60 ended || fail "up --watch does not end during sync+exec: $(cat "$test_dir/watch")"
 wait "$watcher"
 expect "^C" 130 $?
-expect "what runs after ^C" "" "$(orlop ps -q)"
+expect_empty "what runs after ^C" orlop ps -q
 node_stop

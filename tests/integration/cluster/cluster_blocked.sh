@@ -75,13 +75,13 @@ expect_blocked 1 cli -p removed down
 
 expect_code 0 site down -v
 expect_match "down names the node" "node m2 is down" "$out"
-expect "the app is not listed" "" "$(cli app ls | grep '^site ')"
+expect_absent "the app is not listed" '^site ' cli app ls
 expect_code 0 site up
 expect_code 1 site exec -T cache test -e /data/old
 expect_code 0 site exec -T cache touch /data/saved
 expect_code 0 site snapshot create --name saved
 expect_code 0 site down -t 0
-expect "its containers are not listed" "" "$(site ps -aq 2>/dev/null)"
+expect_empty "its containers are not listed" site ps -aq 2>/dev/null
 expect_code 0 cli volume rm site_data
 expect_code 0 site app rollback --snapshot saved
 expect_code 0 site exec -T cache test -e /data/saved

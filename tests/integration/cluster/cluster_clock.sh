@@ -54,7 +54,7 @@ has_more_snapshots() { [ "$(count_snapshots_of_day "$1")" -gt "$2" ]; }
 # check_snapshots DAYS: the schedule goes on with that date, and has removed nothing.
 check_snapshots() {
     wait_until 120 has_more_snapshots "$1" "$(count_snapshots_of_day "$1")" || fail "no new snapshot on day $1: $(snapshots)"
-    expect "removed snapshots" "" "$(snapshots | comm -23 kept -)"
+    expect_empty "removed snapshots" eval 'snapshots | comm -23 kept -'
     snapshots >kept
 }
 # A context moves to the new CA with its next command.

@@ -8,7 +8,7 @@ links=$(ip -o link)
 ours() { ps -eo pid=,args= | awk -v run="$ORLOP_RUN_DIR" 'index($0, run) && !/awk/ {print $1}'; }
 files() { find "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR" -path '*/images/*' -prune -o -print | sort; }
 gone() {
-    expect "processes $1" "" "$(ours)"
+    expect_empty "processes $1" ours
     expect "links $1" "$links" "$(ip -o link)"
     expect "files $1" "$files" "$(files)"
 }

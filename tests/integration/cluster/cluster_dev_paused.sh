@@ -19,5 +19,5 @@ if ! orlop dev --kill "$node"; then
     wait_until 30 of_node "$node" node_cgroups -depth -type d -exec rmdir {} +
     fail "dev --kill $node"
 fi
-expect "cgroups of $node" "" "$(of_node "$node" node_cgroups -type d)"
+expect "cgroups of $node" "" "$(of_node "$node" node_cgroups -type d || true)"
 node_stop

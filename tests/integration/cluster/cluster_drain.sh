@@ -38,7 +38,7 @@ test_cleanup() { kill $outside 2>/dev/null; }
 for ((i = 0; i < rounds; i++)); do
     for m in 2 3; do
         on 1 orlop node drain m$m >out 2>&1 || fail "drain m$m: $(cat out; on 1 orlop ps)"
-        expect "containers on a drained machine" "" "$(on 1 orlop ps | grep " m$m ")"
+        expect_absent "containers on a drained machine" " m$m " on 1 orlop ps
         on 1 orlop node activate m$m || fail "activate m$m"
         on 1 orlop node rebalance >out 2>&1 || fail "rebalance: $(cat out)"
         filled() { on 1 orlop ps --status running | grep -q " m$m "; }

@@ -52,6 +52,6 @@ wait "${writers[@]}"
 on "$new" orlop secret ls | awk 'NR > 1 {print $1}' | sort >there
 cat acked* | awk '$2 == "+" {print $3}' | sort >made
 cat acked* | awk '$2 == "-" {print $3}' | sort >removed
-expect "acknowledged and lost" "" "$(comm -23 made removed | comm -23 - there)"
-expect "removed and there" "" "$(comm -12 removed there)"
-expect "refused" "" "$(cat refused 2>/dev/null)"
+expect_empty "acknowledged and lost" eval 'comm -23 made removed | comm -23 - there'
+expect_empty "removed and there" comm -12 removed there
+expect "refused" "" "$(cat refused 2>/dev/null || true)"

@@ -32,7 +32,7 @@ expect "up of jobs" "Attaching to fail-1
 fail-1  | failing
 fail-1 exited with code 3" "$(jobs up fail)"
 expect "what ends it" "3" "$(jobs up --exit-code-from fail >/dev/null; echo $?)"
-expect "what is left" "" "$(jobs ps -q)"
+expect_empty "what is left" jobs ps -q
 
 docker-compose -f jobs.yaml up long >attached 2>/dev/null </dev/null &
 attached=$!
@@ -92,7 +92,7 @@ YAML
 on=$(hostname)
 expect "dry run" " DRY-RUN MODE -  Container ci-web-1  Created on $on
  DRY-RUN MODE -  Container ci-db-1  Created on $on" "$(orlop --dry-run up 2>&1)"
-expect "nothing was done" "" "$(orlop ps -aq)"
+expect_empty "nothing was done" orlop ps -aq
 orlop up >/dev/null 2>&1 || fail "up"
 docker logs -f web >followed </dev/null &
 followed=$!
@@ -106,7 +106,7 @@ both() { [ "$(sort followed)" = "$(printf '%s  | begins\n' ci-web-1 ci-web-1 ci-
 wait_until 20 both || fail "logs -f through a restart and a new replica: $(cat followed)"
 kill $followed
 wait $followed
-expect "restart of another" "" "$(orlop restart db 2>&1 | grep changed)"
+expect_empty "restart of another" eval 'orlop restart db 2>&1 | grep changed'
 docker-compose events --json --since 1h --until 0s db >told
 expect "events" "create start kill die stop" "$(grep -o '"action":"[a-z]*"' told | cut -d '"' -f 4 | head -n 5 | xargs)"
 expect_match "what an event has" '"action":"kill","attributes":\{"image":"busybox","name":"ci-db-1","signal":"9"\}' "$(cat told)"
@@ -181,7 +181,7 @@ alone() { [ "$(there)" = "both-b-1 running" ]; }
 wait_until 20 alone || fail "orlop up leaves orphans: $(there)"
 expect_match "ls" '^\[\{"Name":"both","Status":"running\(1\)","ConfigFiles":"[^"]*two.yaml"\}' "$(docker-compose ls --filter name=both --format json)"
 one down --remove-orphans
-expect "nothing of both" "" "$(there)"
+expect_empty "nothing of both" there
 
 # --- an update that has failed keeps nobody waiting, nor does the file that was mended
 cat >mend.yaml <<'YAML'

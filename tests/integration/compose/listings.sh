@@ -28,10 +28,10 @@ expect "images" "shop-job-1 busybox latest" "$(orlop images | awk 'NR == 2 {prin
 expect "one id of all" 1 "$(orlop images -q | grep -c '^[0-9a-f]\{64\}$')"
 expect "ls" "shop running(2) $PWD/compose.yaml" "$(orlop ls | awk 'NR == 2 {print $1, $2, $3}')"
 # A misspelt name: the empty table of Docker Compose for scripts, and a sentence for people.
-expect "ps of no app" "" "$(orlop -p shpo ps -q 2>"$test_dir/out" || echo code $?)"
+expect_empty "ps of no app" eval 'orlop -p shpo ps -q 2>"$test_dir/out" || echo code $?'
 expect "what is said of it" "orlop: no such app shpo; see 'orlop ls'" "$(cat "$test_dir/out")"
 expect "ls -a" "exited(1), running(2)" "$(orlop ls -a --format json | sed -n 's/.*"Status": "\(.*\)",*/\1/p')"
-expect "ls of others" "" "$(orlop ls -q --filter name=zzz)"
+expect_empty "ls of others" orlop ls -q --filter name=zzz
 expect "volumes" shop_data "$(orlop volumes -q)"
 expect "volumes of a service" "local shop_data" "$(orlop volumes --format '{{.Driver}} {{.Name}}' web)"
 

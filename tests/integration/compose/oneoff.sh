@@ -72,7 +72,7 @@ orlop volume ls | grep -q '^made ' || fail "the volume is called otherwise: $(or
 orlop rm -fs db >/dev/null 2>&1 || fail "rm db"
 expect_code 2 orlop run -v /o:here web true
 expect "a wrong option" "orlop: -v /o:here: \"here\" is not an absolute path below /, without \"..\"" "$out"
-expect "what it started" "" "$(names)"
+expect_empty "what it started" names
 
 # On a terminal.
 cat >"$test_dir/keys" <<'KEYS'
@@ -163,7 +163,7 @@ begun() { [ -n "$(ls tmp)" ] || ! kill -0 $committer; }
 wait_until 20 begun || fail "a commit does not begin"
 kill -INT $committer 2>/dev/null
 wait $committer
-expect "what a commit leaves after ^C" "" "$(ls tmp)"
+expect_empty "what a commit leaves after ^C" ls tmp
 
 # At the streams of the container's own process, until it ends.
 cat >made.yaml <<'YAML'
@@ -187,6 +187,6 @@ orlop -p made down >/dev/null 2>&1 || fail "down made"
 run -d web sleep inf >/dev/null || fail "run -d"
 expect_code 0 orlop down
 expect_match "down calls a one-off as ps does" 'o-web-run-[0-9a-f]+: (stopping|removed)' "$out"
-expect "nothing is left" "" "$(names -a)"
+expect_empty "nothing is left" names -a
 node_stop
 echo "one-offs: all as expected"

@@ -53,7 +53,7 @@ write 4 "$step" "web-pre_start-0: *box"
 expect_match "a name conflict" "rename that service" "$(orlop up 2>&1)"
 write 4 "$step" "extra: *box"
 expect_code 0 orlop down
-expect "containers after down" "" "$(orlop ps -aq 2>/dev/null)"
+expect_empty "containers after down" orlop ps -aq 2>/dev/null
 
 # A step uses the built image. `volumes_from` includes that image's volumes, also for `run`.
 cat >compose.yaml <<'END'

@@ -59,12 +59,12 @@ expect_match "driver_opts: bind, filled" "root:" "$(cat elsewhere/passwd)"
 expect "driver_opts: tmpfs" "3072 700" "$(in_c "echo \$(df -k /memory | awk 'END {print \$2}') \$(stat -c %a /memory)")"
 expect subpath sub "$(in_c 'cat /sub/f')"
 expect "recursive" x "$(in_c 'cat /deep/below/f')"
-expect "recursive: disabled" "" "$(in_c 'ls /flat/below')"
+expect_empty "recursive: disabled" in_c 'ls /flat/below'
 expect_match "recursive: writable, the top" "Read-only" "$(in_c 'echo y >/half/f')"
-expect "recursive: writable, below" "" "$(in_c 'echo x >/half/below/f')"
+expect_empty "recursive: writable, below" in_c 'echo x >/half/below/f'
 mount -t tmpfs later tree/later && echo y >tree/later/f
 expect "propagation: rslave" y "$(in_c 'cat /slave/later/f')"
-expect "propagation: rprivate" "" "$(in_c 'ls /deep/later')"
+expect_empty "propagation: rprivate" in_c 'ls /deep/later'
 expect "an image" "of an image" "$(in_c 'cat /content/some/where/f')"
 expect "a part of it" "of an image" "$(in_c 'cat /part/f')"
 expect "a file of it" "same" "$(in_c 'cmp /box /bin/busybox && echo same')"
@@ -178,7 +178,7 @@ expect_code 0 one up
 one exec a sh -c 'echo old >/d/f'
 expect_code 0 one down -v -d
 expect_code 0 one up
-expect "new volumes" "" "$(one exec a ls /d)"
+expect_empty "new volumes" one exec a ls /d
 expect_code 0 one down -v
 
 # Layers that somebody deleted come back from their blobs.

@@ -21,7 +21,7 @@ orlop dev --detach --docker-api || fail "dev --docker-api"
 expect "ping" OK "$(ask -0 http://d/_ping)"
 as() { setpriv --reuid 65534 --regid 65534 "$@" curl -s --unix-socket "$ORLOP_RUN_DIR/docker.sock" http://d/_ping; }
 expect "a member of the group orlop" OK "$(as --groups 64990)"
-expect "who is none" "" "$(as --clear-groups)"
+expect "who is none" "" "$(as --clear-groups || true)"
 expect_match "what there is not" '^{"message":"page not found"}$' "$(ask http://d/v1.45/nothing)"
 
 import busybox
@@ -230,7 +230,7 @@ else
     skip_case "needs the program docker"
 fi
 expect "gone with a word" 204 "$(ask -X DELETE -o /dev/null -w '%{http_code}' 'http://d/containers/alone?force=1')"
-expect "and its app" "" "$(orlop app ls | grep alone)"
+expect_absent "and its app" alone orlop app ls
 if command -v docker >/dev/null; then
     expect "docker run" hi "$(docker run --rm busybox echo hi)"
     expect "its input" 2 "$(printf 'a\nb\n' | docker run --rm -i busybox wc -l)"
@@ -294,7 +294,7 @@ YAML
     wait_until 60 served two || fail "the changed one does not answer on its port"
     expect "the new one has its name" "two-db-1 two-db-2 two-web-1" "$(docker ps -a --filter name=two --format '{{.Names}}' | sort | xargs)"
     docker compose down -v >"$test_dir/out" 2>&1 || fail "docker compose down: $(cat "$test_dir/out")"
-    expect "nothing is left" "" "$(docker ps -aqf name=two; docker network ls -qf name=two; docker volume ls -qf name=two)"
+    expect_empty "nothing is left" eval 'docker ps -aqf name=two && docker network ls -qf name=two && docker volume ls -qf name=two'
     cd / || fail cd
 fi
 

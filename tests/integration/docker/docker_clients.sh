@@ -15,7 +15,7 @@ test_cleanup() { umount /run; }
 orlop dev --detach --docker-api || fail "dev --docker-api"
 import busybox
 node "$test_root/tests/clients/testcontainers.js" || fail "Testcontainers"
-expect "nothing is left" "" "$(docker ps -a --format '{{.Names}} {{.Command}} {{.Status}}')"
+expect_empty "nothing is left" docker ps -a --format '{{.Names}} {{.Command}} {{.Status}}'
 
 quiet docker run --name marked -l 'z=a b/ü' -l no=1 -e V=1 --log-opt labels=z,none --log-opt env=V busybox echo line
 expect "no warning" line "$(cat "$test_dir/out")"

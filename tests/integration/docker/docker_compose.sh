@@ -32,7 +32,7 @@ compare() {
     [ $code != 0 ] || wait_until 60 same || { diff "$test_dir/orlop.said" "$test_dir/docker.said"; code=1; }
     [ $code != 0 ] || "${@:2}" || fail "$1 by docker compose"
     quiet docker compose -p same -f "$1" down -v -t 0
-    expect "nothing is left of $1" "" "$(docker ps -aq; docker volume ls -q; docker network ls -qf type=custom)"
+    expect_empty "nothing is left of $1" eval 'docker ps -aq && docker volume ls -q && docker network ls -qf type=custom'
     return $code
 }
 

@@ -130,5 +130,5 @@ job.remove()
 PY
 
 quiet docker stack rm shop
-expect "docker stack rm" "" "$(docker service ls -qf name=shop; docker network ls -qf name=shop; docker secret ls -q; docker config ls -q; orlop app ls | grep service-)"
+expect_empty "docker stack rm" eval 'docker service ls -qf name=shop && docker network ls -qf name=shop && docker secret ls -q && docker config ls -q && orlop app ls | grep service-'
 expect "its volume stays" shop_data "$(docker volume ls -qf name=shop)"

@@ -64,18 +64,18 @@ refusals() {
     says "stranger stays in Docker's network notes_default"
     quiet docker rm -fv stranger
     expect_code 0 orlop migrate --dry-run notes && says "files: +$PWD/compose.yaml$"
-    expect "images after a dry run" "" "$(orlop image ls -q)"
+    expect_empty "images after a dry run" orlop image ls -q
     expect_code 0 orlop migrate && says 'notes +compose +2 +2 +not started'
 }
 
 # Before anything has started, the copies go too.
 killed_and_undone() {
     killed_at cp -aT orlop migrate notes
-    expect "in Docker" "" "$(project)"
+    expect_empty "in Docker" project
     expect_code 1 orlop migrate --confirm notes && says 'interrupted while copying'
     expect_code 0 orlop migrate --undo notes
     expect "in Docker" "notes-cache-1 notes-db-1" "$(project)"
-    expect "apps and volumes" "" "$(orlop app ls -q && orlop volume ls -q)"
+    expect_empty "apps and volumes" eval 'orlop app ls -q && orlop volume ls -q'
 }
 
 # Somebody starts the half of it that is there. What that writes is neither copied over, nor removed.
@@ -130,7 +130,7 @@ killed_and_finished() {
     wait_until 60 has kept too orlop exec cache || fail "the anonymous volume has not arrived"
     [ ! -e "$(folder orlop)/half" ] || fail "something stays of a copy that was cut short"
     expect "files" "$(odd_files "$old")" "$(odd_files "$(folder orlop)")"
-    expect "in Docker" "" "$(project)"
+    expect_empty "in Docker" project
     expect "restart" no "$(policy)"
 }
 
@@ -158,10 +158,10 @@ made_of_what_runs() {
     killed_at docker rm orlop migrate --confirm notes
     expect_code 1 orlop migrate --undo notes && says 'too late'
     expect_code 0 orlop migrate --confirm notes && says 'docker volume rm.* notes_data'
-    expect "Docker's containers" "" "$(docker ps -aq)"
+    expect_empty "Docker's containers" docker ps -aq
     [ -s "$old/dump.rdb" ] || fail "Docker's volume is gone"
     quiet orlop down -v
-    expect "volumes after down -v" "" "$(orlop volume ls -q)"
+    expect_empty "volumes after down -v" orlop volume ls -q
 }
 
 stack() {

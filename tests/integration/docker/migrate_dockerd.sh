@@ -74,7 +74,7 @@ END
     PW=sesame expect_code 0 orlop migrate "$store"
     expect "the files" "named anonymous text mounted sesame" \
         "$(orlop exec -T "$store-a-1" /bin/busybox cat /data/x /anonymous/x /inline /run/secrets/{file,variable} </dev/null | xargs)"
-    expect "containers in Docker" "" "$(docker ps -q)"
+    expect_empty "containers in Docker" docker ps -q
     expect_code 0 orlop migrate --undo "$store"
     expect "back in Docker" named "$(docker exec "$store-a-1" /bin/busybox cat /data/x)"
     [ $store = classic ] || damaged_images

@@ -20,7 +20,7 @@ refused() {
     local want=$1
     shift
     expect_match "pull $*" "^failed [0-9]+ .*$want" "$(pull "$@")"
-    expect "left by $1" '' "$(ls "$store/tmp" "$store/layers")"
+    expect_empty "left by $1" ls "$store/tmp" "$store/layers"
 }
 ls() { command ls -A "$@" | grep -v -e ':$' -e '^$'; }
 login() { printf '%s\n%s\n' "$registry_user" "$1" >"$test_dir/login"; }
@@ -77,7 +77,7 @@ total=$(registry_bytes plain)
 blobs=$(ls "$store/blobs/sha256")
 # verify: every blob is what its name says, and nothing else is there
 verify() {
-    expect "left in tmp" '' "$(ls "$store/tmp")"
+    expect_empty "left in tmp" ls "$store/tmp"
     expect "blobs" "$blobs" "$(ls "$store/blobs/sha256")"
     (cd "$store/blobs/sha256" && for b in *; do echo "$b  $b"; done | sha256sum --quiet -c) || fail "a blob is damaged"
 }

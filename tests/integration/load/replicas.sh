@@ -67,4 +67,4 @@ wait_until 600 ready || fail "not all replicas run again: $(big why w | tail -n 
 
 big down >/dev/null || fail "down of $replicas replicas"
 still_asks "after $replicas replicas have gone"
-expect "what is left of them" "" "$(big ps -q)"
+expect_empty "what is left of them" big ps -q

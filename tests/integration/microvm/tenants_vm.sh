@@ -32,7 +32,7 @@ for t in boxes machines; do
     wait_until 60 own $t || fail "$t does not find its own web: $(of $t why web)"
     expect "containers of $t" "shop-web-1" "$(of $t ps -a --format json | sed -n 's/.*"name": *"\([^"]*\)".*/\1/p' | xargs)"
 done
-expect "containers of no tenant" "" "$(orlop ps -a --format json | tr -d ' \n[]')"
+expect_empty "containers of no tenant" eval "orlop ps -a --format json | tr -d ' \n[]'"
 here=$(cat /proc/sys/kernel/random/boot_id)
 expect "the kernel of boxes" "$here" "$(inside boxes cat /proc/sys/kernel/random/boot_id)"
 [ "$(inside machines cat /proc/sys/kernel/random/boot_id)" != "$here" ] || fail "machines has the node's kernel"

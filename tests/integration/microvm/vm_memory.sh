@@ -82,7 +82,7 @@ at=$(orlop logs --no-log-prefix vm | awk '$2 <= last {print $2} {last = $2}')
 [ -n "$at" ] || at=$(orlop logs --no-log-prefix vm | awk '{print $2; exit}')
 { [ "$at" -ge "$before" ] && [ "$at" -le $((after + 1)) ]; } || fail "it was saved between $before and $after, and goes on with $at"
 files_fit one
-expect "what came later" "" "$(vm 'ls /tmp/later /data/later 2>/dev/null')"
+expect "what came later" "" "$(vm 'ls /tmp/later /data/later 2>/dev/null' || true)"
 from=$(date +%s) clock=$(vm 'date +%s') to=$(date +%s)
 [ "$clock" -le "$to" ] && [ "$clock" -ge $((from - 4)) ] || fail "its clock says $clock between $from and $to"
 address=$(vm 'hostname -i')
@@ -94,7 +94,7 @@ wait_until 60 vm 'test -e /tmp/reset' || fail "a connection of before waits for 
 expect "execs of before" 0 "$(vm 'ps | grep -c "[s]leep 7777"')"
 wait_until 60 is_through || fail "its memory, or a note, is left"
 expect "hooks" "post_start before after" "$(vm 'cat /tmp/hooks' | xargs)"
-expect "no memory stays with the task" "" "$(find "$ORLOP_STATE_DIR" -name facts)"
+expect_empty "no memory stays with the task" find "$ORLOP_STATE_DIR" -ignore_readdir_race -name facts
 
 echo "and once more, with other random numbers"
 vm '(until [ $(date +%s) -ge $(cat /tmp/then) ]; do :; done 2>/dev/null; head -c 16 /dev/urandom | md5sum >/tmp/random) >/dev/null 2>&1 & sleep 1; echo $! >/tmp/waiter; kill -STOP $!'

@@ -38,7 +38,7 @@ wait_until 60 vm 'test -e /tmp/running' || fail "exec"
 confinement() { for pid in $(pids_of orlop-vm) $(pids_of qemu); do grep -E '^(CapPrm|NoNewPrivs|Seccomp):' "/proc/$pid/status"; done | sort -u | xargs; }
 expect "the jail's processes" "CapPrm: 0000000000000000 NoNewPrivs: 1 Seccomp: 2" "$(confinement 2>/dev/null)"
 for list in $(node_cgroups -name devices.list); do # cgroup v1
-    [ -z "$(cat "${list%/*}/cgroup.procs")" ] || expect "the jail's device rules" "" "$(grep '^a' "$list")"
+    [ -z "$(cat "${list%/*}/cgroup.procs")" ] || expect_empty "the jail's device rules" grep '^a' "$list"
 done
 
 # The guest has cached the disk, so it can resume only if the new copy is identical.

@@ -95,7 +95,7 @@ before=$(date +%s)
 wait_until 60 vm true || fail "no exec"
 [ "$(vm 'date +%s')" -ge $((before - 1)) ] || fail "its clock is behind"
 has_all_writes /tmp/log
-expect "health changes and restarts" "" "$(grep -h 'health=unhealthy\|attempt=2' "$ORLOP_RUN_DIR"/logs/agent.log)"
+expect_empty "health changes and restarts" grep -h 'health=unhealthy\|attempt=2' "$ORLOP_RUN_DIR"/logs/agent.log
 
 echo "== snapshot and rollback with memory"
 await_suspension

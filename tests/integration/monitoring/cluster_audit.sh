@@ -41,10 +41,10 @@ once ".*app-scale.*"
 once ".*acme.token-create.applied.role=tenant kind=join"
 once "local root@m$at.admin..image-prune.started.cluster"
 once ".*image-prune.*" # not the agent's garbage collection after the import
-expect "empty targets" "" "$(has '.*[|]')"
+expect_empty "empty targets" has '.*[|]'
 once "token [0-9a-z]+.admin..node-label.applied.node=m1 key=zone"
 expect "the users in the app's history" "local root@m$old,$ann" "$(ask --tenant acme app history shop --format '{{.User}}' | paste -sd ,)"
-expect "secrets" "" "$(has '.*hunter2.*')"
+expect_empty "secrets" has '.*hunter2.*'
 expect "one tenant's" acme "$(records --tenant acme | cut -d '|' -f 3 | uniq)"
 expect_match "the table" "^[-0-9]+T[:0-9]+Z +$ann +acme +app-apply +applied +app=shop" "$(ask audit --since 24h)"
 expect "--since" "[]" "$(ask audit --since 2100-01-01 --format json)"

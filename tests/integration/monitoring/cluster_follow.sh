@@ -42,7 +42,7 @@ for m in "$l" "$n"; do
     awk -v m="$m" '$1 != "a-web-4" {seen[$1 " " $3]++; if ($3 > top[$1]) top[$1] = $3}
         END {for (t in top) for (i = 1; i < top[t] - 100; i++) if (seen[t " " i] != 2) {
             print "FAILED: machine " m ": " t " has line " i " " seen[t " " i] + 0 " times"; exit 1}}' "logs$m" || exit 1
-    expect "events that came twice" "" "$(sort "events$m" | uniq -d)"
+    expect_empty "events that came twice" eval 'sort "events$m" | uniq -d'
 done
 
 # A machine that is cut off ends no one else's lines, and whose are missing is said.

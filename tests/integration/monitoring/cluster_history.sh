@@ -56,7 +56,7 @@ expect_match "--show-values" "^- services.web.environment.PASSWORD: hunter2$" "$
 expect_match "a secret" "^\+ secrets.key: \(redacted\)$" "$out"
 expect_code 0 orlop context create viewer --host "$(address 1)" --token "$(ask token create --role viewer 2>/dev/null)"
 expect_code 0 orlop --context viewer app diff --show-values --format json
-expect "values for a viewer" "" "$(grep -E 'hunter|swordfish' <<<"$out")"
+expect_empty "values for a viewer" grep -E 'hunter|swordfish' <<<"$out"
 orlop context use default >/dev/null 2>&1
 for args in "--to 1" "--from 99" nosuch; do
     # shellcheck disable=SC2086
@@ -66,17 +66,17 @@ done
 echo "== retained logs"
 wait_until 60 is_retained 1 || fail "the first release's log is not retained on m2"
 expect "all" "1 2 3 4 5 6" "$(releases --since 1d web)"
-expect "without a time or revision" "" "$(ask logs web 2>&1 | grep -v "^shop-web-1  | release [3-6]$")"
+expect_empty "without a time or revision" eval 'ask logs web 2>&1 | grep -v "^shop-web-1  | release [3-6]$"'
 expect "by container" "1 2 3 4 5 6" "$(cd / && releases --since 1d shop-web-1)"
 expect "by revision" "shop-web-1 (rev 1)  | release 1" "$(ask logs --revision 1 web)"
 second=$(ask logs --since 1d --format json web | jq -r 'select(.revision == 2).time')
 expect "--since" "2 3 4 5 6" "$(releases --since "$second" web)"
 expect "--until" "1" "$(releases --until "$second" web)"
 expect "--tail" 5 "$(ask logs --since 1d --tail 5 web | wc -l)"
-expect "no gaps" "" "$(notes --since 1d web)"
+expect_empty "no gaps" notes --since 1d web
 wait_until 60 noted "logs from before .* have expired" --revision 1 brief-one || fail "expiry is not reported"
-expect "expired" "" "$(releases --revision 1 brief)"
-expect "a later period" "" "$(notes --since 2100-01-01 brief)"
+expect_empty "expired" releases --revision 1 brief
+expect_empty "a later period" notes --since 2100-01-01 brief
 
 echo "== failed revisions"
 cat >flaky.yaml <<'EOF'
@@ -113,7 +113,7 @@ EOF
 expect_code 0 ask tenant create acme --isolation any
 expect_code 0 ask --tenant acme -p shop -f loud.yaml up
 wait_until 60 noted "have expired" --tenant acme --since 1d --tail 1 || fail "rotation is not reported"
-expect "a tenant" "" "$(ask --tenant acme logs --since 1d 2>&1 | grep release)"
+expect_empty "a tenant" eval 'ask --tenant acme logs --since 1d 2>&1 | grep release'
 
 orlop context create admin --host "$(address 1)" --token "$(ask token create --role admin 2>/dev/null)" >/dev/null 2>&1
 orlop context use default >/dev/null 2>&1

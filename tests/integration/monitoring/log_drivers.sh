@@ -58,7 +58,7 @@ for i in 1 2 3 4 5; do
 done
 wait_until 120 arrived tcp 'n=19999$' || fail "the last of many lines is missing: $(tail -n 1 tcp)"
 awk '{sub(/.*n=/, "")} $0 + 0 > next_one + 0 {print "lost: " next_one " to " $0; exit 1} $0 + 0 == next_one + 0 {next_one++}' tcp || fail "lines"
-expect "heads" "" "$(grep -aEv "^<30>[A-Z][a-z]{2} [ 0-9][0-9] [0-9:]{8} $(hostname) logs-tcp-1\[[0-9]+\]: n=[0-9]+\$" tcp | head -n 2)"
+expect_empty "heads" eval 'grep -aEv "^<30>[A-Z][a-z]{2} [ 0-9][0-9] [0-9:]{8} $(hostname) logs-tcp-1\[[0-9]+\]: n=[0-9]+\$" tcp | head -n 2'
 whole() { orlop logs --no-log-prefix tcp >all 2>said && [ "$(wc -l <all)" = 20000 ]; }
 wait_until 60 whole || fail "logs of it: $(wc -l <all) lines; $(cat said)" # the last agent may not have reached the scheduler yet
 

@@ -70,7 +70,7 @@ wait_until 60 parts_are_whole || fail "$(diff whole parts)"
 echo "== a tenant"
 await acme "" 'container_last_seen\{.*name="secret-web-1".*\} [0-9]+' 'orlop_service_replicas_wanted\{tenant="acme",app="secret",service="web"\} 1'
 expect "what is not the tenant's" "orlop_node_scrape_success{node=\"m$other\"} 1" "$(grep -v '^#\|tenant="acme"' scraped)"
-expect "of a node that has nothing of it" "" "$(get acme "/metrics?node=m$at" -f)"
+expect_empty "of a node that has nothing of it" get acme "/metrics?node=m$at" -f
 expect "the nodes, and their last hour" "403 403" "$(status acme /metrics/targets) $(status acme '/api/v1/usage-history?by=nodes')"
 await_hour acme by=containers '[.series[].app] == ["secret"]'
 await_hour acme app=shop '.series == []'
@@ -100,7 +100,7 @@ wait_until 60 ask_prometheus 'count_over_time(container_last_seen[1h]) > 1' || f
 wait_until 60 ask_prometheus 'sum(up{job="parts"}) == 4 and count(container_last_seen{job="parts",instance="m'$other'"}) == 2' || fail "not by node: $(tail prometheus.log)"
 board() { on "$at" "$test_root/tests/integration/monitoring/metrics.py" "$monitoring/grafana.json" http://127.0.0.1:9090; }
 wait_until 60 board || fail "queries without data: $(board 2>&1)"
-expect "Prometheus' complaints" "" "$(grep 'level=\(warn\|error\).*scrape' prometheus.log)"
+expect_empty "Prometheus' complaints" grep 'level=\(warn\|error\).*scrape' prometheus.log
 for name in $(grep -o 'expr: .*' "$monitoring/alerts.yaml" | grep -Eo '\b(orlop|container|machine)_[a-z_]+' | sort -u); do
     [[ $name == orlop_webhook_* || $name == orlop_route_* || $name == orlop_problem_start_time_seconds ]] || grep -q "^$name\b" whole || fail "an alert asks for $name"
 done
@@ -117,11 +117,11 @@ silent=$?
 kill -CONT "$agent"
 expect "the scrape; the last hour names the node" "0 0" "$code $silent"
 expect_match "the node" "^orlop_node_scrape_success\{node=\"m$other\"\} 0" "$(cat scraped)"
-expect "figures of it" "" "$(grep "^\(container\|machine\)_.*node=\"m$other\"" scraped)"
+expect_empty "figures of it" grep "^\(container\|machine\)_.*node=\"m$other\"" scraped
 await_hour viewer "by=nodes&node=m$other" '.series[0].memory_bytes | map(if . < 0 then "-" else "+" end) | add | test("\\+-+\\+")'
 
 echo "== nobody leads"
 for m in 1 2 3; do [ $m = "$at" ] || machine_kill $m; done
 await viewer "" "orlop_cluster_has_leader 0" "orlop_scheduler_up\{scheduler=\"m$other\"\} 0"
 await viewer "" "orlop_problem_start_time_seconds\{code=\"cluster.no_leader\",severity=\"critical\".*"
-expect "what is not known" "" "$(grep '^orlop_\(node\|service\)' scraped)"
+expect_empty "what is not known" grep '^orlop_\(node\|service\)' scraped

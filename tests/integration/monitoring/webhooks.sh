@@ -37,11 +37,11 @@ for who in "viewer --role viewer" "acme --tenant acme"; do
     expect_code 7 orlop --context "${who%% *}" webhook add x "$url"
     expect_code 7 orlop --context "${who%% *}" webhook ls
 done
-expect "webhooks" "" "$(ask webhook ls -q)"
+expect_empty "webhooks" ask webhook ls -q
 
 echo "== filters, and the signature"
 echo "whsec_$(head -c 25 /dev/urandom | base64)" >shop.secret
-expect "no secret is printed" "" "$(echo "$url/shop/hush" | ask webhook add shop - --app shop --kind 'app.*' --secret-file shop.secret)"
+expect_empty "no secret is printed" eval "echo \"\$url/shop/hush\" | ask webhook add shop - --app shop --kind 'app.*' --secret-file shop.secret"
 add nets --kind network.created --kind scheduler.leader
 expect_code 1 ask webhook add nets "$url"
 ask image import "$images/busybox.tar" busybox >/dev/null || fail "import"
@@ -70,7 +70,7 @@ echo "== Slack and Discord; a secret with a BOM and CRLF"
 expect_code 2 ask webhook add x "$url" --payload irc
 add slack --payload slack --app chat --kind app.applied
 add discord --payload discord --app chat --kind app.applied
-expect "printed secrets" "" "$(cat slack.secret discord.secret)"
+expect_empty "printed secrets" cat slack.secret discord.secret
 cp shop.secret bom.secret
 printf '\xef\xbb\xbf%s\r\n' "$(cat bom.secret)" >bom.txt
 expect_code 0 ask webhook add bom "$url/bom" --app chat --kind app.applied --secret-file bom.txt
@@ -96,7 +96,7 @@ expect "removed" tls "$(ask webhook rm tls)"
 echo "== secrets are nowhere"
 ask webhook ls --format json >list
 expect "the address" "$url" "$(ask webhook ls --filter name=shop --format '{{.Host}}')"
-expect "secrets" "" "$(cut -c 7- shop.secret nets.secret | grep -rlF -f - -e hush list "$test_dir"/[123]/run/logs)"
+expect_empty "secrets" eval 'cut -c 7- shop.secret nets.secret | grep -rlF -f - -e hush list "$test_dir"/[123]/run/logs'
 
 echo "== another leader: what waited is lost, nothing comes twice, and it says that it leads"
 echo 503 >nets.status
@@ -111,4 +111,4 @@ network six
 wait_until 60 grep -q ' six ' nets.got || fail "nothing from the new leader: $(ask webhook ls)"
 expect "from the new leader" "scheduler.leader - network.created six" "$(grep -v '^503' nets.got | cut -d ' ' -f 4,6 | uniq | xargs)"
 expect "who sends" "$(address "$(leader $at)")" "$(tail -n 1 nets.got | cut -d ' ' -f 7)"
-expect "forged ones" "" "$(grep FORGED ./*.got)"
+expect_empty "forged ones" grep FORGED ./*.got

@@ -55,7 +55,7 @@ for m in 1 3; do # by the proxy, which asks in the machine's own name
     expect_match "by a machine's loopback" "0${m}0200C0:" "$(on $m sh -c 'echo | busybox nc -w 3 127.0.0.1 8081')"
 done
 expect "mode host on its own machine" FE0200C0: "$(mirror 2 8082)"
-for m in 1 3; do expect "mode host on machine $m" "" "$(mirror $m 8082)"; done
+for m in 1 3; do expect "mode host on machine $m" "" "$(mirror $m 8082 || true)"; done
 expect "the same port of another machine" stranger "$(echo | busybox nc -w 3 "$(address 3)" 8082)"
 
 expect "its port on another machine" FE0200C0: "$(mirror 1 8083)"

@@ -164,4 +164,4 @@ else
 fi
 
 node_stop
-expect "left in others' tables" "" "$( (nft list ruleset; iptables-legacy-save) | grep -w 'ol[+*]\|orlop')"
+expect_empty "left in others' tables" eval "(nft list ruleset && iptables-legacy-save) | grep -w 'ol[+*]\|orlop'"

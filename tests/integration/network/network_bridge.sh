@@ -22,4 +22,4 @@ expect_match "the default route" '^default via' "$(orlop exec -T sidecar ip rout
 expect_code 1 orlop exec -T usual nc -w 1 "$(orlop exec -T one hostname -i)" 80 </dev/null
 expect "config shows the file's networks" default "$(orlop config --networks)"
 expect_code 0 orlop down
-expect "networks after down" "" "$(orlop network ls | grep app_)"
+expect_absent "networks after down" app_ orlop network ls

@@ -24,7 +24,7 @@ refused 7 "cannot log in" laptop orlop node add eve@192.0.2.1
 refused 1 "wrong checksum" laptop orlop node add --release next ann@192.0.2.1
 refused 4 "not installed there" laptop orlop context create x --host ssh://ann@192.0.2.1
 refused 4 "same command again" cut_after 500000 laptop orlop node add ann@192.0.2.1
-expect "installed files" "" "$(on 1 find /usr/local -type f)"
+expect_empty "installed files" on 1 find /usr/local -type f
 expect "contexts" default "$(laptop orlop context ls -q)"
 
 echo "== node add"
@@ -82,7 +82,7 @@ exec {lock}<&-
 expect "the exit code" 4 $code
 expect_code 0 laptop orlop node upgrade --release next
 expect_match "the interrupted step" "m3 already runs" "$out"
-expect "agents that were not restarted" "" "$(agents | grep -Fx "$agents")"
+expect_empty "agents that were not restarted" eval 'agents | grep -Fx "$agents"'
 expect "containers" "$containers" "$(containers)"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 

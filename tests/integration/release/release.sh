@@ -68,7 +68,7 @@ user=1000 expect_code 0 inside HOME=/home/ann /bin/sh /release/install.sh "$clie
 user=1000 expect_code 0 inside /home/ann/.local/bin/orlop -f /shop/compose.yaml config
 user=1000 refuses 7 "run as root" "$archive"
 user=1000 expect_code 0 inside HOME=/home/ann /bin/sh /home/ann/.local/share/orlop/install.sh --remove
-expect "the client's files" "" "$(find "$root/home" -type f)"
+expect_empty "the client's files" find "$root/home" -type f
 
 echo "== bad input installs nothing"
 refuses 2 "needs a value" --sha256
@@ -84,7 +84,7 @@ refuses 1 "cannot unpack" /release/cut.tar.gz
 echo machine=aarch64 | install -D /dev/stdin "$root/arm/share/orlop/release"
 tar -C "$root" -czf "$root/arm.tar.gz" arm
 refuses 4 "is for Linux aarch64" --sha256 "$(checksum /arm.tar.gz)" /arm.tar.gz
-expect "files after the refusals" "" "$(ls -A "$root$prefix")"
+expect_empty "files after the refusals" ls -A "$root$prefix"
 
 echo "== install from a URL, and run the shop"
 cp /bin/busybox "$root/fault/wget"
@@ -96,7 +96,7 @@ refuses 3 "cannot be trusted" "$url"
 expect_code 0 installer --sha256 "$(checksum "$archive")" "$url"
 expect_match "the unit" "=$prefix/libexec/orlop/orlop-keeper anchor $prefix/bin/orlop" "$(<"$root/etc/systemd/system/orlop.service")"
 refuses 1 "has a node's installation" "$client"
-expect "doctor's errors" "" "$(orlop doctor | grep -E '^lacks +(kernel|packages)|CA bundle')"
+expect_absent "doctor's errors" '^lacks +(kernel|packages)|CA bundle' orlop doctor
 node_start
 for image in nginx redis shop-api; do expect_code 0 orlop image import /$image.tar $image; done
 expect_code 0 orlop -f /shop/compose.yaml up --wait
@@ -136,7 +136,7 @@ wait_until 30 same_containers || fail "the containers were restarted"
 
 echo "== remove"
 expect_code 0 installer --remove
-expect processes "" "$(node_processes)"
+expect processes "" "$(node_processes || true)"
 expect files "$root$prefix/lib/orlop/foreign" "$(find "$root$prefix" -type f && find "$root/etc" -name '*orlop*')"
 [ -n "$(ls "$root/var/lib/orlop/volumes")" ] || fail "the volumes were deleted"
 [ "$system" = glibc-2.34 ] || exit 0
@@ -151,4 +151,4 @@ expect_code 0 orlop -f /shop/compose.yaml up --wait
 wait_until 30 shop_responds || fail "the shop does not respond with the .rpm"
 node_stop
 expect_code 0 rpm --root "$root" --erase orlop
-expect "files of the .rpm" "" "$(find "$root/usr" -name '*orlop*')"
+expect_empty "files of the .rpm" find "$root/usr" -name '*orlop*'

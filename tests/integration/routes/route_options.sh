@@ -199,7 +199,7 @@ done
 echo "== sticky sessions"
 replica=$(header x-replica -c jar $site/sticky)
 for _ in 1 2 3 4; do expect "the same replica" "$replica" "$(header x-replica -b jar $site/sticky)"; done
-expect "no second cookie" "" "$(header set-cookie -b jar $site/sticky)"
+expect_empty "no second cookie" header set-cookie -b jar $site/sticky
 sed -i -E 's/[0-9a-f]{16}$/gone/' jar
 expect_match "an unknown replica" "^orlop_[0-9a-f]{8}=[0-9a-f]{16}; Path=/; HttpOnly; SameSite=Lax$" "$(header set-cookie -b jar $site/sticky)"
 

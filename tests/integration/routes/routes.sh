@@ -82,7 +82,7 @@ expect_match "metrics" "^orlop_route_certificate_end_time_seconds.app=.shop.,ser
 expect "routes with a certificate" 3 "$(grep -c '^orlop_route_certificate' <<<"$metrics")"
 proxy=$(proxy_pid)
 expect "its rights" "65534 0000000000000000 1" "$(awk '/^(Uid|CapPrm|NoNewPrivs):/ {print $2}' "/proc/$proxy/status" | xargs)"
-expect "its files" "" "$(ls -A "/proc/$proxy/root")"
+expect_empty "its files" ls -A "/proc/$proxy/root"
 
 echo "== who gets what"
 says "host" "^web .* / for=127.0.0.1 real=127.0.0.1 by=https more=shop.test$" https://shop.test
@@ -238,7 +238,7 @@ for n, port in enumerate((8443, 8000) * 300, 1):
 subprocess.run(["curl", "-sfo", "/dev/null", "http://plain.test:8000"], check=True)
 EOF
 node_stop
-expect "listeners of a stopped node" "" "$(ss -Hltn)"
+expect_empty "listeners of a stopped node" ss -Hltn
 node_start
 wait_until 10 shop -f https://shop.test:8443 || fail "nothing after a new start: $(orlop why)"
 orlop route set --node none || fail "route set"

@@ -42,7 +42,7 @@ expect identity "1000 2000" "$(in_tight 'echo $(id -u) $(id -g)')"
 expect hostname "tight-host tight-host" "$(in_tight 'echo $(hostname) $(cat /etc/hostname)')"
 expect "working directory" /made/for/it "$(in_tight pwd)"
 expect environment "b c||" "$(in_tight 'echo "$SPACES|$EMPTY|"')"
-expect "no environment of ours" "" "$(in_tight 'env | grep -i orlop')"
+expect_empty "no environment of ours" in_tight 'env | grep -i orlop'
 expect limits "100 200 0" "$(in_tight 'echo $(ulimit -Sn) $(ulimit -Hn) $(ulimit -c)')"
 expect capabilities "0000000000000000 0000000000000000" \
     "$(in_tight 'echo $(sed -n "s/^Cap\(Eff\|Bnd\):\t//p" /proc/1/status)')"
@@ -64,8 +64,8 @@ for what in 'mount -t tmpfs x /mnt' 'unshare -m true' 'echo 1 >/proc/sys/kernel/
     [ "$out" = "" ] || fail "a container could: $what ($out)"
 done
 # What is masked holds nothing of the machine's.
-expect "masked files" "" "$(in_plain 'cat /proc/kcore /proc/keys /proc/timer_list /proc/interrupts 2>/dev/null | head -c 10')"
-expect "masked folders" "" "$(in_plain 'ls -A /sys/firmware; ls -A /proc/acpi 2>/dev/null')"
+expect_empty "masked files" in_plain 'cat /proc/kcore /proc/keys /proc/timer_list /proc/interrupts 2>/dev/null | head -c 10'
+expect "masked folders" "" "$(in_plain 'ls -A /sys/firmware; ls -A /proc/acpi 2>/dev/null' || true)"
 # No descriptor of ours: 0, 1, 2 and the one that ls reads with.
 expect "descriptors" "0 1 2 3" "$(in_plain 'ls /proc/self/fd' | tr '\n' ' ' | sed 's/ $//')"
 orlop down >/dev/null 2>&1 || fail down

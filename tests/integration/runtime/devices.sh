@@ -83,7 +83,7 @@ expect "nothing of the host's way to the root" 0 "$(inside 'grep -c rootfs /proc
 expect_match "gpus: all" "^GPUS=all$" "$(env_of all)"
 expect_match "the file's own edits" "^NVIDIA_VISIBLE_DEVICES=void$" "$(env_of all)"
 expect_match "the first GPU" "^GPU0=yes$" "$(env_of first)"
-expect "another device is not there" "" "$(orlop exec device ls /dev | grep nvidia)"
+expect_absent "another device is not there" nvidia orlop exec device ls /dev
 expect "numbers of the file" 1 "$(orlop exec first sh -c 'head -c 1 /dev/vendor/log | wc -c' 2>&1)"
 expect_match "not more than its permissions" "Operation not permitted" "$(orlop exec first sh -c 'echo x >/dev/vendor/log' 2>&1)"
 orlop down >/dev/null 2>&1 || fail down

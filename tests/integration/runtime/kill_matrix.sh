@@ -214,7 +214,7 @@ done
 check_lines m steady
 check_lines m again
 for i in $(seq $steady); do expect "starts of m-steady-$i" $((1 + cuts)) "$(stat -c %s "$out/m-steady-$i.starts")"; done
-expect "doubled starts" "" "$(grep double "$out/events" | grep -v -e churn -e other)" # those: two tasks of one name, one of them leaving
+expect_empty "doubled starts" eval 'grep double "$out/events" | grep -v -e churn -e other' # those: two tasks of one name, one of them leaving
 [ "$(wc -l <"$out/execs")" -le "$(wc -l <"$test_dir/execs")" ] || fail "an exec ran twice"
 echo "power cuts $cuts, lines $lines, exit codes $codes, of them unknown $unknown, execs $(wc -l <"$out/execs")"
 # Stopped in good order while tasks end and start.

@@ -77,6 +77,6 @@ expect_match "too many words" "at most 4096" "$out"
 kill -0 $other 2>/dev/null || fail "somebody else's exec ended"
 kill $other
 wait $other 2>/dev/null
-expect "closed standard input" "" "$(orlop exec quiet cat <&-)"
+expect_empty "closed standard input" eval 'orlop exec quiet cat <&-'
 orlop down >/dev/null 2>&1 || fail down
 node_stop

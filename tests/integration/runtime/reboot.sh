@@ -56,5 +56,5 @@ node_start
 wait_until 60 running 2 || fail "not back after stop and start: $(orlop ps)"
 in_order "after stop and start" 3
 orlop down -v >/dev/null || fail "down -v"
-expect "volumes after down -v" "" "$(ls "$ORLOP_STATE_DIR/volumes" 2>/dev/null)"
+expect_empty "volumes after down -v" ls "$ORLOP_STATE_DIR/volumes" 2>/dev/null
 node_stop

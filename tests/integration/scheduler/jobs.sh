@@ -72,4 +72,4 @@ expect_code 0 orlop start rare
 next() { orlop why rare | grep -q 'next at'; }
 wait_until 30 next || fail "start: $(orlop why rare)"
 expect_code 0 orlop down -v
-expect "nothing is left" "" "$(orlop job ls -q)$(orlop ps -aq)"
+expect_empty "nothing is left" eval 'orlop job ls -q && orlop ps -aq'

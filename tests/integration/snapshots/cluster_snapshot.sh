@@ -50,11 +50,11 @@ let_go "a silent leader"
 hold 2
 kill -9 "$(as 2 holder agent)"
 let_go "a killed agent"
-expect "nobody has taken it for sick, or paused" "" "$(orlop events --since 1h --until 0s | grep 'held-b-1' | grep 'unhealthy\|paused')"
+expect_empty "nobody has taken it for sick, or paused" eval "orlop events --since 1h --until 0s | grep 'held-b-1' | grep 'unhealthy\|paused'"
 
 machine_kill 2
 is_away() { orlop snapshot ls | grep -Eq '^round-1 .* away +none$'; }
 wait_until 60 is_away || fail "ls: $(orlop snapshot ls)"
 expect_code 1 orlop app rollback ledger --snapshot round-1
 expect_match "its node is down" 'has volume ledger_data on node m2, which is down: start that node' "$out"
-expect "nothing half there" "" "$(orlop snapshot ls -q | grep -v '^round-')"
+expect_empty "nothing half there" eval "orlop snapshot ls -q | grep -v '^round-'"

@@ -152,7 +152,7 @@ YAML
 expect_code 0 orlop tenant create acme ${quotas:+--disk 64m}
 expect_code 0 acme up
 acme exec -T a sh -c 'yes | head -c 25000000 >/named/large'
-expect "it sees no other's" "" "$(acme snapshot ls -q)"
+expect_empty "it sees no other's" acme snapshot ls -q
 expect_code 5 acme app rollback --snapshot one
 expect_code 5 acme snapshot rm one
 expect_code 5 acme snapshot export one "$test_dir/file"

@@ -104,7 +104,7 @@ touch "$test_dir/at/post-dump"
 expect_code 1 orlop snapshot create --memory
 expect_match "its words" "t-count-1: cannot save its memory: criu failed: Script .*step exited" "$out"
 rm "$test_dir/at/post-dump"
-expect "no snapshot" "" "$(orlop snapshot ls | tail -n +2)"
+expect_empty "no snapshot" eval 'orlop snapshot ls | tail -n +2'
 counts_to 2
 
 echo "a lock on its cgroup, which it can take itself, holds up no freeze"

@@ -53,7 +53,7 @@ copy() { orlop -p copy "$@"; }
 expect_code 0 orlop clone shop copy --node m2
 expect_match "it says what differs" 'tally is published on other ports' "$out"
 expect "where they run" "m1, m2" "$(nodes_of shop), $(nodes_of copy)"
-expect "its snapshot is gone" "" "$(orlop snapshot ls -q)"
+expect_empty "its snapshot is gone" orlop snapshot ls -q
 expect "its files" "original original original $sum" "$(copy exec -T tally cat /own /data/whose /anonymous/whose | xargs) $(copy exec -T tally sha256sum /data/bulk)"
 expect_match "a machine-id of its own" '^[0-9a-f]{32}$' "$(copy exec -T tally grep -v $id /etc/machine-id)"
 copy exec -T tally sh -c 'echo clone | tee /own /data/whose >/anonymous/whose' || fail "exec"
@@ -61,7 +61,7 @@ expect "the original's files" "original original original" "$(orlop exec -T tall
 asked() { orlop -p "$1" exec -T tally sh -c 'for name in reader files; do wget -qO- $name/whose; done' | xargs; }
 expect "names lead to each one's own" "original original, clone clone" "$(asked shop), $(asked copy)"
 addresses() { orlop -p "$1" exec -T reader ip address | awk '/ether|inet .*eth/ {print $2}'; }
-expect "addresses that both have" "" "$({ addresses shop && addresses copy; } | sort | uniq -d)"
+expect_empty "addresses that both have" eval '{ addresses shop && addresses copy; } | sort | uniq -d'
 port=$(copy port tally 80) && exec {line}<>"/dev/tcp/$(address 2)/${port##*:}" && echo 7 >&"$line" && read -r _ <&"$line" || fail "port $port"
 exec {line}>&-
 expect "its port leads to it" 7 "$(copy exec -T tally cat /data/n)"
@@ -100,7 +100,7 @@ tally_goes_on || fail "it does not serve on m2"
 tally_check "a move"
 expect "its files" "original $id $sum" "$(orlop exec -T tally cat /own /etc/machine-id | xargs) $(orlop exec -T tally sha256sum /data/bulk)"
 expect "what had done its work" ran "$(orlop exec -T tally cat /data/once)"
-expect "both have its image" "" "$(orlop why tally | grep alone)"
+expect_absent "both have its image" alone orlop why tally
 expect_code 0 orlop node activate m1
 disk 1 rm filler
 
@@ -142,4 +142,4 @@ left() { for m in 1 2; do disk $m find swaps snapshots -type f -size +0 -path 's
 is_swept() { [ -z "$(left)" ]; }
 wait_until 60 is_swept || fail "left on the nodes: $(left)"
 gone=$(other)
-expect "the old copy" "" "$(disk "${gone#m}" ls volumes | grep stock)"
+expect_absent "the old copy" stock disk "${gone#m}" ls volumes

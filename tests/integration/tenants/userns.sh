@@ -58,7 +58,7 @@ expect "one user namespace, and raw sockets" "$(inside main 'readlink /proc/1/ns
 
 echo "== owners on disk"
 data=$ORLOP_STATE_DIR/volumes/u_data/_data
-expect "writes" "" "$(inside main 'for d in /data /host /etc; do touch $d/a $d/b; chown 5:6 $d/b; done; rm /bin/vi; echo >>/etc/passwd; echo >>/etc/hosts')"
+expect_empty "writes" inside main 'for d in /data /host /etc; do touch $d/a $d/b; chown 5:6 $d/b; done; rm /bin/vi; echo >>/etc/passwd; echo >>/etc/hosts'
 expect "volume, bind, root" "0:0 5:6 0:0 5:6 0:0 5:6" "$(owners "$data"/[ab] host/[ab] "$ORLOP_STATE_DIR"/tasks/*/upper/etc/[ab])"
 expect_code 0 orlop cp secret main:/data/copied
 expect_code 0 orlop cp -a seed/filled main:/data/
@@ -70,7 +70,7 @@ expect_code 0 orlop app rollback --snapshot before
 expect "after a rollback" "5:6 5:6" "$(inside main 'stat -c %u:%g /data/b /etc/b')"
 expect_code 0 orlop commit main committed
 expect "a volume filled from a committed image" 5:6 "$(image=committed once 'userns_mode: auto, volumes: [seeded:/etc]' stat -c %u:%g /etc/b)"
-expect "host IDs on disk" "" "$(find "$ORLOP_STATE_DIR" host -uid +65535 -o -gid +65535)"
+expect_empty "host IDs on disk" find "$ORLOP_STATE_DIR" host -ignore_readdir_race -uid +65535 -o -gid +65535
 
 echo "== after the agent and the keeper were killed"
 kill -KILL "$(holder agent)" "$(holder keeper)"

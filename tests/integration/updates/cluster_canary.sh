@@ -76,7 +76,7 @@ await '. == []' route logs --until 1h
 await_error "no such service: wbe" route logs wbe
 has_row() { ask route logs | grep -E "web +1 +192.0.2.254 +500 .* GET shop.test/error/first$"; }
 wait_until 60 has_row || fail "the table: $(ask route logs)"
-expect "queries on disk" "" "$(grep -rl hunter2 "$test_dir/1/state/requests")"
+expect_empty "queries on disk" grep -rl hunter2 "$test_dir/1/state/requests"
 await '.[0] | .route == "shop.test" and .total.statuses[3] == 1 and .revisions[0].total.statuses[5] == 3' route stats
 token=$(ask token create --api --role viewer 2>/dev/null)
 api() { on 1 curl -sf -H "Authorization: Bearer $token" "http://127.0.0.1:738$1"; }

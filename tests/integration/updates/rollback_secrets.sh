@@ -27,7 +27,7 @@ expect "warnings" "secret password,config settings" "$(warned)"
 no_values
 expect "the restored secret" sesame1 "$(orlop exec -T db cat /run/secrets/password </dev/null)"
 expect_code 0 orlop app rollback --to 1
-expect "warnings when no value changes" "" "$(warned)"
+expect_empty "warnings when no value changes" warned
 
 expect_code 0 orlop snapshot create --name before
 expect_code 0 orlop up

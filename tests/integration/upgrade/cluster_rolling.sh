@@ -102,9 +102,9 @@ for m in 1 2 3; do
     on $m orlop secret ls | awk 'NR > 1 {print $1}' | sort >there
     # Who was cut off within a removal does not know whether it was done: the secret before his last one.
     awk -F- '{key = $1 "-" $2; if ($3 > last[key]) last[key] = $3} END {for (k in last) print k "-" last[k] - 1}' made | sort >unsure
-    expect "acknowledged and lost on machine $m" "" "$(comm -23 made removed | comm -23 - there | comm -23 - unsure)"
-    expect "removed and there on machine $m" "" "$(comm -12 removed there)"
+    expect_empty "acknowledged and lost on machine $m" eval 'comm -23 made removed | comm -23 - there | comm -23 - unsure'
+    expect_empty "removed and there on machine $m" comm -12 removed there
 done
-expect "refused" "" "$(cat refused 2>/dev/null)"
+expect "refused" "" "$(cat refused 2>/dev/null || true)"
 expect "processes of the containers" "$before" "$(pids)"
 echo "$(cat acked* | wc -l) writes were acknowledged"
