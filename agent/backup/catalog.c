@@ -11,6 +11,7 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/identity/age.h"
+#include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 #include "runtime/snapshot/listing.h"
 
@@ -41,7 +42,10 @@ static int write_ciphertext(void *ctx, const uint8_t *data, size_t len) {
 }
 
 static int encrypt_catalog(struct backup_step *s, const char *path) {
-    const struct age_keys keys = {.passphrase = s->request->repository->passphrase};
+    const char *stored = s->request->repository->passphrase;
+    auto_passphrase struct passphrase passphrase = {0};
+    passphrase_parse(stored, strlen(stored), &passphrase);
+    const struct age_keys keys = {.passphrase = passphrase.defect ? stored : passphrase.text};
     auto_free char *data = NULL;
     struct age *age = NULL;
     size_t len = 0;
@@ -109,7 +113,9 @@ static int select_backup(struct backup_step *s) {
 }
 
 int backup_step_read(struct backup_step *s) {
-    const struct age_keys keys = {.passphrase = s->request->repository->passphrase};
+    const char *given = s->request->repository->passphrase;
+    auto_passphrase struct passphrase passphrase = {0};
+    passphrase_parse(given, strlen(given), &passphrase);
     char path[CATALOG_PATH_MAX];
     auto_free uint8_t *data = NULL;
     size_t len;
@@ -120,7 +126,8 @@ int backup_step_read(struct backup_step *s) {
         r = backup_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache",
                                          s->response.restic_id, CATALOG_FILE));
     if (r < 0) return r;
-    r = age_open((const uint8_t *) buf_str(&s->output), s->output.len, &keys, &data, &len, &s->err);
+    r = passphrase_decrypt(&passphrase, (const uint8_t *) buf_str(&s->output), s->output.len, &data,
+                           &len, &s->err);
     if (r < 0) return err_wrap(&s->err, -EBADMSG, "cannot decrypt the backup's catalog");
     auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     r = fd < 0 ? -errno : fd_write_all(fd, data, len);

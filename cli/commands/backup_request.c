@@ -24,10 +24,26 @@ static int read_credentials(const char *file, struct arena *a, Orlop__BackupRepo
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }
 
+int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char **ret) {
+    auto_passphrase struct passphrase p = {0};
+    int r = prompt_passphrase(file, is_new, &p);
+    if (r) return r;
+    if (is_new && p.more_lines)
+        return cli_fail(EXIT_USAGE,
+                        "the passphrase file has several lines, which restic would read "
+                        "as one passphrase; keep only the passphrase in it");
+    /* 0.4.0 encrypted catalogs with the raw form. The agent derives the other forms from it. */
+    bool use_raw = !is_new && check_backup_passphrase(p.raw, NULL) == 0 &&
+                   (p.defect || passphrase_eq(p.raw, p.text));
+    if (p.defect && !use_raw) return cli_fail(EXIT_USAGE, "the passphrase %s", p.defect);
+    if (p.defect) render_message("warning: the passphrase %s", p.defect);
+    *ret = need(arena_strdup(a, use_raw ? p.raw : p.text));
+    return 0;
+}
+
 int backup_read_repository(const struct usage *u, const struct repository_options *o, char *url,
                            struct arena *a, Orlop__BackupRepository **ret) {
     struct err err = {0};
-    char *passphrase = NULL;
     if (!url && (o->passphrase_file || o->credentials_file))
         return args_error(u, "--passphrase-file and --credentials-file need a REPOSITORY");
     if (!url) return 0;
@@ -35,10 +51,8 @@ int backup_read_repository(const struct usage *u, const struct repository_option
     orlop__backup_repository__init(m);
     m->url = url;
     int r = o->credentials_file ? read_credentials(o->credentials_file, a, m) : 0;
-    if (!r) r = prompt_passphrase(o->passphrase_file, o->confirm, &passphrase);
+    if (!r) r = backup_read_passphrase(o->passphrase_file, o->is_new, a, &m->passphrase);
     if (r) return r;
-    m->passphrase = need(arena_strdup(a, passphrase));
-    prompt_free_secret(passphrase);
     return check_backup_repository(m, &err) < 0 ? cli_fail(EXIT_USAGE, "%s", err.text) : 0;
 }
 

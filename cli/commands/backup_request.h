@@ -10,7 +10,7 @@
 
 struct repository_options {
     const char *passphrase_file, *credentials_file;
-    bool confirm; /* prompt twice for the passphrase */
+    bool is_new; /* the passphrase will encrypt new backups */
 };
 
 #define REPOSITORY_OPTIONS(o)                                                                      \
@@ -25,6 +25,8 @@ struct repository_options {
             "read the storage credentials from FILE, as NAME=VALUE lines"                          \
     }
 
+/* As prompt_passphrase, for a restic repository. */
+must_use int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char **ret);
 /* URL may be NULL, for the cluster's repository; *RET is then unchanged. */
 must_use int backup_read_repository(const struct usage *u, const struct repository_options *o,
                                     char *url, struct arena *a, Orlop__BackupRepository **ret);

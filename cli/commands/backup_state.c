@@ -85,7 +85,8 @@ struct choice {
     struct strv keys;
 };
 
-static int choose(const struct choice *choice, struct age_keys *ret, char **ret_passphrase) {
+static int choose(const struct choice *choice, struct age_keys *ret,
+                  struct passphrase *passphrase) {
     struct err err = {0};
     bool words = choice->ask || choice->file;
     if (words && choice->keys.n)
@@ -93,8 +94,11 @@ static int choose(const struct choice *choice, struct age_keys *ret, char **ret_
     for (size_t i = 0; i < choice->keys.n; i++)
         if (age_add_public(ret, choice->keys.v[i], &err) < 0)
             return cli_fail(EXIT_USAGE, "%s", err.text);
-    int r = words ? prompt_passphrase(choice->file, true, ret_passphrase) : 0;
-    ret->passphrase = *ret_passphrase;
+    if (!words) return 0;
+    int r = prompt_passphrase(choice->file, true, passphrase);
+    if (!r && passphrase->more_lines)
+        render_message("warning: the passphrase file has several lines; only the first is used");
+    ret->passphrase = passphrase->text;
     return r;
 }
 
@@ -109,14 +113,13 @@ int backup_state(struct cli *cli, int argc, char **argv) {
         {0}};
     auto_args struct args args = {0};
     struct age_keys who = {0};
-    char *passphrase = NULL;
+    auto_passphrase struct passphrase passphrase = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = choose(&choice, &who, &passphrase);
     if (!r)
         r = backup(cli, args.n ? args.operands[0] : "state",
                    who.passphrase || who.n_keys ? &who : NULL);
-    prompt_free_secret(passphrase);
     strv_fini(&choice.keys);
     return r;
 }

@@ -157,7 +157,7 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
 static int backup_setup(struct cli *cli, int argc, char **argv) {
     Orlop__BackupSettings settings = ORLOP__BACKUP_SETTINGS__INIT;
     Orlop__BackupRetention keep = ORLOP__BACKUP_RETENTION__INIT;
-    struct repository_options repository = {.confirm = true};
+    struct repository_options repository = {.is_new = true};
     const char *schedule = "";
     bool force = false;
     keep.last = keep.daily = keep.weekly = keep.monthly = KEEP_UNSET;

@@ -8,10 +8,12 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/output/prompt.h"
+#include "cli/output/render.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/text.h"
 #include "proto/identity/age.h"
 
 enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
@@ -101,44 +103,67 @@ struct choice {
 static int read_keys(const char *file, struct age_keys *ret) {
     struct err err = {0};
     char *text, *save = NULL;
-    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, NULL);
+    size_t len;
+    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, &len);
     if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
+    if (text_to_utf8(&text, &len) < 0) r = err_say(&err, -ENOMEM, "out of memory");
     for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
         if (*l != '#') r = age_add_private(ret, l, &err);
     prompt_free_secret(text);
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }
 
-static int find_key(const char *file, enum age_lock lock, const struct choice *choice,
-                    struct age_keys *ret, char **ret_passphrase) {
-    if (lock == AGE_KEY && !choice->identity)
+static int decrypt_with_identity(const char *file, const char *identity, const uint8_t *data,
+                                 size_t *len, uint8_t **ret) {
+    struct age_keys keys = {0};
+    struct err err = {0};
+    if (!identity)
         return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
                         file);
-    if (lock == AGE_KEY) return read_keys(choice->identity, ret);
-    int r = prompt_passphrase(choice->passphrase_file, false, ret_passphrase);
-    ret->passphrase = *ret_passphrase;
+    int r = read_keys(identity, &keys);
+    if (!r && age_open(data, *len, &keys, ret, len, &err) < 0)
+        r = cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
+    explicit_bzero(&keys, sizeof keys);
     return r;
+}
+
+static int decrypt_with_passphrase(const char *file, const char *passphrase_file,
+                                   const uint8_t *data, size_t *len, uint8_t **ret) {
+    auto_passphrase struct passphrase passphrase = {0};
+    struct err err = {0};
+    int r = prompt_passphrase(passphrase_file, false, &passphrase);
+    if (r) return r;
+    r = passphrase_decrypt(&passphrase, data, *len, ret, len, &err);
+    if (r == PASSPHRASE_TRUNCATED)
+        render_message("warning: %s was encrypted with only the start of a UTF-16 passphrase, so "
+                       "anyone who had the file could read or replace it",
+                       file);
+    if (r >= 0) return 0;
+    if (r == -EACCES && passphrase.defect)
+        return cli_fail(EXIT_FAILED, "%s: %s: it %s", file, err.text, passphrase.defect);
+    int code = cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
+    if (r == -EACCES)
+        render_message("if Orlop 0.4.0 or older read the passphrase from a UTF-16 file, pipe it "
+                       "through `iconv -t UTF-16` to --passphrase-file -");
+    return code;
 }
 
 /* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
  * for it is not given another file in its place. */
 static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
     enum age_lock lock = age_detect((const uint8_t *) *data, u->len);
-    struct age_keys who = {0};
-    char *passphrase = NULL;
     uint8_t *plain = NULL;
-    struct err err = {0};
     if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
     if (lock == AGE_OPEN)
         return cli_fail(EXIT_FAILED,
                         "%s is not encrypted, so it cannot be verified; to restore it anyway, omit "
                         "--passphrase-file and --identity",
                         file);
-    int r = find_key(file, lock, choice, &who, &passphrase);
-    int e = r ? 0 : age_open((const uint8_t *) *data, u->len, &who, &plain, &u->len, &err);
-    prompt_free_secret(passphrase);
-    explicit_bzero(&who, sizeof who);
-    if (e < 0) return cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
+    const uint8_t *encrypted = (const uint8_t *) *data;
+    int r =
+        lock == AGE_KEY
+            ? decrypt_with_identity(file, choice->identity, encrypted, &u->len, &plain)
+            : decrypt_with_passphrase(file, choice->passphrase_file, encrypted, &u->len, &plain);
     if (r) return r;
     mem_free(*data);
     *data = (char *) plain;

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/ipc/acme.h"
+#include "proto/model/credentials_file.h"
 
 static char *text_or_none(struct arena *a, const char *text) {
     return need(arena_strdup(a, str_eq(text, "none") ? "" : text));
@@ -39,20 +40,15 @@ static char *read_secret_text(const char *file, struct arena *a) {
     return NULL;
 }
 
-/* Values are literal, unlike in Compose's env files: a password may contain $ or #. */
 static int read_dns_credentials(const char *file, struct arena *a, ProtobufCBinaryData *ret) {
-    char *rest = read_secret_text(file, a);
-    if (!rest) return EXIT_FAILED;
-    size_t size = strlen(rest) + 2, len = 0;
-    char *out = need(arena_alloc(a, size));
-    for (unsigned number = 1; rest; number++) {
-        char *value = strip_space(strsep(&rest, "\n"));
-        if (!*value || *value == '#') continue;
-        if (str_starts(value, "export ")) value += strlen("export ");
-        const char *name = strip_space(strsep(&value, "="));
-        if (!value) return cli_fail(EXIT_FAILED, "%s:%u: expected NAME=VALUE", file, number);
-        len += (size_t) snprintf(out + len, size - len, "%s=%s\n", name, strip_quotes(value));
-    }
+    struct credentials_file lines = {.rest = read_secret_text(file, a)};
+    struct err err = {0};
+    if (!lines.rest) return EXIT_FAILED;
+    size_t size = strlen(lines.rest) + 2, len = 0;
+    char *out = need(arena_alloc(a, size)), *name, *value;
+    while (credentials_file_next(&lines, &name, &value, &err) > 0)
+        len += (size_t) snprintf(out + len, size - len, "%s=%s\n", name, value);
+    if (err.code) return cli_fail(EXIT_FAILED, "%s:%u: %s", file, lines.line, err.text);
     *ret = (ProtobufCBinaryData){len, (uint8_t *) out};
     return len ? 0 : cli_fail(EXIT_FAILED, "%s has no variables", file);
 }

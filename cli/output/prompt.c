@@ -37,33 +37,44 @@ int prompt_line(const char *question, bool secret, const char *otherwise, char *
     return 0;
 }
 
-static int read_word(const char *file, char **ret) {
-    char text[WORD_MAX] = "";
+static int read_secret(const char *file, struct passphrase *ret) {
+    enum { SECRET_FILE_MAX = 4 * PASSPHRASE_MAX };
+    auto_free char *data = need(mem_alloc(SECRET_FILE_MAX));
     bool standard = str_eq(file, "-");
     auto_fd int own = standard ? -1 : open(file, O_RDONLY | O_CLOEXEC);
     if (!standard && own < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(-errno));
-    ssize_t n = fd_read_full(standard ? STDIN_FILENO : own, text, sizeof text - 1);
+    ssize_t n = fd_read_full(standard ? STDIN_FILENO : own, data, SECRET_FILE_MAX);
     if (n < 0) return cli_fail(EXIT_FAILED, "read %s: %s", file, err_text((int) n));
-    text[strcspn(text, "\r\n")] = 0;
-    *ret = need(mem_strdup(text));
-    explicit_bzero(text, sizeof text);
+    passphrase_parse(data, (size_t) n, ret);
+    ret->more_lines |= n == SECRET_FILE_MAX;
+    explicit_bzero(data, SECRET_FILE_MAX);
     return 0;
 }
 
-int prompt_passphrase(const char *file, bool twice, char **ret) {
-    static const char otherwise[] = "--passphrase-file";
-    char *again = NULL;
-    *ret = NULL;
-    int r = file ? read_word(file, ret) : prompt_line("Passphrase: ", true, otherwise, ret);
-    if (!r && !**ret) r = cli_fail(EXIT_USAGE, "the passphrase is empty");
-    if (!r && !file && twice) r = prompt_line("Repeat passphrase: ", true, otherwise, &again);
-    if (!r && again && !str_eq(*ret, again))
-        r = cli_fail(EXIT_USAGE, "the passphrases do not match");
-    prompt_free_secret(again);
-    if (r) {
-        prompt_free_secret(*ret);
-        *ret = NULL;
-    }
+static int ask_passphrase(const char *question, struct passphrase *ret) {
+    char *line = NULL;
+    int r = prompt_line(question, true, "--passphrase-file", &line);
+    if (line) passphrase_parse(line, strlen(line), ret);
+    prompt_free_secret(line);
+    return r;
+}
+
+int prompt_passphrase(const char *file, bool is_new, struct passphrase *ret) {
+    auto_passphrase struct passphrase again = {0};
+    int r = file ? read_secret(file, ret) : ask_passphrase("Passphrase: ", ret);
+    if (r) return r;
+    if (ret->defect && (is_new || !*ret->raw))
+        return cli_fail(EXIT_USAGE, "the passphrase %s", ret->defect);
+    if (file || !is_new) return 0;
+    r = ask_passphrase("Repeat passphrase: ", &again);
+    if (r || str_eq(ret->text, again.text)) return r;
+    return cli_fail(EXIT_USAGE, "the passphrases do not match");
+}
+
+static int read_piped_token(char **ret) {
+    auto_passphrase struct passphrase token = {0};
+    int r = read_secret("-", &token);
+    *ret = need(mem_strdup(*token.text && !token.defect ? token.text : token.raw));
     return r;
 }
 
@@ -74,6 +85,6 @@ int prompt_token(const char *given, char **ret) {
         return 0;
     }
     int r =
-        isatty(STDIN_FILENO) ? prompt_line("Token: ", true, "--token", ret) : read_word("-", ret);
+        isatty(STDIN_FILENO) ? prompt_line("Token: ", true, "--token", ret) : read_piped_token(ret);
     return r || **ret ? r : cli_fail(EXIT_USAGE, "the token is empty");
 }

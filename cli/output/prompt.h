@@ -7,12 +7,14 @@
 #include <stdbool.h>
 
 #include "proto/base/err.h"
+#include "proto/identity/passphrase.h"
 
 /* Reads a line from the terminal, without echo if SECRET. OTHERWISE is the option to suggest when there is no
  * terminal. */
 must_use int prompt_line(const char *question, bool secret, const char *otherwise, char **ret);
-/* Reads the first line of FILE ("-": stdin). If FILE is NULL, prompts, with confirmation if TWICE. */
-must_use int prompt_passphrase(const char *file, bool twice, char **ret);
+/* Reads FILE ("-": stdin), or prompts if FILE is NULL. A passphrase that IS_NEW is prompted for twice, and must have no
+ * defect. */
+must_use int prompt_passphrase(const char *file, bool is_new, struct passphrase *ret);
 /* Copies the --token argument GIVEN and erases it from argv. "-" prompts or reads stdin. */
 must_use int prompt_token(const char *given, char **ret);
 void prompt_free_secret(char *secret); /* NULL allowed */

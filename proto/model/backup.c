@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/credentials_file.h"
 #include "proto/model/zone.h"
 
 static const struct backend {
@@ -20,45 +21,49 @@ static const struct backend {
     {.prefix = "/"},
 };
 
-/* Removes blanks, and then one pair of quotes. */
-static char *unquote_credential(char *text) {
-    text += strspn(text, " \t");
-    size_t n = strlen(text);
-    while (n && strchr(" \t\r", text[n - 1])) n--;
-    bool quoted = n > 1 && strchr("'\"", *text) && text[n - 1] == *text;
-    text[n - quoted] = 0;
-    return text + quoted;
+/* AWS's tools prefer AWS_REGION, but restic reads only AWS_DEFAULT_REGION. Files often set both. */
+static void add_credential(Orlop__BackupRepository *r, Orlop__KeyValue *m) {
+    static char region[] = "AWS_DEFAULT_REGION";
+    if (str_eq(m->key, "AWS_REGION")) m->key = region;
+    for (size_t i = 0; str_eq(m->key, region) && i < r->n_credentials; i++)
+        if (str_eq(r->credentials[i]->key, region) && str_eq(r->credentials[i]->value, m->value))
+            return;
+    r->credentials[r->n_credentials++] = m;
 }
 
 int backup_parse_credentials(struct arena *a, const char *text, Orlop__BackupRepository *ret,
                              struct err *err) {
     enum { CREDENTIALS_MAX = 16 };
-    char *rest = arena_strdup(a, text);
+    struct credentials_file file = {.rest = arena_strdup(a, text)};
     Orlop__KeyValue *pairs = arena_alloc(a, CREDENTIALS_MAX * sizeof *pairs);
     ret->credentials = arena_alloc(a, CREDENTIALS_MAX * sizeof(Orlop__KeyValue *));
     ret->n_credentials = 0;
-    if (!rest || !pairs || !ret->credentials) return err_say(err, -ENOMEM, "out of memory");
-    for (unsigned number = 1; rest; number++) {
-        char *line = strsep(&rest, "\n");
-        line += strspn(line, " \t\r");
-        if (!*line || *line == '#') continue;
-        if (str_starts(line, "export ")) line += strlen("export ");
-        char *name = strsep(&line, "=");
-        if (!line) return err_say(err, -EINVAL, "line %u is not NAME=VALUE", number);
-        if (ret->n_credentials == CREDENTIALS_MAX)
-            return err_say(err, -EINVAL, "too many credentials");
-        Orlop__KeyValue *m = ret->credentials[ret->n_credentials++] = pairs++;
-        orlop__key_value__init(m);
-        m->key = unquote_credential(name);
-        m->value = unquote_credential(line);
+    if (!file.rest || !pairs || !ret->credentials) return err_say(err, -ENOMEM, "out of memory");
+    for (size_t i = 0; i < CREDENTIALS_MAX; i++) {
+        orlop__key_value__init(&pairs[i]);
+        int r = credentials_file_next(&file, &pairs[i].key, &pairs[i].value, err);
+        if (r <= 0) return r ? err_wrap(err, r, "line %u", file.line) : 0;
+        add_credential(ret, &pairs[i]);
     }
-    return 0;
+    return err_say(err, -EINVAL, "too many credentials");
 }
 
 static bool is_single_line(const char *text) {
     size_t n = 0;
     while ((unsigned char) text[n] >= ' ') n++;
     return n && !text[n] && n < BACKUP_URL_MAX && str_is_utf8(text, n);
+}
+
+/* Gives the position, because a malformed line can have a secret in place of the name. */
+static int unknown_credential(const struct backend *b, size_t number, struct err *err) {
+    char names[ERR_TEXT_MAX] = "none";
+    size_t len = 0;
+    for (size_t k = 0; b->credentials[k]; k++)
+        len += (size_t) snprintf(names + len, sizeof names - len, "%s%s", k ? ", " : "",
+                                 b->credentials[k]);
+    return err_say(err, -EINVAL,
+                   "credential number %zu is unknown; this kind of repository accepts %s", number,
+                   names);
 }
 
 static int check_credentials(const struct backend *b, const Orlop__BackupRepository *r,
@@ -68,11 +73,7 @@ static int check_credentials(const struct backend *b, const Orlop__BackupReposit
         const Orlop__KeyValue *c = r->credentials[i];
         size_t k = 0;
         while (b->credentials[k] && !str_eq(b->credentials[k], c->key)) k++;
-        if (!b->credentials[k])
-            return err_say(err, -EINVAL,
-                           "credential number %zu is unknown for this kind of repository; see "
-                           "'orlop help backups'",
-                           i + 1);
+        if (!b->credentials[k]) return unknown_credential(b, i + 1, err);
         if (seen & 1U << k) return err_say(err, -EINVAL, "%s is set twice", c->key);
         if (!is_single_line(c->value) || strchr(c->value, '`'))
             return err_say(err, -EINVAL, "the value of %s is empty or invalid", c->key);
@@ -85,13 +86,19 @@ static int check_credentials(const struct backend *b, const Orlop__BackupReposit
     return 0;
 }
 
-int check_backup_repository(const Orlop__BackupRepository *r, struct err *err) {
-    if (!is_single_line(r->passphrase))
-        return err_say(err, -EINVAL, "the passphrase must be one line of at most %d bytes",
+int check_backup_passphrase(const char *passphrase, struct err *err) {
+    if (!is_single_line(passphrase))
+        return err_say(err, -EINVAL,
+                       "the passphrase must be one line of at most %d bytes, without tabs",
                        BACKUP_URL_MAX - 1);
-    /* restic would ignore the space, but the encryption of the catalog would not. */
-    if (*r->passphrase == ' ' || str_ends(r->passphrase, " "))
+    /* restic would ignore the space, but an agent of 0.4.0 would not. */
+    if (*passphrase == ' ' || str_ends(passphrase, " "))
         return err_say(err, -EINVAL, "the passphrase must not start or end with a space");
+    return 0;
+}
+
+int check_backup_repository(const Orlop__BackupRepository *r, struct err *err) {
+    if (check_backup_passphrase(r->passphrase, err) < 0) return -EINVAL;
     for (size_t i = 0; is_single_line(r->url) && i < array_len(backends); i++)
         if (str_starts(r->url, backends[i].prefix)) return check_credentials(&backends[i], r, err);
     return err_say(

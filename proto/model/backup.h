@@ -13,11 +13,11 @@
 
 enum { BACKUP_URL_MAX = 1024, BACKUP_CATALOG_MAX = 768 << 20 };
 
-/* Parses NAME=VALUE lines into A and RET->credentials. Accepts what a shell script for restic has:
- * comments, "export" and quotes. Nothing is expanded. -EINVAL, -ENOMEM. */
+/* Parses a credentials file (credentials_file.h) into A and RET->credentials. -EINVAL, -ENOMEM. */
 must_use int backup_parse_credentials(struct arena *a, const char *text,
                                       Orlop__BackupRepository *ret, struct err *err);
-/* Checks what a user supplies. Messages never quote a secret. -EINVAL. */
+/* Check what a user supplies. Messages never quote a secret. -EINVAL. */
+must_use int check_backup_passphrase(const char *passphrase, struct err *err);
 must_use int check_backup_repository(const Orlop__BackupRepository *r, struct err *err);
 
 /* Replaces the user name and password of a rest: URL. */

@@ -6,6 +6,7 @@
 #include "api.h"
 #include "operation.h"
 #include "proto/base/mem.h"
+#include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 
 struct backup_setup {
@@ -72,6 +73,9 @@ static int start_setup(struct backup_op *op) {
     m->repository = op->repository;
     if (!r) r = backups_check_settings(m, &op->err);
     if (r < 0) return r;
+    /* The nodes' key and older catalogs depend on the exact bytes that 0.4.0 stored. */
+    if (old && passphrase_eq(old->settings->repository->passphrase, m->repository->passphrase))
+        m->repository->passphrase = arena_strdup(&op->arena, old->settings->repository->passphrase);
     op_progress(op, "opening the repository");
     return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
 }

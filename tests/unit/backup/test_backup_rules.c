@@ -36,7 +36,13 @@ static void test_repository_errors_quote_no_secret(void **state) {
         {"s3:host/b", KEYS KEYS, "AWS_ACCESS_KEY_ID is set twice"},
         {"s3:host/b", KEYS "LD_PRELOAD=hidden", "credential number 3"},
         {"s3:host/b", "hidden==", "credential number 1"},
-        {"s3:host/b", "\nhidden", "line 2 is not"},
+        {"s3:host/b", "\nhidden", "line 2: expected NAME=VALUE"},
+        {"s3:host/b", "\r\n[hidden]\r\n", "line 2: INI files"},
+        {"s3:host/b", "AWS_ACCESS_KEY_ID='hidden", "line 1: the value does not end"},
+        {"s3:host/b", "AWS_ACCESS_KEY_ID=hidden\xef\xbf\xbd", "line 1: invalid text"},
+        {"s3:host/b", KEYS "AWS_REGION=a\nAWS_DEFAULT_REGION=b", "AWS_DEFAULT_REGION is set twice"},
+        {"b2:b", KEYS,
+         "credential number 1 is unknown; this kind of repository accepts B2_ACCOUNT_ID, B2_"},
         {"/mnt", KEYS, "credential number 1"},
         {"relative", "", "the repository must be"},
         {"rclone:x", "", "the repository must be"},
@@ -61,6 +67,25 @@ static void test_repository_errors_quote_no_secret(void **state) {
     assert_string_equal(m.credentials[1]->value, "$x#");
     assert_string_equal(backup_redact_url("rest:https://me:p@ss@host/x", url),
                         "rest:https://***@host/x");
+}
+
+static void test_credentials_have_the_syntax_of_env_files(void **state) {
+    static const char *const cases[][2] = {
+        {KEYS "AWS_REGION=eu  # it's near", "eu"},
+        {KEYS "AWS_REGION=e#u", "e#u"},
+        {KEYS "AWS_REGION=#eu", "#eu"},
+        {KEYS "AWS_REGION=\"e #u\"\t# \"near\"", "e #u"},
+        {KEYS "# comment\rexport\tAWS_REGION=eu\rAWS_DEFAULT_REGION=eu\r", "eu"},
+    };
+    Orlop__BackupRepository m;
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        assert_int_equal(check(&a, "s3:host/b", cases[i][0], &m, NULL), 0);
+        assert_int_equal(m.n_credentials, 3);
+        assert_string_equal(m.credentials[2]->key, "AWS_DEFAULT_REGION");
+        assert_string_equal(m.credentials[2]->value, cases[i][1]);
+    }
 }
 
 static void test_random_credentials_are_rejected_or_single_lines(void **state) {
@@ -190,6 +215,7 @@ static void test_failed_backups_are_retried_and_become_overdue(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repository_errors_quote_no_secret),
+        cmocka_unit_test(test_credentials_have_the_syntax_of_env_files),
         cmocka_unit_test(test_random_credentials_are_rejected_or_single_lines),
         cmocka_unit_test(test_retention_keeps_the_last_complete_backup),
         cmocka_unit_test(test_expiry_keeps_used_and_foreign_snapshots),
