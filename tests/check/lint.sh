@@ -1,13 +1,18 @@
 #!/bin/bash
-# ShellCheck, pyflakes and Biome on every script, except those that are older than this check (lint_exempt).
+# tests/check/lint.sh [FILE...]: ShellCheck, pyflakes, Biome and Luacheck on scripts, and mypy on the Python outside tests/.
+# By default it checks every script, except those that are older than their language's check (lint_exempt, mypy_exempt).
 # page.sh runs Biome on cli/dashboard and tests/page.
 set -u
-shell=() python=() javascript=() bad=0
-while read -r file; do
+files=("$@") shell=() python=() typed=() javascript=() lua=() bad=0
+[ $# != 0 ] || mapfile -t files < <(
+    find .ci agent cli deploy proto runtime scheduler tests -path deploy/images/out -prune -o -type f -print | grep -vxFf tests/check/lint_exempt
+)
+for file in "${files[@]}"; do
     case $file in
     cli/dashboard/* | tests/page/*js) ;;
     *.sh) shell+=("$file") ;;
     *.py) python+=("$file") ;;
+    *.lua) lua+=("$file") ;;
     *.js | *.mjs | *.ts) javascript+=("$file") ;;
     *)
         [ -x "$file" ] && read -r first <"$file" || continue
@@ -17,11 +22,19 @@ while read -r file; do
         esac
         ;;
     esac
-done < <(find .ci agent cli deploy proto runtime scheduler tests -path deploy/images/out -prune -o -type f -print | grep -vxFf tests/check/lint_exempt)
-echo "${#shell[@]} shell, ${#python[@]} Python, ${#javascript[@]} JavaScript files"
-shellcheck --external-sources --source-path=SCRIPTDIR --severity=warning "${shell[@]}" || bad=1
-pyflakes3 "${python[@]}" || bad=1
-if [ ${#javascript[@]} != 0 ]; then
-    "$(tests/page/install --path)/node_modules/.bin/biome" lint --error-on-warnings --config-path=tests/page "${javascript[@]}" || bad=1
-fi
+done
+for file in "${python[@]}"; do [[ $file = tests/* ]] || grep -qxF "$file" tests/check/mypy_exempt || typed+=("$file"); done
+echo "${#shell[@]} shell, ${#python[@]} Python (${#typed[@]} with types), ${#javascript[@]} JavaScript, ${#lua[@]} Lua files"
+
+# lint ARRAY COMMAND...
+lint() {
+    local -n list=$1
+    [ ${#list[@]} = 0 ] || "${@:2}" "${list[@]}" || bad=1
+}
+lint shell shellcheck --external-sources --source-path=SCRIPTDIR --severity=warning
+lint python pyflakes3
+lint typed mypy --strict --scripts-are-modules --no-error-summary --cache-dir=/dev/null
+lint javascript "$(tests/page/install --path)/node_modules/.bin/biome" lint --error-on-warnings --config-path=tests/page
+# HAProxy embeds Lua 5.3 or later, and provides `core`.
+lint lua luacheck --no-config --std lua53 --read-globals core --no-max-line-length --no-color --quiet
 exit $bad
