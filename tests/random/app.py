@@ -1,0 +1,90 @@
+"""The app under test, as a Compose file for each release."""
+import json
+from dataclasses import dataclass
+from typing import Any
+
+NAME = "shop"
+HOST = "shop.test"
+CLIENT_ADDRESS = "192.0.2.254"
+NODES = (1, 2, 3)
+
+# Clients have these targets. The first two are the service `web`; each of the others is a service that stores rows.
+PORTS = {"route": 80, "port": 8080, "db": 8081, "queue": 8082, "files": 8083}
+WEB = frozenset({"route", "port"})
+MOUNTS = {"db": "data:/data", "queue": "/data", "files": "./files:/data"}
+
+# The optional parts of the app, and the share of seeds that have each.
+FEATURES = {
+    "queue": 0.4,  # a store on an anonymous volume
+    "files": 0.4,  # a store on a bind mount
+    "migration": 0.6,
+    "job": 0.4,
+    "canary": 0.6,
+    "web-needs-db": 0.5,
+    "replicas": 0.6,  # web starts with three replicas instead of one
+    "static-ipv6": 0.15,  # db has an ipv6_address, which web uses
+}
+
+
+@dataclass(frozen=True)
+class Release:
+    number: int = 1
+    defect: str = ""  # "errors", "crash" or "migration"
+    stage: str = "3s"  # the duration of its canary stage
+    network: int = 0  # a change replaces the network
+    store_setting: int = 0  # a change replaces the stores' containers
+
+    def store_version(self) -> str:
+        return f"{self.network}.{self.store_setting}"
+
+
+def stores(features: frozenset[str]) -> list[str]:
+    return [name for name in MOUNTS if name == "db" or name in features]
+
+
+def targets_of(service: str, features: frozenset[str]) -> frozenset[str]:
+    """What stops working while the service is down. The job depends on db through the migration."""
+    if service == "web":
+        return WEB
+    if service == "db":
+        return frozenset({"db", "job"}) | (WEB if "web-needs-db" in features else frozenset())
+    return frozenset({service})
+
+
+def container(*arguments: object, **keys: Any) -> dict[str, Any]:
+    return {"image": "server", "pull_policy": "never", "command": ["/server", *map(str, arguments)], **keys}
+
+
+def server(target: str, *arguments: object, **keys: Any) -> dict[str, Any]:
+    check = {"test": ["CMD", "/server", "get", "127.0.0.1", "/"], "interval": "30s", "start_period": "10m", "start_interval": "300ms"}
+    return container(*arguments, hostname="{{.Node.Hostname}}", ports=[f"{PORTS[target]}:80"], restart="unless-stopped",
+                     healthcheck=check, **keys)
+
+
+def compose(features: frozenset[str], release: Release) -> str:
+    services = {name: server(name, "store", release.store_version(), volumes=[MOUNTS[name]]) for name in stores(features)}
+    network: dict[str, Any] = {"name": f"{NAME}_{release.network}", "enable_ipv6": release.network % 2 == 1}
+    db = "db"
+    if "static-ipv6" in features:
+        prefix = f"fd00:{release.network + 1}::"
+        db = prefix + "10"
+        network |= {"enable_ipv6": True, "ipam": {"config": [{"subnet": prefix + "/64"}]}}
+        services["db"]["networks"] = {"default": {"ipv6_address": db}}
+
+    needs_db = "web-needs-db" in features
+    after = {"db": {"condition": "service_healthy"}} if needs_db else {}
+    if "migration" in features:
+        services["migrate"] = container("exit", int(release.defect == "migration"), depends_on=after,
+                                        environment={"RELEASE": str(release.number)})
+        after = after | {"migrate": {"condition": "service_completed_successfully"}}
+    if "job" in features:
+        services["job"] = container("get", CLIENT_ADDRESS, f"/{release.number}", depends_on=after)
+        services["job"]["x-orlop"] = {"schedule": "@every 4s"}
+
+    command = ["web", release.number, 500 if release.defect == "errors" else 200] + [db] * needs_db
+    deploy = {"replicas": 3 if "replicas" in features else 1, "update_config": {"monitor": "1s"}}
+    services["web"] = server("port", *(["exit", release.number] if release.defect == "crash" else command), depends_on=after, deploy=deploy)
+    services["web"]["x-orlop"] = {"route": f"http://{HOST}"}
+    if "canary" in features:
+        services["web"]["x-orlop"]["canary"] = {"share": "50%", "duration": release.stage}
+    return json.dumps({"name": NAME, "services": services, "volumes": {"data": {}}, "networks": {"default": network}}, indent=1)

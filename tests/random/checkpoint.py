@@ -1,0 +1,120 @@
+"""The wait after each step, until everything works that should. Downtime ends at a checkpoint, not after a fixed time."""
+import asyncio
+from collections.abc import Awaitable, Callable
+from itertools import dropwhile
+
+import app
+from history import Probe, Request, Span, Unmet
+from world import World
+
+PATIENCE = 120  # seconds; more than oracle.STATUS_GRACE plus clients.REQUEST_LIMIT
+# A probe works after this many successes in a row. Requests to web are spread over its replicas.
+STREAKS = {"route": 10, "port": 6}
+STORE_STREAK = 2
+# These problems describe a failed operation, and last until the operator repeats it.
+OPERATION_PROBLEMS = ("rollout.", "job.", "backup.", "snapshot.", "service.")
+
+Complaints = dict[tuple[str, str], str]  # (kind, subject): text
+
+
+async def eventually(world: World, check: Callable[[], Awaitable[Complaints]]) -> bool:
+    start = world.clock.now()
+    while complaints := await check():
+        waited = world.clock.now() - start
+        if waited > PATIENCE:
+            world.history.unmet += [Unmet(start, start + waited, kind, subject, text) for (kind, subject), text in complaints.items()]
+            return False
+        await asyncio.sleep(0.3 if waited < 10 else 2)
+    return True
+
+
+def switched_off(world: World) -> set[str]:
+    """The targets that the operator has stopped, or whose restart a failure may be blocking."""
+    return {target for span, until in world.open if isinstance(span, Span) and (until == "start" or world.failures) for target in span.downtime}
+
+
+def must_work(world: World, probe: Probe) -> bool:
+    target, node = probe
+    victims, hosts = world.victims(), world.clients.hosts
+    if target in switched_off(world) or node in victims or len(world.failures) > 1:
+        return False
+    if target not in app.WEB:
+        return hosts[target] not in victims
+    if "web-needs-db" in world.features and hosts["db"] in victims:
+        return False
+    return all(failure.evicts for failure in world.failures) or bool(world.web_hosts - victims)
+
+
+def latest_requests(world: World, probe: Probe) -> list[Request]:
+    """The probe's last streak of requests, without the newest ones if they are still in flight."""
+    requests = dropwhile(lambda request: request.error == "pending", reversed(world.clients.sent[probe][-100:]))
+    return list(requests)[:STREAKS.get(probe[0], STORE_STREAK)]
+
+
+def client_complaints(world: World, since: float) -> Complaints:
+    complaints: Complaints = {}
+    for probe in world.clients.probes():
+        target, requests = probe[0], latest_requests(world, probe)
+        errors = [r.error or "no response" for r in requests if r.error or r.start < since] if requests else ["no response"]
+        if not world.failures and any(r.release in world.rejecting for r in requests):
+            complaints["rejected-release", target] = "a rejected release keeps serving"
+        elif errors and must_work(world, probe):
+            complaints["outage", target] = f"requests through m{probe[1]} keep failing: {errors[-1]}"
+        elif errors and target not in switched_off(world) and world.history.statuses[-1].health == "healthy":
+            complaints["false-health", target] = f"status is healthy while requests through m{probe[1]} keep failing"
+    if "job" in world.features and not world.failures and "job" not in switched_off(world):
+        if not any(run.start > since for run in world.history.job_runs):
+            complaints["outage", "job"] = "the scheduled job does not run"
+    return complaints
+
+
+async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complaints:
+    silent = {node for failure in world.failures if failure.silences for node in failure.victims}
+    if switched_off(world) & app.WEB:
+        tolerated += ("route.",)
+    for node in set(app.NODES) - silent:
+        status = await world.status(node)
+        if not status.health:
+            return {("no-status", "status"): f"status keeps failing on m{node}: {status.problems[0]}"}
+        problems = [code for code in status.problems if not code.startswith(tolerated)]
+        if problems and not world.failures:
+            return {("stays-unhealthy", code): "status reports this although everything is repaired" for code in problems}
+    return {}
+
+
+async def checkpoint(world: World, healthy: bool = False) -> bool:
+    """Waits for the clients and `status`, and reads the stores. With `healthy`, no problem at all may remain."""
+    # Status comes first, because a node that is returning can still disturb the clients.
+    status_ok = await eventually(world, lambda: status_complaints(world, () if healthy else OPERATION_PROBLEMS))
+    since = world.clock.now()
+    reads = {}
+
+    async def check() -> Complaints:
+        if complaints := client_complaints(world, since):
+            return complaints
+        for probe in [(store, world.witness()) for store in world.stores]:
+            if must_work(world, probe):
+                if not (read := await world.clients.read(probe)):
+                    return {("outage", probe[0]): "its rows cannot be read"}
+                reads[probe] = read
+        return {}
+
+    if not status_ok or not await eventually(world, check):
+        return False
+    now = world.clock.now()
+    world.web_hosts = {r.host for probe in world.clients.probes() if probe[0] in app.WEB
+                       for r in latest_requests(world, probe) if not r.error and r.start > since}
+    if not world.failures:
+        world.happened("repair")
+        if set(world.clients.store_versions.values()) == {world.latest.store_version()}:
+            world.happened("stores")
+        world.history.rejected |= dict.fromkeys(world.rejecting, now)
+        world.rejecting.clear()
+    for interval, until in world.open:
+        if until == "step":
+            interval.end = now
+    world.open = [entry for entry in world.open if entry[1] != "step"]
+    for read in reads.values():
+        read.end = world.clock.now()  # so that this step is no circumstance of a later loss
+        world.history.reads.append(read)
+    return True

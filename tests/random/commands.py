@@ -1,0 +1,32 @@
+"""The commands that are not steps. test_commands.py checks that these lists and the steps together cover the command table."""
+
+READ_ONLY = """
+app diff, app history, app ls, audit, backup ls, backup state, backup status, ca ls, canary ls, completion, config, context ls, context show,
+doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
+network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, secret inspect, secret ls,
+sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
+volume inspect, volume ls, volumes, wait, webhook ls, why
+"""
+
+# Mutating commands, and why they are not steps.
+NOT_STEPS = {
+    "dev, init, join, token create, image import": "the setup of every run uses them",
+    "node demote, node rm, recover": "they change the cluster's members, and the clients and failures assume the same three schedulers",
+    "backup restore, restore": "they replace the whole cluster's state, which needs a second cluster",
+    "node add, node upgrade": "they need SSH servers and release packages",
+    "build, image build": "a build costs more CPU time than a whole run, and then deploys like any other release",
+    "pull, push, login, logout, image pull, image push": "they need a registry",
+    "migrate": "it needs a Docker daemon",
+    "route retry": "it needs an ACME server, and the app's route is plain HTTP",
+    "attach, watch": "they are interactive, and do not end",
+    "compose, system dial-stdio": "they are other front ends to operations that are steps",
+    "backup fetch": "`app rollback --backup`, which is a step, does the same download",
+    "backup disable": "it stops the schedule, and runs start their backups by command",
+    "image load, image tag, image rm": "they change image names, and a deployed app refers to its image by digest",
+    "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
+    "node label": "the app has no placement constraints",
+    "tenant create, tenant update, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
+    "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
+    "context create, context use, context rm, context export, context import": "they configure remote clients",
+    "webhook add, webhook rm": "they change nothing that the app's clients see",
+}

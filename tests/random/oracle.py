@@ -1,0 +1,120 @@
+"""Judges a history. No I/O."""
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import groupby
+from math import inf
+
+from app import WEB
+from history import History, Interval, Request, Span
+
+# `status` may take a minute to report something that could still be starting.
+STATUS_GRACE = 75
+# A client keeps failing while its failures are at most this far apart.
+FAILURE_GAP = 10
+
+Finding = tuple[str, str, Interval, str]  # kind, subject, when, text
+
+
+@dataclass(frozen=True)
+class Violation:
+    kind: str
+    subject: str
+    circumstances: frozenset[str]
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.subject}: {self.text} [{' '.join(sorted(self.circumstances))}]"
+
+
+def required_rows(history: History, store: str, time: float) -> set[int]:
+    """The rows that a read or a copy must have if it starts at `time`."""
+    rows: set[int] = set()
+    since = -inf
+    resets = [reset for reset in history.resets if reset.store == store and reset.start < time]
+    if resets:
+        last = resets[-1]
+        rows, since = required_rows(history, store, last.saved), last.end
+        if not last.succeeded:  # it may or may not have taken effect
+            rows &= required_rows(history, store, last.start)
+    return rows | {r.row for r in history.requests if r.target == store and not r.error and since < r.start and r.end < time}
+
+
+def lost_writes(history: History) -> Iterator[Finding]:
+    reported: set[int] = set()
+    previous: dict[str, float] = {}
+    for read in history.reads:
+        lost = required_rows(history, read.store, read.start) - read.rows - reported
+        if lost:
+            reported |= lost
+            yield ("lost-write", read.store, Interval(previous.get(read.store, 0), read.end),
+                   f"{len(lost)} acknowledged rows are missing, from {min(lost)} to {max(lost)}")
+        previous[read.store] = read.end
+
+
+def wrong_releases(history: History) -> Iterator[Finding]:
+    for release, since in history.rejected.items():
+        responses, runs = ([r for r in records if r.release == release and r.start > since] for records in (history.requests, history.job_runs))
+        # One run of the job may have been created before the rejection.
+        for r in responses[:1] + runs[1:2]:
+            yield "rejected-release", r.target, r, f"release {release} runs after its rejection"
+    for stage in history.canaries:
+        exposed = [r for r in history.requests if r.target == "port" and r.release == stage.release and r.end < stage.end]
+        if exposed:
+            kind = "defect-promoted" if stage.defective else "canary-exposed"
+            yield kind, "port", exposed[0], f"release {stage.release} serves the published port, and has not passed its canary stage"
+
+
+def explains(span: Span, request: Request) -> bool:
+    if not span.overlaps(request):
+        return False
+    if request.target in span.downtime:
+        return True
+    # Any node may have a web replica. A store is affected only by its own node, and by the one that the client connects to.
+    return bool(span.victims if request.target in WEB else span.victims & {request.node, request.host})
+
+
+def failed_requests(history: History) -> Iterator[Finding]:
+    defective = {stage.release for stage in history.canaries if stage.defective}  # wrong_releases judges their responses
+    for r in history.requests:
+        if r.error and r.release not in defective and not any(explains(span, r) for span in history.spans):
+            yield "failed-request", r.target, r, f"{r.error} through m{r.node}"
+
+
+def false_health(history: History) -> Iterator[Finding]:
+    stops = [span for span in history.spans if span.stopped]
+    failures = sorted((r for r in history.requests if r.error and not any(explains(span, r) for span in stops)), key=lambda r: r.start)
+    for health, group in groupby(history.statuses, lambda status: status.health):
+        if health != "healthy":
+            continue
+        statuses = list(group)
+        outages: dict[str, Interval] = {}
+        for r in failures:
+            if not statuses[0].end <= r.start <= statuses[-1].start:
+                continue
+            outage = outages.setdefault(r.target, Interval(r.start, r.start))
+            if outage.end - outage.start < STATUS_GRACE:
+                outages[r.target] = Interval(outage.start if r.start - outage.end <= FAILURE_GAP else r.start, r.start)
+        for target, outage in outages.items():
+            if outage.end - outage.start >= STATUS_GRACE:
+                yield "false-health", target, outage, f"status was healthy while requests failed for {STATUS_GRACE} s"
+
+
+def unfinished(history: History) -> Iterator[Finding]:
+    for command in history.commands:
+        if command.code is None:
+            yield "command-hangs", command.line.split()[0], command, f"`{command.line}` did not end"
+        elif command.code < 0:
+            yield "command-crashes", command.line.split()[0], command, f"`{command.line}` died of signal {-command.code}"
+    for unmet in history.unmet:
+        yield unmet.kind, unmet.subject, unmet, unmet.text
+
+
+def judge(history: History) -> list[Violation]:
+    """The first violation of each kind, subject and set of circumstances."""
+    found: dict[object, Violation] = {}
+    for rule in (lost_writes, wrong_releases, failed_requests, false_health, unfinished):
+        for kind, subject, when, text in rule(history):
+            spans = [span for span in history.spans if span.overlaps(when)]
+            circumstances = history.features | {span.name for span in spans} | {"failure" for span in spans if span.victims}
+            found.setdefault((kind, subject, circumstances), Violation(kind, subject, circumstances, f"at {when.start:.1f} s, {text}"))
+    return list(found.values())

@@ -1,0 +1,54 @@
+"""Steps that maintain the nodes and the cluster."""
+from steps.kind import ANY_NODE, step
+from world import World
+
+
+@step("node drain", needs="!cordoned", sets="cordoned", weight=2, share=0.4, overlap="any", node=ANY_NODE)
+async def drain(world: World, node: str) -> None:
+    world.span("drained", "activate")
+    # A container with an anonymous volume may be moved, and cannot run twice meanwhile.
+    await world.orlop(f"node drain {world.while_staged('--timeout 10')} m{world.node(node)}", downtime={"queue"})
+
+
+@step("node cordon", needs="!cordoned", sets="cordoned", share=0.15, overlap="any", node=ANY_NODE)
+async def cordon(world: World, node: str) -> None:
+    world.span("cordoned", "activate")
+    await world.orlop(f"node cordon m{world.node(node)}")
+
+
+@step("node activate", needs="cordoned !failure", sets="!cordoned", weight=2, share=1, overlap="never")
+async def activate(world: World) -> None:
+    await world.orlop("node activate m1 m2 m3")
+    world.happened("activate")
+
+
+@step("node rebalance", needs="!staged", share=0.2, overlap="any")
+async def rebalance(world: World) -> None:
+    await world.orlop("node rebalance")
+
+
+@step("node placement", share=0.15, overlap="any", strategy="spread pack")
+async def placement(world: World, strategy: str) -> None:
+    await world.orlop(f"node placement --strategy {strategy}")
+
+
+@step("ca rotate", share=0.15, overlap="any")
+async def rotate_ca(world: World) -> None:
+    await world.orlop("ca rotate")
+
+
+@step("route set", overlap="never", nodes="m1,m2 m1,m3 m2,m3 m1,m2,m3")
+async def proxies(world: World, nodes: str) -> None:
+    """Clients leave a proxy before it is removed. `route set` does not wait for a new one to start."""
+    chosen = {world.node(name) for name in nodes.split(",")}
+    world.clients.proxies &= chosen
+    world.span("proxy-change", "repair", {"route"} if not world.failures else ())
+    if (await world.orlop("route set " + " ".join(f"--node m{node}" for node in sorted(chosen)))).code == 0:
+        world.clients.proxies = chosen
+
+
+@step(needs="!failure", share=0.2, overlap="never", mtu="1280 1400")
+async def set_mtu(world: World, mtu: str) -> None:
+    """The operator moves the nodes to a VPN."""
+    world.span(f"mtu-{mtu}", "never")
+    await world.machines.shell(f"set_mtu {mtu}")

@@ -1,0 +1,119 @@
+"""Steps that deploy good and bad releases."""
+import asyncio
+import re
+from dataclasses import replace
+from math import inf
+
+import app
+from history import Canary, Command
+from steps.kind import step
+from world import HOME, World
+
+CHANGES = "code code code stores network"
+
+
+def next_release(world: World, change: str = "code", defect: str = "", stage: str = app.Release.stage) -> app.Release:
+    world.release_count += 1
+    old = world.accepted
+    return app.Release(world.release_count, defect, stage, old.network + (change == "network"), old.store_setting + (change == "stores"))
+
+
+def announce(world: World, release: app.Release) -> None:
+    """Records the downtime of a change to this release: a store stops before its replacement starts."""
+    if release.network != world.latest.network:
+        world.span("network-change", "rollout")
+    if release.store_version() != world.latest.store_version():
+        world.span("store-change", "stores", {target for store in world.stores for target in app.targets_of(store, world.features)})
+    world.latest = release
+
+
+async def send(world: World, release: app.Release, line: str = "up") -> Command:
+    announce(world, release)
+    for node in app.NODES:
+        (world.machines.project(node) / "compose.yaml").write_text(app.compose(world.features, release))
+    return await world.orlop(line, HOME if "files" in world.features else 0)
+
+
+def accept(world: World, release: app.Release, command: Command) -> None:
+    if command.code == 0:
+        world.accepted = replace(release, stage=app.Release.stage)
+        if not world.failures:
+            world.happened("rollout")
+            world.happened("decision")
+        if match := re.search(r"revision (\d+)", command.output):
+            world.revisions.append((int(match[1]), world.accepted))
+
+
+async def roll_out(world: World, change: str = "code") -> Command:
+    release = next_release(world, change)
+    command = await send(world, release)
+    accept(world, release, command)
+    return command
+
+
+def reject(world: World, release: app.Release) -> None:
+    world.rejecting.add(release.number)
+    world.span("after-rejection", "rollout")
+
+
+@step("up", needs="!staged", sets="updated", weight=2, share=0.8, change=CHANGES)
+async def deploy(world: World, change: str) -> None:
+    await roll_out(world, change)
+
+
+@step("up", needs="migration !staged !stopped", share=0.4, change=CHANGES)
+async def deploy_bad_migration(world: World, change: str) -> None:
+    release = next_release(world, change, "migration")
+    world.history.rejected[release.number] = world.clock.now()
+    world.span("after-bad-migration", "rollout")
+    await send(world, release)
+
+
+@step("up", needs="!staged !stopped", change=CHANGES)
+async def deploy_crash(world: World, change: str) -> None:
+    release = next_release(world, change, "crash")
+    world.span("after-crash", "rollout")
+    if re.search("update is paused|rolled back|reverted", (await send(world, release)).output):
+        reject(world, release)
+
+
+# It runs alone, because a canary is rightly promoted if something else makes the old release fail as well.
+@step("up", needs="canary !staged !stopped !failure", weight=2, share=0.5, overlap="never", change=CHANGES)
+async def deploy_errors(world: World, change: str) -> None:
+    release = next_release(world, change, "errors", "45s")
+    world.history.canaries.append(Canary(world.clock.now(), inf, release.number, defective=True))
+    if (await send(world, release)).code != 0:
+        reject(world, release)
+
+
+@step("up", needs="canary !staged !stopped !failure", sets="staged", weight=2, share=0.5, overlap="never", change=CHANGES)
+async def stage(world: World, change: str) -> None:
+    """Starts a canary stage that lasts until `decide`."""
+    release = next_release(world, change, stage="1h")
+    world.history.canaries.append(Canary(world.clock.now(), inf, release.number))
+    world.span("staged", "decision")
+    if (await send(world, release, "up -d")).code == 0:
+        deadline = world.clock.now() + 60  # a drain or a constraint can keep the canary from starting
+        while world.clock.now() < deadline and "serving" not in (await world.machines.orlop(world.witness(), "canary ls")).output:
+            await asyncio.sleep(1)
+
+
+@step("canary promote, canary abort", needs="staged", sets="!staged", weight=2, share=1, verdict="promote abort abort")
+async def decide(world: World, verdict: str) -> None:
+    release = world.latest
+    if verdict == "promote":
+        world.history.canaries[-1].end = world.clock.now()
+    if (await world.orlop(f"canary {verdict}")).code != 0:
+        return
+    world.happened("decision")
+    if verdict == "promote":
+        accept(world, release, await send(world, release))  # waits for the rolling update
+    else:
+        reject(world, release)
+
+
+@step("app rollback", needs="updated !staged")
+async def rollback(world: World) -> None:
+    revision, release = world.revisions[-2:][0]
+    announce(world, release)
+    accept(world, release, await world.orlop(f"app rollback {app.NAME} --to {revision}"))

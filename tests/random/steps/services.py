@@ -1,0 +1,65 @@
+"""Steps that act on the app's containers."""
+import app
+from steps.data import reset
+from steps.kind import step
+from steps.releases import roll_out, send
+from world import World
+
+SERVICES = "web web db queue files"
+
+
+@step("scale", weight=2, share=0.4, overlap="any", replicas="1 2 4 5")
+async def scale(world: World, replicas: str) -> None:
+    world.span("scaled", "rollout")
+    await world.orlop(f"scale {world.while_staged('--wait-timeout 10')} web={replicas}")
+
+
+@step("restart", needs="!staged", service=SERVICES)
+async def restart(world: World, service: str) -> None:
+    await world.orlop(f"restart {service}", downtime=app.targets_of(service, world.features))
+
+
+@step("stop, kill, pause", needs="!stopped !staged", sets="stopped", how="stop kill pause", service=SERVICES)
+async def stop(world: World, how: str, service: str) -> None:
+    world.span("paused" if how == "pause" else "stopped", "start", app.targets_of(service, world.features))
+    world.start_command = f"{'unpause' if how == 'pause' else 'start'} {service}"
+    await world.orlop(f"{how} {service}")
+
+
+@step("start, unpause", needs="stopped !failure", sets="!stopped", weight=3, share=1, overlap="never")
+async def start(world: World) -> None:
+    await world.orlop(world.start_command)
+    world.happened("start")
+
+
+@step("rm", needs="!stopped !staged !failure", share=0.15, overlap="never", service="web db files")
+async def recreate(world: World, service: str) -> None:
+    await world.orlop(f"rm -f -s {service}", downtime=app.targets_of(service, world.features))
+    await roll_out(world)
+
+
+@step("down, create, volume rm", needs="!stopped !staged !failure !cordoned", share=0.2, overlap="never", volumes="keep keep down rm")
+async def reinstall(world: World, volumes: str) -> None:
+    await reset(world, "down -v" if volumes == "down" else "down", ["queue"] if volumes == "keep" else ["queue", "db"])
+    if volumes == "rm":
+        await world.orlop(f"volume rm {app.NAME}_data")
+    world.revisions.clear()
+    await send(world, world.accepted, "create")
+    world.require_success(await roll_out(world))
+
+
+@step("job run", needs="job", overlap="any")
+async def run_job(world: World) -> None:
+    await world.orlop("job run job")
+
+
+@step("run, exec, cp, commit", share=0.2, overlap="any", how="run exec cp commit", service=SERVICES)
+async def use_container(world: World, how: str, service: str) -> None:
+    lines = {"run": f"run --rm -T --no-deps {service} /server exit 0", "exec": f"exec -T {service} /server exit 0",
+             "cp": f"cp compose.yaml {service}:/", "commit": f"commit {service} committed"}
+    await world.orlop(lines[how], downtime=app.targets_of(service, world.features) if how == "commit" else ())  # it pauses the container
+
+
+@step("volume prune, network prune, image prune", share=0.2, overlap="any", what="volume network image")
+async def prune(world: World, what: str) -> None:
+    await world.orlop(f"{what} prune -f" + ("" if what == "network" else " -a"))
