@@ -41,6 +41,11 @@ static void read_pem(const char *text) {
     if (route_cert_read(text, strlen(text), "shop.test", &times, &clean, NULL) == 0)
         ensure(!strstr(clean.data, "\n\n") && !strchr(clean.data, ';'));
     buf_fini(&clean);
+    char renewal_id[ROUTE_CERT_ID_MAX];
+    route_cert_id(text, strlen(text), renewal_id);
+    ensure(!strpbrk(renewal_id, "/?#% \r\n")); /* it becomes part of a URL */
+    struct err why = {0};
+    ensure(route_cert_check_chain(text, strlen(text), 1800000000, true, &why) >= 0 || *why.text);
     if (cert_inspect(text, &info, NULL) == 0) ensure(strlen(info.name) <= CERT_NAME_MAX);
     if (identity_new(text, text, text, &id, NULL) == 0) identity_free(id);
 }

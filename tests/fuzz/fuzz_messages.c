@@ -14,6 +14,7 @@
 #include "manifest.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
+#include "proto/model/method.h"
 #include "raft.pb-c.h"
 #include "store.pb-c.h"
 
@@ -76,6 +77,15 @@ static const ProtobufCMessageDescriptor *const all[] = {
     &orlop__store_attempt__descriptor,
 };
 
+/* After the byte METHOD_PREFIX, the next two choose the request or the response of any API method. */
+enum { METHOD_PREFIX = 0xfe };
+static const ProtobufCMessageDescriptor *const of_methods[][2] = {
+#define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
+    {request, response},
+#define INTERNAL(number, need, effect, tenants, by, node, request) {request, NULL},
+#include "proto/model/methods.def"
+};
+
 enum { BUDGET = 16 << 20 };
 
 static void again(const ProtobufCMessage *m) {
@@ -109,9 +119,14 @@ static void show(const ProtobufCMessage *m) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < 1 || size > 1 << 16) return 0;
+    size_t prefix = size >= 3 && data[0] == METHOD_PREFIX ? 3 : 1;
+    const ProtobufCMessageDescriptor *type =
+        prefix == 1 ? all[data[0] % array_len(all)]
+                    : of_methods[data[1] % array_len(of_methods)][data[2] % 2];
+    if (!type) return 0;
     struct arena a;
     arena_init(&a, BUDGET);
-    const ProtobufCMessage *m = arena_unpack(&a, all[data[0] % array_len(all)], data + 1, size - 1);
+    const ProtobufCMessage *m = arena_unpack(&a, type, data + prefix, size - prefix);
     if (m) {
         again(m);
         show(m);

@@ -8,7 +8,9 @@
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
 #include "proto/validate/snapshot_file.h"
+#include "runtime/backup/layout.h"
 #include "runtime/fetch/bucket.h"
+#include "runtime/fs/tar.h"
 #include "runtime/snapshot/listing.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -41,6 +43,13 @@ static void as_listing(const uint8_t *data, size_t size) {
     for (struct listing_cursor k = {0}; listing_next_piece(&l, &k); bytes += k.len)
         ensure(k.len > 0 && k.len <= CHUNK_BYTES);
     ensure(bytes == l.bytes);
+    /* A restore computes the offsets in sparse.tar from the listing, and may select one path. */
+    struct sparse_archive sparse = {0};
+    if (sparse_archive_init(&sparse, &l) == 0) ensure(sparse.size % TAR_BLOCK == 0);
+    sparse_archive_fini(&sparse);
+    auto_free char *path = mem_strdup(l.entries[l.n > 1].name);
+    if (listing_extract(&l, path, "selected", NULL) == 0)
+        ensure(l.n > 1 && l.entries[1].end == l.n);
 }
 
 static void as_texts(const uint8_t *data, size_t size) {
