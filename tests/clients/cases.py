@@ -1,5 +1,5 @@
 """What scripts do with python3-docker, and what they expect of Docker. Arguments: parts of names of cases; none: all."""
-import concurrent.futures, io, subprocess, sys, tarfile, time, traceback
+import concurrent.futures, io, json, subprocess, sys, tarfile, time, traceback
 import docker
 from docker import types
 from docker.types import IPAMConfig, IPAMPool
@@ -356,6 +356,18 @@ def events():
     same(told(volume="told"), ["create", "destroy"])
     same(told(type="image", image="told"), ["tag", "untag"])
     same(told(network="bridge", event=["connect", "disconnect"]), ["connect", "disconnect"] * 4)
+
+
+@case
+def each_event_is_one_http_chunk():
+    spaces = "<" + " " * 3000 + ">"
+    c = client.containers.create("busybox", "true", labels={"spaces": spaces})
+    for n in range(15):
+        c.rename(f"spaces{n}")
+    interval = dict(since=1, until=time.time(), filters={"container": c.id})
+    decoded = list(api.events(decode=True, **interval))
+    same([len(e["Actor"]["Attributes"]["spaces"]) for e in decoded], [len(spaces)] * 16)
+    same([json.loads(chunk) for chunk in api.events(**interval)], decoded)
 
 
 @case

@@ -457,6 +457,8 @@ void call_stream(struct call *c, const char *type) {
 void call_write_json(struct call *c, json_t *value, const char *newline) {
     value = need(value);
     auto_free char *text = need(json_dumps(value, JSON_COMPACT));
+    /* Clients parse each chunk as one message, and docker-py drops the spaces at the end of a partial one. */
+    http_chunk_by_line(c->http);
     http_write(c->http, text, strlen(text));
     http_write(c->http, newline, strlen(newline));
     json_decref(value);

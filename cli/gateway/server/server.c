@@ -90,7 +90,10 @@ static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {
         return 0;
     }
     if (n > max) n = max;
-    memcpy(to, r->out.data + r->sent, n);
+    const char *from = r->out.data + r->sent;
+    const char *newline = r->line_chunks ? memchr(from, '\n', n) : NULL;
+    if (newline) n = (size_t) (newline + 1 - from);
+    memcpy(to, from, n);
     r->sent += n;
     if (http_waiting(r)) return (ssize_t) n;
     http__forget(r);
@@ -177,6 +180,10 @@ void http_write(struct http_request *r, const void *data, size_t n) {
     r->server->queued += n;
     http__resume(r);
     http__keep_to_limit(r);
+}
+
+void http_chunk_by_line(struct http_request *r) {
+    r->line_chunks = true;
 }
 
 void http_end(struct http_request *r) {

@@ -86,6 +86,8 @@ void http_respond(struct http_request *r, unsigned status, const char *type, str
 void http_stream(struct http_request *r, unsigned status, const char *type,
                  void (*drained)(void *ctx));
 void http_write(struct http_request *r, const void *data, size_t n);
+/* Ends an HTTP chunk of the response after each newline. */
+void http_chunk_by_line(struct http_request *r);
 size_t http_waiting(const struct http_request *r); /* unsent bytes */
 void http_end(struct http_request *r);
 bool http_has_responded(const struct http_request *r); /* a response has started */

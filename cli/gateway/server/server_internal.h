@@ -61,6 +61,7 @@ struct http_request {
         char *value;
     } headers[OWN_HEADERS_MAX];
     bool websocket;
+    bool line_chunks;
     bool ended;  /* no more output will be added */
     bool broken; /* the client disconnected or was evicted */
     void (*drained)(void *ctx);
