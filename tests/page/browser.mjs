@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
 
 const require = createRequire(import.meta.url);
 const { ORLOP_BUILD, ORLOP_PAGE_SHOTS, ORLOP_TEST_PATIENCE = 1 } = process.env;
@@ -17,7 +18,8 @@ export function orlop(args, text) {
 }
 
 export const browser = await require("playwright-core").chromium.launch({
-  executablePath: execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim(),
+  executablePath: fileURLToPath(new URL("isolated_chromium.py", import.meta.url)),
+  env: { ...process.env, FORWARDED_PORT: new URL(orlop("dashboard")).port },
   args: ["gpu", "quic", "background-networking", "component-update", "sync"].map((what) => `--disable-${what}`),
 });
 
