@@ -121,11 +121,28 @@ any_exists() {
 }
 has_libnftables() { any_exists /usr/lib*/libnftables.so.1 /usr/lib/*/libnftables.so.1 || ldconfig -p 2>/dev/null | grep -qF libnftables.so.1; }
 
+# Since 1.35, Buildah needs netavark even for the host's network, but Debian's package accepts the CNI plugins instead.
+# Distributions with an older Buildah may not have that package.
+lacks_netavark() {
+    ! any_exists /usr/lib*/podman/netavark /usr/local/lib*/podman/netavark || return 1
+    case $(buildah --version 2>/dev/null) in
+    "" | "buildah version 1."[12][0-9].* | "buildah version 1.3"[0-4].*) return 1 ;;
+    esac
+}
+
 install_dependencies() {
     set --
     has_libnftables || set -- nftables
     any_exists /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem || set -- "$@" ca-certificates
     for program in kmod buildah crun slirp4netns git; do has $program || set -- "$@" $program; done
+    if ! has ip; then
+        if has dnf && ! has apt-get; then set -- "$@" iproute; else set -- "$@" iproute2; fi
+    fi
+    install_packages "$@"
+    if lacks_netavark; then install_packages netavark; fi
+}
+
+install_packages() {
     [ $# -gt 0 ] || return 0
     echo "installing packages: $*"
     if has apt-get; then

@@ -429,7 +429,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     if (program_in_path("buildah", b.program) < 0)
         return cli_fail(EXIT_FAILED,
                         "%s is built by Buildah, which is not installed: install the packages "
-                        "buildah, crun and slirp4netns",
+                        "buildah, crun, netavark and slirp4netns",
                         what->image);
     int r = cli_paths(cli);
     if (r) return r;

@@ -178,6 +178,8 @@ char *buildah_error(const char *line) {
     const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,
                *from = strstr(s, under), *name = from ? strstr(from, lacks) : NULL,
                *view = from ? strstr(from, "/views/0/seen\"") : NULL;
+    if (strstr(s, "could not find \"netavark\""))
+        return need(mem_strdup("Buildah needs netavark: install the package netavark"));
     if (!name || !view || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)
         return need(mem_strdup(s));
     name += sizeof lacks - 1;

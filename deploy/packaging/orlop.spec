@@ -14,7 +14,7 @@ Packager: @MAINTAINER@
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libnftables.so.1()(64bit), ca-certificates, kmod
 Requires(post): /usr/sbin/groupadd
-Recommends: buildah, crun, slirp4netns, git-core, e2fsprogs, iproute, tzdata
+Recommends: buildah, crun, netavark, slirp4netns, git-core, e2fsprogs, iproute, tzdata
 Suggests: haproxy, restic, criu
 
 %description

@@ -249,6 +249,12 @@ static bool has_libnftables(const struct look *l) {
            exists(l, "/usr/local/lib*/libnftables.so.1");
 }
 
+static bool lacks_netavark(const struct look *l) {
+    return !exists(l, "/usr/lib*/podman/netavark") &&
+           !exists(l, "/usr/local/lib*/podman/netavark") &&
+           doctor_buildah_needs_netavark(l->m->root);
+}
+
 static void check_packages(const struct look *l) {
     static const struct {
         const char *program, *package, *use;
@@ -257,6 +263,7 @@ static void check_packages(const struct look *l) {
         {"buildah", "buildah", "'build:' of a Compose file needs it", "/"},
         {"crun", "crun", "it runs the build steps", "/"},
         {"slirp4netns", "slirp4netns", "build steps have no network without it", "/"},
+        {"ip", "iproute2", "it sets up the network of builds", "/"},
         {"git", "git", "builds from Git URLs need it", "/"},
         {"haproxy", "haproxy", "HTTP routes need it", "/"},
         {"restic", "restic", "backups to a repository need it", "/"},
@@ -279,7 +286,9 @@ static void check_packages(const struct look *l) {
         fine = false;
         report_missing(l, DOCTOR_NOTE, programs[i].program, programs[i].package, programs[i].use);
     }
-    if (fine)
+    if (lacks_netavark(l))
+        report_missing(l, DOCTOR_NOTE, "netavark", "netavark", "Buildah cannot build without it");
+    else if (fine)
         say(l, DOCTOR_OK, "packages", "",
             "the programs for networking, builds and backups are installed");
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "packages.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/program.h"
 
 enum family { DEBIAN, UBUNTU, RED_HAT, SUSE, ARCH, N_FAMILIES };
 
@@ -18,18 +20,34 @@ static const char *const names[][N_FAMILIES] = {
      "linux"},
     {"apparmor", "apparmor", NULL, "apparmor-parser", "apparmor"},
     {"git", "git", "git-core", "git-core", "git"},
+    {"iproute2", "iproute2", "iproute", "iproute2", "iproute2"},
     {"libnftables1", "libnftables1", "nftables", "libnftables1", "nftables"},
     {"systemd-timesyncd", "systemd-timesyncd", "chrony", "chrony", "chrony"},
 };
 
-bool doctor_has_program(const char *root, const char *name) {
+/* The caller frees the path. NULL: not installed. */
+static char *find_program(const char *root, const char *name) {
     static const char *const dirs[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
                                        "/usr/bin",        "/sbin",          "/bin"};
     for (size_t i = 0; i < array_len(dirs); i++) {
         auto_free char *path = need(mem_printf("%s%s/%s", root, dirs[i], name));
-        if (access(path, F_OK) == 0) return true;
+        if (access(path, F_OK) == 0) return steal_ptr(&path);
     }
-    return false;
+    return NULL;
+}
+
+bool doctor_has_program(const char *root, const char *name) {
+    auto_free char *path = find_program(root, name);
+    return path != NULL;
+}
+
+bool doctor_buildah_needs_netavark(const char *root) {
+    enum { TIMEOUT_MS = 30000 };
+    char output[1024], *argv[] = {(char[]){"buildah"}, (char[]){"--version"}, NULL};
+    auto_free char *path = find_program(root, "buildah");
+    if (!path || program_run(path, argv, "", TIMEOUT_MS, output, sizeof output) != 0) return false;
+    const char *version = strstr(output, "buildah version ");
+    return version && strverscmp(version, "buildah version 1.35") >= 0;
 }
 
 /* The package manager also identifies derivatives. Returns N_FAMILIES if it is unknown. */

@@ -38,6 +38,7 @@ static const struct file {
     {"/usr/bin/git", ""},
     {"/usr/bin/restic", ""},
     {"/usr/sbin/haproxy", ""},
+    {"/usr/sbin/ip", ""},
     {"/usr/sbin/modprobe", ""},
     {"/usr/lib64/libnftables.so.1", ""},
     {"/etc/pki/tls/certs/ca-bundle.crt", ""},
@@ -193,8 +194,30 @@ static void test_packages_have_the_hosts_names(void **state) {
     }
 }
 
+static void install_buildah(const char *root, const char *version) {
+    char path[256], script[128];
+    snprintf(path, sizeof path, "%s/usr/bin/buildah", root);
+    snprintf(script, sizeof script, "#!/bin/sh\necho 'buildah version %s (image-spec 1.1.0)'\n",
+             version);
+    assert_int_equal(fd_replace_file(AT_FDCWD, path, script, strlen(script), 0700), 0);
+}
+
+static void test_missing_build_dependencies_are_named(void **state) {
+    struct doctor_host m = machine(*state);
+    install_buildah(*state, "1.28.2");
+    look(&m, "");
+    install_buildah(*state, "1.39.3");
+    look(&m, "note packages: netavark is not installed: Buildah cannot build without it [apt-get "
+             "install netavark]\n");
+    write_file(*state, &(struct file){"/usr/libexec/podman/netavark", ""});
+    remove_file(*state, "/usr/sbin/ip");
+    look(&m, "note packages: ip is not installed: it sets up the network of builds [apt-get "
+             "install iproute2]\n");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_missing_build_dependencies_are_named, setup, teardown),
         cmocka_unit_test_setup_teardown(test_healthy, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ill, setup, teardown),
         cmocka_unit_test_setup_teardown(test_missing_kernel_features_are_named, setup, teardown),
