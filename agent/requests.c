@@ -17,7 +17,6 @@
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
 #include "agent/prepare/confine.h"
-#include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/memory.h"
@@ -25,6 +24,7 @@
 #include "agent/snapshot/transfer.h"
 #include "agent/task/actions.h"
 #include "agent/task/preflight.h"
+#include "agent/task/stopped_root.h"
 #include "agent/traffic/traffic.h"
 #include "agent/usage/counters.h"
 #include "agent/usage/fs_diff.h"
@@ -335,48 +335,12 @@ static void send_signal(void *ctx, const char *id, int signal) {
     (void) r; /* a keeper that is gone: its client hears so */
 }
 
-/* The deepest that PATH lies in; NULL: none. */
-static const Orlop__Mount *mount_of(const Orlop__Service *s, const char *path) {
-    const Orlop__Mount *found = NULL;
-    for (size_t i = 0; i < s->n_mounts; i++) {
-        size_t n = strlen(s->mounts[i]->target);
-        if (strncmp(path, s->mounts[i]->target, n) == 0 && (!path[n] || path[n] == '/') &&
-            (!found || n > strlen(found->target)))
-            found = s->mounts[i];
-    }
-    return found;
-}
-
-static int refuse_volume(const char *path, struct err *err) {
-    return err_say(err, -EBUSY, "%s is in a volume: start the container first", path);
-}
-
-/* Of one that has ended a volume is not where it was. A plain one with a name is found all the same. */
-static int find_volume(const Orlop__TaskSpec *t, const char *path, struct copy_files *ret,
-                       struct err *err) {
-    const Orlop__Mount *m = mount_of(t->spec, path);
-    const Orlop__Volume *v = NULL;
-    if (!m) return 0;
-    for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < t->n_volumes; i++)
-        if (str_eq(t->volumes[i]->key, m->source)) v = t->volumes[i];
-    if (!v || v->n_options || v->size_bytes || *m->subpath || tenant_of(t->app).set ||
-        !volumes_name_ok(v->name) || strlen(m->target) >= sizeof ret->target)
-        return refuse_volume(path, err);
-    snprintf(ret->volume, sizeof ret->volume, "%s", v->name);
-    snprintf(ret->app, sizeof ret->app, "%s", t->app);
-    snprintf(ret->target, sizeof ret->target, "%s", m->target);
-    ret->read_only = m->read_only;
-    ret->fills = !m->nocopy;
-    return 0;
-}
-
-static int files(void *ctx, const char *id, const char *path, struct copy_files *ret,
-                 struct err *err) {
+static int files(void *ctx, const char *id, struct copy_files *ret, struct err *err) {
     struct agent *a = ctx;
     const struct task *t = rec_task(&a->core.rec, id);
     char name[SPEC_NAME_MAX];
     if (!t || !t->st) return err_say(err, -ENOENT, "task %s is not on this node", id);
-    *ret = (struct copy_files){.root = -1, .machine = microvm_wanted(t->st->spec->spec)};
+    *ret = (struct copy_files){.machine = microvm_wanted(t->st->spec->spec)};
     if (ret->machine && (t->state < TASK_RUNNING || t->state > TASK_STOPPING))
         return err_say(err, -ESRCH, "%s is not running: copying files needs a running micro-VM",
                        spec_known_name(t->st->spec, name));
@@ -396,34 +360,7 @@ static int files(void *ctx, const char *id, const char *path, struct copy_files 
     if ((t->state < TASK_SAVING && !stays_down) || t->state > TASK_GONE)
         return err_say(err, -EAGAIN, "%s is starting or stopping; retry",
                        spec_known_name(t->st->spec, name));
-    ret->paths = &a->core.paths;
-    ret->images = a->images;
-    ret->is_new = !t->run.started_unix_ms;
-    const Orlop__Resources *limits = t->st->spec->spec->resources;
-    ret->root_bytes = limits ? limits->root_bytes : 0;
-    ret->root_files = t->st->owner.set ? quota_files(ret->root_bytes) : 0;
-    snprintf(ret->task, sizeof ret->task, "%s", id);
-    snprintf(ret->digest, sizeof ret->digest, "%s", t->st->spec->spec->image_digest);
-    return find_volume(t->st->spec, path, ret, err);
-}
-
-/* It gets what the image has there, as it would at the start. */
-static int open_volume(const struct copy_files *f, int root, struct err *err) {
-    char all[PATHS_FULL_MAX], dir[PATHS_FULL_MAX + VOLUMES_PATH_MAX], data[sizeof dir + 8];
-    const Orlop__VolumeCreateRequest *made = NULL;
-    struct arena a;
-    snprintf(dir, sizeof dir, "%s/%s", paths_state(f->paths, "volumes", all), f->volume);
-    snprintf(data, sizeof data, "%s/_data", dir);
-    arena_init(&a, VOLUMES_MADE_BUDGET);
-    bool elsewhere = volumes_made(AT_FDCWD, dir, &a, &made) < 0 || (made && made->n_options);
-    arena_fini(&a);
-    if (elsewhere) return refuse_volume(f->target, err);
-    int r = volumes_make_home(all);
-    if (r < 0) return err_set(err, r, "cannot create %s", all);
-    r = volumes_make(dir, f->app, f->fills ? root : -1, f->target, err);
-    if (r < 0) return r;
-    r = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return r < 0 ? err_set(err, -errno, "cannot open volume %s", f->volume) : r;
+    return 0;
 }
 
 static int open_live_root(const struct copy_files *f, struct err *err) {
@@ -432,11 +369,9 @@ static int open_live_root(const struct copy_files *f, struct err *err) {
     return fd < 0 ? err_set(err, fd, "cannot open the container's files") : fd;
 }
 
-static int open_root(const struct copy_files *f, struct err *err) {
-    if (f->pid) return open_live_root(f, err);
-    const struct prepare_root root = {f->task, f->digest, f->is_new, f->root_bytes, f->root_files};
-    auto_fd int fd = prepare_open_root(f->paths, f->images, &root, err);
-    return fd < 0 || !*f->volume ? steal_fd(&fd) : open_volume(f, fd, err);
+static void mount_root(void *ctx, const Orlop__CopyRequest *req, copy_root_cb cb, void *cb_ctx) {
+    struct agent *a = ctx;
+    stopped_root_open(a, rec_task(&a->core.rec, req->task), req, cb, cb_ctx);
 }
 
 static const struct execs_ops execs_ops = {.app = app_of,
@@ -445,7 +380,8 @@ static const struct execs_ops execs_ops = {.app = app_of,
                                            .client_came = client_came,
                                            .signal = send_signal,
                                            .files = files,
-                                           .open_root = open_root};
+                                           .open_root = open_live_root,
+                                           .mount_root = mount_root};
 
 /* SEEN has what RET has: a tenant's mounts may name many thousand. */
 static int add_image(struct strv *ret, struct map *seen, const char *digest) {

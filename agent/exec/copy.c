@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "agent/core/job_thread.h"
@@ -25,6 +24,7 @@ struct copy {
     struct copy_files files;
     struct arena arena; /* of the request */
     const Orlop__CopyRequest *request;
+    int root;
     int tar;   /* the thread's end of the pipe */
     int notes; /* what the client prints beside it */
     int status;
@@ -36,13 +36,8 @@ struct copy {
 
 static int copy_files(struct copy *c) {
     const Orlop__CopyRequest *r = c->request;
-    char name[TREE_NAME_MAX];
-    const char *within = r->path + strlen(c->files.target);
-    if (r->write && c->files.read_only)
-        return err_say(&c->err, -EROFS, "%s is mounted read-only", c->files.target);
-    uint32_t first_id = c->files.pid ? userns_of_root(c->files.root) : 0;
-    const struct tree_copy how = {.path = *within ? within : "/",
-                                  .name = tree_name_of(r->path, name),
+    uint32_t first_id = c->files.pid ? userns_of_root(c->root) : 0;
+    const struct tree_copy how = {.path = r->path,
                                   .write = r->write,
                                   .follow = r->follow,
                                   .one_mount = r->one_mount,
@@ -53,22 +48,22 @@ static int copy_files(struct copy *c) {
                                   .first_id = first_id};
     sys_obey_quotas(true); /* volumes have limits for who sends files, too */
     if (first_id) userns_create_files_as(first_id);
-    int done = tree_copy(&how, c->files.root, c->tar, &c->left_out, &c->err);
+    int done = tree_copy(&how, c->root, c->tar, &c->left_out, &c->err);
     if (first_id) userns_create_files_as(0);
     sys_obey_quotas(false);
     return done;
 }
 
 static void close_files(struct copy *c) {
-    fd_close(&c->files.root);
+    fd_close(&c->root);
     fd_close(&c->tar);
     fd_close(&c->notes);
 }
 
 static void work(void *arg) {
     struct copy *c = arg;
-    if (c->files.root < 0) c->files.root = c->ops->open_root(&c->files, &c->err);
-    c->status = c->files.root;
+    if (c->root < 0) c->root = c->ops->open_root(&c->files, &c->err);
+    c->status = c->root;
     if (c->status >= 0) c->status = copy_files(c);
     if (c->status >= 0) tree_warn_skipped(c->left_out, c->notes);
     close_files(c);
@@ -114,11 +109,27 @@ static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct er
     return code < 0 ? err_set(err, code, "cannot start the copy") : 0;
 }
 
-static int start(struct session *x, struct copy *c) {
+static int start_thread(struct copy *c) {
     static const struct job_thread_ops thread_ops = {.run = work, .done = on_done};
+    int r = job_thread_start(c->session->execs->loop, &thread_ops, c, NULL);
+    return r < 0 ? err_set(&c->err, r, "cannot start the copy thread") : 0;
+}
+
+static void on_root_mounted(void *ctx, int root, const struct err *err) {
+    struct copy *c = ctx;
+    c->root = root;
+    if (root < 0) c->err = *err;
+    int r = root < 0 ? root : start_thread(c);
+    if (r == 0) return;
+    c->status = r;
+    close_files(c);
+    on_done(c);
+}
+
+static int start(struct session *x, struct copy *c) {
     struct pipes p = {{-1, -1, -1}};
     struct execs *e = x->execs;
-    int r = e->ops->files(e->ctx, c->request->task, c->request->path, &c->files, &c->err);
+    int r = e->ops->files(e->ctx, c->request->task, &c->files, &c->err);
     if (r < 0) return r;
     if (c->files.machine) return ask_machine(x, c->request, &c->err);
     r = pipes__make(x, true, &p);
@@ -127,10 +138,13 @@ static int start(struct session *x, struct copy *c) {
     pipes__close(&p);
     if (r < 0) return err_set(&c->err, r, "cannot start the copy");
     fair_share_take(&e->copies, &c->place, x->place.app);
-    r = job_thread_start(e->loop, &thread_ops, c, NULL);
+    if (c->files.pid)
+        r = start_thread(c);
+    else
+        e->ops->mount_root(e->ctx, c->request, on_root_mounted, c);
     if (r < 0) {
         fair_share_release(&c->place);
-        return err_set(&c->err, r, "cannot start the copy thread");
+        return r;
     }
     x->handles++; /* until on_done */
     session__started(x);
@@ -154,9 +168,9 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
     if (x) {
         c->session = x;
         c->ops = e->ops;
-        c->tar = c->notes = c->files.root = -1;
+        c->tar = c->notes = c->root = -1;
         int r = start(x, c);
-        if (r == 0 && !c->files.machine) return; /* the thread has it */
+        if (r == 0 && !c->files.machine) return; /* on_done frees it */
         if (r < 0) session__fail(x, c->err.code, c->err.text);
         close_files(c);
     }

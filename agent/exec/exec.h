@@ -17,24 +17,15 @@
 
 enum { EXECS_MAX = 256, EXECS_TENANT_MAX = 32 };
 
-struct image_store;
-struct paths;
-
 /* Where the files of a container are. */
 struct copy_files {
     bool machine; /* a running micro-VM: the guest does the copy */
-    int root;     /* -1: the copy thread opens it from the fields below */
     int32_t pid;  /* 0 if not running */
     uint64_t start_ticks;
-    bool is_new;                     /* never started: the root is created from the image */
-    uint64_t root_bytes, root_files; /* disk quota; 0: unlimited */
-    const struct paths *paths;
-    struct image_store *images;
-    char task[64], digest[80];
-    /* If the path is in a volume of a stopped container, that volume is the root. */
-    char volume[256], app[160], target[512]; /* VOLUME is "" otherwise */
-    bool read_only, fills;                   /* FILLS: populate an empty volume from the image */
 };
+
+/* The callback owns ROOT. A negative ROOT is an errno, explained by ERR. */
+typedef void (*copy_root_cb)(void *ctx, int root, const struct err *err);
 
 struct execs_ops {
     const char *(*app)(void *ctx, const char *task); /* "<tenant>@<app>"; "": not known */
@@ -47,11 +38,11 @@ struct execs_ops {
     int (*look)(void *ctx, const char *task, bool *ret_awaits, struct err *err);
     void (*client_came)(void *ctx, const char *task); /* a client attached to a waiting task */
     void (*signal)(void *ctx, const char *task, int signal);
-    /* Locates PATH in TASK. The caller owns the descriptor in *RET. */
-    int (*files)(void *ctx, const char *task, const char *path, struct copy_files *ret,
-                 struct err *err);
-    int (*open_root)(const struct copy_files *f,
-                     struct err *err); /* Opens the root directory that F describes. Any thread. */
+    int (*files)(void *ctx, const char *task, struct copy_files *ret, struct err *err);
+    /* Opens the root directory of a running container. Any thread. */
+    int (*open_root)(const struct copy_files *f, struct err *err);
+    /* Mounts that of a stopped one, and calls CB later. REQ stays valid until then. */
+    void (*mount_root)(void *ctx, const Orlop__CopyRequest *req, copy_root_cb cb, void *cb_ctx);
 };
 
 struct execs;

@@ -70,6 +70,13 @@ static int add_detached(struct mounts *m, int fd, bool file, const char *target,
     return 0;
 }
 
+/* Takes the result R of adding a mount. For a stopped container, a failure is only recorded. */
+static int defer_failure(struct mounts *m, int r, const char *target, struct err *err) {
+    if (r >= 0 || !m->unavailable) return r;
+    m->unavailable[m->out->n_fds] = *err;
+    return add_detached(m, -1, false, target, err);
+}
+
 /* A detached clone of HOW's source for TARGET. */
 static int add_bind(struct mounts *m, const struct prepare_bind *how, const char *target,
                     struct err *err) {
@@ -255,6 +262,27 @@ static int admit_foreign(const struct mounts *m, const Orlop__Mount *mount, cons
         mount->target);
 }
 
+static int reuse_anonymous(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
+    char dir[VOLUMES_PATH_MAX];
+    if (!mounts_find_anonymous(m->in->paths, m->in->task->task, mount->target, dir))
+        return err_say(err, -ENOENT,
+                       "the anonymous volume was removed or passed to a newer container");
+    return add_data(m, mount, dir, err);
+}
+
+/* Returns 1 if the volume is to be created. A tenant's is not: the scheduler charges it to the quota at a start. */
+static int reuse_named(struct mounts *m, const Orlop__Mount *mount, const char *dir,
+                       struct err *err) {
+    bool exists = access(dir, F_OK) == 0;
+    if (!exists && m->in->owner.set)
+        return err_say(err, -ENOENT, "start the container once to create volume %s", mount->source);
+    if (!exists) return 1;
+    int root = m->reuse_volumes || mount->nocopy ? -1 : m->out->fds[m->out->spec.fd_root];
+    int r = admit_foreign(m, mount, dir, err);
+    if (r == 0) r = volumes_make(dir, m->in->task->app, root, mount->target, err);
+    return r < 0 ? r : add_data(m, mount, dir, err);
+}
+
 static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
     const Orlop__Volume *v = volume_of(m->in->task, mount->source);
     if (v && v->n_options) return add_elsewhere(m, mount, v, err);
@@ -265,10 +293,14 @@ static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *e
     }
     char dir[VOLUMES_PATH_MAX];
     bool anonymous = str_empty(mount->source);
+    if (m->unavailable && *mount->of_service)
+        return err_say(err, -ENOENT, "service %s has not created its volume", mount->of_service);
+    if (anonymous && m->reuse_volumes) return reuse_anonymous(m, mount, err);
     int r = anonymous ? anonymous_dir(m, mount->target, dir, err) : named_dir(m, mount, dir, err);
     if (r < 0) return r;
     if (m->vm) return microvm_add_volume(m->vm, dir, mount, err);
     if (!anonymous && (r = add_made(m, mount, v, dir, err)) <= 0) return r;
+    if (!anonymous && m->unavailable && (r = reuse_named(m, mount, dir, err)) <= 0) return r;
     if (!anonymous && v->external && (r = admit_foreign(m, mount, dir, err)) < 0) return r;
     int root = mount->nocopy ? -1 : m->out->fds[m->out->spec.fd_root];
     r = anonymous || v->external
@@ -404,13 +436,14 @@ static int add_image_volume(struct mounts *m, const char *target, struct err *er
     if (!copy) return err_set(err, -ENOMEM, "volume %s of the image", target);
     mount.kind = ORLOP__MOUNT__KIND__VOLUME;
     mount.target = copy;
-    return add_volume(m, &mount, err);
+    return defer_failure(m, add_volume(m, &mount, err), target, err);
 }
 
 int mounts_add_service(struct mounts *m, struct err *err) {
     const Orlop__Service *s = m->in->task->spec;
     int r = 0;
-    for (size_t i = 0; r == 0 && i < s->n_mounts; i++) r = add_mount(m, s->mounts[i], err);
+    for (size_t i = 0; r == 0 && i < s->n_mounts; i++)
+        r = defer_failure(m, add_mount(m, s->mounts[i], err), s->mounts[i]->target, err);
     if (m->vm) m->vm->image_volumes = m->image->volumes.n;
     for (size_t i = 0; r == 0 && i < m->image->volumes.n; i++)
         r = add_image_volume(m, m->image->volumes.v[i], err);
@@ -510,6 +543,21 @@ static int set_owner(const struct mounts *m, const Orlop__ContentUse *u, struct 
     return 0;
 }
 
+/* C is NULL if the task has no such content. */
+static int add_use(struct mounts *m, const Orlop__ContentUse *u, const Orlop__Content *c,
+                   struct err *err) {
+    if (!c && m->unavailable)
+        return err_say(err, -ENODATA, "secrets and configs are added when the container starts");
+    if (!c || !str_eq(c->name, u->source) || *u->target != '/')
+        return err_say(err, -EINVAL, "secret or config '%s' is not defined", u->source);
+    struct file f = {
+        .data = c->data.data, .len = c->data.len, .mode = u->mode ? u->mode : FILE_MODE};
+    int r = set_owner(m, u, &f, err);
+    if (r < 0) return r;
+    return c->is_template ? add_template(m, u->target, c, &f, err)
+                          : add_content(m, u->target, &f, err);
+}
+
 /* FIRST: of the task's contents, that of the first use; a secret and a config may have one name. */
 static int add_contents(struct mounts *m, Orlop__ContentUse *const *uses, size_t n, size_t first,
                         struct err *err) {
@@ -517,15 +565,7 @@ static int add_contents(struct mounts *m, Orlop__ContentUse *const *uses, size_t
     int r = 0;
     for (size_t i = 0; r == 0 && i < n; i++) {
         const Orlop__Content *c = first + i < task->n_contents ? task->contents[first + i] : NULL;
-        if (!c || !str_eq(c->name, uses[i]->source) || *uses[i]->target != '/')
-            return err_say(err, -EINVAL, "secret or config '%s' is not defined", uses[i]->source);
-        struct file f = {.data = c->data.data,
-                         .len = c->data.len,
-                         .mode = uses[i]->mode ? uses[i]->mode : FILE_MODE};
-        r = set_owner(m, uses[i], &f, err);
-        if (r == 0)
-            r = c->is_template ? add_template(m, uses[i]->target, c, &f, err)
-                               : add_content(m, uses[i]->target, &f, err);
+        r = defer_failure(m, add_use(m, uses[i], c, err), uses[i]->target, err);
     }
     return r;
 }
@@ -544,14 +584,15 @@ static int write_on_disk(const char *path, const struct buf *b) {
     return fd < 0 || fchmod(fd, 0644) < 0 ? -errno : fd_write_all(fd, b->data, b->len);
 }
 
-/* On a full disk it is read-only, as for the others. */
+/* On a full disk it is read-only, as for the others. A stopped container keeps the file of its last run. */
 static int add_text(struct mounts *m, const char *target, const struct buf *b, struct err *err) {
     char path[PREPARE_PATH_MAX + 16];
     const struct prepare_bind writable = {
         .source = prepare_etc_file(m->in->paths, m->in->task->task, target, path),
         .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
     if (buf_error(b) < 0) return err_set(err, buf_error(b), "cannot generate %s", target);
-    if (may_write_etc(m) && !has_target(m, target) && write_on_disk(path, b) == 0)
+    if (may_write_etc(m) && !has_target(m, target) &&
+        (m->unavailable ? access(path, F_OK) : write_on_disk(path, b)) == 0)
         return add_mapped(m, &writable, target, err);
     struct file f = {b->data, b->len, 0, 0, 0644};
     return add_file(m, target, &f, err);

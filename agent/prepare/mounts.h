@@ -21,6 +21,9 @@ struct mounts {
     unsigned next_file;
     size_t content_bytes; /* of secrets and configs, as they are written */
     size_t n_images;      /* mounted so far */
+    /* Set only for a stopped container (stopped_fs.h). */
+    struct err *unavailable; /* a mount that fails gets the descriptor -1, and its error here */
+    bool reuse_volumes;      /* no volume is populated again, and no anonymous one created */
 };
 
 must_use int mounts_add_service(struct mounts *m,

@@ -513,18 +513,21 @@ int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
     return end(&p, r, ret);
 }
 
-int prepare_open_root(const struct paths *paths, struct image_store *images,
-                      const struct prepare_root *root, struct err *err) {
+int prepare_open_root(const struct prepare_input *in, struct err *err) {
+    const Orlop__Service *s = in->task->spec;
+    uint64_t bytes = s->resources ? s->resources->root_bytes : 0;
+    uint64_t files = in->owner.set ? quota_files(bytes) : 0;
     char dir[PREPARE_PATH_MAX];
     struct writable w;
     struct strv layers = {0};
-    bool limits = root->is_new && root->bytes; /* one that has run has them */
-    name_writable(prepare_task_dir(paths, root->task, dir), &w);
-    int r = image_layers(images, root->digest, &layers, err);
-    if (r == 0 && root->is_new) r = make_writable(dir, &w, err);
+    bool limits = !in->has_run && bytes; /* one that has run has them */
+    name_writable(prepare_task_dir(in->paths, in->task->task, dir), &w);
+    int r = image_layers(in->images, s->image_digest, &layers, err);
+    if (r == 0 && !in->has_run) r = make_writable(dir, &w, err);
     if (r == 0 && access(w.upper, F_OK) < 0)
         r = err_say(err, -ENOENT, "the container's files no longer exist");
-    if (r == 0 && limits) r = quota_limit(paths, w.upper, w.work, root->bytes, root->files, err);
+    if (r == 0 && limits) r = quota_limit(in->paths, w.upper, w.work, bytes, files, err);
+    if (r == 0 && limits) r = orphans_note(in->paths, in->task, w.upper, err);
     if (r == 0)
         r = prepare_overlay((const char *const *) layers.v, layers.n, w.upper, w.work, w.scratch,
                             err);

@@ -19,14 +19,8 @@ bool prepare_is_transient(int code); /* true for a transient error */
 must_use int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
                                    struct err *err);
 
-/* Opens the root of a stopped task as a detached mount. [any] */
-struct prepare_root {
-    const char *task, *digest;
-    bool is_new;           /* the task has never run, and will start with this root */
-    uint64_t bytes, files; /* its disk quota; 0: unlimited */
-};
-must_use int prepare_open_root(const struct paths *paths, struct image_store *images,
-                               const struct prepare_root *root, struct err *err);
+/* Opens the root of a stopped task as a detached mount. Creates it if the task has never run. [any] */
+must_use int prepare_open_root(const struct prepare_input *in, struct err *err);
 
 /* Builds one interface per network; the first non-internal one gets the default IP route. Returns NULL when out of
  * memory. [any] */

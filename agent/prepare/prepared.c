@@ -34,7 +34,7 @@ struct prepared *prepared_new(void) {
     arena_init(&p->kept, ARENA_BYTES);
     orlop__sandbox_spec__init(&p->spec);
     p->spec.mounts = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof(void *));
-    p->fds = arena_alloc(&p->arena, (LIMIT_MOUNTS + 10) * sizeof *p->fds);
+    p->fds = arena_alloc(&p->arena, PREPARED_FDS_MAX * sizeof *p->fds);
     p->places = arena_alloc(&p->arena, LIMIT_MOUNTS * sizeof *p->places);
     if (p->spec.mounts && p->fds && p->places) return p;
     prepared_free(p);

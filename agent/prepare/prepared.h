@@ -64,11 +64,13 @@ struct prepared_mount {
     Orlop__SandboxMount *mount; /* has a slot reserved in `fds` */
 };
 
+enum { PREPARED_FDS_MAX = LIMIT_MOUNTS + 10 };
+
 struct prepared {
     /* Needed only to start. */
     struct arena arena;
     Orlop__SandboxSpec spec;
-    int *fds; /* LIMIT_MOUNTS + 10 */
+    int *fds; /* PREPARED_FDS_MAX */
     size_t n_fds;
     struct prepared_mount *places; /* host and external mounts, not mounted yet; LIMIT_MOUNTS */
     size_t n_places;

@@ -184,19 +184,25 @@ static int merge_health(struct arena *a, const Orlop__Service *s, const struct i
     return r < 0 ? err_wrap(err, r, "healthcheck") : 0;
 }
 
+int spec_merge_identity(struct arena *a, const Orlop__TaskSpec *task,
+                        const struct image_config *image, struct spec_merged *m, struct err *err) {
+    const Orlop__Service *s = task->spec;
+    const char *cwd = !str_empty(s->working_dir) ? s->working_dir : image->working_dir;
+    m->user = arena_strdup(a, !str_empty(s->user) ? s->user : image->user);
+    m->cwd = arena_strdup(a, str_empty(cwd) ? "/" : cwd);
+    if (!m->user || !m->cwd)
+        return err_set(err, -ENOMEM, "cannot set the user and working directory");
+    return merge_env(a, task, image, m, err);
+}
+
 int spec_merge(struct arena *a, const Orlop__TaskSpec *task, const struct image_config *image,
                struct spec_merged *ret, struct err *err) {
     const Orlop__Service *s = task->spec;
     struct spec_merged m = {0};
     int r = merge_argv(a, s, image, &m, err);
-    if (r == 0) r = merge_env(a, task, image, &m, err);
+    if (r == 0) r = spec_merge_identity(a, task, image, &m, err);
     if (r == 0) r = merge_health(a, s, image, &m, err);
     if (r < 0) return r;
-    const char *cwd = !str_empty(s->working_dir) ? s->working_dir : image->working_dir;
-    m.user = arena_strdup(a, !str_empty(s->user) ? s->user : image->user);
-    m.cwd = arena_strdup(a, str_empty(cwd) ? "/" : cwd);
-    if (!m.user || !m.cwd)
-        return err_set(err, -ENOMEM, "cannot set the user and working directory");
     const char *signal = !str_empty(s->stop_signal) ? s->stop_signal : image->stop_signal;
     m.stop_signal = os_signal(str_empty(signal) ? "SIGTERM" : signal, err);
     if (m.stop_signal < 0) return err_wrap(err, m.stop_signal, "stop signal");

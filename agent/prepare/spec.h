@@ -33,6 +33,11 @@ struct spec_merged {
 must_use int spec_merge(struct arena *a, const Orlop__TaskSpec *task,
                         const struct image_config *image, struct spec_merged *ret, struct err *err);
 
+/* Sets only the environment, user and working directory, which even a container that cannot start has. */
+must_use int spec_merge_identity(struct arena *a, const Orlop__TaskSpec *task,
+                                 const struct image_config *image, struct spec_merged *m,
+                                 struct err *err);
+
 /* Renders the secret or config template C with M's environment, and appends it to RET. */
 must_use int spec_content(const Orlop__TaskSpec *task, const struct spec_merged *m,
                           const Orlop__Content *c, struct buf *ret, struct err *err);

@@ -161,21 +161,31 @@ static int fill_joins(struct agent *a, struct prepare_job *j, const struct task 
 
 /* `volumes_from`. Who follows takes such a volume over (inherit), so that of the latest that has it is
  * the one. */
-static int fill_borrowed(struct agent *a, struct prepare_job *j, const struct task *t) {
+const char **actions_find_borrowed(const struct agent *a, const struct task *t,
+                                   struct arena *arena) {
     const Orlop__Service *s = t->st->spec->spec;
     char dir[VOLUMES_PATH_MAX];
-    j->in.borrowed = core_must(arena_alloc(&j->arena, (s->n_mounts + 1) * sizeof(char *)));
+    const char **dirs = core_must(arena_alloc(arena, (s->n_mounts + 1) * sizeof(char *)));
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         const struct task *o = NULL;
         if (!*m->of_service) continue;
         do o = rec_first_replica(&a->core.rec, t, m->of_service, o);
         while (o && !mounts_find_anonymous(&a->core.paths, o->id, m->target, dir));
-        j->retry = !o;
-        if (!o)
-            return err_say(&j->err, -EAGAIN, "service %s has no volume at %s yet", m->of_service,
-                           m->target);
-        j->in.borrowed[i] = core_must(arena_strdup(&j->arena, dir));
+        if (o) dirs[i] = core_must(arena_strdup(arena, dir));
+    }
+    return dirs;
+}
+
+static int fill_borrowed(struct agent *a, struct prepare_job *j, const struct task *t) {
+    const Orlop__Service *s = t->st->spec->spec;
+    j->in.borrowed = actions_find_borrowed(a, t, &j->arena);
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        const Orlop__Mount *m = s->mounts[i];
+        if (!*m->of_service || j->in.borrowed[i]) continue;
+        j->retry = true;
+        return err_say(&j->err, -EAGAIN, "service %s has no volume at %s yet", m->of_service,
+                       m->target);
     }
     return 0;
 }
@@ -320,7 +330,7 @@ static void refuse(struct agent *a, const struct task *t, bool retry, const char
 
 /* A volume that is to be deleted must not come to life again with its old content. One that is wanted
  * again meanwhile may still have a job on its way that deletes it. */
-static const char *volume_going(const struct agent *a, const struct task *t) {
+const char *actions_volume_going(const struct agent *a, const struct task *t) {
     const Orlop__TaskSpec *s = t->st->spec;
     for (size_t i = 0; i < s->n_volumes; i++) {
         const char *name = s->volumes[i]->name;
@@ -353,7 +363,7 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
 /* Who follows another on a node goes on with its anonymous volumes, as with Docker, and a container that
  * is started again with its root; those between them may never have run. Here and not in the pool:
  * nobody deletes that task meanwhile. */
-static int inherit(const struct agent *a, const struct task *t, struct err *err) {
+int actions_inherit(const struct agent *a, const struct task *t, struct err *err) {
     bool anew = t->st->orders.new_volumes;
     int r = snapdir_take_swapped(&a->core.paths, t, err);
     if (r == 0 && !anew) r = inherit_part(a, t, PREPARE_ANONYMOUS, false, err);
@@ -366,12 +376,12 @@ static void prepare(struct agent *a, struct task *t) {
     char text[ERR_TEXT_MAX];
     struct err err = {0};
     /* First, for one that is refused as well: the old one may be deleted before the next. */
-    int r = inherit(a, t, &err);
+    int r = actions_inherit(a, t, &err);
     if (r < 0) {
         refuse(a, t, true, err.text);
         return;
     }
-    const char *volume = volume_going(a, t);
+    const char *volume = actions_volume_going(a, t);
     if (volume) {
         snprintf(text, sizeof text, "waiting for volume %s to be removed", volume);
         refuse(a, t, true, text);

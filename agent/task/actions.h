@@ -12,6 +12,13 @@ void actions_release(struct task *t);
 void actions_sweep(struct agent *a); /* removes orphans; call after the keeper's first list */
 void actions_remove_volumes(struct agent *a); /* removes the unused ones among volumes_gone */
 void actions_delete_files(struct agent *a, const char *task); /* call once its log is forwarded */
+/* Moves the anonymous volumes and root that T continues with to its directory. Idempotent. */
+must_use int actions_inherit(const struct agent *a, const struct task *t, struct err *err);
+/* Returns prepare_input.borrowed for T. The entry of a volume that does not exist yet is NULL. */
+const char **actions_find_borrowed(const struct agent *a, const struct task *t,
+                                   struct arena *arena);
+/* Returns one of T's volumes that is being removed, or NULL. */
+const char *actions_volume_going(const struct agent *a, const struct task *t);
 /* Scans all tasks. For many names, use rec_volume_holders. */
 bool actions_volume_in_use(const struct agent *a, const char *name);
 /* Blocks starts that use volume NAME until it is released. Returns false if it is already claimed. */

@@ -9,7 +9,7 @@ target_link_libraries(orlop_attach PUBLIC orlop_base orlop_pb_keeper)
 
 # Clone and exec: what the keeper links. libc and the structs of keeper.proto.
 add_library(orlop_container STATIC child.c confine.c container.c devices.c exec.c seccomp_eval.c handover.c hooks.c identity.c
-  init.c join.c launcher.c rlimits.c masks.c mounts.c process.c program.c resume.c rootfs.c spawn.c stdio.c terminal.c)
+  init.c join.c launcher.c rlimits.c masks.c mount_tree.c mounts.c process.c program.c resume.c rootfs.c spawn.c stdio.c terminal.c)
 target_link_libraries(orlop_container PUBLIC orlop_base orlop_pb_keeper PRIVATE orlop_cgroup
   orlop_attach)
 

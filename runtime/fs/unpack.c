@@ -293,6 +293,15 @@ static int make_link(struct unpacker *u, int folder, const char *name) {
                : 0;
 }
 
+/* The kernel protects only the mount points of the caller's namespace. Replacing one of a container would detach the
+ * mount, and the next start would hide the new file. */
+static int check_not_mounted(struct unpacker *u, int folder, const char *name) {
+    if (u->how->root < 0) return 0;
+    auto_fd int fd = sys_openat2(folder, name, OS_OPEN_HANDLE | O_NOFOLLOW, 0, RESOLVE_NO_XDEV);
+    if (fd != -EXDEV) return 0;
+    return err_say(u->err, -EBUSY, "cannot replace %s: it is a mount point", u->path);
+}
+
 static int take_member(struct unpacker *u) {
     const char *name;
     int r = u->placed ? 0 : place(u);
@@ -315,6 +324,7 @@ static int take_member(struct unpacker *u) {
     }
     if (u->m.type == '5') r = make_folder(u, folder, name);
     if (u->m.type != '5' && !*name) return err_say(u->err, -EBADMSG, "a file has no name");
+    if (u->m.type != '5' && (r = check_not_mounted(u, folder, name)) < 0) return r;
     if (u->m.type == '0') return make_file(u, folder, name);
     if (u->m.type == '1') r = make_link(u, folder, name);
     if (u->m.type == '2') r = make_symlink(u, folder, name);

@@ -2,6 +2,8 @@
 #include "view.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "claims.h"
@@ -180,6 +182,13 @@ static void add_logins(struct build *b, Orlop__TaskSpec *out, const struct task 
             out->logins[out->n_logins++] = app->logins[i];
 }
 
+/* Agents order a replica's tasks by this index. A task that got its node for a copy was never assigned, so it has the
+ * index of its creation: the middle part of its ID. */
+static uint64_t assignment_index(const struct task *t) {
+    const char *dot = t->assigned_idx ? NULL : strchr(t->id, '.');
+    return dot ? strtoull(dot + 1, NULL, 10) : t->assigned_idx;
+}
+
 static void add_task(struct build *b, const struct task *t) {
     if (rule_forgotten(t)) return;
     make_room(b);
@@ -201,7 +210,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->addresses = v;
     out->n_addresses = t->n_addresses;
     out->app_instance = t->service->app->instance;
-    out->assigned_idx = t->assigned_idx;
+    out->assigned_idx = assignment_index(t);
     out->root = (char *) (uintptr_t) task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     if (t->more->devices && t->holds) {

@@ -355,8 +355,8 @@ static int discard(void *ctx, const uint8_t *body, size_t len) {
     return 0;
 }
 
-/* A container that has never run gets a node when somebody looks at its files, and the volume that is looked into is made.
- * Its next task then goes on with its anonymous volumes; these cannot be looked into, so a file that is not there has to do. */
+/* A copy from a container that has never run assigns it a node and creates its volumes. The path does not exist, so
+ * nothing is transferred. */
 static int look_into(struct asker *k, const json_t *volume) {
     enum { TRIES = 100, TRY_MS = 100 };
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
@@ -365,8 +365,8 @@ static int look_into(struct asker *k, const json_t *volume) {
     q.app = text_in(k, schema_text(k->steps, "Name"));
     q.service = text_in(k, schema_text(volume, "Service"));
     q.slot = (uint32_t) schema_integer(volume, "Slot");
-    q.path =
-        text_in(k, *schema_text(volume, "To") ? schema_text(volume, "Target") : "/.orlop-migrate");
+    auto_free char *path = need(mem_printf("%s/.orlop-migrate", schema_text(volume, "Target")));
+    q.path = path;
     int r = client_open(k->cli, &c);
     if (r) return r;
     for (int n = 0; n < TRIES; n++) {

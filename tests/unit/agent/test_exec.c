@@ -163,10 +163,9 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
     return 0;
 }
 
-static int files(void *ctx, const char *task, const char *path, struct copy_files *ret,
-                 struct err *err) {
-    (void) ctx, (void) task, (void) path, (void) err;
-    *ret = (struct copy_files){.root = open("/", O_PATH | O_CLOEXEC)};
+static int files(void *ctx, const char *task, struct copy_files *ret, struct err *err) {
+    (void) ctx, (void) task, (void) err;
+    *ret = (struct copy_files){.pid = getpid()};
     return 0;
 }
 
