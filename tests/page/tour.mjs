@@ -228,9 +228,11 @@ async function viewer() {
     await see(other, text);
     assert.equal(await other.locator("main button, a[href$=deploy], a[href*=terminal]").count(), 0, place);
   }
+  assert.deepEqual(complaints, []);
   await press(other, "Log out");
   await see(other, "Log in to Orlop");
   await other.close();
+  expectComplaints(/status of 401/); // a request can arrive after the token is revoked, before the page knows
 }
 
 async function connectionLoss() {
