@@ -11,6 +11,7 @@ from checkpoint import checkpoint
 from oracle import judge
 from plan import Plan, Step, parse
 from steps import KINDS, nodes, releases
+from watch import WATCHERS
 from world import World
 
 
@@ -19,7 +20,7 @@ async def install(world: World) -> bool:
     world.history.statuses.append(await world.status(world.witness()))
     await world.clients.start()
     await nodes.proxies(world, "m1,m2")
-    return world.require_success(await releases.roll_out(world)) and await checkpoint(world, healthy=True)
+    return await world.require_success(lambda: releases.roll_out(world)) and await checkpoint(world, healthy=True)
 
 
 async def perform(world: World, step: Step) -> None:
@@ -56,8 +57,8 @@ async def main(directory: Path, results: Path) -> None:
         world = World(directory, plan.features, tasks)
         history = world.history
         await world.machines.connect()
-        tasks.create_task(world.watch_clock())
-        tasks.create_task(world.watch_status())
+        for watcher in WATCHERS:
+            tasks.create_task(watcher(world))
         count, complete = await execute(world, plan)
         verdict = {"steps": count, "complete": complete, "requests": len(history.requests),
                    "writes": sum(1 for r in history.requests if r.row and not r.error),

@@ -21,7 +21,7 @@ async def recover(world: World) -> bool:
         await services.start(world)
     # After a failure, the first attempt may meet an operation that is still finishing.
     if (await releases.roll_out(world)).code != 0:
-        if not await checkpoint(world) or not world.require_success(await releases.roll_out(world)):
+        if not await checkpoint(world) or not await world.require_success(lambda: releases.roll_out(world)):
             return False
     problems = (await world.status(world.witness())).problems
     if "backup.failed" in problems:
@@ -58,7 +58,7 @@ async def leftovers(world: World) -> Complaints:
 
 async def remove(world: World) -> bool:
     world.span("remove", "start", world.everything)
-    return world.require_success(await data.reset(world, "down -v", world.stores)) and await eventually(world, lambda: leftovers(world))
+    return await world.require_success(lambda: data.reset(world, "down -v", world.stores)) and await eventually(world, lambda: leftovers(world))
 
 
 async def restore_from_nothing(world: World) -> bool:
@@ -68,7 +68,7 @@ async def restore_from_nothing(world: World) -> bool:
     for node in app.NODES:
         if (files := world.machines.project(node) / "files").exists():
             shutil.rmtree(files)
-    restored = world.require_success(await data.restore(world, world.backups[-1], "app"))
+    restored = await world.require_success(lambda: data.restore(world, world.backups[-1], "app"))
     world.happened("start")
     return restored and await checkpoint(world) and await remove(world)
 

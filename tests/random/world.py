@@ -12,7 +12,7 @@ import app
 from clients import Clients
 from clock import Clock
 from history import Command, History, Interval, Span, Status, Unmet
-from machines import Machines
+from machines import COMMAND_LIMIT, Machines
 
 # The events that intervals can wait for. An interval ends at the first checkpoint after its event.
 Event = Literal[
@@ -26,7 +26,6 @@ Event = Literal[
     "never",
 ]
 HOME = 2  # an app with a bind mount is always deployed from this node
-STALL = 2.5  # seconds; half the time after which Orlop considers a node down
 
 
 @dataclass
@@ -112,7 +111,11 @@ class World:
             raise RuntimeError(f"usage error in `{line}`")
         return command
 
-    def require_success(self, command: Command) -> bool:
+    async def require_success(self, action: Callable[[], Awaitable[Command]]) -> bool:
+        """For a command on a repaired cluster. An overload can block it, so it is then repeated."""
+        deadline = self.clock.now() + COMMAND_LIMIT
+        while (command := await action()).code != 0 and "overload" in self.circumstances() and self.clock.now() < deadline:
+            await asyncio.sleep(5)
         if command.code != 0:
             text = f"`{command.line}`: {' '.join(command.output.split())[-300:]}"
             self.history.unmet.append(Unmet(command.start, command.end, "command-fails", command.line.split()[0], text))
@@ -127,24 +130,3 @@ class World:
         if report["has_leader"]:
             self.leader = int(report["leader"][1])
         return Status(command.start, command.end, report["health"], tuple(problem["code"] for problem in report["problems"]))
-
-    def overloaded(self, since: float, sign: str) -> None:
-        """A machine that is too busy to run the nodes is a failure too, although no step injected it."""
-        self.clock.log(f"overload: {sign}")
-        self.span("overload", victims=app.NODES).start = since - 2 * STALL
-
-    async def watch_status(self) -> None:
-        while True:
-            status = await self.status(self.witness())
-            if not self.history.statuses or status.problems != self.history.statuses[-1].problems:
-                self.clock.log(f"  status: {status.health} {' '.join(status.problems)}")
-            self.history.statuses.append(status)
-            if not any(span.victims and span.overlaps(status) for span in self.history.spans):
-                if "node.down" in status.problems or status.end - status.start > STALL:
-                    self.overloaded(status.start, "a node does not respond in time")
-            await asyncio.sleep(1.5)
-
-    async def watch_clock(self) -> None:
-        while True:
-            if await self.clock.tick() > STALL:
-                self.overloaded(self.clock.now(), "the test was stalled")

@@ -45,7 +45,7 @@ async def reinstall(world: World, volumes: str) -> None:
         await world.orlop(f"volume rm {app.NAME}_data")
     world.revisions.clear()
     await send(world, world.accepted, "create")
-    world.require_success(await roll_out(world))
+    await world.require_success(lambda: roll_out(world))
 
 
 @step("job run", needs="job", overlap="any")
