@@ -75,5 +75,5 @@ target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c sn
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
 target_sources(orlop_agent PRIVATE logs/archive.c prepare/apparmor.c task/preflight.c task/preflight_host.c prepare/userns.c)
 
-target_sources(orlop_agent PRIVATE backup/catalog.c backup/data.c backup/jobs.c backup/repository.c backup/tags.c)
+target_sources(orlop_agent PRIVATE backup/catalog.c backup/data.c backup/jobs.c backup/keyring.c backup/keys.c backup/ownership.c backup/repository.c backup/tags.c)
 target_link_libraries(orlop_agent PUBLIC orlop_backup PRIVATE PkgConfig::jansson PkgConfig::libcrypto)

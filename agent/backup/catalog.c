@@ -10,8 +10,6 @@
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
-#include "proto/identity/age.h"
-#include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 #include "runtime/snapshot/listing.h"
 
@@ -37,25 +35,20 @@ static int image_archive_path(struct backup_step *s, const char *digest,
 
 /* ---- writing ---- */
 
-static int write_ciphertext(void *ctx, const uint8_t *data, size_t len) {
-    return fd_write_all(*(int *) ctx, data, len);
+static int encrypt_catalog(struct backup_step *s, const char *path) {
+    auto_free char *data = NULL;
+    size_t len = 0;
+    int r = fd_read_file(AT_FDCWD, path, BACKUP_CATALOG_MAX, &data, &len);
+    if (r < 0) return err_set(&s->err, r, "cannot read the backup's catalog");
+    return backup_encrypt(s, CATALOG_FILE, s->request->repository->passphrase, data, len);
 }
 
-static int encrypt_catalog(struct backup_step *s, const char *path) {
-    const char *stored = s->request->repository->passphrase;
-    auto_passphrase struct passphrase passphrase = {0};
-    passphrase_parse(stored, strlen(stored), &passphrase);
-    const struct age_keys keys = {.passphrase = passphrase.defect ? stored : passphrase.text};
-    auto_free char *data = NULL;
-    struct age *age = NULL;
-    size_t len = 0;
-    auto_fd int fd = openat(s->dir, CATALOG_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int r = fd < 0 ? -errno : fd_read_file(AT_FDCWD, path, BACKUP_CATALOG_MAX, &data, &len);
-    if (r == 0) r = age_begin(&keys, write_ciphertext, &fd, &age, NULL);
-    if (r == 0) r = age_add(age, (const uint8_t *) data, len);
-    if (r == 0) r = age_end(age);
-    age_free(age);
-    return r < 0 ? err_set(&s->err, r, "cannot write the backup's catalog") : 0;
+static int read_catalog_back(struct backup_step *s) {
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    int r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
+    if (r == 0) r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &data, &len);
+    return r < 0 ? err_wrap(&s->err, -EBADMSG, "cannot read the catalog back") : 0;
 }
 
 static int write_image(struct backup_step *s, struct image_export *from, const char *path) {
@@ -91,43 +84,72 @@ int backup_step_commit(struct backup_step *s) {
         .args = RESTIC_ARGS("backup", "--quiet", "--json", "--ignore-inode", "--host", "cluster",
                             "--tag", tags, CATALOG_FILE, CATALOG_IMAGES),
         .directory = s->path};
-    return r < 0 ? r : backup_restic_save(s, command);
+    if (r == 0) r = backup_require_owner(s, q->info->number - 1);
+    if (r == 0) r = backup_restic_save(s, command);
+    return r < 0 ? r : read_catalog_back(s);
 }
 
 /* ---- reading ---- */
 
+static int warn_of_other_owner(struct backup_step *s, const Orlop__BackupInfo *chosen,
+                               const Orlop__BackupInfo *other) {
+    char text[ERR_TEXT_MAX];
+    snprintf(text, sizeof text,
+             "using backup %" PRIu64 " of cluster %.48s; the repository also has backup %" PRIu64
+             " of cluster %.48s",
+             chosen->number, *chosen->owner ? chosen->owner : "(unknown)", other->number,
+             *other->owner ? other->owner : "(unknown)");
+    s->response.message = arena_strdup(&s->arena, text);
+    return s->response.message ? 0 : err_set(&s->err, -ENOMEM, "cannot list the backups");
+}
+
 /* Leaves only the requested backup in the response. */
 static int select_backup(struct backup_step *s) {
     Orlop__NodeBackupResponse *m = &s->response;
+    const Orlop__BackupInfo *other = NULL;
     uint64_t number = s->request->info->number;
     if (!m->n_backups) return err_say(&s->err, -ENOENT, "the repository has no backups");
+    const Orlop__BackupInfo *latest =
+        number ? NULL : backup_select_latest(&s->index, s->request, &other);
     for (size_t i = m->n_backups; i-- > 0;) {
-        if (number && m->backups[i]->number != number) continue;
+        if (m->backups[i]->number != number && m->backups[i] != latest) continue;
         m->restic_id = m->backups[i]->restic_id;
         m->backups += i;
         m->n_backups = 1;
-        return 0;
+        return other ? warn_of_other_owner(s, m->backups[0], other) : 0;
     }
     return err_say(&s->err, -ENOENT, "there is no backup %" PRIu64 "; see 'orlop backup ls'",
                    number);
 }
 
+static int decrypt_with_keyring(struct backup_step *s, uint8_t **ret, size_t *ret_len) {
+    auto_strv struct strv earlier = {0};
+    struct buf encrypted = s->output;
+    buf_init(&s->output, encrypted.max);
+    int r = backup_keyring_read(s, &earlier);
+    if (r == 0) r = -EACCES;
+    for (size_t i = 0; r == -EACCES && i < earlier.n; i++)
+        r = backup_decrypt(s, earlier.v[i], &encrypted, ret, ret_len);
+    buf_fini(&encrypted);
+    /* The nodes' key in this catalog's state was removed with its passphrase. */
+    return r < 0 ? r : backup_find_node_key(s);
+}
+
 int backup_step_read(struct backup_step *s) {
-    const char *given = s->request->repository->passphrase;
-    auto_passphrase struct passphrase passphrase = {0};
-    passphrase_parse(given, strlen(given), &passphrase);
     char path[CATALOG_PATH_MAX];
     auto_free uint8_t *data = NULL;
-    size_t len;
+    size_t len = 0;
     int r = shared_catalog_path(s, path);
     if (r == 0) r = backup_step_list(s);
     if (r == 0) r = select_backup(s);
-    if (r == 0)
-        r = backup_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache",
-                                         s->response.restic_id, CATALOG_FILE));
+    if (r == 0) r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
     if (r < 0) return r;
-    r = passphrase_decrypt(&passphrase, (const uint8_t *) buf_str(&s->output), s->output.len, &data,
-                           &len, &s->err);
+    r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &data, &len);
+    if (r == -EACCES) r = decrypt_with_keyring(s, &data, &len);
+    if (r == -EACCES)
+        return err_say(&s->err, -EBADMSG,
+                       "the passphrase opens the repository, but this backup was made with another "
+                       "one; use that one, after `restic key add` if it was removed");
     if (r < 0) return err_wrap(&s->err, -EBADMSG, "cannot decrypt the backup's catalog");
     auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     r = fd < 0 ? -errno : fd_write_all(fd, data, len);

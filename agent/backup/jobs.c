@@ -27,6 +27,11 @@ static int (*const backup_steps[])(struct backup_step *s) = {
     [ORLOP__NODE_BACKUP_REQUEST__STEP__EXPIRE] = backup_step_expire,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__READ] = backup_step_read,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__LOAD_IMAGES] = backup_step_load_images,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__OPEN] = backup_step_open,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__CLAIM] = backup_step_claim,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__VERIFY] = backup_step_verify,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__ADD_KEYS] = backup_step_add_keys,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__REMOVE_KEYS] = backup_step_remove_keys,
 };
 
 /* Freed when it has neither a stream nor a thread. */
@@ -37,7 +42,8 @@ struct backup_job {
     struct job_thread *thread;
     atomic_bool cancel;
     _Atomic uint64_t progress_bytes;
-    struct backup_step step; /* the thread's, like the rest */
+    _Atomic(char *) progress_error; /* owned by the thread that takes it out */
+    struct backup_step step;        /* the thread's, like the rest */
     char cache[PATHS_FULL_MAX], temp[PATHS_FULL_MAX];
     int result;
 };
@@ -49,9 +55,10 @@ static void remove_temporary(const char *path) {
 
 /* ---- on the job's thread ---- */
 
-static void note_backup_progress(void *ctx, uint64_t bytes) {
+static void note_backup_progress(void *ctx, uint64_t bytes, const char *error) {
     struct backup_job *j = ctx;
     j->progress_bytes = bytes;
+    if (*error) mem_free(atomic_exchange(&j->progress_error, mem_strdup(error)));
     job_thread_notify(j->thread);
 }
 
@@ -94,6 +101,7 @@ static void release_backup_job(struct backup_job *j) {
     if (j->stream || j->thread) return;
     list_del(&j->link);
     arena_fini(&j->step.arena);
+    mem_free(j->progress_error);
     mem_free(j);
 }
 
@@ -101,7 +109,8 @@ static void send_backup_progress(void *ctx) {
     struct backup_job *j = ctx;
     Orlop__NodeBackupResponse m = ORLOP__NODE_BACKUP_RESPONSE__INIT;
     m.bytes = j->progress_bytes;
-    if (j->stream && m.bytes && bus_send_pb(j->stream, &m.base) < 0) {
+    auto_free char *error = m.message = atomic_exchange(&j->progress_error, NULL);
+    if (j->stream && (m.bytes || error) && bus_send_pb(j->stream, &m.base) < 0) {
         /* the next report replaces it */
     }
 }

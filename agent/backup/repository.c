@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The steps that concern the repository as a whole: keys, locks, listing and retention. */
+/* The steps that concern the repository as a whole: locks, listing, ownership, checks and retention. */
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
-#include <openssl/evp.h>
+#include <stdio.h>
 #include <sys/statvfs.h>
 
 #include "agent/backup/step.h"
 #include "agent/backup/tags.h"
 #include "agent/snapshot/dirs.h"
 #include "proto/base/mem.h"
+#include "proto/model/backup.h"
 
 enum { FORGET_IDS_PER_COMMAND = 1000 };
 
@@ -18,8 +19,12 @@ int backup_restic(struct backup_step *s, const char *const *args) {
     return restic_run(&s->restic, &command, &s->err);
 }
 
-static int copy_string_field(struct backup_step *s, const json_t *object, const char *key,
-                             char **ret) {
+int backup_restic_dump(struct backup_step *s, const char *id, const char *file) {
+    return backup_restic(s,
+                         RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--", id, file));
+}
+
+int backup_copy_field(struct backup_step *s, const json_t *object, const char *key, char **ret) {
     const char *text = json_string_value(json_object_get(object, key));
     if (str_empty(text)) return err_say(&s->err, -EBADMSG, "restic's output has no \"%s\"", key);
     *ret = arena_strdup(&s->arena, text);
@@ -33,7 +38,7 @@ int backup_restic_save(struct backup_step *s, struct restic_command command) {
     const char *line = strstr(buf_str(&s->output), "{\"message_type\":\"summary\"");
     json_auto_t *summary = line ? json_loads(line, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
     s->response.bytes = (uint64_t) json_integer_value(json_object_get(summary, "data_added"));
-    return copy_string_field(s, summary, "snapshot_id", &s->response.restic_id);
+    return backup_copy_field(s, summary, "snapshot_id", &s->response.restic_id);
 }
 
 int backup_check_space(struct backup_step *s, uint64_t bytes) {
@@ -48,70 +53,6 @@ int backup_check_space(struct backup_step *s, uint64_t bytes) {
                    s->paths->state, bytes >> 20, available >> 20);
 }
 
-/* ---- setup ---- */
-
-static int open_or_create(struct backup_step *s) {
-    const char *const *read_config = RESTIC_ARGS("cat", "config", "--no-lock", "--quiet");
-    int r = backup_restic(s, read_config);
-    if (r != -ENOMEDIUM) return r;
-    r = backup_restic(s, RESTIC_ARGS("init")); /* refuses to overwrite a repository */
-    return r < 0 ? r : backup_restic(s, read_config);
-}
-
-/* Derived instead of random, so that a repeated setup adds no key: restic tries only 20. Guessing the
- * passphrase from it is no cheaper than from the repository's key file. */
-static int derive_node_password(struct backup_step *s) {
-    enum { SCRYPT_N = 1 << 15, SCRYPT_R = 8, SCRYPT_P = 8, SCRYPT_MEMORY = 64 << 20 };
-    const char *passphrase = s->request->repository->passphrase;
-    json_auto_t *config = json_loads(buf_str(&s->output), 0, NULL);
-    const char *id = json_string_value(json_object_get(config, "id"));
-    struct snapstore_id key;
-    if (!id) return err_say(&s->err, -EBADMSG, "cannot parse the repository's configuration");
-    char *hex = s->response.node_password = arena_alloc(&s->arena, SNAPSTORE_HEX_MAX);
-    if (!hex || !EVP_PBE_scrypt(passphrase, strlen(passphrase), (const uint8_t *) id, strlen(id),
-                                SCRYPT_N, SCRYPT_R, SCRYPT_P, SCRYPT_MEMORY, key.v, sizeof key.v))
-        return err_set(&s->err, -ENOMEM, "cannot derive the nodes' key");
-    snapstore_id_hex(&key, hex);
-    return 0;
-}
-
-/* `key list` locks the repository, which proves that we can write, read and delete. */
-static int find_node_key(struct backup_step *s) {
-    s->restic.password = s->response.node_password;
-    int r = backup_restic(s, RESTIC_ARGS("key", "list", "--json"));
-    if (r < 0) return r;
-    json_auto_t *keys = json_loads(buf_str(&s->output), 0, NULL);
-    const json_t *current = NULL;
-    for (size_t i = 0; i < json_array_size(keys); i++)
-        if (json_is_true(json_object_get(json_array_get(keys, i), "current")))
-            current = json_array_get(keys, i);
-    return copy_string_field(s, current, "id", &s->response.node_key_id);
-}
-
-static int add_node_key(struct backup_step *s) {
-    const struct restic_command add = {.args = RESTIC_ARGS("key", "add", "--user", "orlop-nodes",
-                                                           "--new-password-file", "/dev/stdin"),
-                                       .input = s->response.node_password};
-    s->restic.password = s->request->repository->passphrase;
-    int r = restic_run(&s->restic, &add, &s->err);
-    return r < 0 ? r : find_node_key(s);
-}
-
-int backup_step_init(struct backup_step *s) {
-    s->restic.password = s->request->repository->passphrase;
-    s->restic.key_id = "";
-    int r = open_or_create(s);
-    if (r == 0) r = derive_node_password(s);
-    if (r < 0) return r;
-    r = find_node_key(s);
-    /* A cluster that was lost while it deleted backups has left its lock. */
-    if (r == -ENOLCK && backup_step_check(s) == 0) r = find_node_key(s);
-    if (r == -EKEYREJECTED) r = add_node_key(s);
-    if (r < 0) return r;
-    s->restic.key_id = s->response.node_key_id;
-    return backup_step_list(s);
-}
-
 /* restic removes the locks of this host's dead processes, and those not refreshed for 30 minutes. */
 int backup_step_check(struct backup_step *s) {
     struct view_mount mount;
@@ -120,46 +61,105 @@ int backup_step_check(struct backup_step *s) {
     return r < 0 ? r : backup_restic(s, RESTIC_ARGS("unlock"));
 }
 
-/* ---- listing and retention ---- */
+/* Uses the passphrase and no cache, as a restore onto a new machine does. An exclusive lock would fail
+ * because of the lock of a node that is down. */
+int backup_step_verify(struct backup_step *s) {
+    char share[32];
+    snprintf(share, sizeof share, "%" PRIu64 "/%d",
+             s->request->checks_passed % BACKUP_VERIFY_SHARES + 1, BACKUP_VERIFY_SHARES);
+    backup_use_password(s, s->request->repository->passphrase);
+    s->restic.cache_dir = s->path;
+    int r =
+        backup_restic(s, RESTIC_ARGS("check", "--quiet", "--no-lock", "--read-data-subset", share));
+    if (r != -EKEYREJECTED) return r;
+    return err_say(
+        &s->err, r,
+        "the passphrase no longer opens the repository; set it with 'orlop backup passphrase'");
+}
 
-static int read_index(struct backup_step *s, struct backup_index *ret) {
+/* ---- listing and ownership ---- */
+
+int backup_step_list(struct backup_step *s) {
+    const struct backup_index *index = &s->index;
+    Orlop__NodeBackupResponse *m = &s->response;
     const struct restic_command list = {
         .args = RESTIC_ARGS("snapshots", "--no-lock", "--json", "--tag", BACKUP_TAG),
         .output = &s->output,
         /* The data of a catalog that restic has skipped would seem unused. */
         .strict = s->request->step == ORLOP__NODE_BACKUP_REQUEST__STEP__EXPIRE};
     int r = restic_run(&s->restic, &list, &s->err);
-    return r < 0 ? r : backup_index_parse(&s->arena, buf_str(&s->output), ret, &s->err);
+    if (r == 0) r = backup_index_parse(&s->arena, buf_str(&s->output), &s->index, &s->err);
+    if (r < 0) return r;
+    m->backups = index->catalogs;
+    m->n_backups = index->n_catalogs;
+    m->newest = backup_index_newest(index);
+    if (index->n_claims) m->owner = index->claims[index->n_claims - 1].owner;
+    m->foreign_backups = 0;
+    for (size_t i = 0; i < m->n_backups; i++)
+        m->foreign_backups += !str_eq(m->backups[i]->owner, s->request->cluster_id);
+    return 0;
 }
 
-int backup_step_list(struct backup_step *s) {
-    struct backup_index index = {0};
-    int r = read_index(s, &index);
-    s->response.backups = index.catalogs;
-    s->response.n_backups = index.n_catalogs;
-    return r;
+int backup_require_owner(struct backup_step *s, uint64_t newest) {
+    int r = backup_step_list(s);
+    return r < 0 ? r : backup_check_owner(&s->index, s->request, newest, &s->err);
 }
 
-static int forget_snapshots(struct backup_step *s, const struct strv *ids, bool prune) {
+/* Lists again afterwards, because a simultaneous claim may have won. */
+static int write_claim(struct backup_step *s) {
+    struct backup_claim claim;
+    if (!backup_is_cluster_id(s->request->cluster_id))
+        return err_say(&s->err, -EINVAL, "invalid cluster ID");
+    if (!backup_next_claim(&s->index, s->request, &claim)) return 0;
+    auto_free char *tags = backup_claim_format(&claim);
+    if (!tags) return err_set(&s->err, -ENOMEM, "cannot start restic");
+    const struct restic_command command = {
+        .args = RESTIC_ARGS("backup", "--quiet", "--json", "--host", "cluster", "--tag", tags,
+                            "--stdin", "--stdin-filename", "owner"),
+        .input = claim.owner};
+    int r = backup_restic_save(s, command);
+    return r < 0 ? r : backup_require_owner(s, UINT64_MAX);
+}
+
+int backup_step_claim(struct backup_step *s) {
+    int r = backup_step_list(s);
+    return r < 0 ? r : write_claim(s);
+}
+
+int backup_step_open(struct backup_step *s) {
+    int r = backup_require_owner(s, s->request->info->number - 1);
+    return r < 0 ? r : write_claim(s);
+}
+
+/* ---- retention ---- */
+
+static int forget_snapshots(struct backup_step *s, const struct strv *ids) {
     int r = 0;
     for (size_t done = 0; r == 0 && done < ids->n;) {
-        const char *args[FORGET_IDS_PER_COMMAND + 4] = {"forget", "--quiet"};
+        const char *args[FORGET_IDS_PER_COMMAND + 3] = {"forget", "--quiet"};
         size_t n = 2;
         while (done < ids->n && n < FORGET_IDS_PER_COMMAND + 2) args[n++] = ids->v[done++];
-        if (prune && done == ids->n) args[n] = "--prune";
         r = backup_restic(s, args);
     }
     return r;
 }
 
-/* Catalogs go first, so that an interruption leaves no backup without its data. */
+/* Catalogs go first, so that an interruption leaves no backup without its data. `prune` is a separate
+ * command, because `forget` continues after it has failed to delete a snapshot. */
 int backup_step_expire(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
-    struct backup_index index = {0};
+    const struct backup_index *index = &s->index;
     auto_strv struct strv catalogs = {0}, data = {0};
-    int r = q->retention ? read_index(s, &index) : err_say(&s->err, -EINVAL, "no retention policy");
-    if (r == 0)
-        r = backup_index_expired(&index, q->retention, q->info->number, &catalogs, &data, &s->err);
-    if (r == 0) r = forget_snapshots(s, &catalogs, data.n == 0);
-    return r < 0 ? r : forget_snapshots(s, &data, true);
+    if (!q->retention) return err_say(&s->err, -EINVAL, "no retention policy");
+    int r = backup_require_owner(s, q->info->number);
+    if (r < 0 || !index->n_catalogs) return r;
+    if (!str_eq(index->catalogs[index->n_catalogs - 1]->owner, q->cluster_id))
+        return err_say(&s->err, -ESTALE,
+                       "the newest backup is another cluster's; run 'orlop backup run' first");
+    r = backup_index_expired(index, q->retention, backup_index_newest(index), &catalogs, &data,
+                             &s->err);
+    if (r == 0) r = forget_snapshots(s, &catalogs);
+    if (r == 0) r = forget_snapshots(s, &data);
+    return r < 0 || catalogs.n + data.n == 0 ? r
+                                             : backup_restic(s, RESTIC_ARGS("prune", "--quiet"));
 }

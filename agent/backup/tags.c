@@ -20,9 +20,16 @@ char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
     buf_printf(&b, BACKUP_TAG ",backup=%" PRIu64 ",catalog,time=%" PRId64 ",bytes=%" PRIu64 "%s",
                info->number, info->time_unix_ms, info->bytes, info->complete ? "" : ",incomplete");
     for (size_t i = 0; i < info->n_uses; i++) buf_printf(&b, ",uses=%" PRIu64, info->uses[i]);
+    if (!str_empty(info->owner)) buf_printf(&b, ",owner=%s", info->owner);
     char *text = buf_take(&b);
     buf_fini(&b);
     return text;
+}
+
+char *backup_claim_format(const struct backup_claim *claim) {
+    return mem_printf(BACKUP_TAG ",claim=%" PRIu64 ",owner=%s,adopts=%" PRIu64 "%s",
+                      claim->generation, claim->owner, claim->adopts,
+                      claim->adopts_untagged ? ",adopts-untagged" : "");
 }
 
 static bool parse_number_tag(const char *tag, const char *key, uint64_t max, uint64_t *ret) {
@@ -33,7 +40,8 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
     const json_t *tags = json_object_get(snapshot, "tags");
     const char *id = json_string_value(json_object_get(snapshot, "id"));
     Orlop__BackupInfo *m = arena_alloc(a, sizeof *m);
-    bool ours = false, catalog = false;
+    struct backup_claim claim = {0};
+    bool ours = false, catalog = false, keyring = false;
     if (!m || !id || strlen(id) != IMAGE_HEX_LEN || !image_is_hex(id, IMAGE_HEX_LEN)) return;
     orlop__backup_info__init(m);
     m->complete = true;
@@ -45,12 +53,20 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
         if (!tag) continue;
         ours |= str_eq(tag, BACKUP_TAG);
         catalog |= str_eq(tag, "catalog");
+        keyring |= str_eq(tag, BACKUP_KEYRING_TAG);
+        claim.adopts_untagged |= str_eq(tag, "adopts-untagged");
+        if (str_starts(tag, "owner=") && backup_is_cluster_id(tag + strlen("owner=")))
+            m->owner = claim.owner = arena_strdup(a, tag + strlen("owner="));
+        if (parse_number_tag(tag, "claim=", INT64_MAX, &n)) claim.generation = n;
+        if (parse_number_tag(tag, "adopts=", UINT32_MAX, &n)) claim.adopts = n;
         m->complete &= !str_eq(tag, "incomplete");
         if (parse_number_tag(tag, "backup=", UINT32_MAX, &n)) m->number = n;
         if (parse_number_tag(tag, "uses=", UINT32_MAX, &n)) m->uses[m->n_uses++] = n;
         if (parse_number_tag(tag, "bytes=", INT64_MAX, &n)) m->bytes = n;
         if (parse_number_tag(tag, "time=", ZONE_LAST_S * 1000, &n)) m->time_unix_ms = (int64_t) n;
     }
+    if (ours && claim.generation && claim.owner) index->claims[index->n_claims++] = claim;
+    if (ours && keyring) index->keyrings[index->n_keyrings++] = m->restic_id;
     if (ours && m->number && catalog) index->catalogs[index->n_catalogs++] = m;
     if (ours && m->number && !catalog) index->data[index->n_data++] = m;
 }
@@ -61,17 +77,39 @@ static int by_backup_number(const void *a, const void *b) {
     return (x->number > y->number) - (x->number < y->number);
 }
 
+/* Every reader must pick the same winner of two simultaneous claims. */
+static int by_generation(const void *a, const void *b) {
+    const struct backup_claim *x = a, *y = b;
+    if (x->generation == y->generation) return strcmp(x->owner, y->owner);
+    return x->generation > y->generation ? 1 : -1;
+}
+
+static void apply_adoptions(struct backup_index *index) {
+    for (size_t i = 0; i < index->n_catalogs; i++) {
+        Orlop__BackupInfo *m = index->catalogs[i];
+        for (size_t k = 0; k < index->n_claims; k++) {
+            const struct backup_claim *c = &index->claims[k];
+            if (m->number <= c->adopts || (c->adopts_untagged && !*m->owner)) m->owner = c->owner;
+        }
+    }
+}
+
 int backup_index_parse(struct arena *a, const char *json, struct backup_index *ret,
                        struct err *err) {
     json_auto_t *list = json_loads(json, JSON_DECODE_ANY, NULL);
     if (!json_is_array(list) && !json_is_null(list))
         return err_say(err, -EBADMSG, "cannot parse restic's list of snapshots");
     size_t n = json_array_size(list), size = (n + 1) * sizeof(Orlop__BackupInfo *);
-    *ret = (struct backup_index){.catalogs = arena_alloc(a, size), .data = arena_alloc(a, size)};
+    *ret = (struct backup_index){.catalogs = arena_alloc(a, size),
+                                 .data = arena_alloc(a, size),
+                                 .claims = arena_alloc(a, (n + 1) * sizeof *ret->claims),
+                                 .keyrings = arena_alloc(a, (n + 1) * sizeof *ret->keyrings)};
     for (size_t i = 0; !a->exhausted && i < n; i++) index_snapshot(a, json_array_get(list, i), ret);
     if (a->exhausted) return err_set(err, -ENOMEM, "cannot list the backups");
     qsort(ret->catalogs, ret->n_catalogs, sizeof(Orlop__BackupInfo *), by_backup_number);
     qsort(ret->data, ret->n_data, sizeof(Orlop__BackupInfo *), by_backup_number);
+    qsort(ret->claims, ret->n_claims, sizeof *ret->claims, by_generation);
+    apply_adoptions(ret);
     return 0;
 }
 
@@ -85,6 +123,20 @@ static bool is_data_used(const struct backup_index *index, const bool *keep, uin
     return false;
 }
 
+static int select_kept(const struct backup_index *index, const Orlop__BackupRetention *policy,
+                       const char *owner, bool *keep) {
+    size_t n = index->n_catalogs, n_owned = 0;
+    auto_free Orlop__BackupInfo **owned = mem_array(n, sizeof(Orlop__BackupInfo *));
+    auto_free bool *keep_owned = mem_array(n, sizeof *keep_owned);
+    if (!owned || !keep_owned) return -ENOMEM;
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(index->catalogs[i]->owner, owner)) owned[n_owned++] = index->catalogs[i];
+    backup_retention_apply(policy, owned, n_owned, keep_owned);
+    for (size_t i = 0, k = 0; i < n; i++)
+        keep[i] = !str_eq(index->catalogs[i]->owner, owner) || keep_owned[k++];
+    return 0;
+}
+
 int backup_index_expired(const struct backup_index *index, const Orlop__BackupRetention *policy,
                          uint64_t newest, struct strv *catalogs, struct strv *data,
                          struct err *err) {
@@ -93,8 +145,7 @@ int backup_index_expired(const struct backup_index *index, const Orlop__BackupRe
         (n > 1 && index->catalogs[n - 2]->number == newest))
         return err_say(err, -ESTALE, "another cluster seems to write to the same repository");
     auto_free bool *keep = mem_array(n, sizeof *keep);
-    int r = keep ? 0 : -ENOMEM;
-    if (keep) backup_retention_apply(policy, index->catalogs, n, keep);
+    int r = keep ? select_kept(index, policy, index->catalogs[n - 1]->owner, keep) : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n; i++)
         if (!keep[i]) r = strv_add(catalogs, index->catalogs[i]->restic_id);
     for (size_t i = 0; r == 0 && i < index->n_data && index->data[i]->number < newest; i++)

@@ -2,7 +2,12 @@
 /* The tags by which restic's snapshots form backups. The functions are pure.
  *
  *   an app's data  orlop, backup=N, app=NAME
- *   a catalog      orlop, backup=N, catalog, time=UNIX_MS, bytes=N, [incomplete], [uses=N]... */
+ *   a catalog      orlop, backup=N, catalog, time=UNIX_MS, bytes=N, [incomplete], [uses=N]..., owner=ID
+ *   a claim        orlop, claim=GENERATION, owner=ID, adopts=N, [adopts-untagged]
+ *   a keyring      orlop, keyring
+ *
+ * The last claim names the repository's owner. Claims are only added, which append-only storage permits.
+ * Catalogs of 0.4.0 have no owner tag, and 0.4.0 ignores claims and keyrings. */
 #ifndef ORLOP_AGENT_BACKUP_TAGS_H
 #define ORLOP_AGENT_BACKUP_TAGS_H
 
@@ -12,20 +17,31 @@
 #include "proto/codec/arena.h"
 
 #define BACKUP_TAG "orlop"
+#define BACKUP_KEYRING_TAG "keyring"
 
-/* Both lists are in order of the backups' numbers. */
+struct backup_claim {
+    uint64_t generation;
+    char *owner;
+    uint64_t adopts; /* the backups up to this number become the owner's */
+    bool adopts_untagged;
+};
+
+/* The lists are in order of the backups' numbers and the claims' generations. */
 struct backup_index {
     Orlop__BackupInfo **catalogs, **data;
-    size_t n_catalogs, n_data;
+    struct backup_claim *claims;
+    char **keyrings; /* restic's IDs */
+    size_t n_catalogs, n_data, n_claims, n_keyrings;
 };
 
 /* Returns a comma-separated list for mem_free, or NULL. APP is NULL for a catalog. */
 must_use char *backup_tags_format(const Orlop__BackupInfo *info, const char *app);
+must_use char *backup_claim_format(const struct backup_claim *claim);
 /* Parses the output of `restic snapshots --json` into A. Ignores snapshots that are not Orlop's. */
 must_use int backup_index_parse(struct arena *a, const char *json, struct backup_index *ret,
                                 struct err *err);
 /* Appends the IDs of the expired catalogs, and of the data that no remaining catalog uses.
- * -ESTALE if NEWEST is not the last backup of the index. */
+ * Only backups with the same owner as NEWEST expire. -ESTALE if NEWEST is not the last backup of the index. */
 must_use int backup_index_expired(const struct backup_index *index,
                                   const Orlop__BackupRetention *policy, uint64_t newest,
                                   struct strv *catalogs, struct strv *data, struct err *err);

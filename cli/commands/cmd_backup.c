@@ -39,6 +39,16 @@ static const struct usage fetch_usage = {
     .examples = "orlop backup fetch --from 41 shop",
     .min = 1,
     .max = 1};
+static const struct usage passphrase_usage = {
+    .line = "backup passphrase [OPTIONS]",
+    .summary = "Change the repository's passphrase. The new one also opens the existing backups.\n"
+               "After an interruption, run the same command again."};
+static const struct usage prune_usage = {
+    .line = "backup prune [OPTIONS] [REPOSITORY]",
+    .summary = "Delete expired backups now. For an append-only repository, give an address or\n"
+               "credentials that may delete; the cluster does not store them.",
+    .examples = "orlop backup prune --credentials-file admin.env s3:https://example.com/backups",
+    .max = 1};
 static const struct usage disable_usage = {
     .line = "backup disable",
     .summary = "Stop making backups, and forget the passphrase and the credentials. The\n"
@@ -88,6 +98,14 @@ static void print_status(const Orlop__BackupStatus *m) {
     printf("Schedule:     %s (UTC)\n", render_printable(m->schedule));
     printf("Retention:    last %u, daily %u, weekly %u, monthly %u\n", keep->last, keep->daily,
            keep->weekly, keep->monthly);
+    if (m->append_only)
+        puts("              not applied: the repository refuses deletions; see 'orlop backup "
+             "prune'");
+    if (m->foreign_backups)
+        printf("              not applied to backups of other clusters (%u); see 'orlop backup "
+               "setup --adopt-backups'\n",
+               m->foreign_backups);
+    if (*m->cluster_id) printf("Cluster ID:   %s\n", render_printable(m->cluster_id));
     if (m->last_backup)
         printf("Last success: backup %" PRIu64 ", %s\n", m->last_backup,
                render_age(m->last_success_unix_ms, age));
@@ -134,13 +152,14 @@ static void complete_retention(Orlop__BackupRetention *m, const Orlop__BackupRet
     if (m->monthly == KEEP_UNSET) m->monthly = old.monthly;
 }
 
-static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool force,
+static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool force, bool adopt,
                       struct arena *a) {
     Orlop__BackupSetupRequest q = ORLOP__BACKUP_SETUP_REQUEST__INIT;
     auto_client struct client *c = NULL;
     const Orlop__BackupStatus *status;
     q.settings = settings;
     q.force = force;
+    q.adopt_backups = adopt;
     int r = client_open(cli, &c);
     if (!r) r = get_status(c, a, &status);
     if (r) return r;
@@ -159,7 +178,7 @@ static int backup_setup(struct cli *cli, int argc, char **argv) {
     Orlop__BackupRetention keep = ORLOP__BACKUP_RETENTION__INIT;
     struct repository_options repository = {.is_new = true};
     const char *schedule = "";
-    bool force = false;
+    bool force = false, adopt = false;
     keep.last = keep.daily = keep.weekly = keep.monthly = KEEP_UNSET;
     const struct opt opts[] = {
         REPOSITORY_OPTIONS(&repository),
@@ -169,7 +188,9 @@ static int backup_setup(struct cli *cli, int argc, char **argv) {
         {0, "keep-daily", "N", OPT_NUMBER, &keep.daily, "keep N daily backups (default: 7)"},
         {0, "keep-weekly", "N", OPT_NUMBER, &keep.weekly, "keep N weekly backups (default: 4)"},
         {0, "keep-monthly", "N", OPT_NUMBER, &keep.monthly, "keep N monthly backups (default: 6)"},
-        {0, "force", NULL, OPT_FLAG, &force, "use a repository that already has backups"},
+        {0, "force", NULL, OPT_FLAG, &force, "take the repository over from another cluster"},
+        {0, "adopt-backups", NULL, OPT_FLAG, &adopt,
+         "let retention delete the existing backups of other clusters"},
         {0}};
     auto_args struct args args = {0};
     int r = args_parse(cli, &setup_usage, opts, false, argc, argv, &args);
@@ -179,7 +200,7 @@ static int backup_setup(struct cli *cli, int argc, char **argv) {
     settings.retention = &keep;
     r = backup_read_repository(&setup_usage, &repository, args.operands[0], &a,
                                &settings.repository);
-    return r ? r : send_setup(cli, &settings, force, &a);
+    return r ? r : send_setup(cli, &settings, force, adopt, &a);
 }
 
 /* --- the other subcommands ------------------------------------------------------------------- */
@@ -202,11 +223,43 @@ static int backup_disable(struct cli *cli, int argc, char **argv) {
                                 argv);
 }
 
+static int backup_passphrase(struct cli *cli, int argc, char **argv) {
+    Orlop__BackupPassphraseRequest q = ORLOP__BACKUP_PASSPHRASE_REQUEST__INIT;
+    const char *file = NULL;
+    const struct opt opts[] = {
+        {0, "passphrase-file", "FILE", OPT_TEXT, &file,
+         "read the new passphrase from FILE (- for stdin) instead of prompting"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = args_parse(cli, &passphrase_usage, opts, false, argc, argv, &args);
+    if (!r) r = backup_read_passphrase(file, true, &a, &q.passphrase);
+    if (!r) r = client_open(cli, &c);
+    return r ? args_exit(r)
+             : backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_PASSPHRASE, &q.base, NULL);
+}
+
+static int backup_prune(struct cli *cli, int argc, char **argv) {
+    Orlop__BackupListRequest q = ORLOP__BACKUP_LIST_REQUEST__INIT;
+    struct repository_options repository = {0};
+    const struct opt opts[] = {REPOSITORY_OPTIONS(&repository), {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
+    if (!r)
+        r = backup_read_repository(&prune_usage, &repository, args.operands[0], &a, &q.repository);
+    if (!r) r = client_open(cli, &c);
+    return r ? args_exit(r) : backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_PRUNE, &q.base, NULL);
+}
+
 static int backup_ls(struct cli *cli, int argc, char **argv) {
     static const struct field fields[] = {{"Number", "number", NULL, COLUMN, NULL},
                                           {"CreatedAt", "time_unix_ms", rows_time, COLUMN, NULL},
                                           {"Size", "bytes", rows_bytes, COLUMN, NULL},
                                           {"Complete", "complete", rows_yes, COLUMN, NULL},
+                                          {"Owner", "owner", NULL, COLUMN, NULL},
                                           {0}};
     Orlop__BackupListRequest q = ORLOP__BACKUP_LIST_REQUEST__INIT;
     struct repository_options repository = {0};
@@ -267,6 +320,8 @@ static const struct cli_command backup_verbs[] = {
     {"restore", "restore a whole cluster", backup_restore},
     {"fetch", "download one app's data into a snapshot", backup_fetch_command},
     {"verify", "test that an app restores from the newest backup", backup_verify},
+    {"passphrase", "change the passphrase", backup_passphrase},
+    {"prune", "delete expired backups now", backup_prune},
     {"disable", "stop making backups", backup_disable},
     {"state", "save only the cluster state to a file", backup_state},
     {.run = backup_state}};

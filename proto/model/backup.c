@@ -106,6 +106,12 @@ int check_backup_repository(const Orlop__BackupRepository *r, struct err *err) {
         "the repository must be an absolute path, or start with s3:, b2:, sftp: or rest:");
 }
 
+bool backup_is_cluster_id(const char *id) {
+    enum { CLUSTER_ID_MAX = 48 };
+    size_t n = strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return n && n <= CLUSTER_ID_MAX && !id[n];
+}
+
 const char *backup_redact_url(const char *url, char buf[static BACKUP_URL_MAX]) {
     const char *start = strstr(url, "://"), *end = strrchr(url, '@');
     if (!start || !end || end < start || str_starts(url, "sftp:")) return url;

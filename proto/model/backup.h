@@ -11,6 +11,7 @@
 
 #define BACKUP_DIR "backup" /* in RUN for catalogs, and in STATE for restic's files */
 
+enum { BACKUP_VERIFY_SHARES = 30 }; /* each backup reads back one share of the data */
 enum { BACKUP_URL_MAX = 1024, BACKUP_CATALOG_MAX = 768 << 20 };
 
 /* Parses a credentials file (credentials_file.h) into A and RET->credentials. -EINVAL, -ENOMEM. */
@@ -19,6 +20,9 @@ must_use int backup_parse_credentials(struct arena *a, const char *text,
 /* Check what a user supplies. Messages never quote a secret. -EINVAL. */
 must_use int check_backup_passphrase(const char *passphrase, struct err *err);
 must_use int check_backup_repository(const Orlop__BackupRepository *r, struct err *err);
+
+/* Whether ID can be a BackupRecord.cluster_id: it goes into restic's tags and into messages. */
+bool backup_is_cluster_id(const char *id);
 
 /* Replaces the user name and password of a rest: URL. */
 const char *backup_redact_url(const char *url, char buf[static BACKUP_URL_MAX]);

@@ -22,7 +22,8 @@ enum {
     RESTIC_POLL_MS = 100,
     RESTIC_PROGRESS_MS = 1000,
     RESTIC_STOP_MS = 3000, /* for removing its lock after SIGINT */
-    RESTIC_MESSAGES_MAX = 16 << 10,
+    RESTIC_KEYS_MAX = 16 << 10,
+    RESTIC_TRIES = 3,
     RESTIC_READ_BYTES = 4096,
 };
 
@@ -45,8 +46,8 @@ struct restic_process {
     int passed[PASS__N], out, errors;
     int setup_error; /* the first one */
     pid_t pid;
-    struct buf messages; /* the end of its standard error */
-    struct err failure;  /* why we stop it */
+    struct restic_messages messages;
+    struct err failure; /* why we stop it */
 };
 
 /* ---- starting ---- */
@@ -81,7 +82,7 @@ static void pass_pipe(struct restic_process *p, int slot, int *ret) {
 static void pass_credentials(struct restic_process *p) {
     const Orlop__BackupRepository *repository = p->restic->repository;
     struct buf keys;
-    buf_init(&keys, RESTIC_MESSAGES_MAX);
+    buf_init(&keys, RESTIC_KEYS_MAX);
     buf_puts(&keys, "[default]\n");
     for (size_t i = 0; i < repository->n_credentials; i++) {
         const Orlop__KeyValue *c = repository->credentials[i];
@@ -183,12 +184,11 @@ static uint64_t bytes_written_by(pid_t pid) {
     return line ? strtoull(line + sizeof key, NULL, 10) : 0;
 }
 
-/* Closes *FD at its end. TO may be NULL. */
-static int drain_pipe(int *fd, struct buf *to) {
-    char data[RESTIC_READ_BYTES];
-    ssize_t n = read(*fd, data, sizeof data);
+/* Closes *FD at its end. */
+static size_t drain_pipe(int *fd, char data[static RESTIC_READ_BYTES]) {
+    ssize_t n = read(*fd, data, RESTIC_READ_BYTES);
     if (n == 0 || (n < 0 && errno != EINTR)) fd_close(fd);
-    return n > 0 && to ? buf_add(to, data, (size_t) n) : 0;
+    return n > 0 ? (size_t) n : 0;
 }
 
 static int poll_restic(struct restic_process *p, struct err *err) {
@@ -197,11 +197,13 @@ static int poll_restic(struct restic_process *p, struct err *err) {
                            {.fd = p->errors, .events = POLLIN},
                            {.fd = mount ? mount->device : -1, .events = POLLIN}};
     int r = poll(fds, array_len(fds), RESTIC_POLL_MS) < 0 && errno != EINTR ? -errno : 0;
-    if (p->messages.len > RESTIC_MESSAGES_MAX / 2) buf_consume(&p->messages, RESTIC_READ_BYTES);
-    if (fds[1].revents) (void) drain_pipe(&p->errors, &p->messages); /* only explains a failure */
-    if (fds[0].revents) r = drain_pipe(&p->out, p->command->output);
+    char data[RESTIC_READ_BYTES];
+    if (fds[1].revents) restic_messages_add(&p->messages, data, drain_pipe(&p->errors, data));
+    size_t n = fds[0].revents ? drain_pipe(&p->out, data) : 0;
+    if (n && p->command->output) r = buf_add(p->command->output, data, n);
     if (r < 0) return err_set(err, r, "cannot read the output of restic");
     if (fds[2].revents && (r = view_mount_serve(mount, err)) < 0) return r;
+    if (p->messages.failed) return restic_messages_explain(&p->messages, err);
     return *p->restic->cancel ? err_say(err, -ECANCELED, "the operation was cancelled") : 0;
 }
 
@@ -219,45 +221,9 @@ static void supervise_restic(struct restic_process *p) {
         if (now_ms >= kill_ms) kill(-p->pid, SIGKILL);
         if (now_ms < progress_ms) continue;
         progress_ms = now_ms + RESTIC_PROGRESS_MS;
-        p->restic->progress(p->restic->ctx, mount ? mount->read_bytes : bytes_written_by(p->pid));
+        p->restic->progress(p->restic->ctx, mount ? mount->read_bytes : bytes_written_by(p->pid),
+                            p->messages.retried);
     }
-}
-
-static bool is_missing(const char *message) {
-    return strstr(message, "specified key does not exist") ||
-           strstr(message, "bucket does not exist") || strstr(message, "config: no such file");
-}
-
-/* Before version 0.17, restic has the same exit code for all of these. */
-int restic_explain(const char *messages, struct err *err) {
-    static const char damaged[] = "the repository is damaged (see `restic check --read-data`)";
-    static const struct {
-        const char *pattern;
-        int code;
-        const char *text;
-    } known[] = {
-        {"no space left on device", -ENOSPC, "a disk is full"},
-        {"wrong password", -EKEYREJECTED, "the passphrase is wrong"},
-        {"repository is already locked", -ENOLCK, "restic"},
-        {"unable to open config file", -ENOMEDIUM, "cannot open the repository"},
-        {" failed: client.", -EIO, "cannot access the S3 bucket"},
-        {"ciphertext verification failed", -EBADMSG, damaged},
-        {"invalid data returned", -EBADMSG, damaged},
-        {"not found in repository", -EBADMSG, damaged},
-        {"ignoring error for", -EIO, "restic"},
-        {"Fatal: ", -EIO, "restic"},
-        {"", -EIO, "restic failed"},
-    };
-    size_t i = 0;
-    const char *at;
-    while (!(at = strstr(messages, known[i].pattern))) i++;
-    if (known[i].code == -ENOMEDIUM && is_missing(at))
-        return err_say(err, -ENOMEDIUM, "there is no repository at that address");
-    if (str_starts(at, " failed: ")) at += strlen(" failed: ");
-    if (str_starts(at, "Fatal: ")) at += strlen("Fatal: ");
-    err_say(err, known[i].code, "%s: %.*s", known[i].text, (int) strcspn(at, "\n"), at);
-    if (err) str_make_printable(err->text, "");
-    return known[i].code;
 }
 
 static int reap_restic(struct restic_process *p, struct err *err) {
@@ -266,22 +232,35 @@ static int reap_restic(struct restic_process *p, struct err *err) {
     if (status < 0) return err_set(err, status, "cannot wait for restic");
     if (WIFSIGNALED(status))
         return err_say(err, -EIO, "restic was killed by signal %d", WTERMSIG(status));
-    const char *messages = buf_str(&p->messages);
-    bool skipped = strstr(messages, "Ignoring") || strstr(messages, "could not load snapshot");
-    return status || (skipped && p->command->strict) ? restic_explain(messages, err) : 0;
+    restic_messages_add(&p->messages, "\n", 1);
+    bool failed = (status && !restic_messages_only_labels(&p->messages)) ||
+                  (p->messages.skipped_snapshot && p->command->strict);
+    return failed ? restic_messages_explain(&p->messages, err) : 0;
+}
+
+static int run_restic_once(const struct restic *r, const struct restic_command *c,
+                           struct err *err) {
+    auto_free struct restic_process *p = mem_zalloc(sizeof *p);
+    if (!p) return err_set(err, -ENOMEM, "cannot start restic");
+    p->restic = r;
+    p->command = c;
+    p->out = p->errors = -1;
+    if (c->output) buf_reset(c->output);
+    int result = start_restic(p, err);
+    if (result == 0) {
+        supervise_restic(p);
+        result = reap_restic(p, err);
+    }
+    fd_close(&p->out);
+    fd_close(&p->errors);
+    return result;
 }
 
 int restic_run(const struct restic *r, const struct restic_command *c, struct err *err) {
-    struct restic_process p = {.restic = r, .command = c, .out = -1, .errors = -1};
-    buf_init(&p.messages, RESTIC_MESSAGES_MAX);
-    if (c->output) buf_reset(c->output);
-    int result = start_restic(&p, err);
-    if (result == 0) {
-        supervise_restic(&p);
-        result = reap_restic(&p, err);
+    for (int i = 0; i < RESTIC_TRIES; i++) {
+        int result = run_restic_once(r, c, err);
+        if (result != -ENOTCONN && result != -EAGAIN) return result;
     }
-    fd_close(&p.out);
-    fd_close(&p.errors);
-    buf_fini(&p.messages);
-    return result;
+    if (err) err->code = -EIO;
+    return -EIO;
 }

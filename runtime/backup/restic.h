@@ -9,6 +9,7 @@
 
 #include "backup.pb-c.h"
 #include "proto/base/buf.h"
+#include "runtime/backup/restic_messages.h"
 #include "runtime/backup/view_mount.h"
 
 struct restic {
@@ -17,8 +18,9 @@ struct restic {
     const char *key_id; /* the key that PASSWORD opens; "": unknown */
     const char *cache_dir, *temp_dir;
     const atomic_bool *cancel;
-    /* Once a second: the bytes that restic has read from a mount, or else written. */
-    void (*progress)(void *ctx, uint64_t bytes);
+    /* Once a second: the bytes that restic has read from a mount, or else written, and the last error
+     * that it has retried. */
+    void (*progress)(void *ctx, uint64_t bytes, const char *error);
     void *ctx;
 };
 
@@ -34,10 +36,8 @@ struct restic_command {
 #define RESTIC_ARGS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* -EKEYREJECTED: wrong password. -ENOLCK: the repository is locked. -ENOMEDIUM: it cannot be opened,
- * perhaps because it does not exist. -EBADMSG: it is damaged. -ENOSPC, -ECANCELED, -ENOPKG, -EIO. */
+ * perhaps because it does not exist. -EBADMSG: it is damaged. -EROFS: it refuses deletions.
+ * -ENOSPC, -ECANCELED, -ENOPKG, -EIO. */
 must_use int restic_run(const struct restic *r, const struct restic_command *c, struct err *err);
-
-/* Turns the standard error output of a failed restic into one of those errors. Pure. */
-int restic_explain(const char *messages, struct err *err);
 
 #endif

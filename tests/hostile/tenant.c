@@ -282,6 +282,8 @@ static const struct row {
     ROW_OF(BACKUP_METHOD, BACKUP_SETUP, backup_setup_request),
     ROW_OF(BACKUP_METHOD, BACKUP_DISABLE, empty),
     ROW_OF(BACKUP_METHOD, BACKUP_RUN, empty),
+    ROW_OF(BACKUP_METHOD, BACKUP_PASSPHRASE, backup_passphrase_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_PRUNE, backup_list_request),
     ROW_OF(BACKUP_METHOD, BACKUP_STATUS, empty),
     ROW_OF(BACKUP_METHOD, BACKUP_LIST, backup_list_request),
     ROW_OF(BACKUP_METHOD, BACKUP_FETCH, backup_fetch_request),

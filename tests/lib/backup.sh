@@ -38,3 +38,30 @@ backup_is_idle() {
 }
 has_problem() { orlop status 2>&1 | grep -q "$1"; }
 lacks_problem() { ! has_problem "$1"; }
+keep_one=(--schedule "$never" --keep-last 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0)
+backup_numbers() { orlop backup ls -q | xargs; }
+
+# The app "notes" keeps one word in a volume.
+notes_up() {
+    import busybox
+    expect_code 0 orlop -p notes -f - up <<<'{volumes: {data: {}},
+        services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, volumes: ["data:/data"]}}}'
+}
+notes_exec() { wait_until 60 orlop -p notes exec -T db true && orlop -p notes exec -T db "$@"; }
+notes_write() { expect_code 0 notes_exec sh -c "echo $1 >/data/word"; }
+notes_read() { notes_exec cat /data/word; }
+
+# restic_intercept PROGRAM: call it before the nodes start. Then `restic_hook PATTERN CODE` makes the next restic whose
+# arguments match the glob PATTERN run the shell CODE first.
+restic_intercept() {
+    mkdir "$test_dir/intercept"
+    cat >"$test_dir/intercept/restic" <<SH
+#!/bin/sh
+restic=$(command -v "$1")
+[ ! -e $test_dir/hook ] || . $test_dir/hook
+exec \$restic "\$@"
+SH
+    chmod +x "$test_dir/intercept/restic"
+    PATH=$test_dir/intercept:$PATH
+}
+restic_hook() { echo "case \"\$*\" in $1) rm $test_dir/hook; $2 ;; esac" >"$test_dir/hook"; }

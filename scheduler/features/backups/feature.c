@@ -71,6 +71,7 @@ static void fill_status(struct arena *a, const struct sched *s, const Orlop__Bac
     struct backup_op *op = op_find(s, OP_BACKS_UP);
     const char *error = restore_error(s, m);
     if (!op) op = op_find(s, OP_RESTORES);
+    if (!op) op = op_find(s, OP_PRUNES);
     if (op) out->running = op->activity;
     if (!error) error = backup_last_error(s);
     if (error) out->error = backup_text(a, "%s", error);
@@ -78,6 +79,9 @@ static void fill_status(struct arena *a, const struct sched *s, const Orlop__Bac
     out->repository = backup_text(a, "%s", backup_redact_url(m->settings->repository->url, url));
     out->schedule = m->settings->schedule;
     out->retention = m->settings->retention;
+    out->cluster_id = backups_cluster_id(m);
+    out->foreign_backups = m->record->foreign_backups;
+    out->append_only = m->record->append_only;
     out->paused = m->settings->paused;
     out->last_backup = m->record->success;
     out->last_success_unix_ms = m->record->success_unix_ms;
@@ -112,6 +116,8 @@ static const struct method_binding backup_methods[] = {
     {ORLOP__BACKUP_METHOD__BACKUP_FETCH, .handler = api__backup_fetch},
     {ORLOP__BACKUP_METHOD__BACKUP_PLAN, .handler = api__backup_plan},
     {ORLOP__BACKUP_METHOD__BACKUP_RESTORE, .handler = api__backup_restore},
+    {ORLOP__BACKUP_METHOD__BACKUP_PASSPHRASE, .handler = api__backup_passphrase},
+    {ORLOP__BACKUP_METHOD__BACKUP_PRUNE, .handler = api__backup_prune},
     {0},
 };
 

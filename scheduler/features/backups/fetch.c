@@ -176,6 +176,11 @@ static void request_image(struct backup_op *op, const char *digest) {
 static int fetch_images(struct backup_op *op) {
     struct fetch_op *x = container_of(op, struct fetch_op, op);
     const Orlop__BackupFetchRequest *q = op->input;
+    if (*op->response->message)
+        op_progress(op, "warning: %s", op->response->message);
+    else if (*op->info.owner && !str_eq(op->info.owner, op->cluster_id))
+        op_progress(op, "backup %" PRIu64 " is from another cluster, %s", op->info.number,
+                    op->info.owner);
     x->app = backup_catalog_app(op->catalog, q->app);
     x->node = *q->node ? q->node : NULL;
     if (!x->app || !x->app->n_uploads)

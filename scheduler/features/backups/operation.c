@@ -2,14 +2,17 @@
 #include "operation.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "images.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 #include "proto/model/state_version.h"
 #include "scheduler/cluster/cluster.h"
@@ -120,7 +123,8 @@ struct backup_op *op_find(const struct sched *s, enum op_role role) {
 static int admit_op(const struct sched *s, enum op_role role, struct err *why) {
     static const char *const names[] = {[OP_CONFIGURES] = "change of the backup settings",
                                         [OP_BACKS_UP] = "backup",
-                                        [OP_RESTORES] = "restore"};
+                                        [OP_RESTORES] = "restore",
+                                        [OP_PRUNES] = "deletion of expired backups"};
     size_t n = 0;
     if (s->state.rules < RULES_BACKUPS)
         return err_say(why, -ENOTSUP, "backups need this version of Orlop on all schedulers");
@@ -156,6 +160,7 @@ struct backup_op *op_start(struct sched *s, const struct op_kind *kind, struct b
     arena_init(&op->arena, SIZE_MAX / 2); /* as large as the state; catalogs are authenticated */
     if (input) op->input = arena_copy(&op->arena, input);
     if (state) op->repository = arena_copy(&op->arena, &state->settings->repository->base);
+    op->cluster_id = arena_strdup(&op->arena, state ? backups_cluster_id(state) : "");
     list_add_tail(&backups_leader(s)->ops, &op->link);
     if (client) op_attach(op, client);
     op_resume(op, &(struct err){0});
@@ -190,6 +195,30 @@ int op_use_repository(struct backup_op *op, Orlop__BackupRepository *given) {
     op->repository = given;
     given->node_password = given->node_key_id = strchr(given->url, '\0');
     return check_backup_repository(given, &op->err);
+}
+
+const Orlop__BackupState *op_active_state(struct backup_op *op) {
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    if (!state || !op->repository)
+        err_say(&op->err, -ENOENT, "backups are not configured; see 'orlop help backup'");
+    else if (state->settings->paused)
+        err_say(&op->err, -EBUSY,
+                "backups are paused since the restore; resume them with 'orlop backup setup'");
+    else
+        return state;
+    return NULL;
+}
+
+/* The node's name helps users to recognize the cluster. */
+int op_ensure_cluster_id(struct backup_op *op) {
+    const char *node = agents_own_node(op->sched->agents);
+    uint32_t suffix;
+    if (*op->cluster_id) return 0;
+    if (getrandom(&suffix, sizeof suffix, 0) < 0)
+        return err_set(&op->err, -errno, "cannot generate an ID");
+    op->cluster_id = backup_text(&op->arena, "%.24s-%08" PRIx32,
+                                 node && backup_is_cluster_id(node) ? node : "orlop", suffix);
+    return op->arena.exhausted ? -ENOMEM : 0;
 }
 
 int op_hold(struct backup_op *op, const char *node, const char *app) {
@@ -263,6 +292,10 @@ static void on_node_response(void *ctx, struct node_call *call, const void *mess
     if (m->done) {
         if (!op->node || protobuf_c_message_get_packed_size(message) <= OP_WORKER_RESPONSE_BYTES)
             op->response = arena_copy(&op->arena, message);
+    } else if (*m->message && !str_eq(m->message, op->retried_error)) {
+        snprintf(op->retried_error, sizeof op->retried_error, "%s", m->message);
+        snprintf(text, sizeof text, "restic is retrying: %s", op->retried_error);
+        if (op->reported_ms) send_progress(op, text); /* else the client may expect another type */
     } else if (op->node && m->bytes >> 20 && clock_mono_ms() - op->reported_ms >= OP_REPORT_MS) {
         snprintf(text, sizeof text, "%s: %s so far", op->activity, backup_size(m->bytes, size));
         send_progress(op, text);
@@ -272,13 +305,26 @@ static void on_node_response(void *ctx, struct node_call *call, const void *mess
 static void on_node_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct backup_op *op = ctx;
     struct err result = *err;
-    if (call->timed_out) err_say(&result, -ETIMEDOUT, "the repository does not respond");
+    if (call->timed_out)
+        err_say(&result, -ETIMEDOUT, "the repository does not respond%s%s",
+                *op->retried_error ? ": " : "", op->retried_error);
     if (err->code == -ENOSYS) err_say(&result, -ENOTSUP, "its release does not support backups");
     if (err->code == -ECONNRESET)
         err_say(&result, -EHOSTDOWN, "the connection to its agent was lost");
     if (!err->code && !op->response) err_say(&result, -EBADMSG, "invalid response");
     if (result.code) err_wrap(&result, result.code, "node %s", call->node);
     op_resume(op, &result);
+}
+
+/* The cluster's backup numbers say nothing about another repository. */
+static void describe_cluster(const struct backup_op *op, Orlop__NodeBackupRequest *q) {
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    q->cluster_id = op->cluster_id;
+    if (!state || !str_eq(state->settings->repository->url, op->repository->url)) return;
+    q->last_attempt = state->settings->paused ? 0 : state->record->attempt;
+    /* A higher number is from a repository that the cluster used earlier. */
+    if (state->recovery && state->recovery->backup <= state->record->attempt)
+        q->restored = state->recovery->backup;
 }
 
 /* Agents reconnect after an election or a restore, so this waits for a while. */
@@ -302,6 +348,7 @@ static int send_request(struct backup_op *op) {
     if (op->node) repository.passphrase = NULL;
     q.repository = &repository;
     q.info = &op->info;
+    describe_cluster(op, &q);
     int r =
         node_call_start(s, node, ORLOP__BACKUP_METHOD__NODE_BACKUP, &q.base, &ops, op, &op->call);
     if (r < 0) return err_set(&op->err, r, "cannot send a request to node %s", node);
@@ -317,6 +364,7 @@ int op_call(struct backup_op *op, const char *node, Orlop__NodeBackupRequest__St
     op->after_call = next;
     op->response = NULL;
     op->connect_tries = 0;
+    *op->retried_error = 0;
     return op_delay(op, 0, send_request);
 }
 
@@ -420,6 +468,13 @@ static int parse_catalog(struct backup_op *op) {
     for (size_t i = 0; ok && i < c->n_apps; i++) ok = is_valid_app(c->apps[i]);
     if (!ok) return err_say(&op->err, -EBADMSG, "the backup's catalog is damaged");
     op->catalog = c;
+    op->catalog_response = op->response;
+    /* The nodes' key of a changed passphrase derives from its decoded form. */
+    if (*op->response->node_password) {
+        auto_passphrase struct passphrase p = {0};
+        passphrase_parse(op->repository->passphrase, strlen(op->repository->passphrase), &p);
+        if (!(op->repository->passphrase = arena_strdup(&op->arena, p.text))) return -ENOMEM;
+    }
     op->info = *op->response->backups[0];
     return op->after_read(op);
 }

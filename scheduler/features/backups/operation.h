@@ -21,7 +21,7 @@ struct backup_op;
 /* Returns 0 after starting an action, OP_DONE, or a negative errno with a message in `err`. */
 typedef int op_step(struct backup_op *op);
 
-enum op_role { OP_READS = 1, OP_CONFIGURES, OP_BACKS_UP, OP_RESTORES };
+enum op_role { OP_READS = 1, OP_CONFIGURES, OP_BACKS_UP, OP_RESTORES, OP_PRUNES };
 
 struct op_kind {
     enum op_role role; /* only readers may run beside another operation */
@@ -37,6 +37,7 @@ struct backup_op {
     struct bus_stream *client;           /* may be NULL */
     void *input;                         /* a copy of the client's request */
     Orlop__BackupRepository *repository; /* initially a copy of the cluster's, or NULL */
+    char *cluster_id;                    /* initially the cluster's, or "" */
     op_step *on_error;                   /* handles the next failure; NULL: it ends the operation */
     bool detached;                       /* survives its client */
     unsigned restores;                   /* it is cancelled when sched.restores exceeds this */
@@ -47,6 +48,7 @@ struct backup_op {
     Orlop__BackupInfo info;           /* sent with each request */
     Orlop__NodeBackupResponse *response;
     Orlop__BackupCatalog *catalog; /* of op_read_catalog */
+    const Orlop__NodeBackupResponse *catalog_response;
 
     /* Private */
     struct list link;
@@ -56,6 +58,7 @@ struct backup_op {
     const char *node, *held_app;
     struct strv held_nodes;
     char catalog_path[PATHS_FULL_MAX];
+    char retried_error[ERR_TEXT_MAX]; /* of the current call */
     uint64_t leadership;
     unsigned connect_tries;
     int64_t reported_ms;
@@ -87,6 +90,10 @@ void ops_cancel_outdated(struct sched *s);
 void op_progress(struct backup_op *op, const char *fmt, ...) printf_like(2, 3);
 /* Uses the client's repository, or checks that the cluster has one if GIVEN is NULL. */
 must_use int op_use_repository(struct backup_op *op, Orlop__BackupRepository *given);
+/* For a writer: the cluster's backup state. NULL: backups are not configured or are paused; see `err`. */
+const Orlop__BackupState *op_active_state(struct backup_op *op);
+/* Generates `cluster_id` if it is empty. The caller stores it. */
+must_use int op_ensure_cluster_id(struct backup_op *op);
 /* Suspends garbage collection for APP on NODE. All holds until op_release must be for one app. */
 must_use int op_hold(struct backup_op *op, const char *node, const char *app);
 void op_release(struct backup_op *op);
@@ -101,7 +108,7 @@ must_use int op_collect_image(struct backup_op *op, char *digest, op_step *next)
 must_use int op_propose(struct backup_op *op, Orlop__Entry__WhatCase what, void *body,
                         op_step *next);
 must_use int op_change(struct backup_op *op, const Orlop__BackupChange *change, op_step *next);
-/* NUMBER 0: the newest. Sets `catalog` and `info`. */
+/* NUMBER 0: the latest (agent/backup/ownership.h). Sets `catalog` and `info`. */
 must_use int op_read_catalog(struct backup_op *op, uint64_t number, op_step *next);
 must_use int op_write_catalog(struct backup_op *op, const Orlop__BackupCatalog *c, op_step *next);
 /* For any other action: its callback calls op_resume. */

@@ -31,6 +31,7 @@ struct recovery {
     size_t test_app, test_upload; /* the next one to test */
     char *snapshot;               /* of the current app */
     uint64_t swap_id;             /* of its rollback; 0: none was proposed */
+    op_step *proceed;             /* after check_repeated */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
     struct err failure; /* the first one */
@@ -193,6 +194,7 @@ static int make_plan(struct backup_op *op) {
                                .present = &op->sched->state,
                                .request = q,
                                .catalog = op->catalog,
+                               .source = op->catalog_response,
                                .image_node = agents_own_node(op->sched->agents)};
     if (!p->image_node)
         return err_say(&op->err, -EHOSTDOWN, "the agent on the leader is not connected");
@@ -279,18 +281,46 @@ static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
     if (!m || (q->backup && q->backup != m->backup) ||
         (q->repository && !str_eq(q->repository->url, state->settings->repository->url)))
         return NULL;
-    return m->n_apps || (state->settings->paused && !q->force) ? m : NULL;
+    /* After its apps were removed, there is something to restore again. */
+    return m->n_apps || (state->settings->paused && !q->force && map_len(&s->state.apps)) ? m
+                                                                                          : NULL;
 }
 
-static int start_restore(struct backup_op *op) {
+/* Without a number, the user means the latest backup, which may be newer than that of the repeated restore. */
+static int check_repeated(struct backup_op *op) {
     const Orlop__BackupRestoreRequest *q = op->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    uint64_t newest = op->response->newest;
+    if (!m || newest <= m->backup || (m->n_apps && newest <= m->newest))
+        return recovery_of(op)->proceed(op);
+    return err_say(&op->err, -EEXIST,
+                   "this cluster %s from backup %" PRIu64 ", but backup %" PRIu64
+                   " is newer; restore that with --from %" PRIu64
+                   " --force, or keep this one with --from %" PRIu64,
+                   m->n_apps ? "is being restored" : "was restored", m->backup, newest, newest,
+                   m->backup);
+}
+
+static int check_request_then(struct backup_op *op, op_step *next) {
+    const Orlop__BackupRestoreRequest *q = op->input;
     int r = op_use_repository(op, q->repository);
     if (r < 0) return r;
+    if (q->backup || q->resume || !repeated_restore(op->sched, q)) return next(op);
+    recovery_of(op)->proceed = next;
+    return op_call(op, NULL, NODE_STEP(LIST), check_repeated);
+}
+
+static int restore_or_resume(struct backup_op *op) {
+    const Orlop__BackupRestoreRequest *q = op->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
     if (m ? !m->n_apps : q->resume) return OP_DONE;
     op->detached = m != NULL;
     return m ? op_read_catalog(op, m->backup, restore_apps)
              : op_read_catalog(op, q->backup, test_data);
+}
+
+static int start_restore(struct backup_op *op) {
+    return check_request_then(op, restore_or_resume);
 }
 
 static void finish_restore(struct backup_op *op) {
@@ -336,12 +366,10 @@ static int report_plan(struct backup_op *op) {
     return OP_DONE;
 }
 
-static int start_plan(struct backup_op *op) {
+static int plan_or_resume(struct backup_op *op) {
     const Orlop__BackupRestoreRequest *q = op->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
     Orlop__BackupPlan plan = ORLOP__BACKUP_PLAN__INIT;
-    int r = op_use_repository(op, q->repository);
-    if (r < 0) return r;
     if (!m) return op_read_catalog(op, q->backup, report_plan);
     plan.backup = m->backup;
     plan.resumes = true;
@@ -350,6 +378,10 @@ static int start_plan(struct backup_op *op) {
                     backup_text(&op->arena, "%s: restore its data", m->apps[i]));
     bus_respond_pb(op->client, &plan.base);
     return OP_DONE;
+}
+
+static int start_plan(struct backup_op *op) {
+    return check_request_then(op, plan_or_resume);
 }
 
 void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

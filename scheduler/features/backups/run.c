@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Takes one backup:
  *
- *   log the attempt -> [remove stale locks] -> for each app: capture, upload from each node
- *     -> collect images -> upload the catalog -> log the success -> expire -> log the end
+ *   log the attempt -> [remove stale locks] -> check the owner -> for each app: capture, upload
+ *     -> collect images -> verify -> upload the catalog -> log the success -> expire -> log the end
  *
  * If an app or image fails, the others are still saved, and the backup is marked incomplete. The
- * catalog then refers to that app's data in the previous backup. */
+ * catalog then refers to that app's data in the previous backup. A failed verification also makes it
+ * incomplete, and nothing expires then. */
 #include <inttypes.h>
 
 #include "api.h"
 #include "operation.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/model/backup.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 
 enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000 };
@@ -25,7 +27,7 @@ struct backup_run {
     struct map visited;        /* names of apps, and digests of images */
     struct err failure;        /* the first one */
     uint64_t added_bytes;
-    bool needs_previous, has_previous;
+    bool needs_previous, has_previous, verify_started, verified;
 
     /* The current app or image */
     Orlop__BackupApp *app;
@@ -77,6 +79,9 @@ static int report_result(struct backup_op *op) {
     struct backup_run *x = run_of(op);
     char all[BACKUP_SIZE_MAX], added[BACKUP_SIZE_MAX];
     if (x->failure.code) return err_say(&op->err, -EIO, "%s", x->failure.text);
+    if (x->record->foreign_backups)
+        op_progress(op, "keeping the backups of other clusters (%u); see 'orlop backup status'",
+                    x->record->foreign_backups);
     op_progress(op, "backup %" PRIu64 " is complete: %s of app data; %s added before compression",
                 x->info.number, backup_size(x->info.bytes, all),
                 backup_size(x->added_bytes, added));
@@ -93,12 +98,24 @@ static int log_result(struct backup_op *op) {
 
 static int backup_failed(struct backup_op *op) {
     struct backup_run *x = run_of(op);
+    /* Otherwise retries would overtake the other cluster's numbers, and then be permitted. */
+    if (op->err.code == -ESTALE) x->record->attempt--;
     err_say(&x->failure, -EIO, "backup %" PRIu64 " failed: %s", x->info.number, op->err.text);
+    return log_result(op);
+}
+
+static int expiry_done(struct backup_op *op) {
+    run_of(op)->record->append_only = false;
     return log_result(op);
 }
 
 static int expiry_failed(struct backup_op *op) {
     struct backup_run *x = run_of(op);
+    if (op->err.code == -EROFS) {
+        x->record->append_only = true;
+        op_progress(op, "keeping expired backups: %s", op->err.text);
+        return log_result(op);
+    }
     if (op->err.code == -ENOLCK && x->after_unlock != expire_backups)
         return unlock_then(op, expire_backups);
     if (!x->failure.code)
@@ -115,7 +132,7 @@ static int expire_backups(struct backup_op *op) {
     if (state) op->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
     op->on_error = expiry_failed;
     op_progress(op, "deleting expired backups");
-    return op_call(op, NULL, NODE_STEP(EXPIRE), log_result);
+    return op_call(op, NULL, NODE_STEP(EXPIRE), expiry_done);
 }
 
 static int catalog_saved(struct backup_op *op) {
@@ -134,7 +151,8 @@ static int catalog_saved(struct backup_op *op) {
         m->error = backup_text(&op->arena, "the deletion of expired backups was interrupted");
         m->failures = 1;
     }
-    return log_record(op, expire_backups);
+    m->foreign_backups = op->response->foreign_backups;
+    return x->verified ? log_record(op, expire_backups) : log_result(op);
 }
 
 static void reuse_previous_data(struct backup_run *x, Orlop__BackupApp *app) {
@@ -329,6 +347,35 @@ static int previous_unreadable(struct backup_op *op) {
     return op->err.code == -ENOENT ? save_next(op) : backup_failed(op);
 }
 
+/* Another cluster's data must not pass for this one's, unless this one was restored from it. */
+static int previous_read(struct backup_op *op) {
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    bool restored = state && state->recovery && state->recovery->backup == op->info.number;
+    if (!restored && !str_eq(op->info.owner, op->cluster_id)) op->catalog = NULL;
+    return save_next(op);
+}
+
+static int verification_failed(struct backup_op *op) {
+    run_of(op)->failure.code = 0; /* this concerns all apps, so it replaces the failure of one */
+    note_failure(run_of(op), "verification");
+    return op_delay(op, 0, save_next);
+}
+
+static int verification_passed(struct backup_op *op) {
+    run_of(op)->verified = true;
+    run_of(op)->record->checks_passed++;
+    return save_next(op);
+}
+
+static int verify_repository(struct backup_op *op) {
+    uint64_t passed = op->request.checks_passed = run_of(op)->record->checks_passed;
+    run_of(op)->verify_started = true;
+    op->on_error = verification_failed;
+    op_progress(op, "verifying the repository, and reading part %" PRIu64 " of %d of its data",
+                passed % BACKUP_VERIFY_SHARES + 1, BACKUP_VERIFY_SHARES);
+    return op_call(op, NULL, NODE_STEP(VERIFY), verification_passed);
+}
+
 /* Reads the live state each time, so that the saved state has no app or image that was not visited. */
 static int save_next(struct backup_op *op) {
     struct backup_run *x = run_of(op);
@@ -345,33 +392,42 @@ static int save_next(struct backup_op *op) {
         return capture_app(op);
     }
     if (select_next_image(x)) return collect_image(op);
+    if (!x->verify_started) return verify_repository(op);
     if (!x->needs_previous || x->has_previous) return save_catalog(op);
     x->has_previous = true;
     op->on_error = previous_unreadable;
-    return op_read_catalog(op, 0, save_next);
+    return op_read_catalog(op, 0, previous_read);
 }
 
 /* --- the start ------------------------------------------------------------------------------- */
 
+/* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
+static int open_repository(struct backup_op *op) {
+    op->on_error = backup_failed;
+    op->info = run_of(op)->info;
+    op->request.adopt_untagged = true;
+    op_progress(op, "opening the repository");
+    return op_call(op, NULL, NODE_STEP(OPEN), save_next);
+}
+
 static int attempt_logged(struct backup_op *op) {
-    return run_of(op)->record->failures > 1 ? unlock_then(op, save_next) : save_next(op);
+    return run_of(op)->record->failures > 1 ? unlock_then(op, open_repository)
+                                            : open_repository(op);
 }
 
 /* The attempt counts as failed until it has succeeded, so that a crash cannot hide it. */
 static int start_run(struct backup_op *op) {
     struct backup_run *x = run_of(op);
-    const Orlop__BackupState *state = backups_get(&op->sched->state);
-    if (!state || !op->repository)
-        return err_say(&op->err, -ENOENT, "backups are not configured; see 'orlop help backup'");
-    if (state->settings->paused)
-        return err_say(
-            &op->err, -EBUSY,
-            "backups are paused since the restore; resume them with 'orlop backup setup'");
+    const Orlop__BackupState *state = op_active_state(op);
+    if (!state) return op->err.code;
+    int r = op_ensure_cluster_id(op);
+    if (r < 0) return r;
     if (!(x->record = arena_copy(&op->arena, &state->record->base))) return -ENOMEM;
     orlop__backup_catalog__init(&x->catalog);
     orlop__backup_info__init(&x->info);
     x->catalog.format = BACKUP_CATALOG_FORMAT;
     x->catalog.info = &x->info;
+    x->info.owner = x->record->cluster_id = op->cluster_id;
     x->info.number = ++x->record->attempt;
     x->info.time_unix_ms = x->record->attempt_unix_ms = sched_now_ms(op->sched);
     if (!x->record->failures++)

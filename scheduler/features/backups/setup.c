@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Configures backups. The settings are stored only after every node that needs the repository has
  * opened it. */
+#include <inttypes.h>
 #include <sys/param.h>
 
 #include "api.h"
@@ -9,11 +10,15 @@
 #include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 
+#define USE_FORCE "; use another repository, or take this one over with --force"
+
 struct backup_setup {
     struct backup_op op;
     Orlop__BackupChange change;
     struct strv nodes;
     size_t n_checked;
+    bool adopt_untagged;
+    bool unused; /* the repository has neither an owner nor backups */
 };
 
 static int settings_stored(struct backup_op *op) {
@@ -21,12 +26,74 @@ static int settings_stored(struct backup_op *op) {
     return OP_DONE;
 }
 
+static int store_settings(struct backup_op *op) {
+    struct backup_setup *x = container_of(op, struct backup_setup, op);
+    Orlop__BackupRecord *record = x->change.record;
+    record->attempt = MAX(record->attempt, op->response->newest);
+    record->foreign_backups = op->response->foreign_backups;
+    record->paused_cluster_id = NULL;
+    return op_change(op, &x->change, settings_stored);
+}
+
+static int claim_repository(struct backup_op *op) {
+    op->request.adopt_backups = ((const Orlop__BackupSetupRequest *) op->input)->adopt_backups;
+    op->request.adopt_untagged = container_of(op, struct backup_setup, op)->adopt_untagged;
+    return op_call(op, NULL, NODE_STEP(CLAIM), store_settings);
+}
+
+/* Logs a new ID first, so that the cluster recognizes its own claim after an interruption. */
+static int store_cluster_id(struct backup_op *op) {
+    struct backup_setup *x = container_of(op, struct backup_setup, op);
+    const Orlop__BackupState *old = backups_get(&op->sched->state);
+    bool is_new = !*op->cluster_id;
+    int r = op_ensure_cluster_id(op);
+    if (r < 0) return r;
+    x->change.record->cluster_id = op->cluster_id;
+    /* An ID cannot be stored without settings. If the claim then fails, the first backup makes it. */
+    if (!old && x->unused) return op_change(op, &x->change, claim_repository);
+    if (!old || !is_new) return claim_repository(op);
+    Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
+    Orlop__BackupRecord record = *old->record;
+    *(old->settings->paused ? &record.paused_cluster_id : &record.cluster_id) = op->cluster_id;
+    change.record = &record;
+    return op_change(op, &change, claim_repository);
+}
+
 static int check_next_node(struct backup_op *op) {
     struct backup_setup *x = container_of(op, struct backup_setup, op);
-    if (x->n_checked == x->nodes.n) return op_change(op, &x->change, settings_stored);
+    if (x->n_checked == x->nodes.n) return store_cluster_id(op);
     const char *node = x->nodes.v[x->n_checked++];
     op_progress(op, "checking access from node %s", node);
     return op_call(op, node, NODE_STEP(CHECK), check_next_node);
+}
+
+/* A restored cluster succeeds the original without --force, unless the repository shows that the original or
+ * another successor is still at work. OLD is NULL if the cluster has not used this repository and passphrase. */
+static int check_takeover(struct backup_op *op, const Orlop__BackupState *old) {
+    const Orlop__NodeBackupResponse *m = op->response;
+    bool owned = *m->owner && str_eq(m->owner, op->cluster_id),
+         restored = old && old->settings->paused;
+    if (!old && m->n_backups && owned)
+        return err_say(&op->err, -EEXIST,
+                       "this cluster's backups there have another passphrase; change it with "
+                       "'orlop backup passphrase'");
+    if (!old && m->n_backups)
+        return err_say(
+            &op->err, -EEXIST,
+            "the repository already has backups: restore them with 'orlop backup restore', or use "
+            "--force to take it over");
+    if (owned && restored) return 0;
+    const Orlop__BackupRecovery *recovery = restored ? old->recovery : NULL;
+    bool original = restored && (str_eq(m->owner, old->record->cluster_id) ||
+                                 (recovery && str_eq(m->owner, recovery->owner)));
+    if (*m->owner && !owned && !original)
+        return err_say(&op->err, -EEXIST, "the repository belongs to cluster %s" USE_FORCE,
+                       m->owner);
+    if (!old || m->newest <= MAX(old->record->attempt, recovery ? recovery->newest : 0)) return 0;
+    return err_say(&op->err, -EEXIST,
+                   "backup %" PRIu64 " is newer than this cluster's state, so another cluster may "
+                   "be using the repository" USE_FORCE,
+                   m->newest);
 }
 
 static int adopt_repository(struct backup_op *op) {
@@ -36,22 +103,23 @@ static int adopt_repository(struct backup_op *op) {
     const Orlop__NodeBackupResponse *m = op->response;
     /* The nodes' password is derived from the repository's ID. */
     bool same = old && str_eq(old->settings->repository->node_password, m->node_password);
-    if (!same && m->n_backups && !q->force)
-        return err_say(
-            &op->err, -EEXIST,
-            "the repository already has backups: restore them with 'orlop backup restore', or use "
-            "--force to add this cluster's backups, which will expire them");
+    int r = q->force ? 0 : check_takeover(op, same ? old : NULL);
+    if (r < 0) return r;
+    if (*m->owner && !str_eq(m->owner, op->cluster_id))
+        op_progress(
+            op,
+            "taking the repository over from cluster %s, which can then no longer back up to it",
+            m->owner);
+    x->unused = !*m->owner && !m->n_backups;
+    x->adopt_untagged = !m->n_backups || (same && !old->settings->paused);
     op->repository->node_password = m->node_password;
     op->repository->node_key_id = m->node_key_id;
     x->change.settings->paused = false;
     x->change.settings->since_unix_ms =
         same ? old->settings->since_unix_ms : sched_now_ms(op->sched);
-    Orlop__BackupRecord *record = x->change.record =
-        same ? arena_copy(&op->arena, &old->record->base)
-             : pb_list_new(&op->arena, &orlop__backup_record__descriptor);
-    if (record && m->n_backups)
-        record->attempt = MAX(record->attempt, m->backups[m->n_backups - 1]->number);
-    int r = op_list_nodes(op, &x->nodes);
+    x->change.record = same ? arena_copy(&op->arena, &old->record->base)
+                            : pb_list_new(&op->arena, &orlop__backup_record__descriptor);
+    r = op_list_nodes(op, &x->nodes);
     return r < 0 ? r : check_next_node(op);
 }
 

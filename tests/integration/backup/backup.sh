@@ -138,7 +138,7 @@ expect_empty "snapshots" orlop snapshot ls -q
 expect_code 1 orlop backup run
 expect_match "after a restore" "paused" "$out"
 wait_until 60 has_problem "backups are paused" || fail "no problem: $(orlop status)"
-expect_code 0 orlop backup setup
+expect_code 0 orlop backup setup --adopt-backups
 expect_code 0 orlop backup run
 expect "backups" $((good + 3)) "$(orlop backup ls -q)"
 wait_until 60 lacks_problem "orlop backup" || fail "a problem remains: $(orlop status)"

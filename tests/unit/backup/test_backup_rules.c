@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "agent/backup/tags.h"
+#include "agent/backup/ownership.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 #include "runtime/backup/restic.h"
@@ -181,6 +181,103 @@ static void test_expiry_keeps_used_and_foreign_snapshots(void **state) {
     buf_fini(&json);
 }
 
+static struct backup_index index_of(struct arena *a, const char *const *tags, size_t n) {
+    struct backup_index index;
+    struct buf json;
+    buf_init(&json, 1 << 16);
+    for (size_t i = 0; i < n; i++)
+        buf_printf(&json, "%c{'id':'%064zu','tags':['orlop',%s]}", i ? ',' : '[', i, tags[i]);
+    buf_putc(&json, ']');
+    for (char *c = json.data; (c = strchr(c, '\''));) *c = '"';
+    assert_int_equal(backup_index_parse(a, json.data, &index, NULL), 0);
+    buf_fini(&json);
+    return index;
+}
+
+static void test_untagged_backups_stay_with_their_cluster(void **state) {
+    static const char *const history[] = {"'catalog','backup=1'", /* a, before its upgrade */
+                                          "'claim=1','owner=b'", "'catalog','backup=2','owner=b'",
+                                          "'claim=2','owner=a','adopts-untagged'",
+                                          "'catalog','backup=3','owner=a'"};
+    char id_a[] = "a", id_b[] = "b";
+    const Orlop__NodeBackupRequest from_a = {.cluster_id = id_a, .adopt_untagged = true},
+                                   from_b = {.cluster_id = id_b, .adopt_untagged = true};
+    const Orlop__BackupRetention policy = {.last = 1};
+    const Orlop__BackupInfo *other;
+    auto_strv struct strv catalogs = {0}, data = {0};
+    struct backup_claim claim;
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    struct backup_index index = index_of(&a, history, 1);
+    assert_int_equal(backup_check_owner(&index, &from_a, 1, NULL), 0);
+    assert_int_equal(backup_check_owner(&index, &from_a, 0, NULL), -ESTALE);
+
+    index = index_of(&a, history, 3);
+    assert_int_equal(backup_check_owner(&index, &from_a, 9, NULL), -ESTALE);
+    assert_int_equal(backup_index_expired(&index, &policy, 2, &catalogs, &data, NULL), 0);
+    assert_int_equal(catalogs.n, 0);
+    const Orlop__NodeBackupRequest refused = {.cluster_id = id_a, .last_attempt = 1};
+    assert_int_equal(backup_select_latest(&index, &refused, &other)->number, 1);
+    assert_false(backup_next_claim(&index, &from_b, &claim));
+    assert_true(backup_next_claim(&index, &from_a, &claim) && claim.generation == 2 &&
+                claim.adopts_untagged);
+
+    index = index_of(&a, history, 5);
+    assert_int_equal(backup_index_expired(&index, &policy, 3, &catalogs, &data, NULL), 0);
+    assert_true(catalogs.n == 1 && str_ends(catalogs.v[0], "0"));
+    assert_true(backup_next_claim(&index, &from_b, &claim) && !claim.adopts_untagged);
+    assert_int_equal(backup_select_latest(&index, &from_b, &other)->number, 2);
+    assert_int_equal(other->number, 3);
+    const Orlop__NodeBackupRequest restored = {.cluster_id = id_b, .restored = 3};
+    assert_int_equal(backup_select_latest(&index, &restored, &other)->number, 3);
+}
+
+static void test_simultaneous_claims_have_one_winner(void **state) {
+    static const char *const claims[] = {"'claim=1','owner=a'", "'claim=1','owner=b'",
+                                         "'claim=1','owner=a'"};
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    for (size_t i = 0; i < 2; i++)
+        assert_string_equal(index_of(&a, claims + i, 2).claims[1].owner, "b");
+}
+
+static void test_errors_carry_the_cause(void **state) {
+#define RETRY "Stat(<config/>) returned error, retrying after 1s: x509: unknown authority\n"
+    static const char *const cases[][2] = {
+        {RETRY RETRY RETRY "Fatal: unable to open config file: context canceled",
+         "cannot open the repository: x509: unknown authority"},
+        {"subprocess ssh: Host key verification failed.\r\nFatal: unable to start the sftp "
+         "session, error: EOF",
+         "cannot open the repository: Host key verification failed."},
+        {"{\"message_type\":\"exit_error\",\"code\":1,\"message\":\"Fatal: no \\\"x\\\"\\nmore\"}",
+         "restic: no \"x\""},
+        {"Remove(<snapshot/67>) returned error, retrying after 5ms: server response: 403 Forbidden",
+         "the repository refuses deletions: server response: 403 Forbidden"},
+        {"Remove(<snapshot/67>) failed: timeout\nunable to remove snapshot/67 from the repository",
+         "cannot delete from the repository: timeout"},
+    };
+    struct err err;
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        assert_true(restic_explain(cases[i][0], &err) < 0);
+        assert_string_equal(err.text, cases[i][1]);
+    }
+}
+
+static void test_label_errors_hide_no_other_error(void **state) {
+#define LABEL "ignoring error for /f: xattr.LRemove /t/f security.selinux: permission denied\n"
+    static const char *const texts[] = {
+        LABEL LABEL "Fatal: There were 2 errors\n",
+        LABEL "ignoring error for /g: no space left on device\nFatal: There were 2 errors\n",
+        LABEL};
+    (void) state;
+    for (size_t i = 0; i < array_len(texts); i++) {
+        struct restic_messages m = {0};
+        for (const char *c = texts[i]; *c; c++) restic_messages_add(&m, c, 1);
+        assert_int_equal(restic_messages_only_labels(&m), i == 0);
+    }
+}
+
 static void test_restic_messages_become_one_printable_line(void **state) {
     struct err err;
     (void) state;
@@ -219,6 +316,10 @@ int main(void) {
         cmocka_unit_test(test_random_credentials_are_rejected_or_single_lines),
         cmocka_unit_test(test_retention_keeps_the_last_complete_backup),
         cmocka_unit_test(test_expiry_keeps_used_and_foreign_snapshots),
+        cmocka_unit_test(test_untagged_backups_stay_with_their_cluster),
+        cmocka_unit_test(test_simultaneous_claims_have_one_winner),
+        cmocka_unit_test(test_errors_carry_the_cause),
+        cmocka_unit_test(test_label_errors_hide_no_other_error),
         cmocka_unit_test(test_restic_messages_become_one_printable_line),
         cmocka_unit_test(test_failed_backups_are_retried_and_become_overdue),
     };

@@ -17,6 +17,10 @@ const Orlop__BackupState *backups_get(const struct state *s) {
     return s->backups ? s->backups->m : NULL;
 }
 
+char *backups_cluster_id(const Orlop__BackupState *m) {
+    return m->settings->paused ? m->record->paused_cluster_id : m->record->cluster_id;
+}
+
 int64_t backups_app_time(const struct state *s, const char *app) {
     const Orlop__BackupState *m = backups_get(s);
     for (size_t i = 0; m && i < m->record->n_apps; i++)

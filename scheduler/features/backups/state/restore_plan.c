@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "backups.h"
 #include "coverage.h"
 #include "proto/base/mem.h"
 #include "proto/model/constraint.h"
@@ -314,6 +315,13 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     m->settings->repository->credentials = p->request->repository->credentials;
     m->settings->repository->n_credentials = p->request->repository->n_credentials;
     p->repository = m->settings->repository;
+    if (p->source && *p->source->node_password) { /* the passphrase has changed since the backup */
+        m->settings->repository->passphrase = p->request->repository->passphrase;
+        m->settings->repository->node_password = p->source->node_password;
+        m->settings->repository->node_key_id = p->source->node_key_id;
+    }
+    const Orlop__BackupState *present = backups_get(p->present);
+    m->record->paused_cluster_id = present ? backups_cluster_id(present) : NULL;
     m->record->failures = 0;
     m->record->n_apps = 0;
     if (c->info->complete) m->record->success = c->info->number;
@@ -325,6 +333,8 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
         PB_LIST_ADD(p->arena, &recovery, apps, c->apps[i]->status->app);
     }
     recovery.backup = c->info->number;
+    if (p->source) recovery.newest = p->source->newest;
+    if (p->source) recovery.owner = p->source->backups[0]->owner;
     recovery.nodes = p->plan.nodes;
     recovery.n_nodes = p->plan.n_nodes;
     recovery.overwrite = p->request->force;
@@ -387,6 +397,7 @@ int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct 
     if (r < 0) return r;
     ADD_LINE(p, steps, "replace the cluster state (apps: %zu, tenants: %zu, images: %zu)",
              p->state->n_apps, p->state->n_tenants, c->n_images);
+    if (p->source && *p->source->message) ADD_LINE(p, warnings, "%s", p->source->message);
     if (p->request->force)
         ADD_LINE(p, warnings,
                  "this cluster's apps and snapshots are removed, and the volumes and host paths "

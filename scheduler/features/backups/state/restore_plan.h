@@ -12,6 +12,7 @@ struct restore_plan {
     struct arena *arena;
     const struct state *present;
     const Orlop__BackupRestoreRequest *request; /* with its repository */
+    const Orlop__NodeBackupResponse *source;    /* of the step that read the catalog, or NULL */
     const Orlop__BackupCatalog *catalog;
     const char *image_node; /* gets the backup's images */
 

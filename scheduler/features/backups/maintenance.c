@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Changes the passphrase, and deletes expired backups on request. */
+#include "api.h"
+#include "operation.h"
+#include "proto/identity/passphrase.h"
+#include "proto/model/backup.h"
+
+enum { READERS_POLL_MS = 500 };
+/* The first state version whose schedulers can read catalogs from before a change of the passphrase. */
+enum { RULES_BACKUP_KEYRINGS = 9 };
+
+/* --- BACKUP_PASSPHRASE ----------------------------------------------------------------------- */
+/* The new keys are added before the settings change, and the old ones are removed afterwards. So the
+ * cluster's passphrase works after any interruption, and the same request completes the change. */
+
+static int passphrase_changed(struct backup_op *op) {
+    op_progress(op, "the new passphrase opens all backups; keep it outside this cluster");
+    return OP_DONE;
+}
+
+static int old_keys_remain(struct backup_op *op) {
+    return err_wrap(&op->err, -EIO, "the new passphrase is in use, but an old key remains");
+}
+
+static int remove_old_keys(struct backup_op *op) {
+    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, remove_old_keys);
+    op->on_error = old_keys_remain;
+    op_progress(op, "the new passphrase is in use; removing the old keys");
+    return op_call(op, NULL, NODE_STEP(REMOVE_KEYS), passphrase_changed);
+}
+
+static int store_passphrase(struct backup_op *op) {
+    const Orlop__BackupState *state = op_active_state(op);
+    if (!state) return op->err.code;
+    Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
+    Orlop__BackupSettings settings = *state->settings;
+    op->repository->passphrase = ((Orlop__BackupPassphraseRequest *) op->input)->passphrase;
+    op->repository->node_password = op->response->node_password;
+    op->repository->node_key_id = op->response->node_key_id;
+    settings.repository = op->repository;
+    change.settings = &settings;
+    return op_change(op, &change, remove_old_keys);
+}
+
+static int start_passphrase_change(struct backup_op *op) {
+    const Orlop__BackupPassphraseRequest *q = op->input;
+    auto_passphrase struct passphrase parsed = {0};
+    if (op->sched->state.rules < RULES_BACKUP_KEYRINGS)
+        return err_say(&op->err, -ENOTSUP,
+                       "changing the passphrase needs this version of Orlop on all schedulers");
+    if (!op_active_state(op) || check_backup_passphrase(q->passphrase, &op->err) < 0)
+        return op->err.code;
+    passphrase_parse(q->passphrase, strlen(q->passphrase), &parsed);
+    if (parsed.defect || !str_eq(parsed.text, q->passphrase))
+        return err_say(&op->err, -EINVAL, "the passphrase has invisible characters");
+    op->request.new_passphrase = q->passphrase;
+    op_progress(op, "adding the new keys");
+    return op_call(op, NULL, NODE_STEP(ADD_KEYS), store_passphrase);
+}
+
+void api__backup_passphrase(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_CONFIGURES, sizeof(struct backup_op),
+                                        start_passphrase_change, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}
+
+/* --- BACKUP_PRUNE ---------------------------------------------------------------------------- */
+
+static int pruned(struct backup_op *op) {
+    op_progress(op, "no expired backups remain");
+    return OP_DONE;
+}
+
+static int prune_unlocked(struct backup_op *op) {
+    const Orlop__BackupState *state = op_active_state(op);
+    if (!state) return op->err.code;
+    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, prune_unlocked);
+    op->info.number = state->record->attempt;
+    op->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
+    return op_call(op, NULL, NODE_STEP(EXPIRE), pruned);
+}
+
+static int start_prune(struct backup_op *op) {
+    if (!op_active_state(op)) return op->err.code;
+    if (!*op->cluster_id)
+        return err_say(
+            &op->err, -ESTALE,
+            "this cluster has not claimed its repository yet; run 'orlop backup run' first");
+    int r = op_use_repository(op, ((Orlop__BackupListRequest *) op->input)->repository);
+    if (r < 0) return r;
+    op_progress(op, "deleting expired backups");
+    return op_call(op, NULL, NODE_STEP(CHECK), prune_unlocked);
+}
+
+void api__backup_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {OP_PRUNES, sizeof(struct backup_op), start_prune, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}

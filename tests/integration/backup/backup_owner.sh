@@ -1,0 +1,88 @@
+#!/bin/bash
+# Production (m1) and a drill (m2) use one repository. Each case continues from the previous one.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
+cd "$test_dir" || exit 1
+restic_intercept restic
+machine_boot 1
+machine_boot 2
+orlop() { on "${here-1}" env orlop "$@"; }
+drill() { here=2 "$@"; }
+# shellcheck disable=SC2016 # the hook expands these
+kill_after_claim() { restic_hook '*claim=*' '$restic "$@"; kill -9 $$'; }
+backup_local "$test_dir/repository"
+notes_up
+notes_write old
+kill_after_claim # an interrupted setup can be repeated without --force
+expect_output 1 "killed by signal 9" orlop backup setup "${repository[@]}" "${keep_one[@]}"
+expect_code 0 orlop backup setup "${repository[@]}" "${keep_one[@]}"
+expect_code 0 orlop backup run
+expect_code 0 drill orlop backup restore --yes "${repository[@]}"
+notes_write production
+expect_code 0 orlop backup run
+
+case_second_cluster() {
+    expect_output 1 "backup 2 is newer .* --force" drill orlop backup setup
+    expect "the drill's backups are paused" true "$(drill backup_field paused)"
+}
+
+case_spare_machine() {
+    expect_output 1 "restored from backup 1, .* --from 2 --force" drill orlop backup restore --yes "${repository[@]}"
+    expect_code 0 drill orlop backup restore --yes --from 2 --force "${repository[@]}"
+    expect "the drill's data" production "$(drill notes_read)"
+}
+
+case_interrupted_takeover_during_a_backup() {
+    mkfifo resume
+    restic_hook 'check*' "read _ <$test_dir/resume"
+    orlop backup run >run.out 2>&1 &
+    wait_until 60 test ! -e hook || fail "the backup does not reach its verification"
+    kill_after_claim
+    expect_output 1 "killed by signal 9" drill orlop backup setup
+    echo >resume
+    wait $!
+    expect "production's exit code" 1 $?
+    expect_match "production's error" "belongs to cluster m2-" "$(cat run.out)"
+    expect_code 0 drill orlop backup setup
+    expect "backups" 2 "$(backup_numbers)"
+}
+
+case_retention_keeps_the_previous_owners_backups() {
+    drill notes_write test
+    expect_output 0 "keeping the backups of other clusters" drill orlop backup run
+    expect "backups" "2 3" "$(backup_numbers)"
+}
+
+case_previous_owner_cannot_write() {
+    before=$(find repository -type f | sort)
+    expect_output 1 "belongs to cluster m2-" orlop backup run
+    expect_output 1 "belongs to cluster m2-" orlop backup prune
+    expect_output 1 "belongs to cluster m2-" orlop backup passphrase --passphrase-file - <<<other
+    expect_output 1 "belongs to cluster m2-" orlop backup setup
+    expect "the repository" "$before" "$(find repository -type f | sort)"
+    eventually "belongs to cluster m2-" orlop status
+}
+
+case_latest_is_the_clusters_own() {
+    notes_write changed
+    expect_output 0 "using backup 2 .* also has backup 3" orlop app rollback notes --backup latest
+    expect "production's data" production "$(notes_read)"
+}
+
+case_take_back_and_adopt() {
+    expect_code 0 orlop backup setup --force
+    expect_code 0 orlop backup run
+    expect "backups" "3 4" "$(backup_numbers)"
+    expect_code 0 orlop backup setup --adopt-backups
+    expect_code 0 orlop backup prune
+    expect "backups after the adoption" 4 "$(backup_numbers)"
+}
+
+case_writer_without_a_claim() {
+    expect_code 0 plain_restic backup --tag orlop,catalog,backup=5 passphrase
+    for _ in 1 2; do expect_output 1 "another cluster has written backup 5" orlop backup run; done
+}
+
+run_cases "$@"
