@@ -32,6 +32,8 @@ static const struct known_message {
     {"not found in repository", -EBADMSG, DAMAGED, FROM_PATTERN},
     {"repository contains errors", -EBADMSG, DAMAGED, FIRST_LINE},
     {"storing the file again", -EAGAIN, "restic", FROM_PATTERN},
+    /* Version 0.14 omits the text of that error from its JSON. */
+    {"{},\"during\":\"archival\",", -EAGAIN, "restic cannot save a file", AFTER_PATTERN},
     {"ignoring error for", -EIO, "restic", FROM_PATTERN},
     {"Fatal: ", -EIO, "restic", AFTER_PATTERN},
 };
