@@ -22,6 +22,8 @@ NOT_STEPS = {
     "compose, system dial-stdio": "they are other front ends to operations that are steps",
     "backup fetch": "`app rollback --backup`, which is a step, does the same download",
     "backup disable": "it stops the schedule, and runs start their backups by command",
+    "backup prune": "`backup run`, which is a step, applies the same retention",
+    "backup passphrase": "its effect shows in the restore of a whole cluster, which needs a second cluster",
     "image load, image tag, image rm": "they change image names, and a deployed app refers to its image by digest",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
     "node label": "the app has no placement constraints",
