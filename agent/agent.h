@@ -26,6 +26,7 @@ struct agent {
     struct traffic *traffic;
     struct health *health;
     struct oom *oom;
+    struct anonymous_watch *anonymous;
     struct disk_rates *disk_rates;
     struct klink *klink; /* client of the container monitor (keeper) */
     struct agent_images *image_requests;

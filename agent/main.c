@@ -40,6 +40,7 @@
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
 #include "agent/task/oom.h"
+#include "agent/volumes/anonymous_watch.h"
 #include "agent/volumes/mount_helper.h"
 #include "agent/wiring.h"
 #include "proto/base/clock.h"
@@ -111,6 +112,7 @@ static void begin_end(struct process *p) {
     asession_close(a->session);
     a->session = NULL;
     oom_close(a->oom);
+    anonymous_watch_close(a->anonymous);
     mount_helper_close(a->places);
     requests_close(a);
     void *t;
@@ -416,7 +418,16 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
     return aroutes_status(((struct agent *) ctx)->routes);
 }
 
+static bool anonymous_unchanged(void *ctx, const struct task *t) {
+    return anonymous_watch_report(((struct agent *) ctx)->anonymous, t);
+}
+
+static void report_task(void *ctx, struct task *t) {
+    asession_status(((struct agent *) ctx)->session, t);
+}
+
 static const struct asession_ops session_ops = {.proxy = proxy_status,
+                                                .anonymous_unchanged = anonymous_unchanged,
                                                 .disk = disk_check,
                                                 .members = heard_members,
                                                 .answered = heartbeat_answered,
@@ -436,6 +447,7 @@ static int make_parts(struct agent *a, struct err *err) {
     paths_run(&c->paths, "proxy.sock", path);
     int r = alease_new(c, &a->lease, err);
     if (r < 0) return r;
+    a->anonymous = anonymous_watch_new(c, report_task, a);
     r = ports_new(c, path, ports_answered, a, &a->ports);
     if (r == 0) r = afirewall_new(c, firewall_news, a, &a->firewall);
     if (r == 0) r = net_thread_new(c, a->net, heard_of_kernel, a, &a->kernel);

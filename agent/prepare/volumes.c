@@ -12,6 +12,7 @@
 
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volume_lock.h"
+#include "agent/volumes/anonymous_scan.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
@@ -78,6 +79,7 @@ static int make_new(const char *tmp, const struct origin *o, struct err *err) {
         return err_set(err, -errno, "cannot set the permissions of %s", path);
     if ((r = limit(path, o, err)) < 0) return r;
     r = fill(data, o->root, o->target, err);
+    if (r == 0 && !*o->app) anonymous_record_initial(tmp);
     if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "cannot sync %s", path);
     return r;
 }

@@ -33,7 +33,7 @@ static const struct usage cordon_usage = {
 static const struct usage drain_usage = {
     .line = "node drain [OPTIONS] NODE...",
     .summary = "Move all containers off a node and wait until it is empty. Each container stops\n"
-               "once its replacement is ready. One with a volume stays until you run\n"
+               "once its replacement is ready. One with data on the node stays until you run\n"
                "'orlop move'. 'orlop node activate' undoes the drain.",
     .min = 1,
     .max = -1};

@@ -37,6 +37,7 @@ enum {
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
 
     /* Not released yet. */
+    RULES_TASK_DATA = 9, /* anonymous volumes and suspended micro-VMs pin their replica */
     RULES_NEWEST = 9,
 };
 

@@ -9,8 +9,8 @@
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -78,7 +78,7 @@ char *blocker_of_node(struct blockers *b, const struct task *t) {
     if (!is_unreachable(t->node))
         return disk_blocker(b->d, t->node,
                             rule_lives(t) && t->status.state < ORLOP__TASK_STATE__RUNNING);
-    return node_is_down(b->d, t->node, locality_is_pinned(t, resource) ? resource : "");
+    return node_is_down(b->d, t->node, data_pins_task(t, resource) ? resource : "");
 }
 
 char *blocker_of_data(struct describe *d, const struct node *n, bool needs_space) {

@@ -14,9 +14,9 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
@@ -100,7 +100,7 @@ static void trouble_of_node(struct describe *d, const struct task *t, struct err
     struct err why = {0};
     if (t->node->returning_idx)
         err_say(ret, -EHOSTDOWN, "its node %s is reconnecting", t->node->name);
-    else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && locality_is_pinned(t, what))
+    else if (map_len(&d->s->nodes) > 1 && !spec_is_global(t->def) && data_pins_task(t, what))
         err_say(ret, -EHOSTDOWN, "its node %s is down, and %s is there", t->node->name, what);
     else if (map_len(&d->s->nodes) > 1 && describe_may_search(t, &d->search_steps) &&
              plan_moves_to(d->s, t, &why) < 0 && why.code)

@@ -12,7 +12,7 @@
 #include "scheduler/plan/rebalance.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/path_faults.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/place_policy.h"
@@ -41,7 +41,7 @@ static void explain_stay(const struct state *s, const struct task *t, struct map
     *ret = (struct err){0};
     state_task_name(t, name);
     if (rule_final(next) && !rule_current(next)) next = t; /* that was an update's, which failed */
-    if (locality_is_pinned(t, what)) {
+    if (data_pins_task(t, what)) {
         err_say(ret, -EBUSY, "%s stays: %s is here", name, what);
         feature_each (f, drain_hint) f->drain_hint(t, ret);
         return;

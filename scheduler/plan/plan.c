@@ -156,12 +156,16 @@ void plan_state_version(struct plan *p) {
     Orlop__EntryRules *e = plan__add(p, ORLOP__ENTRY__WHAT_RULES, &orlop__entry_rules__descriptor);
     if (!e) return;
     e->rules = RULES_NEWEST;
-    e->anonymous = arena_alloc(&p->arena, (map_len(&p->s->tasks) + 1) * sizeof *e->anonymous);
-    if (!e->anonymous) p->error = -ENOMEM;
+    const size_t size = (map_len(&p->s->tasks) + 1) * sizeof(char *);
+    e->anonymous = arena_alloc(&p->arena, size);
+    e->anonymous_unchanged = arena_alloc(&p->arena, size);
+    if (!e->anonymous || !e->anonymous_unchanged) p->error = -ENOMEM;
     void *value;
-    for (size_t i = 0; e->anonymous && map_next(&p->s->tasks, &i, NULL, &value);) {
+    for (size_t i = 0; !p->error && map_next(&p->s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (t->status.anonymous) e->anonymous[e->n_anonymous++] = t->id;
+        if (t->status.anonymous_unchanged)
+            e->anonymous_unchanged[e->n_anonymous_unchanged++] = t->id;
     }
 }
 

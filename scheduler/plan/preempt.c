@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/preemption.h"
 
 enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };
@@ -67,7 +67,7 @@ static void reserve(struct node *n, struct reservation room, int by) {
 static struct candidate candidate_of(const struct search *s, const struct task *t) {
     struct candidate c = {.task = t, .room = rule_room(t->def)};
     c.cost[PRIORITY] = preemption_rank(&s->who, t->service);
-    c.cost[LASTING] = rule_replicas(t->service) == 1 || locality_is_pinned(t, NULL);
+    c.cost[LASTING] = rule_replicas(t->service) == 1 || data_pins_task(t, NULL);
     c.cost[SERVING] = rule_serving(t);
     c.cost[SIZE] = c.room.cpu_millis + (c.room.memory_bytes >> 22); /* 4 GiB for a processor */
     return c;

@@ -5,7 +5,7 @@
 
 #include "place.h"
 #include "proto/model/shared_ns.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/rules.h"
 
 static bool is_joined(const struct service *svc) {
@@ -16,7 +16,7 @@ static bool is_joined(const struct service *svc) {
 
 static bool may_move(const struct task *t) {
     return rule_settled(t) && rule_serving(t) && rule_wants(t->service, t->slot) &&
-           !spec_is_global(t->def) && !locality_is_pinned(t, NULL);
+           !spec_is_global(t->def) && !data_pins_task(t, NULL);
 }
 
 static Orlop__NodeMove *describe(struct arena *a, const struct task *t, const struct node *to) {

@@ -16,6 +16,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rollout.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/rules.h"
@@ -156,6 +157,10 @@ static void survey_slot(struct work *w, struct slot *x, const struct task *newes
     x->idle = !x->beside && rule_lives(newest) && newest->node && newest->node->up &&
               rule_is_as(newest, w->wish.def) && !rule_displaced(newest);
     w->doubled += x->beside && rule_lives(newest) && newest->slot <= w->replicas;
+    /* No event tells when its anonymous volumes stop pinning it. */
+    const struct task *t = x->beside ? x->beside : newest;
+    if (data_in_anonymous(t) && rule_lives(t) && t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING)
+        plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
 }
 
 enum { AHEAD = 32 };

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "changes.h"
+#include "data_inventory.h"
 #include "net.h"
 #include "place_policy.h"
 #include "policy.h"
@@ -32,6 +33,7 @@ int compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why)
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
         net_clear_former_owners(s);
     if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
+    if (s->rules < RULES_TASK_DATA && e->rules >= RULES_TASK_DATA) data__upgrade(s, e);
     if (e->rules > s->rules) s->rules = e->rules;
     derived_invalidate(s); /* the version defines which nodes are managers */
     return 0;

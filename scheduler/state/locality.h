@@ -33,7 +33,8 @@ bool locality_is_common_device(const char *path);
 bool locality_is_bound(const Orlop__Service *def, char *what);
 bool locality_is_remote(const Orlop__Volume *v); /* on a file server */
 
-/* Whether T is pinned to its node. WHAT (may be NULL) gets the cause, such as "volume data". */
+/* Whether T uses something on its node that outlives its container. WHAT (may be NULL) gets that, such as
+ * "volume data". data_pins_task() also considers the container's own data. */
 bool locality_is_pinned(const struct task *t, char *what);
 
 /* The node that a new task in SLOT is pinned to, or NULL. WHAT gets the resource that it needs, or "". */

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Lists data that an operation would lose because it has no other copy. Pure; event loop only.
  * `node drain` prints the list; `node rm` and `restore` require --force unless it is empty. Lists are sorted, so
- * that every scheduler stores the same error. The state does not record bind mounts, or the per-node volumes of an
- * administrator's global service once its app is down. */
+ * that every scheduler stores the same error. The data comes from data_inventory.h. */
 #ifndef ORLOP_SCHEDULER_STATE_ONLY_COPY_H
 #define ORLOP_SCHEDULER_STATE_ONLY_COPY_H
 

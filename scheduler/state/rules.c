@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "data_inventory.h"
 #include "devices.h"
 #include "identities.h"
-#include "locality.h"
 #include "node_support.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
@@ -227,7 +227,7 @@ bool rule_is_oneshot(const struct service *svc) {
 bool rule_displaced(const struct task *t) {
     return t->node && t->node->up && rule_lives(t) && !spec_is_global(t->def) &&
            (t->move || t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING) &&
-           !rule_is_oneshot(t->service) && !locality_is_pinned(t, NULL);
+           !rule_is_oneshot(t->service) && !data_pins_task(t, NULL);
 }
 
 /* Nothing of T runs on its node, which is down, if it must not run twice (I14). */
@@ -238,7 +238,7 @@ static bool is_fenced(const struct task *t) {
 bool rule_abandoned(const struct task *t) {
     return t->node && !t->node->up && !t->node->returning_idx && rule_lives(t) &&
            !spec_is_global(t->def) && !t->service->oneoff && is_fenced(t) &&
-           !locality_is_pinned(t, NULL);
+           !data_pins_task(t, NULL);
 }
 
 bool rule_paused(const struct task *t) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "data_inventory.h"
 #include "devices.h"
 #include "net.h"
 #include "net_ipv6.h"
@@ -230,7 +231,7 @@ const struct node *rule_home(const struct state *s, const struct service *svc,
                              char what[static LOCALITY_TEXT_MAX]) {
     const struct node *pinned = pinned_by_swap(s, svc, def, slot);
     if (!pinned || locality_volume_home(s, spec, def, slot, what))
-        return locality_home(s, svc, spec, def, slot, what);
+        return data_home(s, svc, spec, def, slot, what);
     snprintf(what, LOCALITY_TEXT_MAX, "its restored data");
     return pinned;
 }

@@ -41,7 +41,7 @@ must_use int rule_may_assign(const struct state *s, const struct task *t, const 
                              Orlop__TaskAddress *const *addresses, size_t n_addresses,
                              struct err *why);
 
-/* The only node on which a new task of SLOT may start: locality_home(), or the one that has the files of a swap. NULL: any. */
+/* The only node on which a new task of SLOT may start: data_home(), or the one that has the files of a swap. NULL: any. */
 const struct node *rule_home(const struct state *s, const struct service *svc,
                              const struct spec *spec, const struct spec_service *def, uint32_t slot,
                              char what[static LOCALITY_TEXT_MAX]);

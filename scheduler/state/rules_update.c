@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "data_inventory.h"
 #include "proto/base/str.h"
 #include "slots.h"
 #include "update.h"
@@ -16,6 +17,8 @@ static bool may_serve(const struct task *t) {
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
                               int64_t *wake_ms) {
     if (rule_abandoned(newer) && rule_settled(old)) return old;
+    /* OLD wrote its first data after its replacement was planned. */
+    if (data_in_anonymous(old) && newer->node && newer->node != old->node) return old;
     if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
         return NULL;
     if (rule_settled(newer))

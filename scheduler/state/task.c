@@ -58,6 +58,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->paused = st->paused;
     ret->suspended = st->suspended;
     ret->anonymous = st->anonymous;
+    ret->anonymous_unchanged = st->anonymous_unchanged;
     ret->n_silent_ports = st->n_silent_ports;
     ret->silent_ports = (uint32_t *) (uintptr_t) more->silent_ports;
     ret->n_heard_ports = more->n_heard_ports;
@@ -198,6 +199,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     to->paused = from->paused;
     to->suspended = from->suspended;
     to->anonymous = from->anonymous;
+    to->anonymous_unchanged = from->anonymous_unchanged;
     int r = set_text(&to->reason, from->reason);
     /* It never changes, and an agent that was started anew does not know it. */
     if (!r && !str_empty(from->command)) r = set_text(&to->command, from->command);

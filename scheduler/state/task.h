@@ -37,6 +37,7 @@ struct task_status {
     uint8_t n_silent_ports; /* length of task_more.silent_ports */
     /* gone: its sandbox and mounts are deleted. anonymous: it has anonymous volumes. */
     bool exit_known : 1, oom : 1, gone : 1, paused : 1, suspended : 1, anonymous : 1;
+    bool anonymous_unchanged : 1;
 };
 
 struct task_more {
@@ -76,6 +77,7 @@ struct task {
     bool holds : 1;  /* addresses and resources are accounted to it */
     bool mate : 1;   /* included in its service's per-node replica count */
     bool has_head : 1;
+    bool anonymous_released : 1; /* see data_inventory.h */
     struct task_status status;
     const struct task_more *more;                 /* never NULL */
     int64_t ready_ms;                             /* since when rule_healthy() holds, or 0 */

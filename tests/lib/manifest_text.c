@@ -80,6 +80,9 @@ static void add_mount(struct manifest_text *m, Orlop__Service *s, char *text) {
     *target++ = '\0';
     v->kind = *text == '/' ? ORLOP__MOUNT__KIND__BIND : ORLOP__MOUNT__KIND__VOLUME;
     v->source = keep(m, text);
+    char *mode = strstr(target, ":ro");
+    if (mode) *mode = '\0';
+    v->read_only = mode != NULL;
     v->target = keep(m, target);
     s->mounts = append(m, s->mounts, s->n_mounts++, v);
 }
@@ -286,6 +289,8 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
     } else if (str_eq(key, "where")) {
         Orlop__Placement *p = placement(m, s);
         p->constraints = append(m, p->constraints, p->n_constraints++, keep(m, value));
+    } else if (str_eq(key, "suspend")) {
+        s->suspend_after_ms = number(value);
     } else if (str_eq(key, "isolation")) {
         s->isolation = keep(m, value);
     } else if (str_eq(key, "priority") || str_eq(key, "prefer") || str_eq(key, "avoid")) {

@@ -8,6 +8,7 @@
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/subset.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 
@@ -18,7 +19,7 @@ static bool has_lost_data(const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (t->newer || rule_final(t)) continue;
-        const struct node *n = locality_home(svc->app->state, svc, t->spec, t->def, t->slot, what);
+        const struct node *n = data_home(svc->app->state, svc, t->spec, t->def, t->slot, what);
         if (n && (n->up ? n->has_lost && locality_check_volumes(t, NULL) < 0 : !n->returning_idx))
             return true;
     }

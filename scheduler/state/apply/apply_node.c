@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/state_feature.h"
@@ -56,6 +57,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
                        state_nodes_max(s));
     if (n && fresh) locality_lose_disk(s, n);
+    if (n && fresh) data__disk_lost(n);
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? STATE_FEATURES_CALL(disk_lost, s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");

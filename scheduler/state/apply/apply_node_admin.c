@@ -7,6 +7,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
@@ -54,9 +55,9 @@ static const struct task *tied_to(const struct node *n, char what[static LOCALIT
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (first && strcmp(first->id, t->id) < 0) continue;
-        if (rule_lives(t) && !spec_is_global(t->def) && locality_is_pinned(t, NULL)) first = t;
+        if (rule_lives(t) && !spec_is_global(t->def) && data_pins_task(t, NULL)) first = t;
     }
-    return first && locality_is_pinned(first, what) ? first : NULL;
+    return first && data_pins_task(first, what) ? first : NULL;
 }
 
 static int may_remove(const struct state *s, const struct node *n, bool force, struct err *why) {

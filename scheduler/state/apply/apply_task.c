@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -41,6 +42,7 @@ static void wanted_changed(struct state *s, struct task *t) {
 static int orphan(struct state *s, struct task *t) {
     if (!t || rule_final(t)) return 0;
     if (t->want == ORLOP__WANT__WANT_RUN && !rule_abandoned(t)) return 0; /* it stays beside */
+    if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t)) return 0;    /* nodes delete orphans */
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
     state__touch_task(s, t);
@@ -53,8 +55,8 @@ static bool is_surplus(const struct service *svc, uint32_t slot) {
     return slot > rule_replicas(svc) || rule_is_gap(svc, slot);
 }
 
-/* What is newest of the ended ones stays for logs and `why`, and the last one that ran for its files;
- * the rest goes. */
+/* Deletes a slot's ended tasks, except the newest ones (for logs and `why`), the last one that ran (for its files),
+ * and those that have data. */
 static int prune(struct state *s, struct service *svc, uint32_t slot) {
     size_t ended = 0;
     bool ran = false;
@@ -64,7 +66,7 @@ static int prune(struct state *s, struct service *svc, uint32_t slot) {
         ran |= last;
         if (!rule_final(t) || t->holds) continue;
         bool unwanted = is_surplus(svc, slot) || t->forget;
-        if (!unwanted && (++ended <= STATE_ENDED_PER_SLOT || last)) continue;
+        if (!unwanted && (++ended <= STATE_ENDED_PER_SLOT || last || data_in_task(t))) continue;
         int r = state__delete_task(s, t);
         if (r < 0) return r;
     }
@@ -401,6 +403,7 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     if (!t || t->node != n) return 0;
     if (st->state == ORLOP__TASK_STATE__ASSIGNED) return take_waiting(s, t, st);
     bool gone = st->gone && rule_state_is_final(st->state);
+    if (rule_final(t)) data__reported(t, st);
     if (rule_final(t)) return gone && !t->status.gone ? now_gone(s, t) : 0;
     if (st->state < ORLOP__TASK_STATE__PREPARING || st->state > ORLOP__TASK_STATE__REJECTED ||
         !newer(&t->status, st))
@@ -411,6 +414,7 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     bool new_reason = !str_eq(t->status.reason, st->reason);
     int r = task__set_status(t, st);
     if (r < 0) return r;
+    data__reported(t, st);
     if (!rule_healthy(t))
         t->ready_ms = 0;
     else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot)

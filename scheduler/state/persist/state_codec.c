@@ -129,6 +129,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->ready_unix_ms = t->ready_ms;
     out->renew = t->renew;
     out->forget = t->forget;
+    out->anonymous_released = t->anonymous_released;
     out->move = t->move;
     if (preemption_claim(t)) out->claim = t->more->preemption->node->name;
     if (preemption_left_for(t)) out->preempted_for = t->more->preemption->left_for;

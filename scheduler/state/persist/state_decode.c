@@ -269,6 +269,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     t->ready_ms = m->ready_unix_ms;
     t->renew = m->renew;
     t->forget = m->forget;
+    t->anonymous_released = m->anonymous_released;
     t->move = m->move;
     t->created_ms = m->created_unix_ms;
     t->assigned_idx = m->assigned_idx;

@@ -35,6 +35,7 @@ orlop_unit_test(test_agent_conduit SOURCES test_conduit.c LIBS orlop_agent)
 orlop_unit_test(test_agent_fill SOURCES test_fill.c LIBS orlop_agent)
 target_link_options(test_agent_fill PRIVATE -Wl,--wrap=renameat -Wl,--wrap=fsync -Wl,--wrap=sys_obey_quotas
   -Wl,--wrap=fstatvfs)
+orlop_unit_test(test_anonymous_scan SOURCES test_anonymous_scan.c LIBS orlop_agent)
 orlop_unit_test(test_agent_volumes SOURCES test_volumes.c LIBS orlop_agent)
 orlop_unit_test(test_agent_lease_page SOURCES test_lease_page.c ${PROJECT_SOURCE_DIR}/agent/session/lease.c
   LIBS orlop_agent_core orlop_pb_keeper)

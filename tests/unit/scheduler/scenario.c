@@ -401,6 +401,14 @@ static void do_rest(struct scenario *sc) {
 
 /* --- planning -------------------------------------------------------------------------------- */
 
+static void do_upgrade(struct scenario *sc) {
+    struct plan p;
+    plan_init(&p, &sc->s, sc->now_ms, UINT64_MAX);
+    plan_state_version(&p);
+    scenario__apply(sc, p.entries, p.n);
+    plan_fini(&p);
+}
+
 static bool do_plan(struct scenario *sc) {
     struct plan p;
     void *a;
@@ -585,6 +593,8 @@ static void command(struct scenario *sc, char **w, size_t n) {
         do_ps(sc);
     else if (str_eq(c, "volumes"))
         do_volumes(sc);
+    else if (str_eq(c, "upgrade"))
+        do_upgrade(sc);
     else if (str_eq(c, "rules"))
         ensure(str_to_u32(w[1], RULES_NEWEST, &sc->s.rules) == 0);
     else if (str_eq(c, "acks")) {

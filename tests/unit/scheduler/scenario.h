@@ -25,7 +25,7 @@
  *   plan                            one plan of every app, applied
  *   settle                          plans until there is nothing to do
  *   say TASK-NAME STATE [healthy|unhealthy|starting] [silent=PORT] [exit=N] [attempt=N] [failures=N] [gone]
- *                                   [reason=WORD]
+ *                                   [reason=WORD] [anonymous|unchanged|no-anonymous]: the last holds for later reports too
  *   time +MS    acks on|off    why TASK-NAME    ps [APP]
  *   mean APP|- NAME                 which tasks the command line means by it, at APP or at none
  *   clock DATE TIME                 the leader's wall clock jumps there, in UTC
@@ -40,6 +40,7 @@
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
  *   rules N                         by which entries are applied from here on: proto/model/state_version.h
+ *   upgrade                         the leader raises the state version
  *   secret NAME DATA    secret-rm NAME    snapshot-rm NAME    tenant-rm NAME
  *   asks                            from here on the leader admits each request first
  *   late COMMAND                    its entries are on their way: they are applied just before the next ones

@@ -249,7 +249,9 @@ static void say_word(Orlop__TaskStatus *st, const char *w) {
     if (str_eq(w, "healthy")) st->health = ORLOP__HEALTH__HEALTH_HEALTHY;
     if (str_eq(w, "unhealthy")) st->health = ORLOP__HEALTH__HEALTH_UNHEALTHY;
     if (str_eq(w, "starting")) st->health = ORLOP__HEALTH__HEALTH_STARTING;
-    if (str_eq(w, "anonymous")) st->anonymous = true;
+    if (str_eq(w, "anonymous")) st->anonymous = true, st->anonymous_unchanged = false;
+    if (str_eq(w, "no-anonymous")) st->anonymous = st->anonymous_unchanged = false;
+    if (str_eq(w, "unchanged")) st->anonymous = st->anonymous_unchanged = true;
     if (str_eq(w, "gone")) st->gone = true;
     static uint32_t silent;
     if (str_starts(w, "silent=")) {
@@ -277,6 +279,8 @@ void scenario__say(struct scenario *sc, char **w, size_t n) {
     st.state = state_of(w[2]);
     st.started_unix_ms = t->status.started_unix_ms;
     if (st.state == ORLOP__TASK_STATE__RUNNING) st.started_unix_ms = sc->now_ms;
+    st.anonymous = t->status.anonymous;
+    st.anonymous_unchanged = t->status.anonymous_unchanged;
     for (size_t i = 3; i < n; i++) say_word(&st, w[i]);
     Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
     e.node = t->node->name;

@@ -16,6 +16,7 @@
 #include "proto/base/str.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/state/changes.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/tables.h"
@@ -204,6 +205,7 @@ static int swapped(struct state *s, Orlop__Swap next) {
         if (r < 0) return r;
     }
     if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
+    data__swapped(s, &next);
     start_services(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
 }

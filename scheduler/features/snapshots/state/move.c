@@ -8,6 +8,7 @@
 #include "pb_list.h"
 #include "proto/model/shared_ns.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/volname.h"
@@ -315,7 +316,7 @@ static int plan_move(struct moving *m, const struct service *svc, struct err *wh
             why, -E2BIG,
             "a move has at most %d parts, two for each container and one for each volume",
             SNAPS_PARTS_MAX);
-    return r;
+    return r < 0 ? r : data_check_swap(m->s, m->swap, why);
 }
 
 int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,

@@ -15,6 +15,7 @@
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
@@ -352,6 +353,7 @@ static int plan_services(struct rollback *b, struct err *why) {
     int r = check_selected_are_saved(b, why);
     if (!r) r = admit_revision(b, why);
     if (!r) r = plan_fills(b, why);
+    if (!r) r = data_check_swap(b->s, b->swap, why);
     if (!r) note_newer_services(b);
     return r;
 }
