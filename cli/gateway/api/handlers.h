@@ -17,7 +17,7 @@ api_handler sse_begin;
 api_handler websocket_begin;
 
 /* Operations that the CLI implements on the client side. */
-api_handler deploy_begin, rollback_begin;
+api_handler clone_begin, deploy_begin, rollback_begin;
 
 /* session.c */
 api_handler session_login, session_logout, session_whoami, session_make_token;

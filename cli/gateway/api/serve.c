@@ -18,6 +18,7 @@
 #include "openapi.h"
 #include "proto/base/clock.h"
 #include "reply.h"
+#include "snapshot_api.pb-c.h"
 #include "token_recheck.h"
 #include "www.h"
 
@@ -97,6 +98,7 @@ static const struct api_call *find_call(const char *path, struct endpoint *ret) 
     }
     for (const struct api_call *call = api_calls; call->name; call++) {
         *ret = (struct endpoint){.handler = by_flow[call->flow]};
+        if (call->method == ORLOP__SNAPSHOT_METHOD__APP_CLONE) ret->handler = clone_begin;
         if (is_at(call, path)) return call;
     }
     return NULL;
