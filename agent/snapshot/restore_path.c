@@ -73,12 +73,16 @@ static char *work_beside(const char *host_path, const char *fill_dir) {
 
 /* ---- the target ---- */
 
+static char *host_path_of(const Orlop__SwapFill *what) {
+    return core_must(
+        mem_printf("%s%s%s", what->place->path, *what->subpath ? "/" : "", what->subpath));
+}
+
 static int resolve_host_path(const Orlop__SwapFill *what, char ret[static PATH_MAX]) {
     const char *path = what->place->path;
     if (realpath(path, ret)) return 0;
     if (errno != ENOENT) return -errno;
-    auto_free char *full =
-        core_must(mem_printf("%s%s%s", path, *what->subpath ? "/" : "", what->subpath));
+    auto_free char *full = host_path_of(what);
     auto_free char *needed = parent_of(full);
     auto_free char *parent = parent_of(path);
     int r = fd_mkdirs(AT_FDCWD, needed, 0755);
@@ -190,6 +194,23 @@ static int check_host_path(const struct restore_dir *f, const struct path_target
 
 /* ---- stage ---- */
 
+static bool is_missing_or_empty(const Orlop__SwapFill *what) {
+    auto_free char *path = host_path_of(what);
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return dir < 0 ? errno == ENOENT : fd_is_empty_dir(dir);
+}
+
+bool restore_path_is_needed(const Orlop__SwapFill *what, const Orlop__NodeSwapRequest *q) {
+    if (!what->if_missing) return true;
+    auto_free char *path = host_path_of(what);
+    for (size_t i = 0; i < q->n_fills; i++) {
+        if (!q->fills[i]->if_missing) continue;
+        auto_free char *outer = host_path_of(q->fills[i]);
+        if (!str_empty(subpath_of(path, outer)) && is_missing_or_empty(q->fills[i])) return false;
+    }
+    return is_missing_or_empty(what);
+}
+
 /* A rename cannot cross quota projects. */
 static int join_volume_quota(const struct restore_dir *f, const struct path_target *t,
                              struct snapstore *store, struct err *err) {
@@ -262,6 +283,8 @@ int restore_path_stage(const struct restore_dir *f, const struct snapstore *stor
                        tenant_bare(f->what->place->volume));
     r = open_parent(&t, err);
     if (r == 0) r = check_host_path(f, &t, err);
+    if (r == -EXDEV && f->what->if_missing && !f->what->bytes)
+        return 0; /* it was empty then, too */
     struct snapstore limits = *store;
     if (r == 0) r = join_volume_quota(f, &t, &limits, err);
     if (r == 0) r = stage_entry(f, t.work, &limits, err);
@@ -282,8 +305,12 @@ int restore_path_swap(const struct restore_dir *f, struct err *err) {
     PATH_TARGET(t);
     if (!*f->what->tree) return 0;
     if (open_work(f, false, &t) < 0 || !entry_exists(t.work, "new"))
-        return err_say(err, -ENODATA, "the files staged for the restore no longer exist");
+        return f->what->if_missing
+                   ? 0
+                   : err_say(err, -ENODATA, "the files staged for the restore no longer exist");
     if (!entry_exists(t.work, STAGED)) return 0;
+    if (f->what->if_missing && !is_missing_or_empty(f->what))
+        return 0; /* written since the staging */
     int r = open_parent(&t, err);
     if (r == 0) r = check_host_path(f, &t, err);
     if (r < 0) return r;

@@ -4,11 +4,15 @@
 #define ORLOP_AGENT_SNAPSHOT_RESTORE_PATH_H
 
 #include "agent/snapshot/restore.h"
+#include "snapshot_api.pb-c.h"
 
 static inline bool restore_is_path(const Orlop__SwapFill *f) {
     return f->place->kind == ORLOP__SNAP_PLACE__KIND__BIND || *f->subpath;
 }
 
+/* Whether to stage WHAT, a fill of Q. With `if_missing`, its host path must be missing or empty, and not be restored
+ * with a directory above it. The later steps ignore such a fill if it was not staged. */
+bool restore_path_is_needed(const Orlop__SwapFill *what, const Orlop__NodeSwapRequest *q);
 must_use int restore_path_stage(const struct restore_dir *f, const struct snapstore *store,
                                 struct err *err);
 must_use int restore_path_swap(const struct restore_dir *f, struct err *err);

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "agent/prepare/quota.h"
+#include "agent/snapshot/bind_check.h"
 #include "proto/base/fd.h"
 #include "proto/base/subpath.h"
 #include "proto/model/microvm.h"
@@ -60,12 +62,14 @@ int snap_sources_open(struct snap_sources *s, struct arena *a, const struct core
                                .v = core_must(arena_alloc(a, n * sizeof *s->v)),
                                .trees = core_must(arena_alloc(a, n * sizeof *s->trees)),
                                .places = core_must(arena_alloc(a, n * sizeof *s->places))};
+    s->writers = bind_list_writers(a, core, q->app);
     for (size_t i = 0; r == 0 && i < q->n_places; i++) {
         Orlop__CapturedTree *result = s->results[i] = core_must(arena_alloc(a, sizeof *result));
         orlop__captured_tree__init(result);
         /* Other threads fill these, and cannot use the arena. */
         result->tree = core_must(arena_alloc(a, SNAPSTORE_HEX_MAX));
         result->file = core_must(arena_alloc(a, NAME_MAX + 1));
+        result->omission = core_must(arena_alloc(a, BIND_OMISSION_MAX));
         r = open_source(s, core, i, err);
     }
     return r;
@@ -88,22 +92,44 @@ static bool is_captured_with(const char *outer, const char *path) {
     return fd >= 0 || fd == -ENOENT;
 }
 
+static bool is_larger(const char *path, const struct stat *st, uint64_t max_bytes) {
+    uint64_t bytes = 0, files = 0;
+    if (S_ISREG(st->st_mode)) return (uint64_t) st->st_size > max_bytes;
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return dir >= 0 && quota_measure(dir, &bytes, &files) == 0 && bytes > max_bytes;
+}
+
 static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i, struct err *err) {
     const char *path = s->request->places[i]->place->path,
                *outer = outermost_bind(s->request, path);
     Orlop__CapturedTree *result = s->results[i];
     char real[PATH_MAX];
     struct stat st;
+    int r = bind_check_not_moved(s->writers, path, err);
+    if (r < 0) return r;
     if (!str_eq(outer, path)) {
         result->elsewhere = !is_captured_with(outer, path);
         return 0;
     }
-    if (!realpath(path, real) || stat(real, &st) < 0)
-        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", path);
+    if (!realpath(path, real) || stat(real, &st) < 0) {
+        if (errno != ENOENT) return err_set(err, -errno, "cannot open %s", path);
+        snprintf(result->omission, BIND_OMISSION_MAX, "it does not exist");
+        return 0;
+    }
     result->elsewhere =
         (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) || snapdir_contains_state(paths, real);
     if (result->elsewhere) return 0;
-    if (S_ISDIR(st.st_mode)) return add_directory(s, i, real, NULL, err);
+    const uint64_t max_bytes = s->request->places[i]->max_bytes;
+    if (max_bytes && is_larger(real, &st, max_bytes)) {
+        snprintf(result->omission, BIND_OMISSION_MAX,
+                 "it is read-only and over %llu MiB; list it in x-orlop.snapshot.binds to save it",
+                 (unsigned long long) (max_bytes >> 20));
+        return 0;
+    }
+    if (S_ISDIR(st.st_mode)) {
+        r = bind_describe_mounts(real, result->omission, err);
+        return r < 0 ? r : add_directory(s, i, real, NULL, err);
+    }
     char *name = strrchr(real, '/') + 1;
     snprintf(result->file, NAME_MAX + 1, "%s", name);
     *name = 0;

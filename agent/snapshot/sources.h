@@ -13,6 +13,7 @@ enum {
 struct snap_sources {
     const Orlop__CaptureRequest *request;
     Orlop__CapturedTree **results; /* one for each place */
+    const struct bind_writer *writers;
     /* One for each place that has a directory: */
     struct snapstore_source *v;
     struct snapstore_tree *trees;

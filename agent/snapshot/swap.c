@@ -44,7 +44,9 @@ static void run_swap_job(void *ctx) {
         snapdir_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
     int r = 0;
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
-        r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
+        if (j->request->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
+            restore_path_is_needed(j->fills[i].what, j->request))
+            r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
     j->err.code = r;
 }
 

@@ -37,7 +37,8 @@ enum {
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
 
     /* Not released yet. */
-    RULES_TASK_DATA = 9, /* anonymous volumes and suspended micro-VMs pin their replica */
+    RULES_TASK_DATA = 9,       /* anonymous volumes and suspended micro-VMs pin their replica */
+    RULES_RESTORE_MISSING = 9, /* missing host paths are restored; no undo of a cluster restore */
     RULES_NEWEST = 9,
 };
 

@@ -295,6 +295,10 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
         s->isolation = keep(m, value);
     } else if (str_eq(key, "priority") || str_eq(key, "prefer") || str_eq(key, "avoid")) {
         choice(m, s, key, value);
+    } else if (str_eq(key, "saved")) {
+        s->snapshot =
+            arena_copy(&m->arena, &(Orlop__SnapshotPolicy) ORLOP__SNAPSHOT_POLICY__INIT.base);
+        s->snapshot->binds = append(m, NULL, s->snapshot->n_binds++, keep(m, value));
     } else if (str_eq(key, "per_node")) {
         placement(m, s)->max_replicas_per_node = number(value);
     } else if (str_eq(key, "net")) {

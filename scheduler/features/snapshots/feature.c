@@ -8,6 +8,7 @@
 #include "replication.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
+#include "scheduler/features/snapshots/state/swaps.h"
 #include "snap_gc.h"
 #include "snap_health.h"
 #include "snap_schedule.h"
@@ -78,7 +79,7 @@ static void explain_swap(struct why *w, const struct app *a) {
         why_printf(w, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
                    swap->back ? "is being undone" : "is in progress", *waiting ? ", " : "",
                    waiting);
-    else if (!w->healthy && !swap->back)
+    else if (!w->healthy && !swap->back && !swaps_is_irreversible(w->d.s, swap))
         why_printf(w,
                    "%s: its files from before the %s are kept until it runs; `orlop "
                    "app rollback %s --undo` brings them back and discards all writes since",

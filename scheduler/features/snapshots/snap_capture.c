@@ -86,6 +86,9 @@ static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
     else if (tree->elsewhere)
         selection_note(c, "volume %s, which driver options store elsewhere",
                        tenant_bare(place->volume));
+    /* A note fails a move, and a path that does not exist need not be moved. */
+    if (*tree->omission && *place->path && (*tree->tree || !leg->capture->to))
+        selection_note(c, "host path %.100s: %s", place->path, tree->omission);
     if (!*tree->tree && snap_is_memory(place))
         selection_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
     if (!*tree->tree) return 0;

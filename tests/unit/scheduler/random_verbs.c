@@ -83,7 +83,8 @@ static const struct choice verbs[] = {
     {ROOM, 2, "{rebalance|placement pack|placement spread|label & k=v|label & k}"},
     {REPORTS, 6,
      "maybe % {running|running healthy|running unhealthy|running "
-     "anonymous|running unchanged|preparing|starting|stopping}{|| attempt=2| failures=5| silent=80}"},
+     "anonymous|running unchanged|preparing|starting|stopping}{|| attempt=2| failures=5| "
+     "silent=80}"},
     {REPORTS, 6, "maybe % {failed exit=1|complete exit=0|rejected|shutdown}{| gone}"},
     {REPORTS, 1, "sync &"},
     {WAITING, 5, "mode & {active|active|cordoned|cordoned|draining}"},

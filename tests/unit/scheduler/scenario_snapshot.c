@@ -77,6 +77,7 @@ static void begin(struct scenario *sc, Orlop__SwapBeginRequest *r) {
 }
 
 static const char *fill_verb(const Orlop__SwapFill *f) {
+    if (f->if_missing) return "gets, if it is missing,";
     return !f->was_here ? "gets" : *f->tree ? "swaps" : "puts aside";
 }
 

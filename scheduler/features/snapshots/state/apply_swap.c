@@ -249,7 +249,9 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
 
 static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *why) {
     int r = swaps_check_none(s, w->app, why);
-    if (r < 0 || snaps_swap_is_over(w) || swaps_may_advance(s, w, INT64_MAX, NULL) == 0) return r;
+    if (r < 0 || snaps_swap_is_over(w) || swaps_is_irreversible(s, w) ||
+        swaps_may_advance(s, w, INT64_MAX, NULL) == 0)
+        return r;
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
@@ -276,6 +278,10 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!r->swap) return err_say(why, -EINVAL, "the request has no swap");
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
     const struct app *a = leftovers_visible_app(s, r->swap->app);
+    if (r->undo && w && swaps_is_irreversible(s, w))
+        return err_say(why, -EINVAL,
+                       "app %s has its data from a cluster restore, which cannot be undone",
+                       tenant_bare(w->app));
     if (r->undo || r->accept) return may_end(w, r, why);
     int e = snaps_check_swap(r->swap, why);
     if (!e && (r->manifest || !a)) e = apply__check_manifest(r->manifest, r->swap->app, why);

@@ -18,7 +18,7 @@ bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m) {
     return false;
 }
 
-bool binds_is_project_data(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
+bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
     const char *dir = def->snapshot ? def->snapshot->project_directory : "";
     size_t len = strlen(dir);
     if (!len && a->files) {
@@ -28,7 +28,7 @@ bool binds_is_project_data(const struct app *a, const Orlop__Service *def, const
         while (len && dir[len] != '/') len--;
     }
     /* A project in "/" would include the whole host. */
-    return !m->read_only && len > 1 && strncmp(m->source, dir, len) == 0 &&
+    return len > 1 && strncmp(m->source, dir, len) == 0 &&
            (!m->source[len] || m->source[len] == '/');
 }
 
@@ -45,6 +45,25 @@ bool binds_reaches(const Orlop__Service *def, const char *path) {
         if (binds_is_host_path(def, m) && !m->read_only && subpath_of(path, m->source)) return true;
     }
     return binds_uses(def, path);
+}
+
+bool binds_is_data(const Orlop__Service *def, const Orlop__Mount *m) {
+    return binds_is_host_path(def, m) && (!m->read_only || binds_is_listed(def, m));
+}
+
+bool binds_contain_data(const Orlop__App *app, const char *path) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        for (size_t k = 0; k < def->n_mounts; k++)
+            if (binds_is_data(def, def->mounts[k]) && subpath_of(def->mounts[k]->source, path))
+                return true;
+    }
+    return false;
+}
+
+bool binds_can_restore_missing(const struct node *n) {
+    return n && n->up && n->state->rules >= RULES_RESTORE_MISSING &&
+           n->inventory->rules >= RULES_RESTORE_MISSING;
 }
 
 const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path) {

@@ -406,7 +406,7 @@ void rollback_describe(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbac
     char name[TENANT_FULL_MAX], text[ROLLBACK_TEXT_MAX];
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        if (!f->was_here && !snaps_is_volume_data(f->place)) continue;
+        if (f->if_missing || (!f->was_here && !snaps_is_volume_data(f->place))) continue;
         snprintf(text, sizeof text, "%s%s%s on node %s", f->subpath, *f->subpath ? " in " : "",
                  snap_place_name(w->app, f->place, name), f->node);
         str_make_printable(text, "");

@@ -13,7 +13,7 @@ must_use int rollback_plan(struct arena *a, const struct state *s, const Orlop__
                            Orlop__SwapBeginRequest *ret, struct err *why);
 
 enum rollback_binds {
-    ROLLBACK_BINDS_LEAVE,
+    ROLLBACK_BINDS_LEAVE,  /* only missing or empty host paths are restored */
     ROLLBACK_BINDS_CREATE, /* the swap fails if a host path has data already */
     ROLLBACK_BINDS_OVERWRITE,
 };

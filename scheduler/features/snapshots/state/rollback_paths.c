@@ -79,19 +79,22 @@ static int fill_bind(struct rollback *b, const Orlop__SnapPart *p, const char *p
     return r < 0 ? r : pin_users(b, path, n);
 }
 
-/* The host paths that hold data of the selected services. A directory precedes its contents. */
-static int list_host_paths(const struct rollback *b, struct strv *ret) {
+/* The host paths of the selected services: those with DATA, and ALL that a restore considers. In ALL, a directory
+ * precedes its contents. */
+static int list_host_paths(const struct rollback *b, struct strv *all, struct strv *data) {
     for (size_t i = 0; i < b->spec->app->n_services; i++) {
         const Orlop__Service *def = b->spec->app->services[i];
         for (size_t k = 0; k < def->n_mounts; k++) {
             const Orlop__Mount *m = def->mounts[k];
             if (!binds_is_host_path(def, m) || !snap_covers(b->snap, def->name)) continue;
-            if (m->read_only && !binds_is_listed(def, m)) continue;
-            if (locality_is_everywhere(m) && !binds_find_part(b->snap, m->source)) continue;
-            if (strv_add(ret, m->source) < 0) return -ENOMEM;
+            bool is_data = binds_is_data(def, m);
+            if ((!is_data || locality_is_everywhere(m)) && !binds_find_part(b->snap, m->source))
+                continue;
+            if (strv_add(all, m->source) < 0 || (is_data && strv_add(data, m->source) < 0))
+                return -ENOMEM;
         }
     }
-    strv_sort(ret);
+    strv_sort(all);
     return 0;
 }
 
@@ -114,26 +117,100 @@ static void note_left_behind(struct rollback *b, const char *path) {
     }
 }
 
-static int fill_or_note(struct rollback *b, const char *path, struct err *why) {
-    bool saved = binds_find_part(b->snap, path) != NULL;
-    int r = 0;
-    if (!saved || b->options->binds == ROLLBACK_BINDS_LEAVE) {
-        rollback__note(b, "host path %.200s is left unchanged: %s", path,
-                       saved ? "--binds restores it" : "the snapshot does not have it");
-        note_left_behind(b, path);
+/* The node that has PATH, for services that have no container there: where they were moved or saved. */
+static const struct node *last_node_of(const struct rollback *b, const Orlop__SnapPart *p,
+                                       const char *path) {
+    char key[LOCALITY_COPY_MAX];
+    for (size_t i = 0; i < b->spec->app->n_services; i++) {
+        const Orlop__Service *def = b->spec->app->services[i];
+        const char *node = locality_node(b->s, locality_bind_key(b->snap->app, def->name, key));
+        if (node && binds_uses(def, path)) return state_node(b->s, node);
+    }
+    return state_node(b->s, b->app && b->app->origin ? b->app->origin : p->node);
+}
+
+/* On another node, the users of PATH would find all of their host paths. */
+static bool users_may_relocate(const struct rollback *b, const char *path) {
+    for (size_t i = 0; i < b->spec->app->n_services; i++) {
+        const Orlop__Service *def = b->spec->app->services[i];
+        for (size_t k = 0, n = binds_uses(def, path) ? def->n_mounts : 0; k < n; k++) {
+            const Orlop__Mount *m = def->mounts[k];
+            if (binds_is_host_path(def, m) && !locality_is_everywhere(m) &&
+                !binds_find_part(b->snap, m->source))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* A container that the restore does not stop would keep the replaced directory. */
+static bool has_other_users(const struct rollback *b, const char *path, const struct node *n) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->holds && binds_uses(t->def->def, path) &&
+            (t->service->app != b->app || t->service->oneoff ||
+             !snap_covers(b->snap, t->service->name)))
+            return true;
+    }
+    return false;
+}
+
+/* Plans to restore PATH from P unless the node has files there. Returns 1, or 0 if that is not possible. */
+static int fill_if_missing(struct rollback *b, const Orlop__SnapPart *p, const char *path,
+                           bool is_data) {
+    const bool per_node = is_on_several_nodes(b, p);
+    const struct node *holder = snap_holder(b->s, p, NULL), *last = last_node_of(b, p, path),
+                      *n = per_node ? state_node(b->s, p->node) : node_of_users(b, path);
+    if (!n && !per_node && last && last->up) n = last;
+    const bool relocates = !n && !per_node && users_may_relocate(b, path);
+    if (relocates) n = holder;
+    if (!holder || !n || !binds_can_restore_missing(n) || (is_data && has_other_users(b, path, n)))
+        return 0;
+    Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+    if (!f || !(f->subpath = arena_strdup(b->arena, subpath_of(path, p->place->path))))
+        return -ENOMEM;
+    /* What another node has at that path is not the service's data, so the swap must fail on it. */
+    f->if_missing = !(relocates && is_data);
+    if (!f->if_missing && strv_add(&b->host_paths, path) < 0) return -ENOMEM;
+    return per_node || pin_users(b, path, n) == 0 ? 1 : -ENOMEM;
+}
+
+static int fill_or_note(struct rollback *b, const char *path, bool is_data, struct err *why) {
+    const bool replaces = is_data && b->options->binds != ROLLBACK_BINDS_LEAVE;
+    bool saved = false, planned = true;
+    for (size_t i = 0; i < b->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = b->snap->parts[i];
+        if (!subpath_of(path, p->place->path)) continue;
+        int r = replaces ? fill_bind(b, p, path, why) : fill_if_missing(b, p, path, is_data);
+        if (r < 0) return r;
+        saved = true;
+        planned &= r == 1;
+    }
+    if (is_replaced(b, path)) return 0;
+    if (saved && planned) {
+        rollback__note(b, "host path %.200s is left unchanged, unless it is missing or empty%s",
+                       path, is_data ? ": --binds overwrites it" : "");
         return 0;
     }
-    for (size_t i = 0; !r && i < b->snap->n_parts; i++)
-        if (subpath_of(path, b->snap->parts[i]->place->path))
-            r = fill_bind(b, b->snap->parts[i], path, why);
-    return r;
+    rollback__note(b, "host path %.200s is left unchanged: %s", path,
+                   !saved    ? "the snapshot does not have it"
+                   : is_data ? "--binds restores it"
+                             : "it is read-only");
+    note_left_behind(b, path);
+    return 0;
 }
 
 int rollback__fill_binds(struct rollback *b, struct err *why) {
     auto_strv struct strv paths = {0};
-    int r = list_host_paths(b, &paths);
-    for (size_t i = 0; !r && i < paths.n; i++)
-        if (!is_replaced(b, paths.v[i])) r = fill_or_note(b, paths.v[i], why);
+    auto_strv struct strv data = {0};
+    int r = list_host_paths(b, &paths, &data);
+    /* Data first: it decides the node of a service. */
+    for (int is_data = 1; is_data >= 0; is_data--)
+        for (size_t i = 0; !r && i < paths.n; i++) {
+            const char *path = paths.v[i];
+            if ((i && str_eq(path, paths.v[i - 1])) || strv_has(&data, path) != is_data) continue;
+            if (!is_replaced(b, path)) r = fill_or_note(b, path, is_data, why);
+        }
     return r;
 }
 

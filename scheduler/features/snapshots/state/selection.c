@@ -91,28 +91,37 @@ static int add_volume(struct choice *c, const struct service *svc, const struct 
 static bool wants_bind(const struct choice *c, const struct service *svc, const Orlop__Service *def,
                        const Orlop__Mount *m) {
     if (svc->app->owner.set || !subpath_is_clean_absolute(m->source)) return false;
-    return binds_is_listed(def, m) ||
-           (c->flags & SELECT_BINDS && binds_is_project_data(svc->app, def, m));
+    if (binds_is_listed(def, m)) return true;
+    if (!(c->flags & SELECT_BINDS) || !binds_is_in_project(svc->app, def, m)) return false;
+    /* A node captures nested paths with the outermost one, whose size limit must not apply to data. */
+    return !m->read_only ||
+           (c->flags & SELECT_BACKUP && !binds_contain_data(c->spec->app, m->source));
 }
 
 static int add_bind(struct choice *c, const struct service *svc, const Orlop__Service *def,
                     const Orlop__Mount *m, uint32_t slot, struct err *why) {
     const struct node *n = wants_bind(c, svc, def, m) ? swaps_bind_node(svc, slot) : NULL;
-    if (!n) {
+    const bool is_data = binds_is_data(def, m);
+    if (!n || (!is_data && !binds_can_restore_missing(n))) {
         if (!(c->flags & SELECT_BACKUP && locality_is_everywhere(m) && m->read_only))
-            selection_note(c, "%s: the bind mount at %s", svc->name, m->target);
+            selection_note(c, "%s: the bind mount at %s (host path %s)", svc->name, m->target,
+                           m->source);
         return 0;
     }
     if (!n->up) return refuse_down(n, "host path", m->source, why);
-    const Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
-    for (size_t i = 0; q && i < q->n_places; i++)
+    const Orlop__CaptureRequest *q = request_to(c, n);
+    if (!q) return -ENOMEM;
+    for (size_t i = 0; i < q->n_places; i++)
         if (str_eq(q->places[i]->place->path, m->source)) return 0;
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
     place.path = m->source;
     int r = binds_check_release(n, why);
-    if (!r && !strv_has(&c->binds, m->source)) r = strv_add(&c->binds, m->source);
-    return r < 0 ? r : add_place(c, n, place, "");
+    if (!r && is_data && !strv_has(&c->binds, m->source)) r = strv_add(&c->binds, m->source);
+    if (!r) r = add_place(c, n, place, "");
+    if (!r && !is_data && !c->arena.exhausted)
+        q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
+    return r;
 }
 
 static int add_mounts(struct choice *c, const struct service *svc, const struct spec_service *def,

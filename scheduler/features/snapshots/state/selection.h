@@ -8,12 +8,17 @@
 #include "scheduler/state/state.h"
 #include "snapshot_api.pb-c.h"
 
-enum { SELECTION_NOTES_MAX = 32 };
+enum {
+    SELECTION_NOTES_MAX = 32,
+    /* Per read-only mount, so that a media library cannot make an app's backups fail for lack of space. */
+    SELECTION_PROJECT_FILES_BYTES = 256 << 20,
+};
 
 enum {
     SELECT_MEMORY = 1, /* also each container's memory */
     SELECT_BINDS = 2,  /* also the writable bind mounts below the project directory */
-    SELECT_BACKUP = 4, /* no container files, and no services with `backup: false` */
+    SELECT_BACKUP =
+        4, /* also read-only project files; no container files or `backup: false` services */
 };
 
 struct choice {

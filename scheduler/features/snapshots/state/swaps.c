@@ -40,10 +40,17 @@ const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
     return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
+/* Every other rollback applies a revision, or names the services of its --path. */
+bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w) {
+    return s->rules >= RULES_RESTORE_MISSING && w->kind == ORLOP__SWAP__KIND__ROLLBACK &&
+           w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && !*w->manifest && !w->n_only;
+}
+
 static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct map *filled) {
     for (size_t i = 0; !t->service->app->owner.set && i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
-        if (snap_is_bind(p) && binds_reaches(t->def->def, p->path)) return true;
+        if (snap_is_bind(p) && !w->fills[i]->if_missing && binds_reaches(t->def->def, p->path))
+            return true;
     }
     return swaps_mounts(t->spec, t->def->def, t->slot, filled);
 }

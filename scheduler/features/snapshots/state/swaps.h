@@ -18,5 +18,7 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
 const struct task *swaps_placed(const struct service *svc, uint32_t slot);
 /* The node that has the bind mounts of SLOT; NULL: unknown. */
 const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
+/* W has put the data of a cluster restore in place. An undo would leave the app without any. */
+bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w);
 
 #endif

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/snapshot/bind_check.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/base/subpath.h"
+#include "proto/model/microvm.h"
+#include "proto/platform/mountinfo.h"
+#include "proto/platform/sys.h"
+
+struct bind_writer {
+    const struct bind_writer *next;
+    const Orlop__Mount *mount;
+    const char *service;
+    int32_t pid;
+};
+
+const struct bind_writer *bind_list_writers(struct arena *a, const struct core *core,
+                                            const char *app) {
+    const struct bind_writer *list = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!t->st || t->state != TASK_RUNNING || !str_eq(t->st->spec->app, app)) continue;
+        const Orlop__Service *def = t->st->spec->spec;
+        for (size_t k = 0; !microvm_wanted(def) && k < def->n_mounts; k++) {
+            const Orlop__Mount *m = def->mounts[k];
+            if (m->kind != ORLOP__MOUNT__KIND__BIND || m->read_only) continue;
+            struct bind_writer *w = core_must(arena_alloc(a, sizeof *w));
+            *w = (struct bind_writer){list, core_must(arena_copy(a, &m->base)),
+                                      core_must(arena_strdup(a, t->st->spec->service)), t->run.pid};
+            list = w;
+        }
+    }
+    return list;
+}
+
+/* False if the container has exited, or has changed its root directory. */
+static bool stat_mounted(const struct bind_writer *w, struct statx *ret) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/root", w->pid);
+    auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int fd = sys_openat2(root, w->mount->target, O_PATH | O_CLOEXEC, 0,
+                                 RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
+    return fd >= 0 && statx(fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS, ret) == 0 &&
+           ret->stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+/* A deleted directory has no files to miss. A single file is replaced whenever an editor saves it. */
+static bool has_moved(const struct bind_writer *w) {
+    struct statx mounted, host;
+    if (!stat_mounted(w, &mounted) || !mounted.stx_nlink) return false;
+    if (statx(AT_FDCWD, w->mount->source, 0, STATX_INO, &host) < 0) return errno == ENOENT;
+    return S_ISDIR(mounted.stx_mode) &&
+           (host.stx_ino != mounted.stx_ino || host.stx_dev_major != mounted.stx_dev_major ||
+            host.stx_dev_minor != mounted.stx_dev_minor);
+}
+
+int bind_check_not_moved(const struct bind_writer *writers, const char *path, struct err *err) {
+    for (const struct bind_writer *w = writers; w; w = w->next)
+        if (str_eq(w->mount->source, path) && has_moved(w))
+            return err_say(
+                err, -EINVAL,
+                "host path %.100s was moved or replaced while %.32s uses it: move it back, or "
+                "recreate the container with the new path",
+                path, w->service);
+    return 0;
+}
+
+struct mounts_below {
+    const char *dir;
+    char names[80];
+    size_t unnamed;
+};
+
+static void note_mount(const struct mountinfo *m, void *ctx) {
+    struct mounts_below *b = ctx;
+    const char *name = subpath_of(m->point, b->dir);
+    size_t len = strlen(b->names);
+    if (str_empty(name)) return;
+    if (len && len + strlen(name) + 2 >= sizeof b->names)
+        b->unnamed++;
+    else
+        snprintf(b->names + len, sizeof b->names - len, "%s%s", len ? ", " : "", name);
+}
+
+int bind_describe_mounts(const char *dir, char ret[static BIND_OMISSION_MAX], struct err *err) {
+    struct mounts_below b = {.dir = dir};
+    char more[32] = "";
+    int r = mountinfo_each("/proc/self/mountinfo", note_mount, &b);
+    if (r < 0) return err_set(err, r, "cannot list the mount points");
+    if (b.unnamed) snprintf(more, sizeof more, " and %zu more", b.unnamed);
+    str_make_printable(b.names, "");
+    if (*b.names)
+        snprintf(ret, BIND_OMISSION_MAX, "the file system mounted at %s%s", b.names, more);
+    return 0;
+}

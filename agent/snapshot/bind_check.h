@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Finds files that a container has in a bind mount, but that a capture of the host path would miss. */
+#ifndef ORLOP_AGENT_SNAPSHOT_BIND_CHECK_H
+#define ORLOP_AGENT_SNAPSHOT_BIND_CHECK_H
+
+#include "agent/core/core.h"
+
+enum { BIND_OMISSION_MAX = 140 };
+
+struct bind_writer;
+
+/* Lists, in A, the writable bind mounts of APP's running containers. [loop] */
+const struct bind_writer *bind_list_writers(struct arena *a, const struct core *core,
+                                            const char *app);
+/* -EINVAL if one of WRITERS mounted PATH, and PATH no longer leads to those files. [pool] */
+must_use int bind_check_not_moved(const struct bind_writer *writers, const char *path,
+                                  struct err *err);
+/* Describes the mounts below the canonical path DIR, or leaves RET alone if there are none. [pool] */
+must_use int bind_describe_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
+                                  struct err *err);
+
+#endif

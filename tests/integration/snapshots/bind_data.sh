@@ -1,0 +1,86 @@
+#!/bin/bash
+# A backup saves or names what is in bind mounts, and a restore brings back missing host paths. Also a clone over HTTP.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
+cd "$test_dir" && mkdir -p shop/data/{photos,inner} || exit 1
+test_cleanup() { umount -q "$test_dir/shop/data/photos"; }
+shop() { orlop -p shop "$@"; }
+files() { shop exec -T db cat /data/value /inner/value /db.conf | xargs; }
+restore() {
+    expect_code 0 orlop app rollback shop --backup latest "$@"
+    orlop app rollback shop --accept >/dev/null 2>&1 # it may be over already
+}
+node_start >/dev/null
+import busybox
+echo saved | tee shop/data/value shop/data/inner/value >shop/db.conf
+truncate -s 257M shop/film
+cat >shop/compose.yaml <<'YAML'
+x-base: &base {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL}
+services:
+  db: {<<: *base, volumes: ["./data:/data", "./data/inner:/inner", "./db.conf:/db.conf:ro"]}
+  player: {<<: *base, volumes: ["./film:/film:ro"]}
+YAML
+expect_code 0 orlop -f shop/compose.yaml up
+backup_local "$test_dir/repository"
+expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
+wait_until 60 backup_is_idle || fail "the backup does not end"
+
+case_renamed_directory_fails_the_snapshot() {
+    mv shop renamed
+    expect_output 1 "shop/data was moved or replaced while db uses it" shop snapshot create --binds
+    mkdir -p shop/data
+    expect_output 1 "shop/data was moved or replaced" shop snapshot create --binds
+    rm -r shop && mv renamed shop
+}
+
+case_omissions_are_named() {
+    mount -t tmpfs disk shop/data/photos || fail "mount"
+    expect_code 0 orlop backup run
+    umount shop/data/photos
+    expect_output 0 "shop/data: the file system mounted at photos" orlop backup status
+    expect_match "a large read-only file" "shop/film: it is read-only and over 256 MiB" "$out"
+}
+
+case_http_clone_takes_its_own_snapshot() {
+    local token request='{"app": "shop", "name": "copy", "binds": true, "request": {"client": "000102030405060708090a0b0c0d0e0f", "number": 1}}'
+    token=$(orlop token create --api --role admin 2>/dev/null)
+    api() { curl -sS --noproxy '*' --fail-with-body -H "Authorization: Bearer $token" "http://127.0.0.1:738/api/v1/$1" -d "$2"; }
+    wait_until 60 api whoami '{}' || fail "the HTTP API does not respond"
+    expect_output 22 "no such app" api app-clone '{"app": "none", "name": "copy"}'
+    expect_code 0 api app-clone "$request"
+    eventually '^saved$' orlop -p copy exec -T db cat /data/value
+    expect_code 0 api app-clone "$request"
+    expect_empty "temporary snapshots" orlop snapshot ls -q
+    expect_code 0 orlop -p copy down -v
+}
+
+case_rollback_keeps_files_and_fills_an_empty_directory() {
+    echo edited | tee shop/data/value >shop/db.conf
+    rm shop/data/inner/value
+    restore
+    expect "the files" "edited saved edited" "$(files)"
+    restore --binds
+    expect "the files after --binds" "saved saved edited" "$(files)"
+}
+
+case_rollback_restores_deleted_paths() {
+    expect_code 0 shop down
+    rm -r shop/data shop/db.conf
+    restore
+    expect "the files" "saved saved saved" "$(files)"
+}
+
+# player cannot start without its film, so the restore of the app stays open.
+case_cluster_restore_has_project_files_and_no_undo() {
+    node_stop
+    rm -rf shop "${ORLOP_STATE_DIR:?}"
+    node_start >/dev/null
+    expect_output 0 "not in the backup: .*shop/film" orlop backup restore --yes "${repository[@]}"
+    eventually '^saved saved saved$' files
+    expect_output 1 "cannot be undone" orlop app rollback shop --undo
+    ! output_matches --undo shop why || fail "why offers an undo"
+}
+
+run_cases "$@"
