@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/anonymous_scan.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volume_lock.h"
-#include "agent/volumes/anonymous_scan.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"

@@ -6,8 +6,8 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "agent/prepare/anonymous_scan.h"
 #include "agent/prepare/dirs.h"
-#include "agent/volumes/anonymous_scan.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"

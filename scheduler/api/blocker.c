@@ -13,6 +13,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"

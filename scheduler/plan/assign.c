@@ -19,6 +19,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
 

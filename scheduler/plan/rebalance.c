@@ -7,6 +7,7 @@
 #include "proto/model/shared_ns.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 
 static bool is_joined(const struct service *svc) {
     const struct spec_service *now = state_def_in(svc->app->spec, svc);

@@ -20,6 +20,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"

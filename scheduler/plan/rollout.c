@@ -18,6 +18,7 @@
 #include "preempt.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
 

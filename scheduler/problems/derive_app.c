@@ -8,6 +8,7 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/update.h"
 
 struct subject {

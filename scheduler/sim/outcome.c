@@ -4,6 +4,7 @@
 
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"
 #include "simulation.h"

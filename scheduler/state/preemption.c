@@ -8,6 +8,7 @@
 #include "place_policy.h"
 #include "proto/base/mem.h"
 #include "proto/model/shared_ns.h"
+#include "rules_move.h"
 #include "update.h"
 
 /* --- who for whom ---------------------------------------------------------------------------- */

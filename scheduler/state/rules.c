@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "data_inventory.h"
 #include "devices.h"
 #include "identities.h"
 #include "node_support.h"
@@ -224,33 +223,14 @@ bool rule_is_oneshot(const struct service *svc) {
     return svc->oneoff || (now && now->once);
 }
 
-bool rule_displaced(const struct task *t) {
-    return t->node && t->node->up && rule_lives(t) && !spec_is_global(t->def) &&
-           (t->move || t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING) &&
-           !rule_is_oneshot(t->service) && !data_pins_task(t, NULL);
-}
-
-/* Nothing of T runs on its node, which is down, if it must not run twice (I14). */
-static bool is_fenced(const struct task *t) {
+bool rule_is_fenced(const struct task *t) {
     return t->node->leased || t->def->def->on_partition != ORLOP__SERVICE__ON_PARTITION__STOP;
-}
-
-bool rule_abandoned(const struct task *t) {
-    return t->node && !t->node->up && !t->node->returning_idx && rule_lives(t) &&
-           !spec_is_global(t->def) && !t->service->oneoff && is_fenced(t) &&
-           !data_pins_task(t, NULL);
 }
 
 bool rule_paused(const struct task *t) {
     const Orlop__TaskOrders *o = &t->more->orders;
     return o->pause_attempt && o->pause_attempt == t->status.attempt &&
            o->pause_boot == t->status.boot && t->status.state == ORLOP__TASK_STATE__RUNNING;
-}
-
-bool rule_continues(const struct task *old) {
-    const struct spec_service *w = rule_wanted(old->service);
-    return w && !old->lost && !old->forget && !rule_displaced(old) &&
-           old->generation >= old->service->fresh_from && spec_is_alike(w, old->def);
 }
 
 bool rule_healthy(const struct task *t) {
@@ -313,7 +293,7 @@ const struct task *rule_beside(const struct service *svc, uint32_t slot, const s
 
 bool rule_slot_free(const struct task *t) {
     bool left = t->want == ORLOP__WANT__WANT_STOP || t->status.state == ORLOP__TASK_STATE__ORPHANED;
-    return !t->holds || (t->node && !t->node->up && left && is_fenced(t));
+    return !t->holds || (t->node && !t->node->up && left && rule_is_fenced(t));
 }
 
 struct task *rule_newest(const struct state *s, const struct service *svc, uint32_t slot) {

@@ -54,13 +54,8 @@ uint32_t rule_active(const struct service *svc); /* the number of wanted slots *
 bool rule_current(const struct task *t);
 /* The same, with WANTED precomputed by rule_wanted(). */
 bool rule_is_as(const struct task *t, const struct spec_service *wanted);
-/* Whether T must move because of a node drain or a rebalance. */
-bool rule_displaced(const struct task *t);
-static inline bool rule_settled(const struct task *t) {
-    return rule_current(t) && !rule_displaced(t);
-}
-/* Whether T's node is down and T can be rescheduled, because nothing pins it there. */
-bool rule_abandoned(const struct task *t);
+/* For T on a node that is down: whether it has stopped there, or may run twice. */
+bool rule_is_fenced(const struct task *t);
 /* Whether T was lost, or replaced while its node was down. It is left out of the node's task set, so the node
  * deletes it. */
 static inline bool rule_forgotten(const struct task *t) {
@@ -75,8 +70,6 @@ static inline bool rule_out(const struct task *t) {
 }
 /* Whether a user has paused the current attempt. */
 bool rule_paused(const struct task *t);
-/* Whether OLD's replacement reuses its files. */
-bool rule_continues(const struct task *old);
 bool rule_healthy(const struct task *t); /* regardless of its node's state */
 /* Whether T takes requests: running, healthy or without a check, on a node that is up, and not draining. */
 bool rule_serving(const struct task *t);

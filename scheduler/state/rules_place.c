@@ -15,6 +15,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "rules_move.h"
 #include "swap_locks.h"
 #include "update.h"
 

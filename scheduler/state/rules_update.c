@@ -5,6 +5,7 @@
 
 #include "data_inventory.h"
 #include "proto/base/str.h"
+#include "rules_move.h"
 #include "slots.h"
 #include "update.h"
 

@@ -10,6 +10,7 @@
 #include "proto/model/defaults.h"
 #include "proto/model/shared_ns.h"
 #include "rules.h"
+#include "rules_move.h"
 #include "slots.h"
 
 /* --- how ------------------------------------------------------------------------------------- */

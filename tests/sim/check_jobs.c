@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 
 /* 0: SVC is no job. Any other schedule is "* * * * *". */
 static int64_t period_s(const struct service *svc) {

@@ -12,6 +12,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/state_codec.h"

@@ -15,6 +15,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"

@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/anonymous_scan.h"
 #include "agent/prepare/volumes.h"
-#include "agent/volumes/anonymous_scan.h"
 #include "proto/base/fd.h"
 
 #define EMPTY "anon/empty/_data/"

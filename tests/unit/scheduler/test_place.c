@@ -20,6 +20,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/rules_move.h"
 #include "tests/lib/made.h"
 
 enum { SEEDS = 150, SERVICES = 6, LINE = 400, PICKS = 25, ROUNDS = 8 };

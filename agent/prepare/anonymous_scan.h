@@ -2,8 +2,8 @@
 /* Decides whether anonymous volumes hold data, that is, files other than those copied from the image.
  * Like rsync, it compares the paths, sizes and modification times of regular files and symlinks, which also survive
  * a move or restore. Directories, sockets, FIFOs, owners and modes are not data. Thread-safe; blocks. */
-#ifndef ORLOP_AGENT_VOLUMES_ANONYMOUS_SCAN_H
-#define ORLOP_AGENT_VOLUMES_ANONYMOUS_SCAN_H
+#ifndef ORLOP_AGENT_PREPARE_ANONYMOUS_SCAN_H
+#define ORLOP_AGENT_PREPARE_ANONYMOUS_SCAN_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "agent/volumes/anonymous_scan.h"
+#include "agent/prepare/anonymous_scan.h"
 
 #include <errno.h>
 #include <fcntl.h>
