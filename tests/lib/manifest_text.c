@@ -210,10 +210,20 @@ static void add_autoscale(struct manifest_text *m, Orlop__Service *s, char *text
     a->down_after_ms = 10000;
 }
 
+static void add_saved_bind(struct manifest_text *m, Orlop__Service *s, const char *path) {
+    if (!s->snapshot) s->snapshot = make(m, &orlop__snapshot_policy__descriptor);
+    Orlop__SnapshotPolicy *p = s->snapshot;
+    p->binds = append(m, p->binds, p->n_binds++, keep(m, path));
+}
+
 static bool option_of_cluster(struct manifest_text *m, Orlop__Service *s, const char *key,
                               const char *value) {
     if (str_eq(key, "secret"))
         add_secret(m, s, value);
+    else if (str_eq(key, "saved"))
+        add_saved_bind(m, s, value);
+    else if (str_eq(key, "suspend"))
+        s->suspend_after_ms = number(value);
     else if (str_eq(key, "canary"))
         add_canary(m, s, value);
     else if (str_eq(key, "route") || str_eq(key, "labelled"))
@@ -289,16 +299,10 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
     } else if (str_eq(key, "where")) {
         Orlop__Placement *p = placement(m, s);
         p->constraints = append(m, p->constraints, p->n_constraints++, keep(m, value));
-    } else if (str_eq(key, "suspend")) {
-        s->suspend_after_ms = number(value);
     } else if (str_eq(key, "isolation")) {
         s->isolation = keep(m, value);
     } else if (str_eq(key, "priority") || str_eq(key, "prefer") || str_eq(key, "avoid")) {
         choice(m, s, key, value);
-    } else if (str_eq(key, "saved")) {
-        s->snapshot =
-            arena_copy(&m->arena, &(Orlop__SnapshotPolicy) ORLOP__SNAPSHOT_POLICY__INIT.base);
-        s->snapshot->binds = append(m, NULL, s->snapshot->n_binds++, keep(m, value));
     } else if (str_eq(key, "per_node")) {
         placement(m, s)->max_replicas_per_node = number(value);
     } else if (str_eq(key, "net")) {

@@ -46,6 +46,7 @@ case_omissions_are_named() {
 case_http_clone_takes_its_own_snapshot() {
     local token request='{"app": "shop", "name": "copy", "binds": true, "request": {"client": "000102030405060708090a0b0c0d0e0f", "number": 1}}'
     token=$(orlop token create --api --role admin 2>/dev/null)
+    # shellcheck disable=SC2317 # called by the assertions
     api() { curl -sS --noproxy '*' --fail-with-body -H "Authorization: Bearer $token" "http://127.0.0.1:738/api/v1/$1" -d "$2"; }
     wait_until 60 api whoami '{}' || fail "the HTTP API does not respond"
     expect_output 22 "no such app" api app-clone '{"app": "none", "name": "copy"}'
