@@ -4,10 +4,11 @@ option(ORLOP_WERROR "Warnings are errors (CI)" OFF)
 option(ORLOP_FUZZ_NUMBERS "Fuzzers learn from compared numbers; no run is like another then" OFF)
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
 option(ORLOP_QUICK "A release build that is optimised less, and takes little more than half the time" OFF)
+option(ORLOP_COVERAGE "Count executed lines, for tests/coverage; needs Clang" OFF)
 set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
 include(CMakeDependentOption)
 cmake_dependent_option(ORLOP_PORTABLE "Link so that deploy/package can make files for glibc 2.34" ON
-  "NOT ORLOP_QUICK;NOT ORLOP_SANITIZE" OFF)
+  "NOT ORLOP_QUICK OR ORLOP_COVERAGE;NOT ORLOP_SANITIZE" OFF)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -86,6 +87,15 @@ if(NOT ORLOP_SANITIZE STREQUAL "")
 endif()
 
 add_library(orlop_options INTERFACE)
+if(ORLOP_COVERAGE)
+  # The counters are mapped from a file at startup, so they survive SIGKILL, exec and a sandbox; gcov's would not.
+  set(profile -fprofile-instr-generate=${PROJECT_BINARY_DIR}/profiles/%m.profraw -fprofile-continuous)
+  target_compile_options(orlop_options INTERFACE ${profile} -fcoverage-mapping -fprofile-update=atomic)
+  # These cannot open the file: they start inside a container or a guest, or simulate the disk.
+  set(isolated orlop-guest orlop-vm orlop-vm-check hostile_attack numbered load loadserver vm_liar sim_raft)
+  list(JOIN isolated "$<SEMICOLON>" isolated)
+  target_link_options(orlop_generated_options INTERFACE $<$<NOT:$<IN_LIST:$<TARGET_PROPERTY:NAME>,${isolated}>>:-fprofile-instr-generate>)
+endif()
 target_link_libraries(orlop_options INTERFACE orlop_generated_options)
 target_compile_options(orlop_options INTERFACE
   -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes
