@@ -20,15 +20,15 @@ leftovers() {
     local pid
     [ ! -e "$directory" ] || echo "$directory"
     find /sys/fs/cgroup -maxdepth 2 -name "$cgroup" 2>/dev/null
-    for pid in $pids; do [ ! -e "/proc/$pid/ns/net" ] || echo "process $pid"; done
+    for pid in $processes; do [ ! -e "/proc/$pid/ns/net" ] || echo "process $pid"; done
 }
 is_clean() { [ -z "$(leftovers)" ]; }
 # interrupt COMMAND...: starts a test in its own process group, and runs the command once its container is up
 interrupt() {
     exec {output}< <(exec setsid env --default-signal "$0" --subject)
     subject=$!
-    read -r directory cgroup pids <&"$output"
-    [ -d "$directory" ] || fail "the test did not start: $directory $cgroup $pids"
+    read -r directory cgroup processes <&"$output"
+    [ -d "$directory" ] || fail "the test did not start: $directory $cgroup $processes"
     expect_match "its cgroup" "/$cgroup$" "$(leftovers)"
     "$@"
     wait_until 120 is_clean || fail "left behind: $(leftovers)"

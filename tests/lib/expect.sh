@@ -6,9 +6,9 @@ fail() {
 }
 # skip_case TEXT: a section of the test does not run here. tests/skips must list it.
 skip_case() { echo "SKIP: $*"; }
-# nap SECONDS: on a pipe whose both ends are ours, without a process. Never `<(:)`: bash 5.2 may miss the end of so short a process
-# substitution, and then waits for ever for the next child that gets its pid.
-nap() { { read -r _ && read -rt "$1" _ <>/proc/self/fd/0; } <<<"" || true; }
+# nap SECONDS: cheaper than executing sleep. In a subshell, because an exit trap that interrupts `read -t` in bash 5.2 is abandoned
+# when the timeout expires. Not on `<(:)`: bash may miss the end of that process, and then wait for ever for a child with its pid.
+nap() ({ read -r _ && read -rt "$1" _ <>/proc/self/fd/0; } <<<"" || true)
 # wait_until SECONDS COMMAND...: the deadline is only there so that a failure ends; nothing measures it. So it is two
 # minutes at least: a busy machine may stand still for longer than an idle one needs. An emulated machine (tests/vm) has
 # ORLOP_TEST_PATIENCE times that.

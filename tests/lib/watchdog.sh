@@ -19,7 +19,7 @@ watchdog_run() {
     kill_marked_processes "$mark"
     [ -d "$test_dir" ] || return 0
     while read -r run; do
-        (ORLOP_RUN_DIR=$run && node_kill)
+        (export ORLOP_RUN_DIR=$run && node_kill)
     done < <(find "$test_dir" -maxdepth 5 \( -name anchor.lock -printf '%h\n' \) -o \( -name run -type d -print \) | sort -u)
     awk -v dir="$test_dir/" 'index($5, dir) == 1 {print $5}' /proc/self/mountinfo | sort -r | xargs -r -n 1 umount --lazy
     rm -rf --one-file-system "$saved" "$test_dir"
