@@ -4,6 +4,10 @@ import docker
 from docker import types
 from docker.types import IPAMConfig, IPAMPool
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 client = docker.from_env()
 api = client.api
 cases = []

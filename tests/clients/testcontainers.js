@@ -3,6 +3,8 @@ const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const { GenericContainer, DockerComposeEnvironment, Network, Wait, getContainerRuntimeClient } = require("testcontainers");
 
+assert(process.env.ORLOP_TEST_ID, "runs only in a test's network namespace: start docker_clients.sh");
+
 const idle = () => new GenericContainer("busybox").withCommand(["sleep", "inf"]);
 const serving = (text) =>
   new GenericContainer("busybox")

@@ -13,6 +13,10 @@ import yaml
 
 from engine import Engine, Run
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 HERE = Path(__file__).parent
 PAGE = HERE / "../../deploy/manual/reference/differences.md"
 TOP_LEVEL = ("name", "include", "services", "networks", "volumes", "secrets", "configs")

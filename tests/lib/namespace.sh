@@ -10,4 +10,6 @@ if [[ ${ORLOP_TEST_ID-} != $$.* ]]; then
     echo "$0: NODE_INSIDE is set, but this script has not entered its own namespaces; unset the variable" >&2
     exit 2
 fi
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH
+PYTHONPATH=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
 ip link set lo up

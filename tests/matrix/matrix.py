@@ -11,6 +11,10 @@ from pathlib import Path
 from app import App, Failure, eventually
 from commands import COMMANDS, SUBSET
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 # What the message of a prevented command must name; under the other conditions, the node.
 CAUSES = {"disk-full": "disk|No space", "failed-rollout": "migrate|rollout|update|in use", "no-capacity": "memory"}
 

@@ -10,6 +10,10 @@ from pathlib import Path
 
 import clients
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 HERE = Path(__file__).parent
 
 

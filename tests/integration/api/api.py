@@ -19,6 +19,10 @@ import time
 import jsonschema
 from api_client import PATIENCE_S, Api, Overview, WebSocket
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 BOX = """services:
   box:
     image: busybox

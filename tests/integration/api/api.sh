@@ -4,7 +4,7 @@
 [ -e "$images/busybox.tar" ] || { echo "SKIP: needs the images"; exit 77; }
 python3 -c 'import jsonschema' 2>/dev/null || { echo "SKIP: needs python3-jsonschema"; exit 77; }
 cd "$test_dir" || exit 1
-export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_HTTPS=7443 PYTHONPATH=$test_root/tests/lib PYTHONDONTWRITEBYTECODE=1 PATH=$ORLOP_BUILD/cli:$PATH
+export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_HTTPS=7443 PATH=$ORLOP_BUILD/cli:$PATH
 export -f holder
 
 expect_match "what scripts read of a start" '^orlop is running: [^#]*$' "$(node_start | xargs)"

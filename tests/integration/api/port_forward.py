@@ -7,6 +7,10 @@ import socket
 import struct
 import sys
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 PATIENCE_S = 120
 
 

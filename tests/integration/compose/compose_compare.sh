@@ -2,7 +2,7 @@
 # compose_compare.sh [--record] [PATTERN...]: deploys the cases of tests/compose on Orlop, and compares the results with Docker's.
 # With --record, it runs them on a real dockerd instead and rewrites tests/compose/recorded.
 . "$(dirname "$0")/../../lib/node.sh"
-export DOCKER_CONFIG=$test_dir/docker-config PYTHONDONTWRITEBYTECODE=1
+export DOCKER_CONFIG=$test_dir/docker-config
 compare=(/usr/bin/python3 "$test_root/tests/compose/compare.py" --work "$test_dir" --busybox "$images/busybox.tar")
 # The parent of the macvlan cases. They do not create it, because a new address makes the agent reconnect.
 lan=$'link add lan up type veth peer name router\naddress add 172.30.6.1/24 dev router\nlink set router up'

@@ -1,7 +1,6 @@
 #!/bin/bash
 # A docker.sock for each service that mounts one, on a machine without a scheduler: what each may, Traefik's file, restarts.
 . "$(dirname "$0")/../../lib/cluster.sh"
-export PYTHONPATH=$test_root/tests/lib PYTHONDONTWRITEBYTECODE=1
 cluster_new 2 1
 on 1 orlop image import -q "$images/busybox.tar" busybox >/dev/null || fail "import"
 cd "$test_dir" || exit 1

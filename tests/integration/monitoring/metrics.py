@@ -6,6 +6,10 @@ import sys
 import urllib.parse
 import urllib.request
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 board = json.load(open(sys.argv[1]))
 queries = [target["expr"] for panel in board["panels"] for target in panel.get("targets", ())]
 assert queries

@@ -8,6 +8,10 @@ import ssl
 import sys
 import urllib.parse
 
+import namespace  # from tests/lib; start this file through its shell script
+
+namespace.require()
+
 HERE = pathlib.Path(__file__).resolve().parent
 TRAEFIK, ORLOP = {"http": 8080, "https": 8443}, {"http": 80, "https": 443}
 FRAMING = {"date", "content-length", "connection", "transfer-encoding", "vary"}
