@@ -31,5 +31,6 @@ expect "two skips are not listed" "1 passed, 2 failed, 2 skipped" "${out##*$'\n'
 printf '  cmocka: second\n  whole\n' >>"$dir/skips"
 expect_code 0 tests/report "$dir/skips" 0 0 "$dir/run.xml"
 expect "all are listed" "1 passed, 0 failed, 4 skipped" "${out##*$'\n'}"
+expect_match "the slowest tests" "[0-9] s  run section$" "$out"
 expect_code 1 tests/report "$dir/skips" 0 0 "$dir/run.xml" "$dir/missing.xml"
 expect_code 1 tests/report "$dir/skips" 0 1 "$dir/run.xml"
