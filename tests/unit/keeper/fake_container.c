@@ -46,8 +46,9 @@ _Noreturn static void child(char **argv, char **envp, const int stdio[3], int st
         (void) !write(host->last_word_fd, host->last_word, host->last_word_len);
         _exit(127);
     }
-    if (argv[2] && strcmp(argv[2], FAKE_CONTAINER_SILENT) == 0) _exit(127);
-    if (argv[2] && strcmp(argv[2], FAKE_CONTAINER_SLOW) == 0 && raise(SIGSTOP) == 0)
+    const char *script = argv[1] && argv[2] ? argv[2] : "";
+    if (strcmp(script, FAKE_CONTAINER_SILENT) == 0) _exit(127);
+    if (strcmp(script, FAKE_CONTAINER_SLOW) == 0 && raise(SIGSTOP) == 0)
         fail(status, EIO, "mounts");
     sigset_t none;
     sigemptyset(&none);
