@@ -51,6 +51,7 @@ static void on_started(void *ctx, int32_t pid, int master) {
 
 void session__started(struct session *x) {
     x->state = EXEC_RUNNING;
+    session__apply_window(x);
     Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_STARTED;
     m.started = true;

@@ -3,6 +3,8 @@
 #ifndef ORLOP_AGENT_EXEC_INTERNAL_H
 #define ORLOP_AGENT_EXEC_INTERNAL_H
 
+#include <sys/ioctl.h>
+
 #include "agent/exec/exec.h"
 #include "proto/base/buf.h"
 #include "proto/base/list.h"
@@ -40,6 +42,8 @@ struct session {
     uint64_t id;                       /* keeper request ID; 0: none */
     struct channel channels[CHANNELS]; /* tty: OUT is the master, for both directions */
     int master;                        /* a terminal: a borrowed fd of a channel */
+    struct winsize window;             /* the last size that the client sent */
+    bool window_pending;               /* it arrived before the terminal */
     struct buf input;                  /* not yet written to the process */
     size_t owed;                       /* flow-control credit to return once it is */
     bool eof;                          /* the client sends no more input */
@@ -71,6 +75,7 @@ void session__over(struct session *x);
 void session__fail(struct session *x, int code, const char *text);
 must_use int session__send(struct session *x, const Orlop__ExecOutput *m);
 void session__write(struct session *x);
+void session__apply_window(struct session *x);
 /* Sends the remaining output, then the exit code. */
 void session__drain(struct session *x);
 /* Call when one of X's libuv handles has closed. */

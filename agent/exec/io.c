@@ -288,10 +288,18 @@ static void set_eof(struct session *x) {
         session__write(x);
 }
 
+void session__apply_window(struct session *x) {
+    if (x->master < 0 || !x->window_pending) return;
+    x->window_pending = false;
+    (void) ioctl(x->master, TIOCSWINSZ, &x->window); /* ended meanwhile: nothing to resize */
+}
+
 static void set_window(struct session *x, const Orlop__ExecWindow *w) {
-    if (x->master < 0 || w->rows > WINDOW_SIDE_MAX || w->cols > WINDOW_SIDE_MAX) return;
-    struct winsize size = {.ws_row = (unsigned short) w->rows, .ws_col = (unsigned short) w->cols};
-    (void) ioctl(x->master, TIOCSWINSZ, &size); /* ended meanwhile: nothing to resize */
+    if (w->rows > WINDOW_SIDE_MAX || w->cols > WINDOW_SIDE_MAX) return;
+    x->window =
+        (struct winsize){.ws_row = (unsigned short) w->rows, .ws_col = (unsigned short) w->cols};
+    x->window_pending = true;
+    session__apply_window(x);
 }
 
 static void send_signal(struct session *x, int32_t signal) {

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "agent/exec/exec.h"
+#include "agent/exec/internal.h"
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "proto/base/fd.h"
@@ -38,8 +39,9 @@ struct klink { /* one process at a time */
     int master;
     unsigned abandoned;
     char env[256];
-    int refusal; /* what comes of the program: 0 or a negative errno */
-    bool late;   /* the process has ended before anybody hears that it started */
+    int refusal;      /* what comes of the program: 0 or a negative errno */
+    bool late;        /* the process has ended before anybody hears that it started */
+    bool after_input; /* the start is reported once the session has received input */
 };
 
 static struct {
@@ -78,7 +80,8 @@ static bool runs(const struct klink *k) {
 
 static void on_soon(uv_timer_t *h) {
     struct klink *k = container_of(h, struct klink, soon);
-    if (k->late && runs(k)) {
+    const struct session *session = k->ctx;
+    if ((k->late && runs(k)) || (k->after_input && !session->input.len)) {
         uv_timer_start(h, on_soon, 1, 0);
         return;
     }
@@ -385,6 +388,16 @@ static void test_exec_terminal_has_a_window_and_its_end(void **state) {
     assert_int_equal(t.code, 3);
 }
 
+static void test_exec_resize_before_the_start_is_applied(void **state) {
+    (void) state;
+    t.klink.after_input = true;
+    ask_exec("read line; stty size", true, true);
+    send_input(ORLOP__EXEC_INPUT__WHAT_WINDOW, NULL, 132, 0);
+    send_input(ORLOP__EXEC_INPUT__WHAT_DATA, "\n", 0, 0);
+    streams_run_until(streams_closed);
+    assert_non_null(strstr(streams.out, "50 132"));
+}
+
 static bool output_has_no_credit(void) {
     static const uint8_t nothing[1024];
     for (size_t n = sizeof nothing; n; n /= 2)
@@ -568,6 +581,7 @@ int main(void) {
         T(test_exec_client_gone_kills_the_process),
         T(test_exec_much_output_waits_for_a_slow_client),
         T(test_exec_terminal_has_a_window_and_its_end),
+        T(test_exec_resize_before_the_start_is_applied),
         T(test_input_for_a_terminal_that_nobody_has_is_dropped),
         T(test_exec_in_a_task_that_does_not_run_is_refused),
         T(test_clients_of_a_tenant_leave_places_to_others),
