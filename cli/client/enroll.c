@@ -19,7 +19,11 @@
 #include "proto/identity/token.h"
 #include "proto/model/defaults.h"
 
-enum { REACH_MS = 1000, ANSWER_MS = 10000, KEY_MAX = 4096 };
+enum {
+    REACH_MS = 4000, /* the kernel repeats a lost SYN or ARP request only after a second */
+    ANSWER_MS = 10000,
+    KEY_MAX = 4096,
+};
 static const char key_file[] = "join.key";
 
 /* --- addresses ------------------------------------------------------------------------------- */

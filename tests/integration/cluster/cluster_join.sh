@@ -17,7 +17,10 @@ members() { on 1 orlop ca ls | awk 'NR > 1 {print $1 ":" $2}' | xargs; }
 says "run 'orlop init' first" 5 on 1 orlop token create
 join=$(on 1 orlop init | grep -m1 'orlop join') || fail "init"
 token=${join##* }
+# The request arrives although its first two packets are lost.
+on 1 nft 'table ip lossy { chain in { type filter hook input priority 0; iifname eth0 tcp flags == syn numgen inc mod 1000 < 2 drop; }; }' || fail nft
 says "mistyped" 7 on 2 orlop join "$(address 1)" --token "${token%?????}00000"
+on 1 nft delete table ip lossy
 says "another cluster" 1 on 2 orlop join "$(address 1)" --token "orlop-00000${token#orlop-?????}"
 says "invalid or incomplete token" 2 on 2 orlop join "$(address 1)" --token "${token%?}"
 says "connection refused; was" 1 on 2 orlop join "$(address 3)" --token "$token"
