@@ -343,7 +343,7 @@ both() { [ "$(orlop ps -a job | grep -c 'Exited (0)')" = 2 ]; }
 wait_until 30 both || fail "job: $(orlop ps -a job)"
 
 # Who is named runs, whatever its profiles; the others stay as they are.
-expect_empty "a service of a profile" orlop ps -q tool 2>/dev/null
+expect_code 5 orlop ps -q tool
 expect_code 0 orlop up tool
 running tool || fail "tool: $(orlop why tool)"
 running plain || fail "plain beside tool: $(orlop why plain)"

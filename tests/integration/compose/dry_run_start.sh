@@ -6,6 +6,7 @@ cd "$test_dir" || exit 1
 ip link add lan type veth peer name router && ip address add 192.0.2.1/24 dev lan && ip link set lan up || fail "no LAN"
 node_start >/dev/null
 import busybox
+eventually " up " orlop node ls # a dry run does not wait for the node
 
 service() { printf 'name: p\nservices: {a: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, %s}}\n%s\n' "$1" "${2-}" >compose.yaml; }
 checked() { out=$(orlop up --dry-run 2>&1); code=$?; [[ $out != *"Not checked"* ]]; }
