@@ -42,7 +42,7 @@ expect identity "1000 2000" "$(in_tight 'echo $(id -u) $(id -g)')"
 expect hostname "tight-host tight-host" "$(in_tight 'echo $(hostname) $(cat /etc/hostname)')"
 expect "working directory" /made/for/it "$(in_tight pwd)"
 expect environment "b c||" "$(in_tight 'echo "$SPACES|$EMPTY|"')"
-expect_empty "no environment of ours" in_tight 'env | grep -i orlop'
+expect_absent "no environment of ours" 'orlop|ORLOP' in_tight env
 expect limits "100 200 0" "$(in_tight 'echo $(ulimit -Sn) $(ulimit -Hn) $(ulimit -c)')"
 expect capabilities "0000000000000000 0000000000000000" \
     "$(in_tight 'echo $(sed -n "s/^Cap\(Eff\|Bnd\):\t//p" /proc/1/status)')"
