@@ -21,9 +21,6 @@ function(orlop_unit_test name)
   set_target_properties(${name} PROPERTIES ORLOP_TEST ON)
   add_test(NAME unit/${name} COMMAND ${name})
   set_tests_properties(unit/${name} PROPERTIES LABELS unit TIMEOUT 600)
-  if(name MATCHES "^test_(kill|overlay|agent_node|taken_lists)$") # they wait for a minute: first, or a run ends with them alone
-    set_tests_properties(unit/${name} PROPERTIES COST 60)
-  endif()
 endfunction()
 
 # orlop_fuzz_target(NAME SOURCE LIBS...): libFuzzer and a test with the label "fuzz" under the preset asan, else nothing.
@@ -45,12 +42,9 @@ foreach(part IN ITEMS store tree snapshot backup container guest keeper net imag
     add_subdirectory(unit/${part})
   endif()
 endforeach()
-foreach(part IN ITEMS fuzz bench integration matrix hostile check vm full)
+foreach(part IN ITEMS fuzz bench integration matrix random hostile check vm full)
   add_subdirectory(${part})
 endforeach()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/random/CMakeLists.txt)
-  add_subdirectory(random)
-endif()
 if(ORLOP_SANITIZE STREQUAL "")
   add_subdirectory(sim)
 else()

@@ -7,9 +7,7 @@ foreach(script IN LISTS scripts)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script})
   set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200
     SKIP_RETURN_CODE 77 ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
-  if(name MATCHES "^(cluster_.*|shop|manual|snapshot_move|port_forward|webhooks|metrics)$") # they run several nodes
-    set_tests_properties(${test} PROPERTIES PROCESSORS 2)
-  elseif(name MATCHES "^(scale|replicas|flood|churn|kill_matrix)$") # they load the machine, and check every request, line or process
+  if(name MATCHES "^(scale|replicas|flood|churn|kill_matrix)$") # they load the machine, and check every request, line or process
     set_tests_properties(${test} PROPERTIES RUN_SERIAL ON)
   endif()
 endforeach()
