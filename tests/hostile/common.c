@@ -77,8 +77,10 @@ void hostile_end(struct rig_spec *s, struct container_process *p) {
 
 static void fill(Orlop__KeeperExec *e, const struct hostile_exec *x, char **argv) {
     orlop__keeper_exec__init(e);
-    for (; x->argv[e->n_argv]; e->n_argv++)
+    for (; x->argv[e->n_argv]; e->n_argv++) {
+        ensure(e->n_argv < RIG_ARGS_MAX);
         argv[e->n_argv] = (char *) (uintptr_t) x->argv[e->n_argv];
+    }
     e->argv = argv;
     e->capabilities = caps_default;
     e->no_new_privs = true;
@@ -109,7 +111,7 @@ void hostile_exec(const struct container_process *p, const struct hostile_exec *
                                          .stdio = {null, out[1], out[1]},
                                          .devpts_fd = -1};
     Orlop__KeeperExec e;
-    char *argv[8];
+    char *argv[RIG_ARGS_MAX];
     fill(&e, x, argv);
     struct container_process child;
     struct err err = {.code = 0};

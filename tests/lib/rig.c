@@ -150,6 +150,7 @@ void rig_spec_init(struct rig *r, struct rig_spec *s, const char *const *argv) {
     orlop__sandbox_spec__init(&s->spec);
     char *at = s->strings;
     for (; argv[s->spec.n_argv]; s->spec.n_argv++) {
+        ensure(s->spec.n_argv < RIG_ARGS_MAX);
         ensure(strlen(argv[s->spec.n_argv]) + 1 + sizeof "box" <=
                (size_t) (s->strings + sizeof s->strings - at));
         s->argv[s->spec.n_argv] = at;

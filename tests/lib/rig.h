@@ -13,6 +13,8 @@
 
 enum { RIG_OUTPUT_MAX = 64 * 1024 };
 
+enum { RIG_ARGS_MAX = 32 };
+
 struct rig {
     char dir[64];
     char cgroup_parent[32];
@@ -38,7 +40,7 @@ void rig_tear_down(struct rig *r);
 /* A spec that runs ARGV in a fresh root, with the default capabilities. */
 struct rig_spec {
     Orlop__SandboxSpec spec;
-    char *argv[16];
+    char *argv[RIG_ARGS_MAX];
     char *env[8];
     char strings[4096]; /* of both, and the host name: a sandbox has no heap of ours */
     int fds[16];
