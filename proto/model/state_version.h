@@ -39,6 +39,7 @@ enum {
     /* Not released yet. */
     RULES_TASK_DATA = 9,       /* anonymous volumes and suspended micro-VMs pin their replica */
     RULES_RESTORE_MISSING = 9, /* missing host paths are restored; no undo of a cluster restore */
+    RULES_BACKUP_KEYRINGS = 9, /* catalogs from before a change of the passphrase stay readable */
     RULES_NEWEST = 9,
 };
 

@@ -6,8 +6,6 @@
 #include "proto/model/backup.h"
 
 enum { READERS_POLL_MS = 500 };
-/* The first state version whose schedulers can read catalogs from before a change of the passphrase. */
-enum { RULES_BACKUP_KEYRINGS = 9 };
 
 /* --- BACKUP_PASSPHRASE ----------------------------------------------------------------------- */
 /* The new keys are added before the settings change, and the old ones are removed afterwards. So the
