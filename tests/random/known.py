@@ -24,7 +24,7 @@ KNOWN = [
     Known("canary-network", "a canary on a new network gets no requests, and is promoted",
           ["defect-promoted|outage|false-health route|port network-change deploy-errors"]),
     Known("abort-network", "a canary on a new network cannot be reverted, and serves after `canary abort`",
-          ["canary-exposed|rejected-release route|port network-change after-rejection"]),
+          ["canary-exposed|rejected-release route|port network-change decide|after-rejection"]),
     Known("network-split", "a network change cuts the old web replicas off from the database",
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
     Known("restore-rejected", "a restore deploys the newest revision at the time of the copy, even if that was never accepted",
