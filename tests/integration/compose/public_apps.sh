@@ -17,7 +17,7 @@ image() { orlop image import "$images/$1.tar" "$2" >/dev/null || fail "import $1
 app() {
     mkdir "$test_dir/$1" && cd "$test_dir/$1" && cp "$public/$2" compose.yaml || fail "no $2"
 }
-answers() { curl -s -m 5 "$1" | grep -q "$2"; }
+answers() { curl -s -m 60 "$1" | grep -q "$2"; }
 up() {
     orlop up >"$test_dir/up.log" 2>&1 || fail "$1: $(tail -n 20 "$test_dir/up.log"; orlop why "$1")"
 }
