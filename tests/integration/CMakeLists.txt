@@ -7,7 +7,7 @@ foreach(script IN LISTS scripts)
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script})
   set_tests_properties(${test} PROPERTIES LABELS integration TIMEOUT 1200
     SKIP_RETURN_CODE 77 ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
-  if(name MATCHES "^(scale|replicas|flood|churn|kill_matrix)$") # they load the machine, and check every request, line or process
+  if(name MATCHES "^(scale|replicas|flood|churn|kill_matrix|api)$") # they need most of a CPU, to check every request or to reach a limit
     set_tests_properties(${test} PROPERTIES RUN_SERIAL ON)
   endif()
 endforeach()
