@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -180,7 +181,9 @@ static void test_next_agent_takes_over(void **state) {
     struct net_config cfg = config();
     net_free(w.net);
     w.net = NULL;
-    assert_false(table_has("orlop_hold"));
+    /* The kernel removes the table with the last reference to its socket, which can outlast close(). */
+    for (int64_t deadline = clock_mono_ms() + 60000; table_has("orlop_hold"); poll(NULL, 0, 10))
+        assert_true(clock_mono_ms() < deadline);
     struct seen s = ask(w.task[A1], SOCK_STREAM, VIP_WEB, 80, 10);
     assert_int_equal(s.failures, 0); /* without an agent */
     assert_int_equal(net_open(&cfg, &w.net, &err), 0);
