@@ -13,14 +13,6 @@ class Known:
 
 
 KNOWN = [
-    Known("anonymous-drain", "a drain starts a container on another node without its anonymous volume",
-          ["lost-write queue queue-relocated drained"]),
-    Known("anonymous-update", "an update starts a container on another node without its anonymous volume",
-          ["lost-write queue queue-relocated store-change"]),
-    Known("anonymous-rebalance", "`node rebalance` moves a container without its anonymous volume",
-          ["lost-write queue queue-relocated rebalance", "failed-request queue queue-relocated rebalance"]),
-    Known("anonymous-failover", "while its node is down, a container is replaced by one with an empty anonymous volume",
-          ["lost-write queue queue-relocated failure"]),
     Known("canary-network", "a canary on a new network gets no requests, and is promoted",
           ["defect-promoted|outage|false-health route|port network-change deploy-errors"]),
     Known("abort-network", "a canary on a new network cannot be reverted, and serves after `canary abort`",
