@@ -19,6 +19,7 @@
 #include "scheduler/core/fairness.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/session/agents.h"
@@ -159,6 +160,7 @@ static void on_turn(uv_idle_t *soon) {
     struct sched *s = soon->data;
     (void) uv_idle_stop(soon);
     if (s->closing) return;
+    ops_cancel_outdated(s);
     agents_push(s->agents, s->planning || has_plans(s, false));
     fairness_run_waiters(s);
     if (!s->planning) look_at_acks(s);
@@ -404,6 +406,7 @@ int sched_init(struct sched *s, uv_loop_t *loop, const struct paths *paths, stru
                         .turn = on_turn,
                         .restores = 1,
                         .look_ms = INT64_MAX};
+    list_init(&s->operations);
     list_init(&s->admission);
     list_init(&s->waiting);
     list_init(&s->held);
@@ -442,6 +445,7 @@ void sched_close(struct sched *s) {
     feature_each (f, stop) f->stop(s);
     s->closing = true;
     s->ready = false;
+    ops_cancel_outdated(s);
     agents_close(s->agents);
     timer_stop(&s->plan_timer);
     uv_close((uv_handle_t *) &s->soon, NULL);

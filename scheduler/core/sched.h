@@ -78,7 +78,8 @@ struct sched {
 
     struct map deleted; /* app -> struct sched_deleted, the last ones */
 
-    struct list admission; /* writes that wait for admission: api/write.h */
+    struct list operations; /* fanout/operation.h */
+    struct list admission;  /* writes that wait for admission: api/write.h */
 
     struct list waiting; /* struct sched_waiter */
     int64_t look_ms;     /* when throttled waiters can run; INT64_MAX: none */

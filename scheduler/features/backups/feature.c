@@ -3,7 +3,7 @@
 #include <fcntl.h>
 
 #include "api.h"
-#include "operation.h"
+#include "backup_op.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -20,15 +20,9 @@ static void start_backups(struct sched *s) {
     if (r < 0) log_warn("backup.cleanup", "path=\"%s\" err=\"%s\"", path, err_text(r));
 }
 
-static void stop_backups(struct sched *s) {
-    list_each_safe (it, &backups_leader(s)->ops)
-        op_cancel(list_entry(it, struct backup_op, link), -ESHUTDOWN, "the scheduler is stopping");
-}
-
 static void tick_backups(struct sched *s, bool may_plan) {
     struct backups_leader *leader = backups_leader(s);
     const Orlop__BackupState *m = backups_get(&s->state);
-    ops_cancel_outdated(s);
     if (!s->ready) leader->restore_error = (struct err){0};
     if (!may_plan || !m) return;
     backup_recovery_tick(s);
@@ -68,7 +62,7 @@ static void report_backup_problems(struct sched *s, const struct problem_sink *t
 static void fill_status(struct arena *a, const struct sched *s, const Orlop__BackupState *m,
                         Orlop__BackupStatus *out) {
     char url[BACKUP_URL_MAX];
-    struct backup_op *op = op_find(s, OP_BACKS_UP);
+    struct operation *op = op_find(s, OP_BACKS_UP);
     const char *error = restore_error(s, m);
     if (!op) op = op_find(s, OP_RESTORES);
     if (!op) op = op_find(s, OP_PRUNES);
@@ -125,7 +119,6 @@ const struct feature backups_feature = {
     .methods = backup_methods,
     .data_size = sizeof(struct backups_leader),
     .start = start_backups,
-    .stop = stop_backups,
     .tick = tick_backups,
     .cluster_problems = report_backup_problems,
 };

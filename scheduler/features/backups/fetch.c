@@ -20,7 +20,7 @@ static const struct node *node_if_up(const struct state *s, const char *name) {
 
 /* The restore whose node names apply to the catalog, or NULL. */
 static const Orlop__BackupRecovery *recovery_for(const struct fetch_op *x) {
-    const Orlop__BackupState *state = backups_get(&x->op.sched->state);
+    const Orlop__BackupState *state = backups_get(&x->op.base.sched->state);
     const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
     return m && x->app->backup <= m->backup ? m : NULL;
 }
@@ -41,7 +41,7 @@ static size_t count_common_constraints(const Orlop__App *app, const struct node 
 /* The node to which a volume of U has moved since, or else the one most like the node LOST. */
 static const struct node *replacement_for(const struct fetch_op *x, const Orlop__BackupUpload *u,
                                           const char *lost) {
-    const struct state *s = &x->op.sched->state;
+    const struct state *s = &x->op.base.sched->state;
     const struct node *best = NULL;
     size_t most = 0;
     void *value;
@@ -60,7 +60,7 @@ static const struct node *replacement_for(const struct fetch_op *x, const Orlop_
 
 /* A constraint that names an unavailable node follows the data, or the service could not start. */
 static const struct node *destination_of(struct fetch_op *x, const Orlop__BackupUpload *u) {
-    const struct state *s = &x->op.sched->state;
+    const struct state *s = &x->op.base.sched->state;
     const Orlop__BackupRecovery *m = recovery_for(x);
     char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, u->node) : NULL;
     Orlop__KeyValue move = {.key = mapped ? mapped : u->node}, *moves[] = {&move};
@@ -70,8 +70,8 @@ static const struct node *destination_of(struct fetch_op *x, const Orlop__Backup
                                       : replacement_for(x, u, move.key);
     if (!n || original) return n;
     move.value = n->name;
-    if (restore_plan_rename(&x->op.arena, moves, 1, x->app->manifest))
-        op_progress(&x->op,
+    if (restore_plan_rename(&x->op.base.arena, moves, 1, x->app->manifest))
+        op_progress(&x->op.base,
                     "%s: node %s is unavailable, so constraints that name it now name %s; update "
                     "the Compose file before the next `orlop up`",
                     x->snap.app, move.key, n->name);
@@ -79,19 +79,19 @@ static const struct node *destination_of(struct fetch_op *x, const Orlop__Backup
 }
 
 static int make_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
-    const struct state *s = &x->op.sched->state;
+    const struct state *s = &x->op.base.sched->state;
     char key[TENANT_FULL_MAX];
     orlop__entry_snap_add__init(ret);
     ret->snap = &x->snap;
     ret->manifest = x->app->manifest;
-    int r = snaps_check(&x->snap, &x->op.err);
+    int r = snaps_check(&x->snap, &x->op.base.err);
     if (!r && snaps_find(s, tenant_beside(x->snap.app, x->snap.name, key)))
-        r = err_say(&x->op.err, -EEXIST, "snapshot %s already exists", x->snap.name);
-    return r < 0 ? r : snaps_quota_check(s, ret, NULL, &x->op.err);
+        r = err_say(&x->op.base.err, -EEXIST, "snapshot %s already exists", x->snap.name);
+    return r < 0 ? r : snaps_quota_check(s, ret, NULL, &x->op.base.err);
 }
 
-static int snapshot_logged(struct backup_op *op) {
-    struct fetch_op *x = container_of(op, struct fetch_op, op);
+static int snapshot_logged(struct operation *op) {
+    struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m =
         snaps_find(&op->sched->state, tenant_beside(x->snap.app, x->snap.name, key));
@@ -100,8 +100,8 @@ static int snapshot_logged(struct backup_op *op) {
     return err_say(&op->err, -EBUSY, "snapshot %s could not be recorded; retry", x->snap.name);
 }
 
-static int download_next(struct backup_op *op) {
-    struct fetch_op *x = container_of(op, struct fetch_op, op);
+static int download_next(struct operation *op) {
+    struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     Orlop__EntrySnapAdd entry;
     char size[BACKUP_SIZE_MAX];
     uint64_t bytes = 0;
@@ -123,26 +123,26 @@ static int download_next(struct backup_op *op) {
     int r = make_entry(x, &entry);
     if (!r) r = op_hold(op, n->name, x->snap.app);
     if (r < 0) return r;
-    op->request.app = x->snap.app;
-    op->request.upload = u;
+    backup_of(op)->request.app = x->snap.app;
+    backup_of(op)->request.upload = u;
     op_progress(op, "%s: downloading %s to %s", x->snap.app, backup_size(bytes, size), n->name);
     return op_call(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD), download_next);
 }
 
 int fetch_app(struct fetch_op *x, char *name, op_step *next) {
     if (!x->app || !x->app->n_uploads)
-        return err_say(&x->op.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
+        return err_say(&x->op.base.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
                        x->op.info.number);
     const Orlop__BackupRecovery *m = recovery_for(x);
-    if (m) restore_plan_rename(&x->op.arena, m->nodes, m->n_nodes, x->app->manifest);
+    if (m) restore_plan_rename(&x->op.base.arena, m->nodes, m->n_nodes, x->app->manifest);
     x->snap = *x->app->snap;
     x->snap.name = name;
     x->snap.imported = true;
     x->snap.n_parts = x->n_downloaded = 0;
     x->next = next;
     if (getrandom(&x->snap.id, sizeof x->snap.id, 0) < 0)
-        return err_set(&x->op.err, -errno, "cannot generate an ID");
-    return op_delay(&x->op, 0, download_next);
+        return err_set(&x->op.base.err, -errno, "cannot generate an ID");
+    return op_delay(&x->op.base, 0, download_next);
 }
 
 /* --- BACKUP_FETCH ---------------------------------------------------------------------------- */
@@ -153,40 +153,42 @@ struct fetch_request {
     void *ctx;
 };
 
-static int report_snapshot(struct backup_op *op) {
+static int report_snapshot(struct operation *op) {
     Orlop__BackupProgress m = ORLOP__BACKUP_PROGRESS__INIT;
-    m.snapshot = container_of(op, struct fetch_op, op)->snap.name;
+    m.snapshot = container_of(op, struct fetch_op, op.base)->snap.name;
     if (op->client) bus_respond_pb(op->client, &m.base);
     return OP_DONE;
 }
 
-static int fetch_requested(struct backup_op *op) {
-    const Orlop__BackupFetchRequest *q = op->input;
+static int fetch_requested(struct operation *op) {
+    const Orlop__BackupFetchRequest *q = backup_of(op)->input;
     char *name = *q->name ? q->name
                           : backup_text(&op->arena, "%s-backup-%" PRIu64, tenant_bare(q->app),
-                                        op->info.number);
-    return fetch_app(container_of(op, struct fetch_op, op), name, report_snapshot);
+                                        backup_of(op)->info.number);
+    return fetch_app(container_of(op, struct fetch_op, op.base), name, report_snapshot);
 }
 
-static void request_image(struct backup_op *op, const char *digest) {
-    if (pb_list_has(op->catalog->images, op->catalog->n_images, digest))
-        PB_LIST_ADD_WORD(&op->arena, &op->request, images, digest);
+static void request_image(struct operation *op, const char *digest) {
+    struct backup_op *b = backup_of(op);
+    if (pb_list_has(b->catalog->images, b->catalog->n_images, digest))
+        PB_LIST_ADD_WORD(&op->arena, &b->request, images, digest);
 }
 
-static int fetch_images(struct backup_op *op) {
-    struct fetch_op *x = container_of(op, struct fetch_op, op);
-    const Orlop__BackupFetchRequest *q = op->input;
-    if (*op->response->message)
-        op_progress(op, "warning: %s", op->response->message);
-    else if (*op->info.owner && !str_eq(op->info.owner, op->cluster_id))
-        op_progress(op, "backup %" PRIu64 " is from another cluster, %s", op->info.number,
-                    op->info.owner);
-    x->app = backup_catalog_app(op->catalog, q->app);
+static int fetch_images(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct fetch_op *x = container_of(op, struct fetch_op, op.base);
+    const Orlop__BackupFetchRequest *q = b->input;
+    if (*b->response->message)
+        op_progress(op, "warning: %s", b->response->message);
+    else if (*b->info.owner && !str_eq(b->info.owner, b->cluster_id))
+        op_progress(op, "backup %" PRIu64 " is from another cluster, %s", b->info.number,
+                    b->info.owner);
+    x->app = backup_catalog_app(b->catalog, q->app);
     x->node = *q->node ? q->node : NULL;
     if (!x->app || !x->app->n_uploads)
         return err_say(&op->err, -ENOENT, "backup %" PRIu64 " has no data of app %s",
-                       op->info.number, q->app);
-    if (x->app->backup != op->info.number)
+                       b->info.number, q->app);
+    if (x->app->backup != b->info.number)
         op_progress(op, "%s: its data is older, from backup %" PRIu64, q->app, x->app->backup);
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {
         const Orlop__Service *def = x->app->manifest->services[i];
@@ -196,51 +198,57 @@ static int fetch_images(struct backup_op *op) {
     return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), fetch_requested);
 }
 
-static int start_fetch(struct backup_op *op) {
-    const Orlop__BackupFetchRequest *q = op->input;
+static int start_fetch(struct operation *op) {
+    const Orlop__BackupFetchRequest *q = backup_of(op)->input;
     int r = op_use_repository(op, NULL);
     return r < 0 ? r : op_read_catalog(op, q->backup, fetch_images);
 }
 
-static void finish_fetch(struct backup_op *op) {
-    const struct fetch_request *x = container_of(op, struct fetch_request, fetch.op);
+static void finish_fetch(struct operation *op) {
+    const struct fetch_request *x = container_of(op, struct fetch_request, fetch.op.base);
     if (x->done) x->done(x->ctx, &op->err);
 }
 
-static const struct op_kind fetch_kind = {OP_READS, sizeof(struct fetch_request), start_fetch,
-                                          finish_fetch};
+static const struct backup_kind fetch_kind = {BACKUP_OP_KIND(struct fetch_request), OP_READS,
+                                              start_fetch, finish_fetch};
 
 void api__backup_fetch(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     op_start(s, &fetch_kind, stream, req, NULL);
 }
 
-int backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
-                       void (*done)(void *ctx, const struct err *err), void *ctx, struct err *why) {
-    struct err err = {0};
-    struct backup_op *op = op_start(s, &fetch_kind, NULL, &q->base, &err);
-    if (!op) return err_say(why, err.code, "%s", err.text);
-    struct fetch_request *x = container_of(op, struct fetch_request, fetch.op);
+struct operation *backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
+                                     void (*done)(void *ctx, const struct err *err), void *ctx,
+                                     struct err *why) {
+    struct operation *op = op_start(s, &fetch_kind, NULL, &q->base, why);
+    if (!op) return NULL;
+    struct fetch_request *x = container_of(op, struct fetch_request, fetch.op.base);
     x->done = done;
     x->ctx = ctx;
-    return 0;
+    return op;
+}
+
+void backup_fetch_cancel(struct operation *op) {
+    container_of(op, struct fetch_request, fetch.op.base)->done = NULL;
+    op_cancel(op, -ECANCELED, "cancelled");
 }
 
 /* --- BACKUP_LIST ----------------------------------------------------------------------------- */
 
-static int report_list(struct backup_op *op) {
+static int report_list(struct operation *op) {
     Orlop__BackupList m = ORLOP__BACKUP_LIST__INIT;
-    m.backups = op->response->backups;
-    m.n_backups = op->response->n_backups;
+    m.backups = backup_of(op)->response->backups;
+    m.n_backups = backup_of(op)->response->n_backups;
     bus_respond_pb(op->client, &m.base);
     return OP_DONE;
 }
 
-static int start_list(struct backup_op *op) {
-    int r = op_use_repository(op, ((Orlop__BackupListRequest *) op->input)->repository);
+static int start_list(struct operation *op) {
+    int r = op_use_repository(op, ((Orlop__BackupListRequest *) backup_of(op)->input)->repository);
     return r < 0 ? r : op_call(op, NULL, NODE_STEP(LIST), report_list);
 }
 
 void api__backup_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_READS, sizeof(struct backup_op), start_list, NULL};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_op), OP_READS, start_list,
+                                            NULL};
     op_start(s, &kind, stream, req, NULL);
 }

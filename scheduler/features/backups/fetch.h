@@ -3,12 +3,13 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_BACKUPS_FETCH_H
 #define ORLOP_SCHEDULER_FEATURES_BACKUPS_FETCH_H
 
-#include "operation.h"
+#include "backup_op.h"
 
-/* Q is copied, and its app is "<tenant>@<app>". If this succeeds, DONE is called once, later. */
-must_use int backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
-                                void (*done)(void *ctx, const struct err *err), void *ctx,
-                                struct err *why);
+/* Q is copied, and its app is "<tenant>@<app>". DONE is called once, later. NULL: it did not start. */
+struct operation *backup_fetch_start(struct sched *s, const Orlop__BackupFetchRequest *q,
+                                     void (*done)(void *ctx, const struct err *err), void *ctx,
+                                     struct err *why);
+void backup_fetch_cancel(struct operation *op); /* only before DONE, which it suppresses */
 
 /* The start of an operation that uses fetch_app. */
 struct fetch_op {
@@ -20,7 +21,7 @@ struct fetch_op {
     op_step *next;
 };
 
-/* An action (operation.h) that creates the snapshot NAME from `app`. */
+/* An action (backup_op.h) that creates the snapshot NAME from `app`. */
 must_use int fetch_app(struct fetch_op *x, char *name, op_step *next);
 
 #endif

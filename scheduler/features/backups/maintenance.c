@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Changes the passphrase, and deletes expired backups on request. */
 #include "api.h"
-#include "operation.h"
+#include "backup_op.h"
 #include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
 
@@ -11,37 +11,38 @@ enum { READERS_POLL_MS = 500 };
 /* The new keys are added before the settings change, and the old ones are removed afterwards. So the
  * cluster's passphrase works after any interruption, and the same request completes the change. */
 
-static int passphrase_changed(struct backup_op *op) {
+static int passphrase_changed(struct operation *op) {
     op_progress(op, "the new passphrase opens all backups; keep it outside this cluster");
     return OP_DONE;
 }
 
-static int old_keys_remain(struct backup_op *op) {
+static int old_keys_remain(struct operation *op) {
     return err_wrap(&op->err, -EIO, "the new passphrase is in use, but an old key remains");
 }
 
-static int remove_old_keys(struct backup_op *op) {
+static int remove_old_keys(struct operation *op) {
     if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, remove_old_keys);
     op->on_error = old_keys_remain;
     op_progress(op, "the new passphrase is in use; removing the old keys");
     return op_call(op, NULL, NODE_STEP(REMOVE_KEYS), passphrase_changed);
 }
 
-static int store_passphrase(struct backup_op *op) {
+static int store_passphrase(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     const Orlop__BackupState *state = op_active_state(op);
     if (!state) return op->err.code;
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     Orlop__BackupSettings settings = *state->settings;
-    op->repository->passphrase = ((Orlop__BackupPassphraseRequest *) op->input)->passphrase;
-    op->repository->node_password = op->response->node_password;
-    op->repository->node_key_id = op->response->node_key_id;
-    settings.repository = op->repository;
+    b->repository->passphrase = ((Orlop__BackupPassphraseRequest *) b->input)->passphrase;
+    b->repository->node_password = b->response->node_password;
+    b->repository->node_key_id = b->response->node_key_id;
+    settings.repository = b->repository;
     change.settings = &settings;
     return op_change(op, &change, remove_old_keys);
 }
 
-static int start_passphrase_change(struct backup_op *op) {
-    const Orlop__BackupPassphraseRequest *q = op->input;
+static int start_passphrase_change(struct operation *op) {
+    const Orlop__BackupPassphraseRequest *q = backup_of(op)->input;
     auto_passphrase struct passphrase parsed = {0};
     if (op->sched->state.rules < RULES_BACKUP_KEYRINGS)
         return err_say(&op->err, -ENOTSUP,
@@ -51,47 +52,48 @@ static int start_passphrase_change(struct backup_op *op) {
     passphrase_parse(q->passphrase, strlen(q->passphrase), &parsed);
     if (parsed.defect || !str_eq(parsed.text, q->passphrase))
         return err_say(&op->err, -EINVAL, "the passphrase has invisible characters");
-    op->request.new_passphrase = q->passphrase;
+    backup_of(op)->request.new_passphrase = q->passphrase;
     op_progress(op, "adding the new keys");
     return op_call(op, NULL, NODE_STEP(ADD_KEYS), store_passphrase);
 }
 
 void api__backup_passphrase(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_CONFIGURES, sizeof(struct backup_op),
-                                        start_passphrase_change, NULL};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_op), OP_CONFIGURES,
+                                            start_passphrase_change, NULL};
     op_start(s, &kind, stream, req, NULL);
 }
 
 /* --- BACKUP_PRUNE ---------------------------------------------------------------------------- */
 
-static int pruned(struct backup_op *op) {
+static int pruned(struct operation *op) {
     op_progress(op, "no expired backups remain");
     return OP_DONE;
 }
 
-static int prune_unlocked(struct backup_op *op) {
+static int prune_unlocked(struct operation *op) {
     const Orlop__BackupState *state = op_active_state(op);
     if (!state) return op->err.code;
     if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, prune_unlocked);
-    op->info.number = state->record->attempt;
-    op->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
+    backup_of(op)->info.number = state->record->attempt;
+    backup_of(op)->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
     return op_call(op, NULL, NODE_STEP(EXPIRE), pruned);
 }
 
-static int start_prune(struct backup_op *op) {
+static int start_prune(struct operation *op) {
     if (!op_active_state(op)) return op->err.code;
-    if (!*op->cluster_id)
+    if (!*backup_of(op)->cluster_id)
         return err_say(
             &op->err, -ESTALE,
             "this cluster has not claimed its repository yet; run 'orlop backup run' first");
-    int r = op_use_repository(op, ((Orlop__BackupListRequest *) op->input)->repository);
+    int r = op_use_repository(op, ((Orlop__BackupListRequest *) backup_of(op)->input)->repository);
     if (r < 0) return r;
     op_progress(op, "deleting expired backups");
     return op_call(op, NULL, NODE_STEP(CHECK), prune_unlocked);
 }
 
 void api__backup_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_PRUNES, sizeof(struct backup_op), start_prune, NULL};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_op), OP_PRUNES,
+                                            start_prune, NULL};
     op_start(s, &kind, stream, req, NULL);
 }

@@ -39,8 +39,8 @@ struct recovery {
 
 static op_step restore_next_app, restore_app;
 
-static struct recovery *recovery_of(struct backup_op *op) {
-    return container_of(op, struct recovery, fetch.op);
+static struct recovery *recovery_of(struct operation *op) {
+    return container_of(op, struct recovery, fetch.op.base);
 }
 
 /* --- apps ------------------------------------------------------------------------------------ */
@@ -82,10 +82,10 @@ static void leave_stopped(const struct state *s, Orlop__Swap *w) {
     w->n_services = kept;
 }
 
-static int begin_rollback(struct backup_op *op, const Orlop__Snap *snap) {
+static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
     struct recovery *x = recovery_of(op);
     const struct state *s = &op->sched->state;
-    const Orlop__BackupRestoreRequest *q = op->input;
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     const Orlop__BackupState *state = backups_get(s);
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     bool overwrite = q->force || (state && state->recovery->overwrite);
@@ -105,14 +105,14 @@ static int begin_rollback(struct backup_op *op, const Orlop__Snap *snap) {
     return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, restore_app);
 }
 
-static int release_app(struct backup_op *op) {
+static int release_app(struct operation *op) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     change.restored_app = recovery_of(op)->fetch.app->status->app;
     op_progress(op, "%s: restored", change.restored_app);
     return op_change(op, &change, restore_next_app);
 }
 
-static int remove_fetched(struct backup_op *op, const Orlop__Snap *snap) {
+static int remove_fetched(struct operation *op, const Orlop__Snap *snap) {
     Orlop__SnapRemoveRequest remove = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     struct tenant_id owner = tenant_of(snap->app);
     remove.request = next_request_id(recovery_of(op));
@@ -121,7 +121,7 @@ static int remove_fetched(struct backup_op *op, const Orlop__Snap *snap) {
     return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &remove, release_app);
 }
 
-static int restore_app(struct backup_op *op) {
+static int restore_app(struct operation *op) {
     struct recovery *x = recovery_of(op);
     const struct state *s = &op->sched->state;
     const char *app = x->fetch.app->status->app;
@@ -141,7 +141,7 @@ static int restore_app(struct backup_op *op) {
     return snap ? begin_rollback(op, snap) : fetch_app(&x->fetch, x->snapshot, restore_app);
 }
 
-static int app_not_restored(struct backup_op *op) {
+static int app_not_restored(struct operation *op) {
     struct recovery *x = recovery_of(op);
     const char *app = x->fetch.app->status->app;
     op_release(op);
@@ -150,31 +150,32 @@ static int app_not_restored(struct backup_op *op) {
     return restore_next_app(op);
 }
 
-static int restore_next_app(struct backup_op *op) {
+static int restore_next_app(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     struct recovery *x = recovery_of(op);
     sched_plan_all(op->sched); /* starts the app that was just released */
-    if (x->n_visited == op->catalog->n_apps) {
+    if (x->n_visited == b->catalog->n_apps) {
         op->on_error = NULL;
         op->err = x->failure;
         return op->err.code ? op->err.code : OP_DONE;
     }
-    x->fetch.app = op->catalog->apps[x->n_visited++];
+    x->fetch.app = b->catalog->apps[x->n_visited++];
     x->snapshot = backup_text(&op->arena, "%s-restore-%" PRIu64,
-                              tenant_bare(x->fetch.app->status->app), op->info.number);
+                              tenant_bare(x->fetch.app->status->app), b->info.number);
     x->swap_id = 0;
     op->on_error = app_not_restored;
     return op_delay(op, 0, restore_app);
 }
 
-static int restore_apps(struct backup_op *op) {
+static int restore_apps(struct operation *op) {
     struct recovery *x = recovery_of(op);
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     if (!state || op->sched->state.inc < x->incarnation)
         return err_say(&op->err, -EBADMSG,
                        "the backup's state cannot be used; nothing was changed");
-    op->repository->node_password =
+    backup_of(op)->repository->node_password =
         arena_strdup(&op->arena, state->settings->repository->node_password);
-    op->repository->node_key_id =
+    backup_of(op)->repository->node_key_id =
         arena_strdup(&op->arena, state->settings->repository->node_key_id);
     orlop__request_id__init(&x->request_id);
     x->request_id.client = (ProtobufCBinaryData){sizeof x->client_id, x->client_id};
@@ -185,25 +186,26 @@ static int restore_apps(struct backup_op *op) {
 
 /* --- the state ------------------------------------------------------------------------------- */
 
-static int make_plan(struct backup_op *op) {
+static int make_plan(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     struct restore_plan *p = &recovery_of(op)->plan;
-    Orlop__BackupRestoreRequest *q = op->input;
+    Orlop__BackupRestoreRequest *q = b->input;
     ProtobufCBinaryData saved;
-    q->repository = op->repository;
+    q->repository = b->repository;
     *p = (struct restore_plan){.arena = &op->arena,
                                .present = &op->sched->state,
                                .request = q,
-                               .catalog = op->catalog,
-                               .source = op->catalog_response,
+                               .catalog = b->catalog,
+                               .source = b->catalog_response,
                                .image_node = agents_own_node(op->sched->agents)};
     if (!p->image_node)
         return err_say(&op->err, -EHOSTDOWN, "the agent on the leader is not connected");
-    int r = cluster_backup_open(op->catalog->state.data, op->catalog->state.len, &saved, &op->err);
+    int r = cluster_backup_open(b->catalog->state.data, b->catalog->state.len, &saved, &op->err);
     return r < 0 ? r : restore_plan_make(p, saved, &op->err);
 }
 
 /* Plans again, because the cluster may have changed while the images were loading. */
-static int replace_state(struct backup_op *op) {
+static int replace_state(struct operation *op) {
     struct recovery *x = recovery_of(op);
     Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
     int r = make_plan(op);
@@ -211,13 +213,13 @@ static int replace_state(struct backup_op *op) {
     e.snapshot = x->plan.packed;
     x->incarnation = op->sched->state.inc + 1;
     op->detached = true;
-    op->restores++;
     op_progress(op, "restoring the cluster state");
     return op_propose(op, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_apps);
 }
 
-static int load_images(struct backup_op *op) {
-    const Orlop__BackupCatalog *c = op->catalog;
+static int load_images(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    const Orlop__BackupCatalog *c = b->catalog;
     int r = make_plan(op);
     if (r < 0) return r;
     const Orlop__Snapshot *state = recovery_of(op)->plan.state;
@@ -226,23 +228,24 @@ static int load_images(struct backup_op *op) {
         if (!name || !pb_list_has(c->images, c->n_images, state->images[i]->digest)) continue;
         name->key = state->images[i]->name;
         name->value = state->images[i]->digest;
-        PB_LIST_ADD(&op->arena, &op->request, image_names, name);
+        PB_LIST_ADD(&op->arena, &b->request, image_names, name);
     }
-    op->request.images = c->images;
-    op->request.n_images = c->n_images;
+    b->request.images = c->images;
+    b->request.n_images = c->n_images;
     if (c->n_images) op_progress(op, "loading images");
     return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
 }
 
-static int test_failed(struct backup_op *op) {
+static int test_failed(struct operation *op) {
     op->on_error = NULL;
     return err_wrap(&op->err, op->err.code, "nothing was changed, because %s cannot be restored",
-                    op->catalog->apps[recovery_of(op)->test_app]->status->app);
+                    backup_of(op)->catalog->apps[recovery_of(op)->test_app]->status->app);
 }
 
-static int test_next_upload(struct backup_op *op) {
+static int test_next_upload(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     struct recovery *x = recovery_of(op);
-    const Orlop__BackupCatalog *c = op->catalog;
+    const Orlop__BackupCatalog *c = b->catalog;
     op_release(op);
     op->on_error = NULL;
     for (; x->test_app < c->n_apps && x->test_upload == c->apps[x->test_app]->n_uploads;
@@ -250,8 +253,8 @@ static int test_next_upload(struct backup_op *op) {
         x->test_upload = 0;
     if (x->test_app == c->n_apps) return load_images(op);
     op->on_error = test_failed;
-    char *app = op->request.app = c->apps[x->test_app]->status->app;
-    Orlop__BackupUpload *u = op->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
+    char *app = b->request.app = c->apps[x->test_app]->status->app;
+    Orlop__BackupUpload *u = b->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
     const char *node = restore_plan_lookup(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
     node = arena_strdup(&op->arena, node ? node : u->node);
     int r = node ? op_hold(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
@@ -262,12 +265,12 @@ static int test_next_upload(struct backup_op *op) {
 
 /* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
  * lose, and there one damaged app must not hold up the others. */
-static int test_data(struct backup_op *op) {
+static int test_data(struct operation *op) {
     if (!map_len(&op->sched->state.apps)) return load_images(op);
     int r = make_plan(op);
     if (r < 0) return r;
-    op->repository->node_password = recovery_of(op)->plan.repository->node_password;
-    op->repository->node_key_id = recovery_of(op)->plan.repository->node_key_id;
+    backup_of(op)->repository->node_password = recovery_of(op)->plan.repository->node_password;
+    backup_of(op)->repository->node_key_id = recovery_of(op)->plan.repository->node_key_id;
     return test_next_upload(op);
 }
 
@@ -287,10 +290,10 @@ static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
 }
 
 /* Without a number, the user means the latest backup, which may be newer than that of the repeated restore. */
-static int check_repeated(struct backup_op *op) {
-    const Orlop__BackupRestoreRequest *q = op->input;
+static int check_repeated(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
-    uint64_t newest = op->response->newest;
+    uint64_t newest = backup_of(op)->response->newest;
     if (!m || newest <= m->backup || (m->n_apps && newest <= m->newest))
         return recovery_of(op)->proceed(op);
     return err_say(&op->err, -EEXIST,
@@ -301,8 +304,8 @@ static int check_repeated(struct backup_op *op) {
                    m->backup);
 }
 
-static int check_request_then(struct backup_op *op, op_step *next) {
-    const Orlop__BackupRestoreRequest *q = op->input;
+static int check_request_then(struct operation *op, op_step *next) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     int r = op_use_repository(op, q->repository);
     if (r < 0) return r;
     if (q->backup || q->resume || !repeated_restore(op->sched, q)) return next(op);
@@ -310,8 +313,8 @@ static int check_request_then(struct backup_op *op, op_step *next) {
     return op_call(op, NULL, NODE_STEP(LIST), check_repeated);
 }
 
-static int restore_or_resume(struct backup_op *op) {
-    const Orlop__BackupRestoreRequest *q = op->input;
+static int restore_or_resume(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
     if (m ? !m->n_apps : q->resume) return OP_DONE;
     op->detached = m != NULL;
@@ -319,11 +322,11 @@ static int restore_or_resume(struct backup_op *op) {
              : op_read_catalog(op, q->backup, test_data);
 }
 
-static int start_restore(struct backup_op *op) {
+static int start_restore(struct operation *op) {
     return check_request_then(op, restore_or_resume);
 }
 
-static void finish_restore(struct backup_op *op) {
+static void finish_restore(struct operation *op) {
     struct backups_leader *leader = backups_leader(op->sched);
     if (!op->detached) return;
     leader->restore_error = op->err;
@@ -332,12 +335,12 @@ static void finish_restore(struct backup_op *op) {
 }
 
 void api__backup_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_RESTORES, sizeof(struct recovery), start_restore,
-                                        finish_restore};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct recovery), OP_RESTORES,
+                                            start_restore, finish_restore};
     const Orlop__BackupRestoreRequest *q = (const void *) req;
-    struct backup_op *op = op_find(s, OP_RESTORES);
+    struct operation *op = op_find(s, OP_RESTORES);
     if (stream && op && op->detached && repeated_restore(s, q)) {
-        ((Orlop__BackupRestoreRequest *) op->input)->force |= q->force;
+        ((Orlop__BackupRestoreRequest *) backup_of(op)->input)->force |= q->force;
         op_attach(op, stream);
     } else {
         op_start(s, &kind, stream, req, NULL);
@@ -359,15 +362,15 @@ void backup_recovery_tick(struct sched *s) {
     }
 }
 
-static int report_plan(struct backup_op *op) {
+static int report_plan(struct operation *op) {
     int r = make_plan(op);
     if (r < 0) return r;
     bus_respond_pb(op->client, &recovery_of(op)->plan.plan.base);
     return OP_DONE;
 }
 
-static int plan_or_resume(struct backup_op *op) {
-    const Orlop__BackupRestoreRequest *q = op->input;
+static int plan_or_resume(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
     Orlop__BackupPlan plan = ORLOP__BACKUP_PLAN__INIT;
     if (!m) return op_read_catalog(op, q->backup, report_plan);
@@ -380,11 +383,12 @@ static int plan_or_resume(struct backup_op *op) {
     return OP_DONE;
 }
 
-static int start_plan(struct backup_op *op) {
+static int start_plan(struct operation *op) {
     return check_request_then(op, plan_or_resume);
 }
 
 void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_READS, sizeof(struct recovery), start_plan, NULL};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct recovery), OP_READS, start_plan,
+                                            NULL};
     op_start(s, &kind, stream, req, NULL);
 }

@@ -10,7 +10,7 @@
 #include <inttypes.h>
 
 #include "api.h"
-#include "operation.h"
+#include "backup_op.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
@@ -46,25 +46,25 @@ struct backup_run {
 
 static op_step save_next, capture_app, collect_image, expire_backups;
 
-static struct backup_run *run_of(struct backup_op *op) {
-    return container_of(op, struct backup_run, op);
+static struct backup_run *run_of(struct operation *op) {
+    return container_of(op, struct backup_run, op.base);
 }
 
-static int log_record(struct backup_op *op, op_step *next) {
+static int log_record(struct operation *op, op_step *next) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     change.record = run_of(op)->record;
     return op_change(op, &change, next);
 }
 
 /* Only its own host can tell that a lock is stale. A node's failure shows up in the later steps. */
-static int unlock_next(struct backup_op *op) {
+static int unlock_next(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (x->n_unlocked == x->nodes.n) return x->after_unlock(op);
     op->on_error = unlock_next;
     return op_call(op, x->nodes.v[x->n_unlocked++], NODE_STEP(CHECK), unlock_next);
 }
 
-static int unlock_then(struct backup_op *op, op_step *next) {
+static int unlock_then(struct operation *op, op_step *next) {
     struct backup_run *x = run_of(op);
     x->after_unlock = next;
     x->n_unlocked = 0;
@@ -75,7 +75,7 @@ static int unlock_then(struct backup_op *op, op_step *next) {
 
 /* --- the end --------------------------------------------------------------------------------- */
 
-static int report_result(struct backup_op *op) {
+static int report_result(struct operation *op) {
     struct backup_run *x = run_of(op);
     char all[BACKUP_SIZE_MAX], added[BACKUP_SIZE_MAX];
     if (x->failure.code) return err_say(&op->err, -EIO, "%s", x->failure.text);
@@ -88,7 +88,7 @@ static int report_result(struct backup_op *op) {
     return OP_DONE;
 }
 
-static int log_result(struct backup_op *op) {
+static int log_result(struct operation *op) {
     struct backup_run *x = run_of(op);
     op->on_error = NULL;
     x->record->error = backup_text(&op->arena, "%s", x->failure.text);
@@ -96,7 +96,7 @@ static int log_result(struct backup_op *op) {
     return log_record(op, report_result);
 }
 
-static int backup_failed(struct backup_op *op) {
+static int backup_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
     /* Otherwise retries would overtake the other cluster's numbers, and then be permitted. */
     if (op->err.code == -ESTALE) x->record->attempt--;
@@ -104,12 +104,12 @@ static int backup_failed(struct backup_op *op) {
     return log_result(op);
 }
 
-static int expiry_done(struct backup_op *op) {
+static int expiry_done(struct operation *op) {
     run_of(op)->record->append_only = false;
     return log_result(op);
 }
 
-static int expiry_failed(struct backup_op *op) {
+static int expiry_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (op->err.code == -EROFS) {
         x->record->append_only = true;
@@ -125,20 +125,22 @@ static int expiry_failed(struct backup_op *op) {
     return log_result(op);
 }
 
-static int expire_backups(struct backup_op *op) {
+static int expire_backups(struct operation *op) {
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     /* Readers take no lock, so that read-only credentials suffice for a restore. */
     if (op_find(op->sched, OP_READS)) return op_delay(op, RUN_BUSY_MS, expire_backups);
-    if (state) op->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
+    if (state)
+        backup_of(op)->request.retention =
+            arena_copy(&op->arena, &state->settings->retention->base);
     op->on_error = expiry_failed;
     op_progress(op, "deleting expired backups");
     return op_call(op, NULL, NODE_STEP(EXPIRE), expiry_done);
 }
 
-static int catalog_saved(struct backup_op *op) {
+static int catalog_saved(struct operation *op) {
     struct backup_run *x = run_of(op);
     Orlop__BackupRecord *m = x->record;
-    x->added_bytes += op->response->bytes;
+    x->added_bytes += backup_of(op)->response->bytes;
     m->notes = x->found.notes;
     m->n_notes = x->found.n_notes;
     m->n_apps = 0;
@@ -151,7 +153,7 @@ static int catalog_saved(struct backup_op *op) {
         m->error = backup_text(&op->arena, "the deletion of expired backups was interrupted");
         m->failures = 1;
     }
-    m->foreign_backups = op->response->foreign_backups;
+    m->foreign_backups = backup_of(op)->response->foreign_backups;
     return x->verified ? log_record(op, expire_backups) : log_result(op);
 }
 
@@ -166,7 +168,7 @@ static void reuse_previous_data(struct backup_run *x, Orlop__BackupApp *app) {
     x->info.uses[x->info.n_uses++] = app->backup;
 }
 
-static int save_catalog(struct backup_op *op) {
+static int save_catalog(struct operation *op) {
     struct backup_run *x = run_of(op);
     Orlop__BackupCatalog *c = &x->catalog;
     Orlop__BackupStatus omitted = ORLOP__BACKUP_STATUS__INIT;
@@ -192,14 +194,15 @@ static int save_catalog(struct backup_op *op) {
 /* --- apps and images ------------------------------------------------------------------------- */
 
 static bool should_retry(struct backup_run *x) {
-    return (x->op.err.code == -EBUSY || x->op.err.code == -EAGAIN) && ++x->tries < RUN_BUSY_TRIES;
+    return (x->op.base.err.code == -EBUSY || x->op.base.err.code == -EAGAIN) &&
+           ++x->tries < RUN_BUSY_TRIES;
 }
 
 static void note_failure(struct backup_run *x, const char *what) {
-    op_progress(&x->op, "%s: failed: %s", what, x->op.err.text);
+    op_progress(&x->op.base, "%s: failed: %s", what, x->op.base.err.text);
     if (!x->failure.code)
         err_say(&x->failure, -EIO, "backup %" PRIu64 " is incomplete: %s: %s", x->info.number, what,
-                x->op.err.text);
+                x->op.base.err.text);
 }
 
 static void drop_capture(struct backup_run *x) {
@@ -207,10 +210,10 @@ static void drop_capture(struct backup_run *x) {
     if (x->chosen) selection_fini(&x->choice);
     x->chosen = false;
     x->n_uploaded = 0;
-    op_release(&x->op);
+    op_release(&x->op.base);
 }
 
-static int app_failed(struct backup_op *op) {
+static int app_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
     Orlop__BackupAppStatus *status = x->app->status;
     drop_capture(x);
@@ -225,31 +228,31 @@ static int app_failed(struct backup_op *op) {
     return op_delay(op, 0, save_next);
 }
 
-static int upload_next(struct backup_op *op) {
+static int upload_next(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     struct backup_run *x = run_of(op);
     char size[BACKUP_SIZE_MAX];
     uint64_t bytes = 0;
     if (x->n_uploaded) {
-        x->app->uploads[x->n_uploaded - 1]->restic_id = op->response->restic_id;
-        x->added_bytes += op->response->bytes;
+        x->app->uploads[x->n_uploaded - 1]->restic_id = b->response->restic_id;
+        x->added_bytes += b->response->bytes;
     }
     if (x->n_uploaded == x->app->n_uploads) {
         x->app->status->time_unix_ms = x->choice.snap.moment_unix_ms;
         if (x->app->n_uploads) PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
         return op_delay(op, 0, save_next);
     }
-    const Orlop__BackupUpload *u = op->request.upload = x->app->uploads[x->n_uploaded++];
+    const Orlop__BackupUpload *u = b->request.upload = x->app->uploads[x->n_uploaded++];
     for (size_t i = 0; i < u->n_parts; i++) bytes += u->parts[i]->bytes;
     x->app->status->bytes += bytes;
-    op->request.app = x->app->status->app;
-    op->info = x->info;
-    op_progress(op, "%s: backing up %s from %s", op->request.app, backup_size(bytes, size),
-                u->node);
+    b->request.app = x->app->status->app;
+    b->info = x->info;
+    op_progress(op, "%s: backing up %s from %s", b->request.app, backup_size(bytes, size), u->node);
     return op_call(op, u->node, NODE_STEP(UPLOAD), upload_next);
 }
 
 /* A capture lists the parts of each node together. */
-static int group_parts(struct backup_op *op) {
+static int group_parts(struct operation *op) {
     struct backup_run *x = run_of(op);
     struct arena *a = &op->arena;
     Orlop__Snap *snap = x->app->snap = arena_copy(a, &x->choice.snap.base);
@@ -279,7 +282,7 @@ static void on_app_captured(void *ctx, const struct err *err) {
 }
 
 /* The capture is not logged as a snapshot, so it uses no quota, and is deleted after the upload. */
-static int capture_app(struct backup_op *op) {
+static int capture_app(struct operation *op) {
     struct backup_run *x = run_of(op);
     const char *name = x->app->status->app, *node;
     const struct app *a = state_app(&op->sched->state, name);
@@ -301,7 +304,7 @@ static int capture_app(struct backup_op *op) {
     return r < 0 ? r : op_await(op, group_parts);
 }
 
-static int image_failed(struct backup_op *op) {
+static int image_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, collect_image);
     note_failure(x, x->image);
@@ -309,12 +312,12 @@ static int image_failed(struct backup_op *op) {
     return op_delay(op, 0, save_next);
 }
 
-static int image_collected(struct backup_op *op) {
+static int image_collected(struct operation *op) {
     PB_LIST_ADD(&op->arena, &run_of(op)->catalog, images, run_of(op)->digest);
     return save_next(op);
 }
 
-static int collect_image(struct backup_op *op) {
+static int collect_image(struct operation *op) {
     op->on_error = image_failed;
     return op_collect_image(op, run_of(op)->digest, image_collected);
 }
@@ -324,8 +327,8 @@ static char *visit_next(struct backup_run *x, const struct map *candidates) {
     const char *key;
     for (size_t i = 0; map_next(candidates, &i, &key, NULL);) {
         if (map_get(&x->visited, key)) continue;
-        x->op.arena.exhausted |= map_set(&x->visited, key, x) < 0;
-        return arena_strdup(&x->op.arena, key);
+        x->op.base.arena.exhausted |= map_set(&x->visited, key, x) < 0;
+        return arena_strdup(&x->op.base.arena, key);
     }
     return NULL;
 }
@@ -333,42 +336,44 @@ static char *visit_next(struct backup_run *x, const struct map *candidates) {
 static bool select_next_image(struct backup_run *x) {
     struct map images = {0};
     void *app;
-    for (size_t i = 0; map_next(&x->op.sched->state.apps, &i, NULL, &app);)
-        x->op.arena.exhausted |= coverage_has_app(app) && coverage_add_images(app, &images) < 0;
+    for (size_t i = 0; map_next(&x->op.base.sched->state.apps, &i, NULL, &app);)
+        x->op.base.arena.exhausted |=
+            coverage_has_app(app) && coverage_add_images(app, &images) < 0;
     x->digest = visit_next(x, &images);
     if (x->digest)
-        x->image = backup_text(&x->op.arena, "image %s", (char *) map_get(&images, x->digest));
+        x->image = backup_text(&x->op.base.arena, "image %s", (char *) map_get(&images, x->digest));
     map_fini(&images);
     return x->digest;
 }
 
 /* A catalog that lacks an app which the previous one has would let that app's last copy expire. */
-static int previous_unreadable(struct backup_op *op) {
+static int previous_unreadable(struct operation *op) {
     return op->err.code == -ENOENT ? save_next(op) : backup_failed(op);
 }
 
 /* Another cluster's data must not pass for this one's, unless this one was restored from it. */
-static int previous_read(struct backup_op *op) {
+static int previous_read(struct operation *op) {
+    struct backup_op *b = backup_of(op);
     const Orlop__BackupState *state = backups_get(&op->sched->state);
-    bool restored = state && state->recovery && state->recovery->backup == op->info.number;
-    if (!restored && !str_eq(op->info.owner, op->cluster_id)) op->catalog = NULL;
+    bool restored = state && state->recovery && state->recovery->backup == b->info.number;
+    if (!restored && !str_eq(b->info.owner, b->cluster_id)) b->catalog = NULL;
     return save_next(op);
 }
 
-static int verification_failed(struct backup_op *op) {
+static int verification_failed(struct operation *op) {
     run_of(op)->failure.code = 0; /* this concerns all apps, so it replaces the failure of one */
     note_failure(run_of(op), "verification");
     return op_delay(op, 0, save_next);
 }
 
-static int verification_passed(struct backup_op *op) {
+static int verification_passed(struct operation *op) {
     run_of(op)->verified = true;
     run_of(op)->record->checks_passed++;
     return save_next(op);
 }
 
-static int verify_repository(struct backup_op *op) {
-    uint64_t passed = op->request.checks_passed = run_of(op)->record->checks_passed;
+static int verify_repository(struct operation *op) {
+    uint64_t passed = backup_of(op)->request.checks_passed = run_of(op)->record->checks_passed;
     run_of(op)->verify_started = true;
     op->on_error = verification_failed;
     op_progress(op, "verifying the repository, and reading part %" PRIu64 " of %d of its data",
@@ -377,7 +382,7 @@ static int verify_repository(struct backup_op *op) {
 }
 
 /* Reads the live state each time, so that the saved state has no app or image that was not visited. */
-static int save_next(struct backup_op *op) {
+static int save_next(struct operation *op) {
     struct backup_run *x = run_of(op);
     char *name = visit_next(x, &op->sched->state.apps);
     drop_capture(x);
@@ -402,21 +407,21 @@ static int save_next(struct backup_op *op) {
 /* --- the start ------------------------------------------------------------------------------- */
 
 /* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
-static int open_repository(struct backup_op *op) {
+static int open_repository(struct operation *op) {
     op->on_error = backup_failed;
-    op->info = run_of(op)->info;
-    op->request.adopt_untagged = true;
+    backup_of(op)->info = run_of(op)->info;
+    backup_of(op)->request.adopt_untagged = true;
     op_progress(op, "opening the repository");
     return op_call(op, NULL, NODE_STEP(OPEN), save_next);
 }
 
-static int attempt_logged(struct backup_op *op) {
+static int attempt_logged(struct operation *op) {
     return run_of(op)->record->failures > 1 ? unlock_then(op, open_repository)
                                             : open_repository(op);
 }
 
 /* The attempt counts as failed until it has succeeded, so that a crash cannot hide it. */
-static int start_run(struct backup_op *op) {
+static int start_run(struct operation *op) {
     struct backup_run *x = run_of(op);
     const Orlop__BackupState *state = op_active_state(op);
     if (!state) return op->err.code;
@@ -427,7 +432,7 @@ static int start_run(struct backup_op *op) {
     orlop__backup_info__init(&x->info);
     x->catalog.format = BACKUP_CATALOG_FORMAT;
     x->catalog.info = &x->info;
-    x->info.owner = x->record->cluster_id = op->cluster_id;
+    x->info.owner = x->record->cluster_id = backup_of(op)->cluster_id;
     x->info.number = ++x->record->attempt;
     x->info.time_unix_ms = x->record->attempt_unix_ms = sched_now_ms(op->sched);
     if (!x->record->failures++)
@@ -436,7 +441,7 @@ static int start_run(struct backup_op *op) {
     return log_record(op, attempt_logged);
 }
 
-static void finish_run(struct backup_op *op) {
+static void finish_run(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (op->err.code)
         log_warn("backup.failed", "backup=%" PRIu64 " error=\"%s\"", x->info.number, op->err.text);
@@ -448,14 +453,14 @@ static void finish_run(struct backup_op *op) {
 }
 
 void api__backup_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_BACKS_UP, sizeof(struct backup_run), start_run,
-                                        finish_run};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_run), OP_BACKS_UP,
+                                            start_run, finish_run};
     op_start(s, &kind, stream, req, NULL);
 }
 
 const char *backup_last_error(const struct sched *s) {
     const Orlop__BackupState *state = backups_get(&s->state);
-    struct backup_op *op = op_find(s, OP_BACKS_UP);
+    struct operation *op = op_find(s, OP_BACKS_UP);
     if (!state) return NULL;
     bool running = op && run_of(op)->info.number == state->record->attempt;
     return state->record->failures > running ? state->record->error : NULL;

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "api.h"
-#include "operation.h"
+#include "backup_op.h"
 #include "proto/base/mem.h"
 #include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
@@ -21,46 +21,48 @@ struct backup_setup {
     bool unused; /* the repository has neither an owner nor backups */
 };
 
-static int settings_stored(struct backup_op *op) {
+static int settings_stored(struct operation *op) {
     backups_leader(op->sched)->not_before_ms = 0;
     return OP_DONE;
 }
 
-static int store_settings(struct backup_op *op) {
-    struct backup_setup *x = container_of(op, struct backup_setup, op);
+static int store_settings(struct operation *op) {
+    struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     Orlop__BackupRecord *record = x->change.record;
-    record->attempt = MAX(record->attempt, op->response->newest);
-    record->foreign_backups = op->response->foreign_backups;
+    record->attempt = MAX(record->attempt, backup_of(op)->response->newest);
+    record->foreign_backups = backup_of(op)->response->foreign_backups;
     record->paused_cluster_id = NULL;
     return op_change(op, &x->change, settings_stored);
 }
 
-static int claim_repository(struct backup_op *op) {
-    op->request.adopt_backups = ((const Orlop__BackupSetupRequest *) op->input)->adopt_backups;
-    op->request.adopt_untagged = container_of(op, struct backup_setup, op)->adopt_untagged;
+static int claim_repository(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    b->request.adopt_backups = ((const Orlop__BackupSetupRequest *) b->input)->adopt_backups;
+    b->request.adopt_untagged = container_of(op, struct backup_setup, op.base)->adopt_untagged;
     return op_call(op, NULL, NODE_STEP(CLAIM), store_settings);
 }
 
 /* Logs a new ID first, so that the cluster recognizes its own claim after an interruption. */
-static int store_cluster_id(struct backup_op *op) {
-    struct backup_setup *x = container_of(op, struct backup_setup, op);
+static int store_cluster_id(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     const Orlop__BackupState *old = backups_get(&op->sched->state);
-    bool is_new = !*op->cluster_id;
+    bool is_new = !*b->cluster_id;
     int r = op_ensure_cluster_id(op);
     if (r < 0) return r;
-    x->change.record->cluster_id = op->cluster_id;
+    x->change.record->cluster_id = b->cluster_id;
     /* An ID cannot be stored without settings. If the claim then fails, the first backup makes it. */
     if (!old && x->unused) return op_change(op, &x->change, claim_repository);
     if (!old || !is_new) return claim_repository(op);
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     Orlop__BackupRecord record = *old->record;
-    *(old->settings->paused ? &record.paused_cluster_id : &record.cluster_id) = op->cluster_id;
+    *(old->settings->paused ? &record.paused_cluster_id : &record.cluster_id) = b->cluster_id;
     change.record = &record;
     return op_change(op, &change, claim_repository);
 }
 
-static int check_next_node(struct backup_op *op) {
-    struct backup_setup *x = container_of(op, struct backup_setup, op);
+static int check_next_node(struct operation *op) {
+    struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     if (x->n_checked == x->nodes.n) return store_cluster_id(op);
     const char *node = x->nodes.v[x->n_checked++];
     op_progress(op, "checking access from node %s", node);
@@ -69,9 +71,9 @@ static int check_next_node(struct backup_op *op) {
 
 /* A restored cluster succeeds the original without --force, unless the repository shows that the original or
  * another successor is still at work. OLD is NULL if the cluster has not used this repository and passphrase. */
-static int check_takeover(struct backup_op *op, const Orlop__BackupState *old) {
-    const Orlop__NodeBackupResponse *m = op->response;
-    bool owned = *m->owner && str_eq(m->owner, op->cluster_id),
+static int check_takeover(struct operation *op, const Orlop__BackupState *old) {
+    const Orlop__NodeBackupResponse *m = backup_of(op)->response;
+    bool owned = *m->owner && str_eq(m->owner, backup_of(op)->cluster_id),
          restored = old && old->settings->paused;
     if (!old && m->n_backups && owned)
         return err_say(&op->err, -EEXIST,
@@ -96,24 +98,25 @@ static int check_takeover(struct backup_op *op, const Orlop__BackupState *old) {
                    m->newest);
 }
 
-static int adopt_repository(struct backup_op *op) {
-    struct backup_setup *x = container_of(op, struct backup_setup, op);
-    const Orlop__BackupSetupRequest *q = op->input;
+static int adopt_repository(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct backup_setup *x = container_of(op, struct backup_setup, op.base);
+    const Orlop__BackupSetupRequest *q = b->input;
     const Orlop__BackupState *old = backups_get(&op->sched->state);
-    const Orlop__NodeBackupResponse *m = op->response;
+    const Orlop__NodeBackupResponse *m = b->response;
     /* The nodes' password is derived from the repository's ID. */
     bool same = old && str_eq(old->settings->repository->node_password, m->node_password);
     int r = q->force ? 0 : check_takeover(op, same ? old : NULL);
     if (r < 0) return r;
-    if (*m->owner && !str_eq(m->owner, op->cluster_id))
+    if (*m->owner && !str_eq(m->owner, b->cluster_id))
         op_progress(
             op,
             "taking the repository over from cluster %s, which can then no longer back up to it",
             m->owner);
     x->unused = !*m->owner && !m->n_backups;
     x->adopt_untagged = !m->n_backups || (same && !old->settings->paused);
-    op->repository->node_password = m->node_password;
-    op->repository->node_key_id = m->node_key_id;
+    b->repository->node_password = m->node_password;
+    b->repository->node_key_id = m->node_key_id;
     x->change.settings->paused = false;
     x->change.settings->since_unix_ms =
         same ? old->settings->since_unix_ms : sched_now_ms(op->sched);
@@ -123,11 +126,11 @@ static int adopt_repository(struct backup_op *op) {
     return r < 0 ? r : check_next_node(op);
 }
 
-static int start_setup(struct backup_op *op) {
+static int start_setup(struct operation *op) {
     static char default_schedule[] = "0 3 * * *";
-    struct backup_setup *x = container_of(op, struct backup_setup, op);
+    struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     const Orlop__BackupState *old = backups_get(&op->sched->state);
-    Orlop__BackupSettings *m = ((Orlop__BackupSetupRequest *) op->input)->settings;
+    Orlop__BackupSettings *m = ((Orlop__BackupSetupRequest *) backup_of(op)->input)->settings;
     const Orlop__BackupRetention retention = backup_retention_default();
     if (!m) return err_say(&op->err, -EINVAL, "the request has no settings");
     orlop__backup_change__init(&x->change);
@@ -138,7 +141,7 @@ static int start_setup(struct backup_op *op) {
         m->retention =
             arena_copy(&op->arena, old ? &old->settings->retention->base : &retention.base);
     int r = op->arena.exhausted ? -ENOMEM : op_use_repository(op, m->repository);
-    m->repository = op->repository;
+    m->repository = backup_of(op)->repository;
     if (!r) r = backups_check_settings(m, &op->err);
     if (r < 0) return r;
     /* The nodes' key and older catalogs depend on the exact bytes that 0.4.0 stored. */
@@ -148,24 +151,24 @@ static int start_setup(struct backup_op *op) {
     return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
 }
 
-static void finish_setup(struct backup_op *op) {
-    strv_fini(&container_of(op, struct backup_setup, op)->nodes);
+static void finish_setup(struct operation *op) {
+    strv_fini(&container_of(op, struct backup_setup, op.base)->nodes);
 }
 
 /* Otherwise a backup that hangs on an unreachable repository would prevent the fix. */
 static void cancel_running_backup(struct sched *s) {
-    struct backup_op *op = op_find(s, OP_BACKS_UP);
+    struct operation *op = op_find(s, OP_BACKS_UP);
     if (op) op_cancel(op, -ECANCELED, "cancelled by a change of the backup settings");
 }
 
 void api__backup_setup(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_CONFIGURES, sizeof(struct backup_setup), start_setup,
-                                        finish_setup};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_setup), OP_CONFIGURES,
+                                            start_setup, finish_setup};
     cancel_running_backup(s);
     op_start(s, &kind, stream, req, NULL);
 }
 
-static int start_disable(struct backup_op *op) {
+static int start_disable(struct operation *op) {
     const Orlop__BackupState *old = backups_get(&op->sched->state);
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     if (old && old->recovery && old->recovery->n_apps)
@@ -176,8 +179,8 @@ static int start_disable(struct backup_op *op) {
 }
 
 void api__backup_disable(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct op_kind kind = {OP_CONFIGURES, sizeof(struct backup_op), start_disable,
-                                        NULL};
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct backup_op), OP_CONFIGURES,
+                                            start_disable, NULL};
     cancel_running_backup(s);
     op_start(s, &kind, stream, req, NULL);
 }

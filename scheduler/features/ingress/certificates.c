@@ -8,11 +8,11 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
 #include "proto/model/state_version.h"
 #include "proto/platform/helper.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/features/ingress/state/acme_settings.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -21,6 +21,8 @@
 enum { CERTIFICATES_BUSY_MS = 100 };
 
 struct certificate_order {
+    struct operation op;
+    struct certificates *owner;
     struct acme_order asked;
     struct acme_result got;
     uint64_t ver; /* of the settings that it uses */
@@ -28,12 +30,18 @@ struct certificate_order {
     struct helper client;
 };
 
-static void end_order(struct certificates *c) {
-    struct certificate_order *o = steal_ptr(&c->order);
-    if (!o) return;
+static op_step poll_order, order_recorded;
+
+static struct certificate_order *order_of(struct operation *op) {
+    return container_of(op, struct certificate_order, op);
+}
+
+static void end_order(struct operation *op) {
+    struct certificate_order *o = order_of(op);
+    if (o->owner->order == o) o->owner->order = NULL;
     (void) helper_stop(&o->client, SIGKILL);
-    explicit_bzero(o, sizeof *o);
-    mem_free(o);
+    explicit_bzero(&o->asked, sizeof o->asked);
+    explicit_bzero(&o->got, sizeof o->got);
 }
 
 static int spawn_client(struct certificate_order *o, struct err *err) {
@@ -43,16 +51,9 @@ static int spawn_client(struct certificate_order *o, struct err *err) {
     return r;
 }
 
-static void certificate_proposed(void *ctx, int status, uint64_t idx) {
-    struct certificates *c = ctx;
-    (void) status; /* what is still due is found again */
-    (void) idx;
-    c->proposing = false;
-}
-
-static void propose_certificate(struct certificates *c, Orlop__EntryCertificate *e) {
-    c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CERTIFICATE, e,
-                                     certificate_proposed, c) == 0;
+/* After a failure, the next tick finds what is still due. */
+static int propose_certificate(struct certificates *c, Orlop__EntryCertificate *e, op_step *next) {
+    return op_propose(&c->order->op, ORLOP__ENTRY__WHAT_CERTIFICATE, e, next);
 }
 
 /* --- results, which are untrusted: the helper has parsed input from the network --------------- */
@@ -71,7 +72,7 @@ static int check_issued(const struct state *s, const char *host, const char *pem
     return chain < 0 ? 0 : route_cert_check_chain(pem, strlen(pem), now_s, chain > 0, err);
 }
 
-static void record_order(struct certificates *c, Orlop__EntryCertificate *e) {
+static int record_order(struct certificates *c, Orlop__EntryCertificate *e) {
     const struct state *s = &c->sched->state;
     struct acme_result *got = &c->order->got;
     struct site_times t = {0};
@@ -83,30 +84,31 @@ static void record_order(struct certificates *c, Orlop__EntryCertificate *e) {
     if (*e->refusal) {
         log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e->host);
         if (s->rules >= RULES_ACME) e->retry_after_s = got->retry_after_s;
-        if (c->order->ver != ingress_ver(s)) return; /* the new settings are tried at once */
+        if (c->order->ver != ingress_ver(s))
+            return OP_DONE; /* the new settings are tried at once */
     } else {
         log_info("acme.given", "host=%s", e->host);
         e->pem = (ProtobufCBinaryData){strlen(got->pem), (uint8_t *) got->pem};
         e->from_unix_s = t.from_s;
         e->until_unix_s = t.until_s;
     }
-    propose_certificate(c, e);
+    return propose_certificate(c, e, order_recorded);
 }
 
-static void record_window(struct certificates *c, Orlop__EntryCertificate *e) {
+static int record_window(struct certificates *c, Orlop__EntryCertificate *e) {
     char at[ROUTE_CERT_TIME_MAX];
     const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, e->host);
     if (*c->order->got.refusal)
         log_warn("acme.renewal_info", "host=%s err=\"request failed\" next=\"retry later\"",
                  e->host);
-    if (!current || !(e->renew_unix_s = renewal_info_pick(current, &c->order->got))) return;
+    if (!current || !(e->renew_unix_s = renewal_info_pick(current, &c->order->got))) return OP_DONE;
     log_info("acme.renewal_info", "host=%s renew=\"%s\"", e->host,
              route_cert_time(e->renew_unix_s, at));
-    propose_certificate(c, e);
+    return propose_certificate(c, e, order_recorded);
 }
 
 /* FAULT is NULL if the result has arrived. */
-static void finish_order(struct certificates *c, const char *fault) {
+static int finish_order(struct certificates *c, const char *fault) {
     struct certificate_order *o = c->order;
     struct acme_result *got = &o->got;
     Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
@@ -116,12 +118,9 @@ static void finish_order(struct certificates *c, const char *fault) {
     got->pem[sizeof got->pem - 1] = got->refusal[sizeof got->refusal - 1] = 0;
     str_make_printable(got->refusal, "");
     if (got->retry_after_s > ACME_RETRY_AFTER_MAX_S) got->retry_after_s = ACME_RETRY_AFTER_MAX_S;
-    if (o->asked.renewal_info)
-        record_window(c, &e);
-    else
-        record_order(c, &e);
+    int r = o->asked.renewal_info ? record_window(c, &e) : record_order(c, &e);
     renewal_info_schedule(&c->renewal, e.host, got, clock_mono_ms());
-    end_order(c);
+    return r;
 }
 
 /* --- an order in progress -------------------------------------------------------------------- */
@@ -140,40 +139,45 @@ static bool proxies_can_answer(const struct sched *s) {
     return any;
 }
 
+static int poll_later(struct operation *op) {
+    return op_delay(op, CERTIFICATES_BUSY_MS, poll_order);
+}
+
 /* Before RULES_ACME the proxies respond to every token. */
-static void publish_token(struct certificates *c) {
+static int publish_token(struct certificates *c) {
     const struct state *s = &c->sched->state;
     struct certificate_order *o = c->order;
     Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
     e.host = o->asked.host;
     e.challenge_token = o->got.token;
-    if (s->rules >= RULES_ACME && !str_eq(ingress_settings(s)->challenge_token, o->got.token)) {
-        propose_certificate(c, &e);
-    } else if (proxies_can_answer(c->sched)) {
+    if (s->rules >= RULES_ACME && !str_eq(ingress_settings(s)->challenge_token, o->got.token))
+        return propose_certificate(c, &e, poll_later);
+    if (proxies_can_answer(c->sched)) {
         *o->got.token = 0;
         (void) send(o->client.control, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT); /* recv sees an exit */
     }
+    return poll_later(&o->op);
 }
 
-static void poll_order(struct certificates *c) {
-    struct certificate_order *o = c->order;
+static int poll_order(struct operation *op) {
+    struct certificate_order *o = order_of(op);
+    struct certificates *c = o->owner;
     ssize_t n = recv(o->client.control, &o->got, sizeof o->got, MSG_DONTWAIT);
     o->got.token[sizeof o->got.token - 1] = 0;
-    if (n == sizeof o->got && !acme_is_token(o->got.token))
-        finish_order(c, NULL);
-    else if (n != sizeof o->got && (n >= 0 || errno != EAGAIN))
-        finish_order(c, "orlop-fetch exited without a response");
-    else if (clock_mono_ms() > o->deadline_ms)
-        finish_order(c, "the ACME order timed out");
-    else if (*o->got.token)
-        publish_token(c);
+    if (n == sizeof o->got && !acme_is_token(o->got.token)) return finish_order(c, NULL);
+    if (n != sizeof o->got && (n >= 0 || errno != EAGAIN))
+        return finish_order(c, "orlop-fetch exited without a response");
+    if (clock_mono_ms() > o->deadline_ms) return finish_order(c, "the ACME order timed out");
+    return *o->got.token ? publish_token(c) : poll_later(op);
 }
 
 /* --- starting an order ----------------------------------------------------------------------- */
 
 static struct certificate_order *new_order(struct certificates *c, const char *host) {
-    struct certificate_order *o = c->order = mem_zalloc(sizeof *o);
-    if (!o) return NULL;
+    static const struct op_kind kind = {.size = sizeof(struct certificate_order),
+                                        .finish = end_order};
+    struct certificate_order *o = c->order = op_new(c->sched, &kind, NULL);
+    o->owner = c;
     o->ver = ingress_ver(&c->sched->state);
     snprintf(o->asked.host, sizeof o->asked.host, "%s", host);
     return o;
@@ -192,12 +196,23 @@ static void add_order_secrets(const Orlop__StoredRouting *m, struct acme_order *
         memcpy(q->dns.credentials, m->dns_credentials.data, m->dns_credentials.len);
 }
 
+static int start_client(struct operation *op) {
+    struct certificate_order *o = order_of(op);
+    struct err err = {0};
+    return spawn_client(o, &err) < 0 ? finish_order(o->owner, err.text) : poll_later(op);
+}
+
+static int self_sign(struct operation *op) {
+    struct certificate_order *o = order_of(op);
+    int r =
+        route_cert_self_sign(o->asked.host, clock_unix_ms() / 1000, o->got.pem, sizeof o->got.pem);
+    return r < 0 ? r : finish_order(o->owner, NULL);
+}
+
 static void begin_order(struct certificates *c, const char *host, bool renewal_info) {
     const Orlop__StoredRouting *m = ingress_settings(&c->sched->state);
     const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, host);
     struct certificate_order *o = new_order(c, host);
-    struct err err = {0};
-    if (!o) return;
     struct acme_order *q = &o->asked;
     q->renewal_info = renewal_info;
     snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);
@@ -205,7 +220,7 @@ static void begin_order(struct certificates *c, const char *host, bool renewal_i
     if (current) route_cert_id(current->pem.data, current->pem.len, q->current_id);
     if (!renewal_info) add_order_secrets(m, q);
     o->deadline_ms = clock_mono_ms() + acme_timeout_ms(q);
-    if (spawn_client(o, &err) < 0) finish_order(c, err.text);
+    op_run(&o->op, start_client);
 }
 
 /* Returns true if R needed a self-signed certificate. It is stored without a server, so an ACME order stays due. */
@@ -217,45 +232,38 @@ static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Rou
     /* A CA's certificate is never replaced: it may only seem expired, to a leader with a wrong clock. */
     if (old && old->last->pem.len && (*old->last->server || old->last->until_unix_s > now_s))
         return false;
-    struct certificate_order *o = new_order(c, r->host);
-    if (o && route_cert_self_sign(r->host, now_s, o->got.pem, sizeof o->got.pem) < 0) end_order(c);
+    op_run(&new_order(c, r->host)->op, self_sign);
     return true;
 }
 
 static void start_next(struct certificates *c) {
     const struct state *s = &c->sched->state;
     const char *check = renewal_info_due(&c->renewal, s, clock_mono_ms());
-    if (s->rules >= RULES_ACME && routes_each(s, self_sign_if_needed, c)) {
-        if (c->order) finish_order(c, NULL);
-        return;
-    }
+    if (s->rules >= RULES_ACME && routes_each(s, self_sign_if_needed, c)) return;
     const char *host = ingress_next_due(s, clock_unix_ms(), c->turn);
     if (host || check) begin_order(c, host ? host : check, !host);
 }
 
-static void poll_orders(void *ctx) {
-    struct certificates *c = ctx;
-    const struct sched *s = c->sched;
-    if (!s->ready) {
-        end_order(c);
-        renewal_info_reset(&c->renewal);
-    } else if (!c->proposing) {
-        if (c->order)
-            poll_order(c);
-        else if (proxies_can_answer(s))
-            start_next(c);
-    }
-    if (c->order || c->proposing)
-        timer_start(&c->timer, s->loop, CERTIFICATES_BUSY_MS, poll_orders, c);
+/* With many hosts, waiting for the next tick would add a second to each. */
+static int start_successor(struct operation *op) {
+    struct certificates *c = order_of(op)->owner;
+    c->order = NULL;
+    certificates_tick(c, op->sched);
+    return OP_DONE;
+}
+
+static int order_recorded(struct operation *op) {
+    return op_delay(op, CERTIFICATES_BUSY_MS, start_successor);
 }
 
 void certificates_tick(struct certificates *c, struct sched *s) {
     c->sched = s;
-    poll_orders(c);
+    if (!s->ready)
+        renewal_info_reset(&c->renewal);
+    else if (!c->order && proxies_can_answer(s))
+        start_next(c);
 }
 
 void certificates_close(struct certificates *c) {
-    end_order(c);
     renewal_info_reset(&c->renewal);
-    timer_stop(&c->timer);
 }

@@ -6,7 +6,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_CERTIFICATES_H
 
-#include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 #include "renewal_info.h"
 #include "scheduler/core/sched.h"
@@ -15,10 +14,8 @@ struct certificate_order;
 
 struct certificates {
     struct sched *sched;
-    struct timer timer;              /* polls faster than the tick while an order is in progress */
     struct certificate_order *order; /* NULL: none in progress */
     struct renewal_info renewal;
-    bool proposing;
     char turn[TENANT_NAME_MAX]; /* tenant whose certificate was ordered last */
 };
 

@@ -7,7 +7,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/base/mem.h"
 #include "proto/model/schedule.h"
 #include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
@@ -23,28 +22,31 @@
 #define VERIFY_PREFIX "orlop-verify-"
 enum {
     VERIFY_NAME_LEN = sizeof VERIFY_PREFIX - 1 + 16,
+    VERIFY_POLL_MS = 500,
     VERIFY_RETRY_MS = 60000,
     VERIFY_REMOVAL_MS = 60000
 };
 
-enum verify_step { VERIFY_FETCHING, VERIFY_RUNNING, VERIFY_REMOVING };
-
 struct verification {
+    struct operation op;
     struct verifier *x;
-    struct arena arena;
     char app[TENANT_FULL_MAX];
     char clone[TENANT_FULL_MAX]; /* also the name of a snapshot fetched from a backup */
     bool of_backup;
-    enum verify_step step;
-    bool pending; /* a callback will come */
+    bool tested; /* `err` is the result, and the clone may be removed */
+    struct operation *fetch;
     uint8_t client[16];
-    uint64_t lead;
     uint32_t timeout_s;
     int64_t deadline_ms; /* monotonic; 0: the containers have not started */
-    struct bus_stream *stream;
     Orlop__SnapVerifyAnswer answer;
     struct err err;
 };
+
+static op_step poll_clone;
+
+static struct verification *verification_of(struct operation *op) {
+    return container_of(op, struct verification, op);
+}
 
 static void fill_random(void *data, size_t len) {
     ensure(getrandom(data, len, 0) == (ssize_t) len); /* so few bytes never come short */
@@ -74,27 +76,6 @@ const Orlop__Snap *verify_newest(const struct state *s, const char *app, const c
 
 /* --- the steps ------------------------------------------------------------------------------- */
 
-static void on_verify_fetched(void *ctx, const struct err *err) {
-    struct verification *v = ctx;
-    v->pending = false;
-    if (!v->err.code) v->err = *err;
-}
-
-static void on_verify_applied(void *ctx, int status, uint64_t idx) {
-    struct verification *v = ctx;
-    (void) idx;
-    v->pending = false;
-    if (status >= 0) return;
-    v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
-    if (!v->err.code) err_say(&v->err, -EAGAIN, "the scheduler cannot accept changes now");
-}
-
-static void propose_for(struct verification *v, Orlop__Entry__WhatCase what, void *body) {
-    v->pending = true;
-    int r = sched_propose_one(v->x->sched, what, body, on_verify_applied, v);
-    if (r < 0) on_verify_applied(v, r, 0);
-}
-
 /* The clone has the services of the original, in their order, except for those that are left out. */
 static void list_left_out(struct verification *v, const Orlop__App *original,
                           const Orlop__App *clone) {
@@ -102,11 +83,12 @@ static void list_left_out(struct verification *v, const Orlop__App *original,
         if (k < clone->n_services && str_eq(clone->services[k]->name, original->services[i]->name))
             k++;
         else
-            PB_LIST_ADD_WORD(&v->arena, &v->answer, skipped, original->services[i]->name);
+            PB_LIST_ADD_WORD(&v->op.arena, &v->answer, skipped, original->services[i]->name);
     }
 }
 
-static void start_clone(struct verification *v) {
+static int start_clone(struct operation *op) {
+    struct verification *v = verification_of(op);
     const struct state *s = &v->x->sched->state;
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__RequestId id = new_request_id(v->client);
@@ -114,19 +96,16 @@ static void start_clone(struct verification *v) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__Snap *m =
         snaps_find(s, v->of_backup ? v->clone : tenant_beside(v->app, v->answer.snapshot, key));
-    if (!m) {
-        err_say(&v->err, -ENOENT, "there is no snapshot to verify");
-        return;
-    }
-    if (clone_plan_verification(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
-                                &v->err) < 0)
-        return;
+    if (!m) return err_say(&op->err, -ENOENT, "there is no snapshot to verify");
+    int r = clone_plan_verification(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
+                                    &op->err);
+    if (r < 0) return r;
     list_left_out(v, snaps_manifest(s, m->manifest), begin.manifest);
     begin.request = &id;
     fill_random(&begin.swap->id, sizeof begin.swap->id);
     begin.swap->id |= 1;
-    v->step = VERIFY_RUNNING;
-    propose_for(v, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin);
+    op->on_error = NULL; /* a failure of the log says nothing about the data */
+    return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, poll_clone);
 }
 
 static void check_services(struct verification *v, const struct app *a) {
@@ -152,12 +131,12 @@ static void list_results(struct verification *v, const struct app *a) {
     for (size_t i = 0; map_next(&a->services, &i, &name, &svc);) {
         const struct list *tasks = &((const struct service *) svc)->tasks;
         if (list_empty(tasks))
-            PB_LIST_ADD_WORD(&v->arena, &v->answer, skipped, name);
+            PB_LIST_ADD_WORD(&v->op.arena, &v->answer, skipped, name);
         else if (list_entry(tasks->prev, struct task, service_link)->status.health ==
                  ORLOP__HEALTH__HEALTH_HEALTHY)
-            PB_LIST_ADD_WORD(&v->arena, &v->answer, healthy, name);
+            PB_LIST_ADD_WORD(&v->op.arena, &v->answer, healthy, name);
         else
-            PB_LIST_ADD_WORD(&v->arena, &v->answer, unchecked, name);
+            PB_LIST_ADD_WORD(&v->op.arena, &v->answer, unchecked, name);
     }
     if (!v->answer.n_healthy && !v->answer.n_unchecked)
         err_say(&v->err, -EIO, "no service has run");
@@ -188,94 +167,93 @@ static bool watch_clone(struct verification *v) {
     return w->phase == ORLOP__SWAP__PHASE__DONE;
 }
 
-/* An interruption says nothing about the data. */
-static void record_result(struct verification *v) {
+/* verify_tick removes them. */
+static int await_removal(struct operation *op) {
+    const struct verification *v = verification_of(op);
+    const struct state *s = &op->sched->state;
+    bool gone = !state_app(s, v->clone) && !snaps_find(s, v->clone);
+    return gone || clock_mono_ms() > v->deadline_ms ? OP_DONE
+                                                    : op_delay(op, VERIFY_POLL_MS, await_removal);
+}
+
+static int record_result(struct operation *op) {
+    struct verification *v = verification_of(op);
     Orlop__SnapVerification e = ORLOP__SNAP_VERIFICATION__INIT;
-    v->step = VERIFY_REMOVING;
+    v->tested = true;
     v->deadline_ms = clock_mono_ms() + VERIFY_REMOVAL_MS;
     str_make_printable(v->err.text, "");
     log_info("snapshot.verify", "app=%s snapshot=%s error=\"%s\"", v->app, v->answer.snapshot,
              v->err.text);
+    /* An interruption says nothing about the data. */
     if (v->err.code == -ECANCELED || v->err.code == -EAGAIN || v->err.code == -EBUSY) {
         if (v->err.code != -ECANCELED) v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
-        return;
+        return await_removal(op);
     }
     e.app = v->app;
     e.snapshot = v->answer.snapshot;
     if (v->err.code) e.error = v->err.text;
-    propose_for(v, ORLOP__ENTRY__WHAT_SNAP_VERIFIED, &e);
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_VERIFIED, &e, await_removal);
 }
 
-static void end_verification(struct verification *v) {
-    static const struct bus_stream_ops detached = {0};
-    if (v->stream) bus_stream_accept(v->stream, &detached, NULL);
-    if (v->stream && v->err.code)
-        bus_fail(v->stream, v->err.code, "%s", v->err.text);
-    else if (v->stream)
-        bus_respond_pb(v->stream, &v->answer.base);
+static int record_failure(struct operation *op) {
+    verification_of(op)->err = op->err;
+    return record_result(op);
+}
+
+static int poll_clone(struct operation *op) {
+    struct verification *v = verification_of(op);
+    return watch_clone(v) || v->err.code ? record_result(op)
+                                         : op_delay(op, VERIFY_POLL_MS, poll_clone);
+}
+
+static void on_verify_fetched(void *ctx, const struct err *err) {
+    verification_of(ctx)->fetch = NULL;
+    op_resume(ctx, err);
+}
+
+static int start_verification(struct operation *op) {
+    struct verification *v = verification_of(op);
+    Orlop__BackupFetchRequest q = ORLOP__BACKUP_FETCH_REQUEST__INIT;
+    op->on_error = record_failure;
+    if (!v->of_backup) return start_clone(op);
+    q.app = v->app;
+    q.name = (char *) (uintptr_t) tenant_bare(v->clone);
+    v->fetch = backup_fetch_start(op->sched, &q, on_verify_fetched, op, &op->err);
+    return v->fetch ? op_await(op, start_clone) : op->err.code;
+}
+
+static void finish_verification(struct operation *op) {
+    struct verification *v = verification_of(op);
+    if (v->fetch) backup_fetch_cancel(v->fetch);
+    if (op->err.code && !op->cancelled) v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
+    if (v->err.code) op->err = v->err;
+    if (op->client && !op->err.code) bus_respond_pb(op->client, &v->answer.base);
     map_del(&v->x->verifications, v->app);
-    arena_fini(&v->arena);
-    mem_free(v);
-}
-
-static void advance_verification(struct verification *v) {
-    const struct sched *s = v->x->sched;
-    if (v->pending) return;
-    if (!s->ready || s->started_idx + s->restores != v->lead) {
-        if (v->step != VERIFY_REMOVING) err_say(&v->err, -EAGAIN, "the leader has changed; retry");
-        end_verification(v);
-    } else if (v->step == VERIFY_REMOVING) {
-        bool gone = !state_app(&s->state, v->clone) && !snaps_find(&s->state, v->clone);
-        if (gone || clock_mono_ms() > v->deadline_ms) end_verification(v);
-    } else if (!v->err.code && v->step == VERIFY_FETCHING) {
-        start_clone(v);
-    } else if (v->err.code || watch_clone(v)) {
-        record_result(v);
-    }
-}
-
-static void on_verify_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct verification *v = ctx;
-    (void) stream;
-    (void) err;
-    v->stream = NULL;
-    if (!v->err.code) err_say(&v->err, -ECANCELED, "cancelled by the client");
 }
 
 int verify_begin(struct verifier *x, const struct verify_order *o, struct err *why) {
-    static const struct bus_stream_ops ops = {.closed = on_verify_closed};
-    Orlop__BackupFetchRequest fetch = ORLOP__BACKUP_FETCH_REQUEST__INIT;
+    static const struct op_kind kind = {.size = sizeof(struct verification),
+                                        .arena_bytes = PB_LIST_BUDGET_BYTES,
+                                        .finish = finish_verification};
     char name[VERIFY_NAME_LEN + 1], full[TENANT_FULL_MAX];
     unsigned long long random;
     if (x->sched->state.rules < RULES_PARTIAL_RESTORE)
         return err_say(why, -ENOTSUP, "verification requires all schedulers to be upgraded");
-    const struct verification *other = map_get(&x->verifications, o->app);
-    if (other && other->err.code == -ECANCELED)
-        return err_say(why, -EBUSY, "the cancelled test of app %s has not ended yet; retry later",
-                       tenant_bare(o->app));
-    if (other) return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
-    struct verification *v = mem_alloc(sizeof *v);
-    if (!v) return err_set(why, -ENOMEM, "verify");
-    *v = (struct verification){.x = x,
-                               .of_backup = !o->snapshot,
-                               .lead = x->sched->started_idx + x->sched->restores,
-                               .timeout_s = o->timeout_s ? o->timeout_s : VERIFY_TIMEOUT_S,
-                               .stream = o->stream,
-                               .answer = ORLOP__SNAP_VERIFY_ANSWER__INIT};
-    arena_init(&v->arena, PB_LIST_BUDGET_BYTES);
+    if (map_get(&x->verifications, o->app))
+        return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
+    struct verification *v = op_new(x->sched, &kind, o->stream);
+    v->x = x;
+    v->of_backup = !o->snapshot;
+    v->timeout_s = o->timeout_s ? o->timeout_s : VERIFY_TIMEOUT_S;
+    orlop__snap_verify_answer__init(&v->answer);
     fill_random(&random, sizeof random);
     snprintf(name, sizeof name, VERIFY_PREFIX "%016llx", random);
     snprintf(v->app, sizeof v->app, "%s", o->app);
     snprintf(v->clone, sizeof v->clone, "%s", tenant_beside(v->app, name, full));
-    if (o->snapshot) v->answer.snapshot = arena_strdup(&v->arena, o->snapshot);
+    if (o->snapshot) v->answer.snapshot = arena_strdup(&v->op.arena, o->snapshot);
     if (!v->answer.snapshot || map_set(&x->verifications, v->app, v) < 0)
         sched_die("out of memory");
-    if (o->stream) bus_stream_accept(o->stream, &ops, v);
-    fetch.app = v->app;
-    fetch.name = name;
-    v->pending =
-        v->of_backup && backup_fetch_start(x->sched, &fetch, on_verify_fetched, v, &v->err) == 0;
-    advance_verification(v);
+    op_run(&v->op, start_verification);
     return 0;
 }
 
@@ -285,7 +263,7 @@ static bool is_under_test(const struct verifier *x, const char *name) {
     void *value;
     for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) {
         const struct verification *v = value;
-        if (v->step != VERIFY_REMOVING && str_eq(tenant_bare(v->clone), name)) return true;
+        if (!v->tested && str_eq(tenant_bare(v->clone), name)) return true;
     }
     return false;
 }
@@ -339,7 +317,6 @@ void verify_tick(struct verifier *x, bool may_plan) {
     const struct state *s = &x->sched->state;
     const Orlop__Snap *m;
     void *value;
-    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) advance_verification(value);
     if (!may_plan) return;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
@@ -354,7 +331,5 @@ void verify_tick(struct verifier *x, bool may_plan) {
 }
 
 void verify_fini(struct verifier *x) {
-    void *v;
-    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &v);) end_verification(v);
     map_fini(&x->verifications);
 }

@@ -25,7 +25,7 @@ struct verify_order {
 must_use int verify_begin(struct verifier *x, const struct verify_order *o, struct err *why);
 /* APP's newest snapshot with SERVICE (NULL: any), or NULL. */
 const Orlop__Snap *verify_newest(const struct state *s, const char *app, const char *service);
-void verify_tick(struct verifier *x, bool may_plan); /* once a second, also on followers */
+void verify_tick(struct verifier *x, bool may_plan); /* once a second */
 void verify_fini(struct verifier *x);
 
 #endif

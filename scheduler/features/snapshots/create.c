@@ -8,11 +8,11 @@
 #include "import.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "proto/model/write_outcome.h"
 #include "retention.h"
 #include "scheduler/core/events.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
@@ -22,25 +22,27 @@
 #include "snap_gc.h"
 
 struct creation {
+    struct operation op;
     struct snapshots *x;
+    const struct create_order *order; /* until the capture has started */
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct bus_stream *stream;   /* NULL: nobody waits */
     struct snap_capture *taking; /* NULL: it is in the log, or over */
-    uint64_t lead;               /* another leader may have swept its trees */
     create_failed_fn *failed;
     int64_t began_ms;
     bool had_turn; /* a schedule's, for CREATE_TURN_MS */
-    bool over;
 };
 
-static void tell_failure(struct snapshots *x, struct bus_stream *stream, const char *app,
-                         const char *schedule, create_failed_fn *failed, const struct err *why) {
-    struct sched *s = x->sched;
+static struct creation *creation_of(struct operation *op) {
+    return container_of(op, struct creation, op);
+}
+
+static void report_failure(const struct creation *c, const char *app, const char *schedule) {
+    struct sched *s = c->op.sched;
+    const struct err *why = &c->op.err;
     const struct tenant_id tenant = tenant_of(app);
-    if (stream) bus_fail(stream, why->code, "%s", why->text);
     if (!*schedule) return;
-    if (failed) failed(x, app, schedule, why);
+    if (c->failed) c->failed(c->x, app, schedule, why);
     log_warn("snapshot.failed", "app=%s error=\"%s\"", app, why->text);
     events_note(s->events, &(struct change){.kind = CHANGE_SNAP_FAILED,
                                             .time_ms = sched_now_ms(s),
@@ -59,22 +61,27 @@ static bool answer_with_row(struct sched *s, struct bus_stream *stream, const ch
     return m && (!stream || import_answer(s, stream, tenant_beside(app, m->name, key), id));
 }
 
-static void free_creation(struct creation *c) {
-    selection_fini(&c->choice);
-    mem_free(c);
-}
-
-/* WHY counts unless the row is there. */
-static void end_creation(struct creation *c, const struct err *why) {
+static void end_capture(struct creation *c) {
     const Orlop__Snap *m = &c->choice.snap;
     const char *node;
-    bool there = answer_with_row(c->x->sched, c->stream, m->app, m->id);
-    if (!there) tell_failure(c->x, c->stream, m->app, m->schedule, c->failed, why);
+    if (c->taking) snap_capture_cancel(c->taking);
+    bool saved = answer_with_row(c->op.sched, c->op.client, m->app, m->id);
+    if (saved)
+        c->op.err.code = 0;
+    else
+        report_failure(c, m->app, m->schedule);
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
-        snap_gc_release(c->x, node, m->app, !there);
+        snap_gc_release(c->x, node, m->app, !saved);
     map_del(&c->x->creations, m->app);
-    c->over = true;
-    if (!c->stream) free_creation(c);
+}
+
+static void finish_creation(struct operation *op) {
+    struct creation *c = creation_of(op);
+    if (!c->order)
+        end_capture(c);
+    else if (c->order->policy)
+        report_failure(c, c->order->app->name, c->order->policy->schedule);
+    selection_fini(&c->choice);
 }
 
 static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
@@ -86,49 +93,21 @@ static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint
     return r < 0 ? r : snaps_quota_check(s, e, ret_room, why);
 }
 
-static void on_row_applied(void *ctx, int status, uint64_t idx) {
-    struct creation *c = ctx;
-    struct err why = {0};
-    (void) idx;
-    if (status == -ENOSPC)
-        err_say(&why, status, "the disk with the scheduler's log is full; no snapshot was saved");
-    else if (status < 0 || check_entry(&c->x->sched->state, &c->entry, NULL, &why) == 0)
-        err_say(&why, -EAGAIN, WRITE_OUTCOME_TEXT);
-    end_creation(c, &why);
+/* Gives the reason in case the entry was rejected. end_capture drops it if the snapshot exists. */
+static int creation_logged(struct operation *op) {
+    int r = check_entry(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
+    return r < 0 ? r : err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);
+}
+
+static int log_creation(struct operation *op) {
+    Orlop__EntrySnapAdd *e = &creation_of(op)->entry;
+    int r = check_entry(&op->sched->state, e, NULL, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, creation_logged);
 }
 
 static void on_taken(void *ctx, const struct err *err) {
-    struct creation *c = ctx;
-    struct sched *s = c->x->sched;
-    struct err why = *err;
-    c->taking = NULL;
-    if (!s->ready || s->started_idx + s->restores != c->lead)
-        err_say(&why, -EAGAIN, "the leader has changed; no snapshot was saved");
-    if (!why.code && check_entry(&s->state, &c->entry, NULL, &why) == 0) {
-        int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &c->entry, on_row_applied, c);
-        if (r < 0)
-            err_say(&why, r, "the scheduler cannot accept changes now; no snapshot was saved");
-    }
-    if (why.code) end_creation(c, &why);
-}
-
-static void call_off(struct creation *c, int code, const char *text) {
-    struct err why;
-    if (!c->taking) return;
-    snap_capture_cancel(steal_ptr(&c->taking));
-    err_say(&why, code, "%s", text);
-    end_creation(c, &why);
-}
-
-static void on_client_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct creation *c = ctx;
-    (void) stream;
-    (void) err;
-    c->stream = NULL;
-    if (c->over)
-        free_creation(c);
-    else
-        call_off(c, -ECANCELED, "cancelled by the client");
+    creation_of(ctx)->taking = NULL;
+    op_resume(ctx, err);
 }
 
 /* Who has asked for one sees that it does not end; of a schedule's nobody would hear. */
@@ -137,19 +116,13 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
     void *value;
     for (size_t i = 0; map_next(&x->creations, &i, NULL, &value);) {
         struct creation *c = value;
-        if (!c->taking || c->stream) continue;
+        if (!c->taking || c->op.client) continue;
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;
         snprintf(text, sizeof text, "node %s timed out after %d hours; no snapshot was saved",
                  snap_capture_awaits(c->taking), CREATE_SCHEDULED_HOURS);
-        call_off(c, -ETIMEDOUT, text);
+        op_cancel(&c->op, -ETIMEDOUT, text);
     }
-}
-
-void creations_end(struct snapshots *x) {
-    void *c;
-    for (size_t i = 0; map_next(&x->creations, &i, NULL, &c);)
-        call_off(c, -EAGAIN, "the leader has changed; no snapshot was saved");
 }
 
 /* --- the beginning --------------------------------------------------------------------------- */
@@ -190,7 +163,7 @@ static bool find_place(struct creation *c, const char *app) {
                  "node %s timed out after %d minutes with other snapshots waiting; no snapshot was "
                  "saved",
                  node, CREATE_TURN_MS / 60000);
-        call_off(old, -ETIMEDOUT, text);
+        op_cancel(&old->op, -ETIMEDOUT, text);
         return true;
     }
     return false;
@@ -242,7 +215,10 @@ static int fill_entry(struct creation *c, const struct create_order *o, struct e
     return 0;
 }
 
-static int begin_creation(struct creation *c, const struct create_order *o, struct err *why) {
+static int begin_creation(struct operation *op) {
+    struct creation *c = creation_of(op);
+    const struct create_order *o = c->order;
+    struct err *why = &op->err;
     struct sched *s = c->x->sched;
     uint64_t room_bytes = 0;
     const char *node;
@@ -256,32 +232,23 @@ static int begin_creation(struct creation *c, const struct create_order *o, stru
                     "nothing to snapshot: no available node has any of its containers or volumes");
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
         r = snap_gc_admit(c->x, node, o->app->name, why);
-    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_taken, c, &c->taking, why);
-    if (!r && map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
-    return r;
+    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_taken, op, &c->taking, why);
+    if (r < 0) return r;
+    if (map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
+    for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
+        snap_gc_hold(c->x, node, o->app->name);
+    c->order = NULL;
+    return op_await(op, log_creation);
 }
 
 void create_snapshot(struct snapshots *x, const struct create_order *o) {
-    static const struct bus_stream_ops ops = {.closed = on_client_gone};
-    struct sched *s = x->sched;
-    struct err why = {0};
-    const char *node;
-    if (answer_with_row(s, o->stream, o->app->name, o->id)) return;
-    struct creation *c = mem_zalloc(sizeof *c);
-    if (c)
-        *c = (struct creation){.x = x,
-                               .entry = ORLOP__ENTRY_SNAP_ADD__INIT,
-                               .stream = o->stream,
-                               .failed = o->failed,
-                               .began_ms = clock_mono_ms(),
-                               .lead = s->started_idx + s->restores};
-    if ((c ? begin_creation(c, o, &why) : err_set(&why, -ENOMEM, "snapshot")) < 0) {
-        tell_failure(x, o->stream, o->app->name, o->policy ? o->policy->schedule : "", o->failed,
-                     &why);
-        if (c) free_creation(c);
-        return;
-    }
-    for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
-        snap_gc_hold(x, node, o->app->name);
-    if (o->stream) bus_stream_accept(o->stream, &ops, c);
+    static const struct op_kind kind = {.size = sizeof(struct creation), .finish = finish_creation};
+    if (answer_with_row(x->sched, o->stream, o->app->name, o->id)) return;
+    struct creation *c = op_new(x->sched, &kind, o->stream);
+    c->x = x;
+    c->order = o;
+    c->failed = o->failed;
+    c->began_ms = clock_mono_ms();
+    orlop__entry_snap_add__init(&c->entry);
+    op_run(&c->op, begin_creation);
 }

@@ -29,6 +29,5 @@ struct create_order {
 /* Idempotent by ID. A scheduled snapshot's failure emits an event. O is borrowed until return. */
 void create_snapshot(struct snapshots *x, const struct create_order *o);
 void creations_tick(struct snapshots *x, int64_t mono_ms);
-void creations_end(struct snapshots *x); /* on losing leadership */
 
 #endif

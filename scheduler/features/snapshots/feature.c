@@ -18,7 +18,6 @@
 
 static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
-    if (!x->sched->ready) creations_end(x);
     if (!x->sched->ready) replication_end(x);
     swapper_poll(x);
 }

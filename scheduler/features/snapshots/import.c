@@ -6,8 +6,8 @@
 
 #include "file.h"
 #include "proto/base/buf.h"
-#include "proto/base/mem.h"
 #include "proto/model/write_outcome.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
@@ -17,16 +17,20 @@
 enum { IMPORT_PIECE = 256 << 10 };
 
 struct snap_import {
+    struct operation op;
     struct snapshots *x;
-    struct arena arena;
+    const Orlop__SnapImportRequest *request; /* until the transfer has started */
     Orlop__EntrySnapAdd entry;
     char key[TENANT_FULL_MAX];
     char *node;
-    uint64_t lead;                    /* another leader may have swept its trees */
-    struct bus_stream *client, *pack; /* NULL: closed */
+    struct bus_stream *pack; /* to the node; NULL: closed */
     struct buf waiting;
-    bool ended, proposing;
+    bool foreign, ended;
 };
+
+static struct snap_import *import_of(struct operation *op) {
+    return container_of(op, struct snap_import, op);
+}
 
 bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, uint64_t id) {
     const Orlop__Snap *m = snaps_find(&s->state, key);
@@ -40,13 +44,6 @@ bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, 
     return true;
 }
 
-static void free_import(struct snap_import *m) {
-    if (m->client || m->pack || m->proposing) return;
-    buf_fini(&m->waiting);
-    arena_fini(&m->arena);
-    mem_free(m);
-}
-
 static int check_import(const struct snap_import *m, struct err *why) {
     const struct state *s = &m->x->sched->state;
     int r = snaps_check(m->entry.snap, why);
@@ -56,39 +53,38 @@ static int check_import(const struct snap_import *m, struct err *why) {
     return r < 0 ? r : snaps_quota_check(s, &m->entry, NULL, why);
 }
 
-/* WHY counts unless the row is there. Parts may have been left out: there can be litter in any case. */
-static void end_import(struct snap_import *m, const struct err *why) {
-    snap_gc_release(m->x, m->node, m->key, true);
-    if (m->client && !import_answer(m->x->sched, m->client, m->key, m->entry.snap->id))
-        bus_fail(m->client, why->code, "%s", why->text);
-    free_import(m);
+static void finish_import(struct operation *op) {
+    static const struct bus_stream_ops none = {0};
+    struct snap_import *m = import_of(op);
+    buf_fini(&m->waiting);
+    if (m->request) return;
+    if (m->pack) {
+        bus_stream_accept(m->pack, &none, NULL);
+        bus_cancel(m->pack);
+    }
+    snap_gc_release(m->x, m->node, m->key, true); /* even a successful import may omit parts */
+    if (op->client && import_answer(op->sched, op->client, m->key, m->entry.snap->id))
+        op->err.code = 0;
 }
 
-static void on_import_applied(void *ctx, int status, uint64_t idx) {
-    struct snap_import *m = ctx;
-    struct err why = {0};
-    (void) idx;
-    m->proposing = false;
-    if (status < 0 || check_import(m, &why) == 0) err_say(&why, -EAGAIN, WRITE_OUTCOME_TEXT);
-    end_import(m, &why);
+/* Gives the reason in case the entry was rejected. finish_import drops it if the snapshot exists. */
+static int import_logged(struct operation *op) {
+    int r = check_import(import_of(op), &op->err);
+    return r < 0 ? r : err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);
+}
+
+static int log_import(struct operation *op) {
+    struct snap_import *m = import_of(op);
+    int r = check_import(m, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, import_logged);
 }
 
 static void on_pack_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct snap_import *m = ctx;
-    struct sched *s = m->x->sched;
-    struct err why = *err;
     (void) stream;
     m->pack = NULL;
-    if (m->client) bus_consumed(m->client, m->waiting.len);
-    if (!why.code && (!s->ready || s->started_idx + s->restores != m->lead))
-        err_say(&why, -EAGAIN, "the leader has changed; no snapshot was saved");
-    if (!why.code && check_import(m, &why) == 0) {
-        int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, on_import_applied, m);
-        if (r < 0)
-            err_say(&why, r, "the scheduler cannot accept changes now; no snapshot was saved");
-    }
-    m->proposing = !why.code;
-    if (why.code) end_import(m, &why);
+    if (m->op.client) bus_consumed(m->op.client, m->waiting.len);
+    op_resume(&m->op, err);
 }
 
 static void pass_on_bytes(void *ctx, struct bus_stream *stream) {
@@ -103,7 +99,7 @@ static void pass_on_bytes(void *ctx, struct bus_stream *stream) {
         sent += n;
     }
     buf_consume(&m->waiting, sent);
-    if (m->client && sent) bus_consumed(m->client, sent);
+    if (m->op.client && sent) bus_consumed(m->op.client, sent);
     if (m->pack && m->ended && !m->waiting.len) bus_end(m->pack);
 }
 
@@ -123,15 +119,6 @@ static void on_import_end(void *ctx, struct bus_stream *stream) {
     pass_on_bytes(ctx, stream);
 }
 
-static void on_importer_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct snap_import *m = ctx;
-    (void) stream;
-    (void) err;
-    m->client = NULL;
-    if (m->pack) bus_cancel(m->pack);
-    free_import(m);
-}
-
 static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, struct err *why) {
     static const struct bus_stream_ops ops = {.writable = pass_on_bytes, .closed = on_pack_closed};
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
@@ -139,15 +126,15 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
     o.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
     o.app = m->entry.snap->app;
     o.key = c->key;
-    o.most_bytes = arena_alloc(&m->arena, (c->snap->n_parts + 1) * sizeof *o.most_bytes);
+    o.most_bytes = arena_alloc(&m->op.arena, (c->snap->n_parts + 1) * sizeof *o.most_bytes);
     for (size_t i = 0; i < c->snap->n_parts; i++) {
-        PB_LIST_ADD(&m->arena, &o, trees, c->snap->parts[i]->tree);
+        PB_LIST_ADD(&m->op.arena, &o, trees, c->snap->parts[i]->tree);
         if (o.most_bytes) o.most_bytes[o.n_most_bytes++] = c->snap->parts[i]->bytes;
         uint64_t listing = c->snap->parts[i]->listing_bytes;
         if (!listing) listing = UINT64_MAX; /* its node has not said it */
         if (listing > o.most_listing_bytes) o.most_listing_bytes = listing;
     }
-    if (conn && !m->arena.exhausted &&
+    if (conn && !m->op.arena.exhausted &&
         bus_request_pb(conn, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, m, &m->pack) == 0)
         return 0;
     m->pack = NULL;
@@ -159,42 +146,40 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
     return err_say(why, -EHOSTDOWN, "cannot send a request to node %s now", m->node);
 }
 
-static int begin_import(struct snap_import *m, const Orlop__SnapImportRequest *q, bool foreign,
-                        struct err *why) {
+static int begin_import(struct operation *op) {
+    struct snap_import *m = import_of(op);
+    const Orlop__SnapImportRequest *q = m->request;
+    struct err *why = &op->err;
     struct sched *s = m->x->sched;
     const Orlop__SnapFileContent *c = NULL;
-    int r = snap_file_open(&m->arena, &s->state, s->seal, foreign, q->head, &c, why);
-    if (r == 0) r = snap_file_row(&m->arena, &s->state, q, c, &m->entry, &m->node, why);
+    int r = snap_file_open(&m->op.arena, &s->state, s->seal, m->foreign, q->head, &c, why);
+    if (r == 0) r = snap_file_row(&m->op.arena, &s->state, q, c, &m->entry, &m->node, why);
     if (r < 0) return r;
     Orlop__Snap *row = m->entry.snap;
     tenant_beside(row->app, row->name, m->key);
     if (getrandom(&row->id, sizeof row->id, 0) < 0) return err_set(why, -errno, "snapshot");
     r = check_import(m, why);
     if (r == 0) r = snap_gc_admit(m->x, m->node, row->app, why);
-    return r < 0 ? r : ask_for_pack(m, c, why);
+    if (r == 0) r = ask_for_pack(m, c, why);
+    if (r < 0) return r;
+    snap_gc_hold(m->x, m->node, m->key);
+    m->request = NULL;
+    return op_await(op, log_import);
 }
 
 void import_snapshot(struct snapshots *x, struct bus_stream *stream,
                      const Orlop__SnapImportRequest *q, bool foreign) {
     static const struct bus_stream_ops ops = {
-        .data = on_import_data, .end = on_import_end, .closed = on_importer_gone};
-    struct err why = {0};
-    struct snap_import *m = mem_alloc(sizeof *m);
-    if (!m) {
-        bus_fail(stream, -ENOMEM, "out of memory");
-        return;
-    }
-    *m = (struct snap_import){.x = x,
-                              .entry = ORLOP__ENTRY_SNAP_ADD__INIT,
-                              .lead = x->sched->started_idx + x->sched->restores};
-    arena_init(&m->arena, PB_LIST_BUDGET_BYTES);
+        .data = on_import_data, .end = on_import_end, .closed = op_client_closed};
+    static const struct op_kind kind = {.size = sizeof(struct snap_import),
+                                        .arena_bytes = PB_LIST_BUDGET_BYTES,
+                                        .finish = finish_import};
+    struct snap_import *m = op_new(x->sched, &kind, stream);
+    m->x = x;
+    m->request = q;
+    m->foreign = foreign;
+    orlop__entry_snap_add__init(&m->entry);
     buf_init(&m->waiting, BUS_WINDOW + BUS_FRAME_MAX);
-    if (begin_import(m, q, foreign, &why) < 0) {
-        bus_fail(stream, why.code, "%s", why.text);
-        free_import(m);
-        return;
-    }
-    m->client = stream;
-    snap_gc_hold(x, m->node, m->key);
     bus_stream_accept(stream, &ops, m);
+    op_run(&m->op, begin_import);
 }

@@ -13,7 +13,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "scheduler/core/events.h"
-#include "scheduler/fanout/node_call.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/secret_store.h"
@@ -26,18 +26,25 @@ enum { COPY_AGAIN_MS = 60000, COPY_AGAIN_MAX_MS = 3600000, COPY_NAME_MAX = 2 * T
 struct snap_copy {
     struct snapshots *x;
     char key[TENANT_FULL_MAX], to[TENANT_FULL_MAX];
-    uint64_t id, lead;
-    char node[TENANT_FULL_MAX]; /* whose sweeps wait; "": it is not under way */
-    struct strv trees;          /* being copied; a partial snapshot has others, too */
-    struct tree_transfer *bringing;
-    struct node_call *ship;
-    struct bus_stream *client;
+    uint64_t id;
+    struct operation *running;
     bool asked; /* by a client, who hears of a failure */
     int64_t began_ms, not_before_ms, pause_ms;
     struct err failure; /* of the last attempt */
 };
 
-static const struct bus_stream_ops nobody_listens = {0};
+struct copy_attempt {
+    struct operation op;
+    struct snap_copy *copy;
+    const Orlop__Snap *snap;    /* for the first step */
+    char node[TENANT_FULL_MAX]; /* receives the trees; its garbage collection is suspended */
+    struct strv trees;          /* being copied; a partial snapshot has others, too */
+    struct tree_transfer *transfer;
+};
+
+static struct copy_attempt *attempt_of(struct operation *op) {
+    return container_of(op, struct copy_attempt, op);
+}
 
 static const char *copy_name(const char *key, const char *to, char buf[static COPY_NAME_MAX]) {
     snprintf(buf, COPY_NAME_MAX, "%s %s", key, to);
@@ -79,60 +86,45 @@ static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
                                             .text = text});
 }
 
-/* WHY counts unless the row has the copy. */
-static void end_copy(struct snap_copy *c, const struct err *why) {
-    struct sched *s = c->x->sched;
+static void finish_copy(struct operation *op) {
+    struct copy_attempt *t = attempt_of(op);
+    struct snap_copy *c = t->copy;
+    struct sched *s = op->sched;
     const Orlop__Snap *m = row_of_copy(c);
     bool made = m && snap_has_copy(&s->state, m, c->to);
-    if (*c->node) snap_gc_release(c->x, c->node, c->key, !made || is_to_store(c->to));
-    *c->node = 0;
-    strv_fini(&c->trees);
-    if (c->client) {
-        bus_stream_accept(c->client, &nobody_listens, NULL);
-        if (!made || !import_answer(s, c->client, c->key, c->id))
-            bus_fail(c->client, why->code, "%s", why->text);
-    }
+    c->running = NULL;
+    tree_transfer_cancel(t->transfer);
+    if (*t->node) snap_gc_release(c->x, t->node, c->key, !made || is_to_store(c->to));
+    strv_fini(&t->trees);
+    if (made && op->client && import_answer(s, op->client, c->key, c->id)) op->err.code = 0;
     if (made || c->asked || !m || !s->ready) {
         forget_copy(c);
         return;
     }
-    tell_copy_failed(c, m, why);
-    c->failure = *why;
+    tell_copy_failed(c, m, &op->err);
+    c->failure = op->err;
     c->pause_ms = backoff_next(c->pause_ms, COPY_AGAIN_MS, COPY_AGAIN_MAX_MS);
     c->not_before_ms = clock_mono_ms() + c->pause_ms;
 }
 
-static void on_copy_applied(void *ctx, int status, uint64_t idx) {
-    struct err why = {0};
-    (void) idx;
-    err_say(&why, status < 0 ? -EAGAIN : -ENOENT, "%s",
-            status < 0 ? "cannot record the copy of the snapshot in the cluster state"
-                       : "the snapshot or the node was removed");
-    end_copy(ctx, &why);
+/* Gives the reason in case the entry was rejected. finish_copy drops it if the copy exists. */
+static int copy_logged(struct operation *op) {
+    return err_say(&op->err, -ENOENT, "the snapshot or the node was removed");
 }
 
-static int note_copy(struct snap_copy *c, struct err *why) {
-    struct sched *s = c->x->sched;
+static int log_copy(struct operation *op) {
+    struct copy_attempt *t = attempt_of(op);
+    struct snap_copy *c = t->copy;
     Orlop__EntrySnapCopy e = ORLOP__ENTRY_SNAP_COPY__INIT;
     e.name = c->key;
     e.id = c->id;
-    e.trees = c->trees.v;
-    e.n_trees = c->trees.n;
+    e.trees = t->trees.v;
+    e.n_trees = t->trees.n;
     *(is_to_store(c->to) ? &e.store : &e.node) = c->to;
-    if (s->ready && s->started_idx + s->restores == c->lead &&
-        sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, on_copy_applied, c) == 0)
-        return 0;
-    return err_say(why, -EAGAIN, "cannot record the copy of the snapshot in the cluster state");
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, copy_logged);
 }
 
 /* ---- to a store ---- */
-
-static void on_shipped(void *ctx, const struct node_call *call, const struct err *err) {
-    struct snap_copy *c = ctx;
-    struct err why = *err;
-    (void) call;
-    if (why.code || note_copy(c, &why) < 0) end_copy(c, &why);
-}
 
 static int read_bucket(const struct state *s, const char *to, struct arena *a, Orlop__Bucket *ret,
                        struct err *why) {
@@ -164,8 +156,9 @@ static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct a
     return ret->url ? 0 : err_set(why, -ENOMEM, "snapshot");
 }
 
-static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a, struct err *why) {
-    static const struct node_call_ops ops = {.done = on_shipped};
+static int upload_copy(struct copy_attempt *t, const Orlop__Snap *m, struct arena *a,
+                       struct err *why) {
+    const struct snap_copy *c = t->copy;
     struct sched *s = c->x->sched;
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
     Orlop__SnapFileHead head;
@@ -186,25 +179,25 @@ static int order_ship(struct snap_copy *c, const Orlop__Snap *m, struct arena *a
             !(usable && snap_part_is_omitted(&s->state, m->parts[i])))
             PB_LIST_ADD(a, &o, trees, m->parts[i]->tree);
     if (o.head.data && !a->exhausted &&
-        node_call_start(s, c->node, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &ops, c, &c->ship) == 0)
-        return 0;
-    return err_say(why, -EAGAIN, "cannot send a request to node %s now", c->node);
+        node_call_start(s, t->node, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &op_call_ops, &t->op,
+                        &t->op.call) == 0)
+        return op_await(&t->op, log_copy);
+    return err_say(why, -EAGAIN, "cannot send a request to node %s now", t->node);
 }
 
 /* ---- to a node ---- */
 
-static void on_brought(void *ctx, const struct err *err) {
-    struct snap_copy *c = ctx;
-    const Orlop__Snap *m = row_of_copy(c);
-    struct err why = *err;
-    int r = why.code;
-    c->bringing = NULL;
+static int trees_arrived(struct operation *op) {
+    struct copy_attempt *t = attempt_of(op);
+    const Orlop__Snap *m = row_of_copy(t->copy);
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    if (!m)
-        r = err_say(&why, -ENOENT, "the snapshot was removed");
-    else if (r == 0)
-        r = is_to_store(c->to) ? order_ship(c, m, &a, &why) : note_copy(c, &why);
-    if (r < 0) end_copy(c, &why);
+    if (!m) return err_say(&op->err, -ENOENT, "the snapshot was removed");
+    return is_to_store(t->copy->to) ? upload_copy(t, m, &a, &op->err) : log_copy(op);
+}
+
+static void on_copy_transferred(void *ctx, const struct err *err) {
+    attempt_of(ctx)->transfer = NULL;
+    op_resume(ctx, err);
 }
 
 /* It sees all files, and the store's login: so nothing that a plain node says makes it that one. */
@@ -213,7 +206,11 @@ static const struct node *uploader_of(const struct state *s, const Orlop__Snap *
     return n ? n : snap_trusted_node(s);
 }
 
-static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err *why) {
+static int transfer_copy(struct operation *op) {
+    struct copy_attempt *t = attempt_of(op);
+    const struct snap_copy *c = t->copy;
+    const Orlop__Snap *m = steal_ptr(&t->snap);
+    struct err *why = &op->err;
     struct sched *s = c->x->sched;
     bool store = is_to_store(c->to);
     const struct node *n = store ? uploader_of(&s->state, m) : state_node(&s->state, c->to);
@@ -229,62 +226,45 @@ static int bring_for_copy(struct snap_copy *c, const Orlop__Snap *m, struct err 
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
         if (usable && snap_part_is_omitted(&s->state, p)) continue;
-        trees[c->trees.n] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
-        if (strv_add(&c->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
+        trees[t->trees.n] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
+        if (strv_add(&t->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
     }
-    snprintf(c->node, sizeof c->node, "%s", n->name);
-    snap_gc_hold(c->x, c->node, c->key);
-    const struct tree_transfer_request o = {m->app, c->node, trees, c->trees.n, on_brought, c};
-    return tree_transfer_begin(s, &o, &c->bringing, why);
-}
-
-/* One that is in the log ends by itself. */
-static void call_off_copy(struct snap_copy *c, int code, const char *text) {
-    struct err why = {0};
-    if (!c->bringing && !c->ship) return;
-    tree_transfer_cancel(steal_ptr(&c->bringing));
-    node_call_cancel(c->ship);
-    err_say(&why, code, "%s", text);
-    end_copy(c, &why);
-}
-
-static void on_copier_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
-    struct snap_copy *c = ctx;
-    (void) stream;
-    (void) err;
-    c->client = NULL;
-    call_off_copy(c, -ECANCELED, "cancelled by the client");
+    snprintf(t->node, sizeof t->node, "%s", n->name);
+    snap_gc_hold(c->x, t->node, c->key);
+    const struct tree_transfer_request o = {m->app, t->node, trees, t->trees.n, on_copy_transferred,
+                                            op};
+    int r = tree_transfer_begin(s, &o, &t->transfer, why);
+    return r < 0 ? r : r ? trees_arrived(op) : op_await(op, trees_arrived);
 }
 
 void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
                        struct bus_stream *stream) {
-    static const struct bus_stream_ops ops = {.closed = on_copier_gone};
+    static const struct op_kind kind = {.size = sizeof(struct copy_attempt), .finish = finish_copy};
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
-    struct err why = {0};
     copy_name(tenant_beside(m->app, m->name, key), to, name);
     struct snap_copy *c = map_get(&x->copies, name);
     if (stream && snap_has_copy(&x->sched->state, m, to) &&
         import_answer(x->sched, stream, key, m->id))
         return;
-    if (c && *c->node) {
+    if (c && c->running) {
         if (stream) bus_fail(stream, -EBUSY, "snapshot %s is already being copied there", m->name);
         return;
     }
     if (!c && (!(c = mem_zalloc(sizeof *c)) || map_set(&x->copies, name, c) < 0))
         sched_die("out of memory");
+    struct copy_attempt *t = op_new(x->sched, &kind, stream);
     *c = (struct snap_copy){.x = x,
                             .id = m->id,
-                            .lead = x->sched->started_idx + x->sched->restores,
-                            .client = stream,
+                            .running = &t->op,
                             .asked = stream != NULL,
                             .began_ms = clock_mono_ms(),
                             .pause_ms = c->pause_ms,
                             .failure = c->failure};
     snprintf(c->key, sizeof c->key, "%s", key);
     snprintf(c->to, sizeof c->to, "%s", to);
-    if (stream) bus_stream_accept(stream, &ops, c);
-    int r = bring_for_copy(c, m, &why);
-    if (r != 0) on_brought(c, &why);
+    t->copy = c;
+    t->snap = m;
+    op_run(&t->op, transfer_copy);
 }
 
 /* ---- what services say ---- */
@@ -303,7 +283,7 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
             if (snap_has_copy(&x->sched->state, m, p->copies[k])) continue;
             const struct snap_copy *c = map_get(
                 &x->copies, copy_name(tenant_beside(m->app, m->name, key), p->copies[k], name));
-            if (c && (*c->node || clock_mono_ms() < c->not_before_ms)) continue;
+            if (c && (c->running || clock_mono_ms() < c->not_before_ms)) continue;
             replication_begin(x, m, p->copies[k], NULL);
             begun++;
         }
@@ -330,11 +310,11 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;
         m = row_of_copy(c);
-        if (!m && *c->node) {
-            call_off_copy(c, -ENOENT, "the snapshot was removed");
+        if (!m && c->running) {
+            op_cancel(c->running, -ENOENT, "the snapshot was removed");
         } else if (!m) {
             forget_copy(c);
-        } else if (*c->node && !c->asked) {
+        } else if (c->running && !c->asked) {
             busy += has_turn(c, mono_ms);
             count_copies(&apps, m->app, 1);
         }
@@ -353,9 +333,6 @@ void replication_end(struct snapshots *x) {
     void *value;
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;
-        if (*c->node)
-            call_off_copy(c, -EAGAIN, "the leader has changed; retry");
-        else
-            forget_copy(c);
+        if (!c->running) forget_copy(c);
     }
 }

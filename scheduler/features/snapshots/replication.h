@@ -21,6 +21,6 @@ const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m,
 must_use int replication_check_target(const struct state *s, const char *to, struct err *why);
 void replication_tick(struct snapshots *x,
                       int64_t mono_ms);    /* on the leader, once node states are known */
-void replication_end(struct snapshots *x); /* on losing leadership */
+void replication_end(struct snapshots *x); /* forgets the failures, on losing leadership */
 
 #endif

@@ -63,6 +63,7 @@ orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/schedu
 orlop_unit_test(test_fetch_image SOURCES test_fetch_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_relay.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c LIBS orlop_proto PkgConfig::libuv)
 orlop_unit_test(test_spread_image SOURCES test_spread_image.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/distribute.c
   ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_search.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_proto PkgConfig::libuv)
+orlop_unit_test(test_operation SOURCES test_operation.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/operation.c LIBS orlop_scheduler_core PkgConfig::libuv)
 orlop_unit_test(test_node_call SOURCES test_node_call.c ${PROJECT_SOURCE_DIR}/scheduler/fanout/node_call.c LIBS orlop_scheduler_core PkgConfig::libuv)
 orlop_unit_test(test_held SOURCES test_held.c ${PROJECT_SOURCE_DIR}/scheduler/api/watch_limit.c
   ${PROJECT_SOURCE_DIR}/scheduler/api/status.c ${PROJECT_SOURCE_DIR}/scheduler/api/long_poll.c LIBS orlop_scheduler_core PkgConfig::libuv)

@@ -14,6 +14,7 @@
 #include "scheduler/api/write.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
+#include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/create.h"
 #include "scheduler/features/snapshots/file.h"
@@ -111,10 +112,16 @@ static void node_ends(void) {
 /* The leader looks at the state as it is now. */
 static void lead(const struct fixture *f) {
     sched = (struct sched){.state = f->state, .ready = true};
+    list_init(&sched.operations);
     x = (struct snapshots){.sched = &sched};
     arena_fini(&seen.arena);
     memset(&seen, 0, sizeof seen);
     arena_init(&seen.arena, PB_LIST_BUDGET_BYTES);
+}
+
+static void step_down(void) {
+    sched.ready = false;
+    ops_cancel_outdated(&sched);
 }
 
 /* "shop" runs on "node". */
@@ -264,7 +271,7 @@ static void test_a_silent_node_keeps_no_app_of_other_nodes_from_its_snapshot(voi
     assert_non_null(strstr(seen.event, "node node timed out after 10 minutes"));
     assert_string_equal(seen.node, "db");
     assert_int_equal(map_len(&x.creations), CREATE_AT_ONCE);
-    creations_end(&x);
+    step_down();
     for (unsigned i = 0; i < seen.n; i++) {
         seen.ctx = seen.first_ctx[i];
         node_ends();
@@ -298,7 +305,7 @@ static void test_no_node_draws_the_parts_of_others(void **state) {
     assert_string_equal(seen.node, "db");
     assert_string_equal(offer->node, "lead");
     assert_true(offer->n_most_bytes == 1 && offer->most_bytes[0] == db.bytes);
-    replication_end(&x);
+    step_down();
     node_ends();
     map_fini(&x.copies);
     snap_gc_fini(&x);
@@ -346,8 +353,7 @@ static void test_a_silent_node_keeps_no_other_app_from_being_copied(void **state
     replication_tick(&x, clock_mono_ms() + REPLICATION_TURN_MS);
     assert_int_equal(seen.n, REPLICATION_AT_ONCE + 1);
     assert_string_equal(seen.node, "db");
-    sched.ready = false;
-    replication_end(&x);
+    step_down();
     for (unsigned i = 0; i < seen.n; i++) {
         seen.ctx = seen.first_ctx[i];
         node_ends();

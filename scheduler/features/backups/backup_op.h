@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+/* What the operations on backups share (fanout/operation.h): mutual exclusion, requests to the nodes that run restic,
+ * and catalogs. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_BACKUPS_BACKUP_OP_H
+#define ORLOP_SCHEDULER_FEATURES_BACKUPS_BACKUP_OP_H
+
+#include "scheduler/fanout/operation.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "state/coverage.h"
+
+enum { BACKUP_CATALOG_FORMAT = 1 };
+
+#define NODE_STEP(name) ORLOP__NODE_BACKUP_REQUEST__STEP__##name
+
+enum op_role { OP_READS = 1, OP_CONFIGURES, OP_BACKS_UP, OP_RESTORES, OP_PRUNES };
+
+struct backup_kind {
+    struct op_kind base; /* BACKUP_OP_KIND */
+    enum op_role role;   /* only readers may run beside another operation */
+    op_step *start;
+    void (*finish)(struct operation *op); /* optional; `err` is the result */
+};
+
+/* TYPE starts with struct backup_op. Its arena must hold the whole state; catalogs are authenticated. */
+#define BACKUP_OP_KIND(type)                                                                       \
+    {                                                                                              \
+        .size = sizeof(type), .arena_bytes = SIZE_MAX / 2, .action_hours = 24,                     \
+        .finish = backup_op_finish                                                                 \
+    }
+void backup_op_finish(struct operation *op);
+
+struct backup_op {
+    struct operation base;
+    void *input;                         /* a copy of the client's request */
+    Orlop__BackupRepository *repository; /* initially a copy of the cluster's, or NULL */
+    char *cluster_id;                    /* initially the cluster's, or "" */
+
+    Orlop__NodeBackupRequest request; /* for op_call, which resets it */
+    Orlop__BackupInfo info;           /* sent with each request */
+    Orlop__NodeBackupResponse *response;
+    Orlop__BackupCatalog *catalog; /* of op_read_catalog */
+    const Orlop__NodeBackupResponse *catalog_response;
+
+    /* Private */
+    struct list link;
+    op_step *after_call, *after_read;
+    const char *node, *held_app;
+    struct strv held_nodes;
+    char catalog_path[PATHS_FULL_MAX];
+    char retried_error[ERR_TEXT_MAX]; /* of the current call */
+    unsigned connect_tries;
+    int64_t reported_ms;
+};
+
+static inline struct backup_op *backup_of(struct operation *op) {
+    return container_of(op, struct backup_op, base);
+}
+
+/* The leader's in-memory state. */
+struct backups_leader {
+    struct list ops;
+    int64_t not_before_ms;    /* monotonic; for scheduled backups */
+    struct err restore_error; /* of the last attempt */
+    int64_t restored_ms;      /* when that ended; monotonic */
+};
+
+static inline struct backups_leader *backups_leader(const struct sched *s) {
+    return feature_data(s, &backups_feature);
+}
+
+/* The first step runs later. CLIENT, INPUT and WHY may be NULL. NULL: it did not start, and CLIENT has got the error. */
+struct operation *op_start(struct sched *s, const struct backup_kind *kind,
+                           struct bus_stream *client, const ProtobufCMessage *input,
+                           struct err *why);
+struct operation *op_find(const struct sched *s, enum op_role role);
+
+/* Sets `activity`, and reports it to the client. */
+void op_progress(struct operation *op, const char *fmt, ...) printf_like(2, 3);
+/* Uses the client's repository, or checks that the cluster has one if GIVEN is NULL. */
+must_use int op_use_repository(struct operation *op, Orlop__BackupRepository *given);
+/* For a writer: the cluster's backup state. NULL: backups are not configured or are paused; see `err`. */
+const Orlop__BackupState *op_active_state(struct operation *op);
+/* Generates `cluster_id` if it is empty. The caller stores it. */
+must_use int op_ensure_cluster_id(struct operation *op);
+/* Suspends garbage collection for APP on NODE. All holds until op_release must be for one app. */
+must_use int op_hold(struct operation *op, const char *node, const char *app);
+void op_release(struct operation *op);
+
+/* Actions. Each returns what the calling step should return. */
+/* Sends `request` to NODE, which must outlive the call. NULL: to the leader's, with the passphrase. */
+must_use int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
+                     op_step *next);
+/* Copies an image to the leader's node. */
+must_use int op_collect_image(struct operation *op, char *digest, op_step *next);
+must_use int op_change(struct operation *op, const Orlop__BackupChange *change, op_step *next);
+/* NUMBER 0: the latest (agent/backup/ownership.h). Sets `catalog` and `info`. */
+must_use int op_read_catalog(struct operation *op, uint64_t number, op_step *next);
+must_use int op_write_catalog(struct operation *op, const Orlop__BackupCatalog *c, op_step *next);
+
+/* Adds the connected nodes that run restic: those with a scheduler, or with data to back up. */
+must_use int op_list_nodes(struct operation *op, struct strv *ret);
+
+#endif
