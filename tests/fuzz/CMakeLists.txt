@@ -66,3 +66,12 @@ orlop_fuzz_files(fuzz_journal SOURCES scheduler/core/events.c scheduler/problems
 orlop_fuzz_files(fuzz_nbd SOURCES runtime/vm/nbd.c LIBS orlop_base -Wl,--wrap=fd_write_all)
 orlop_fuzz_files(fuzz_path_probes SOURCES runtime/net/ifname.c runtime/net/probe_socket.c LIBS orlop_agent_core -Wl,--wrap=recvfrom)
 orlop_fuzz_files(fuzz_restic_output SOURCES agent/backup/tags.c LIBS orlop_backup orlop_proto PkgConfig::jansson)
+orlop_fuzz_files(fuzz_acme SOURCES runtime/fetch/acme.c runtime/fetch/acme_client.c
+  LIBS orlop_identity PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto
+  -Wl,--wrap=curl_easy_setopt,--wrap=curl_easy_perform,--wrap=curl_easy_getinfo,--wrap=curl_easy_header,--wrap=poll)
+orlop_fuzz_files(fuzz_build_frames SOURCES cli/operations/build/channel.c LIBS orlop_proto)
+
+if(ORLOP_SANITIZE STREQUAL "address")
+  add_test(NAME fuzz/forward_auth COMMAND lua5.3 ${CMAKE_CURRENT_SOURCE_DIR}/forward_auth.lua ${PROJECT_SOURCE_DIR}/agent/ingress/options.lua)
+  set_tests_properties(fuzz/forward_auth PROPERTIES LABELS fuzz)
+endif()
