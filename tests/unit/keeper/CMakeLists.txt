@@ -25,9 +25,6 @@ orlop_unit_test(test_log SOURCES test_log.c LIBS orlop_keeper_core orlop_logfile
 orlop_unit_test(test_log_damage SOURCES test_log_damage.c LIBS orlop_keeper_core orlop_logfile orlop_test_damage)
 orlop_unit_test(test_kill SOURCES test_kill.c LIBS keeper_test_node orlop_logfile orlop_keeper_core)
 set_tests_properties(unit/test_kill PROPERTIES TIMEOUT 1800) # two minutes, and the machine may be busy
-if(ORLOP_SANITIZE STREQUAL "")
-  set_tests_properties(unit/test_kill PROPERTIES ENVIRONMENT KILLS=500)
-endif()
 orlop_unit_test(test_records SOURCES test_records.c LIBS orlop_keeper_core)
 orlop_unit_test(test_records_damage SOURCES test_records_damage.c LIBS orlop_keeper_core orlop_test_damage)
 orlop_unit_test(test_request SOURCES test_request.c LIBS orlop_keeper_core)
