@@ -23,7 +23,9 @@ cp -rL /usr/include/{uv.h,uv,nng,protobuf-c,yaml.h,jansson*.h,openssl} "/usr/inc
 : >include/uv/darwin.h # Debian omits it; it adds only private structure members
 flags=(-target arm64-apple-macos13 -std=gnu17 -nostdlibinc -isystem "$sdk/include" -isystem include -isystem "$build/generated"
     -isystem "$build/generated/proto" -I "$tree" -I "$tree/proto/platform/darwin" -Wall -Werror -DORLOP_VERSION='"0"')
-clang-22 "${flags[@]}" -x c-header "$tree/proto/platform/darwin/compat.h" -o compat.pch
+# The generated headers are most of what each file parses. They include no system header that could hide a missing one.
+printf '#include "%s"\n' "$tree/proto/platform/darwin/compat.h" "$build"/generated/proto/*.pb-c.h >common.h
+clang-22 "${flags[@]}" -x c-header common.h -o compat.pch
 flags+=(-include-pch compat.pch)
 clang-tidy-22 --quiet --warnings-as-errors='*' "$tree"/proto/platform/darwin/*.c -- "${flags[@]}"
 if [ -z "${ORLOP_FULL-}" ]; then
