@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "app_changes.h"
-#include "app_snapshot.h"
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
@@ -16,18 +15,17 @@
 #include "cli/operations/up/up.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
+#include "restore.h"
 
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
                "did not fail and differs in more than replica counts. With SERVICEs, roll back\n"
-               "only those. Volume data is unchanged unless --snapshot or --backup is given.",
+               "only those. Volume data is unchanged unless --snapshot or --backup is given;\n"
+               "those are older forms of 'orlop restore', and do not keep the replaced data.",
     .examples = "orlop app rollback shop\n"
-                "orlop app rollback shop api --to 3\n"
-                "orlop app rollback shop --snapshot before-upgrade\n"
-                "orlop app rollback shop db --backup latest\n"
-                "orlop app rollback shop web --snapshot nightly --path /uploads/logo.png",
+                "orlop app rollback shop api --to 3",
     .max = -1};
 
 /* REVISION 0: the newest. 0 or an exit code. */
@@ -73,7 +71,7 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
         names->n ? names->operands[0] : "anything");
 }
 
-static bool is_service_here(struct cli *cli, struct client *c, const char *service,
+bool app_is_current_service(struct cli *cli, struct client *c, const char *service,
                             struct arena *a) {
     struct compose_project *p = NULL;
     bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
@@ -88,7 +86,7 @@ static bool is_service_here(struct cli *cli, struct client *c, const char *servi
 static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
                             struct arena *a) {
     return names->n && app_changes_fetch(c, names->operands[0], 0, a) &&
-           !is_service_here(cli, c, names->operands[0], a);
+           !app_is_current_service(cli, c, names->operands[0], a);
 }
 
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
@@ -156,27 +154,8 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     return r;
 }
 
-/* The app may have been removed. If an app and a service have the same name, it means the app, unless -p is given. */
-static int to_data(struct cli *cli, const struct args *args, struct app_snapshot *how) {
-    auto_client struct client *c = NULL;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    bool restores = how->snapshot || how->backup;
-    int r = client_open(cli, &c);
-    if (r) return r;
-    how->services = args->operands;
-    how->n_services = (size_t) args->n;
-    if (args->n && (!restores || !is_service_here(cli, c, args->operands[0], &a) ||
-                    (!cli->project.name && app_changes_fetch(c, args->operands[0], 0, &a)))) {
-        how->app = *how->services++;
-        how->n_services--;
-    }
-    if (how->path && how->n_services != 1)
-        return args_error(&rollback_usage, "--path needs exactly one SERVICE");
-    return app_snapshot_rollback(cli, c, how);
-}
-
 int app_rollback(struct cli *cli, int argc, char **argv) {
-    struct app_snapshot how = {0};
+    struct restore_app how = {0};
     uint32_t to = 0;
     auto_args struct args args = {0};
     const struct opt opts[] = {
@@ -193,6 +172,8 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
          "if the restored app failed to start: bring back the previous data"},
         {0, "accept", NULL, OPT_FLAG, &how.accept,
          "if the restored app failed to start: delete the previous data"},
+        {'y', "yes", NULL, OPT_FLAG, &how.yes,
+         "do not ask before restoring an unreachable node's data"},
         {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
         {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "maximum time to wait"},
         {0},
@@ -213,5 +194,7 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     if ((how.snapshot && !*how.snapshot) || (how.path && !*how.path) ||
         (args.n && !*args.operands[0]))
         return args_error(&rollback_usage, "a name must not be empty");
-    return to_data(cli, &args, &how);
+    auto_client struct client *c = NULL;
+    r = client_open(cli, &c);
+    return r ? r : restore_app(cli, c, &rollback_usage, &args, &how);
 }

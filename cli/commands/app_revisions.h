@@ -4,8 +4,11 @@
 #ifndef ORLOP_CLI_COMMANDS_APP_REVISIONS_H
 #define ORLOP_CLI_COMMANDS_APP_REVISIONS_H
 
-#include "cli/core/cli.h"
+#include "cli/client/client.h"
 
 int app_rollback(struct cli *cli, int argc, char **argv);
+/* Whether the operand names a service of the current app. */
+bool app_is_current_service(struct cli *cli, struct client *c, const char *service,
+                            struct arena *a);
 
 #endif

@@ -35,7 +35,7 @@ static const struct usage ls_usage = {
 static const struct usage fetch_usage = {
     .line = "backup fetch [OPTIONS] APP",
     .summary = "Download an app's data from a backup into a snapshot, and print its name. The\n"
-               "app is unchanged until you roll back to that snapshot.",
+               "app is unchanged until you restore that snapshot.",
     .examples = "orlop backup fetch --from 41 shop",
     .min = 1,
     .max = 1};
@@ -317,13 +317,13 @@ static const struct cli_command backup_verbs[] = {
     {"run", "back up the cluster now", backup_run},
     {"status", "show the last result and what is not covered", backup_status},
     {"ls", "list the backups", backup_ls},
-    {"restore", "restore a whole cluster", backup_restore},
-    {"fetch", "download one app's data into a snapshot", backup_fetch_command},
     {"verify", "test that an app restores from the newest backup", backup_verify},
     {"passphrase", "change the passphrase", backup_passphrase},
     {"prune", "delete expired backups now", backup_prune},
     {"disable", "stop making backups", backup_disable},
     {"state", "save only the cluster state to a file", backup_state},
+    {"fetch", "download one app's data into a snapshot", backup_fetch_command},
+    {"restore", "the older form of 'orlop restore --cluster'", backup_restore},
     {.run = backup_state}};
 
 /* `orlop backup FILE` is older than the subcommands, and means `orlop backup state FILE`. */

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <stdio.h>
 
-#include "app_snapshot.h"
 #include "cli/client/open.h"
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/operations/up/swap_follow.h"
 #include "cli/output/render.h"
+#include "proto/model/snapshot_names.h"
 #include "proto/model/state_version.h"
+#include "restore.h"
 #include "snapshot_api.pb-c.h"
 #include "subcommand.h"
 
@@ -31,6 +32,8 @@ static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneReque
 static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
     void *answer;
+    char name[SNAP_TEMPORARY_NAME_MAX];
+    q.name = snap_temporary_name(name);
     q.app = clone->app;
     q.binds = clone->binds;
     int r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
@@ -39,16 +42,17 @@ static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneR
     return r;
 }
 
-static int begin_clone(struct client *c, Orlop__AppCloneRequest q, const char *backup) {
+static int begin_clone(struct client *c, Orlop__AppCloneRequest q, char *backup) {
+    const struct restore_app source = {
+        .backup = backup, .services = q.services, .n_services = q.n_services};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     if (*q.snapshot) return ask_for_clone(c, &a, q);
     /* Without a snapshot the request only validates, so that the app is not paused in vain. */
-    int r =
-        backup ? app_snapshot_fetch(c, q.app, backup, &a, &q.snapshot) : ask_for_clone(c, &a, q);
+    int r = backup ? restore_fetch(c, q.app, &source, &a, &q.snapshot) : ask_for_clone(c, &a, q);
     if (!r && !backup) r = take_snapshot_for(c, &a, &q);
     if (r) return r;
     r = ask_for_clone(c, &a, q);
-    app_snapshot_drop(c, q.snapshot);
+    restore_drop_temporary(c, q.snapshot);
     return r;
 }
 

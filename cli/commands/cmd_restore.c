@@ -1,202 +1,229 @@
 // SPDX-License-Identifier: Apache-2.0
+/* `orlop restore`: decides from the options what to restore, and from which source. */
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/core/args.h"
-#include "cli/output/prompt.h"
-#include "cli/output/render.h"
-#include "proto/base/clock.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/base/str.h"
-#include "proto/base/text.h"
-#include "proto/identity/age.h"
+#include "restore.h"
+#include "snapshot_api.pb-c.h"
 
-enum { CHUNK = 256 << 10, FILE_MAX = 513 << 20, KEYS_FILE_MAX = 64 << 10 };
-enum { NODES_MS = 15000, POLL_MS = 200 };
+static const struct usage restore_usage = {
+    .line = "restore [OPTIONS] [APP|FILE] [SERVICE...]",
+    .summary = "Restore an app, some of its services or one path from SOURCE: the name of a\n"
+               "snapshot, the number of a backup, 'latest' for the newest backup, or an exported\n"
+               "file. The command shows its plan, and asks for confirmation on a terminal. Where\n"
+               "there is room, the replaced data is kept as a snapshot.\n"
+               "\n"
+               "'orlop restore --cluster [REPOSITORY]' restores a whole cluster from a backup.\n"
+               "'orlop restore FILE' restores only the cluster state, from 'orlop backup state':\n"
+               "apps return to their saved state, and newer apps are removed.",
+    .examples = "orlop restore shop --from before-upgrade\n"
+                "orlop restore shop db --from latest\n"
+                "orlop restore shop web --from 41 --path /uploads/logo.png\n"
+                "orlop restore --from ./shop.snapshot\n"
+                "orlop restore --cluster --node db1=new2 /mnt/backups\n"
+                "orlop restore --force state.backup",
+    .max = -1,
+    .dry_run = true};
 
-static const struct usage usage = {
-    .line = "restore [OPTIONS] FILE",
-    .summary = "Restore the cluster state from the backup FILE. Apps return to their saved\n"
-               "state, and newer apps are removed. The set of schedulers is unchanged. An\n"
-               "encrypted file is fully verified first.",
-    .examples = "orlop restore --force state.backup",
-    .min = 1,
-    .max = 1};
-
-struct upload {
-    const char *data;
-    size_t len, at;
-    bool over;
-    struct err err;
+struct restore_options {
+    char *from;
+    bool whole_cluster, yes;
+    struct restore_app app;
+    struct restore_cluster cluster;
 };
 
-static void pump(void *ctx, struct bus_stream *s) {
-    struct upload *u = ctx;
-    while (u->at < u->len) {
-        size_t n = u->len - u->at < CHUNK ? u->len - u->at : CHUNK;
-        if (bus_send(s, u->data + u->at, n) < 0) return; /* it comes again, or it is over */
-        u->at += n;
-    }
-    bus_end(s);
-}
-
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    struct upload *u = ctx;
-    (void) s;
-    u->over = true;
-    u->err = *err;
-}
-
-static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
-
-/* Nodes that count as up, and have not told yet what they run. 0, too, when nobody says it. */
-static size_t count_unheard(struct client *c) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    size_t n = 0;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
-                   &answer, NULL) == 0) {
-        const Orlop__NodeListAnswer *list = answer;
-        for (size_t i = 0; i < list->n_nodes; i++)
-            n += str_eq(list->nodes[i]->state, "up") && !list->nodes[i]->connected;
-    }
-    return n;
-}
-
-/* A restore ends every node's session. The next command is to find each of them back, or down. */
-static void wait_for_nodes(struct client *c) {
-    int64_t deadline = clock_mono_ms() + NODES_MS;
-    size_t n;
-    while ((n = count_unheard(c)) && clock_mono_ms() < deadline) (void) client_wait(c, POLL_MS);
-    if (n)
-        fprintf(stderr, "orlop: %zu node%s not reconnected since the restore\n", n,
-                n == 1 ? " has" : "s have");
-}
-
-static int upload(struct client *c, struct upload *u, bool force) {
-    Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
-    struct bus_stream *s;
-    q.force = force;
-    int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
-    if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
-    pump(u, s);
-    while (!u->over) client_run_once(c);
-    if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
-    wait_for_nodes(c);
-    puts("restored: containers start as capacity allows; 'orlop ps' shows them");
-    return EXIT_OK;
-}
-
-/* --- what is encrypted ----------------------------------------------------------------------- */
-
-struct choice {
-    const char *passphrase_file, *identity;
+enum restore_form {
+    FORM_SNAPSHOT = 1,
+    FORM_BACKUP = 2,
+    FORM_EXPORT = 4,
+    FORM_END = 8, /* --undo or --accept */
+    FORM_CLUSTER = 16,
+    FORM_STATE = 32,
+    FORMS_APP = FORM_SNAPSHOT | FORM_BACKUP | FORM_EXPORT,
+    FORMS_CLUSTER = FORM_CLUSTER | FORM_STATE,
 };
 
-/* The private keys in FILE, as 'age-keygen' writes it: one a line, beside comments. */
-static int read_keys(const char *file, struct age_keys *ret) {
-    struct err err = {0};
-    char *text, *save = NULL;
-    size_t len;
-    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, &len);
-    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
-    if (text_to_utf8(&text, &len) < 0) r = err_say(&err, -ENOMEM, "out of memory");
-    for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
-        if (*l != '#') r = age_add_private(ret, l, &err);
-    prompt_free_secret(text);
-    return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
-}
-
-static int decrypt_with_identity(const char *file, const char *identity, const uint8_t *data,
-                                 size_t *len, uint8_t **ret) {
-    struct age_keys keys = {0};
-    struct err err = {0};
-    if (!identity)
-        return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
-                        file);
-    int r = read_keys(identity, &keys);
-    if (!r && age_open(data, *len, &keys, ret, len, &err) < 0)
-        r = cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
-    explicit_bzero(&keys, sizeof keys);
-    return r;
-}
-
-static int decrypt_with_passphrase(const char *file, const char *passphrase_file,
-                                   const uint8_t *data, size_t *len, uint8_t **ret) {
-    auto_passphrase struct passphrase passphrase = {0};
-    struct err err = {0};
-    int r = prompt_passphrase(passphrase_file, false, &passphrase);
-    if (r) return r;
-    r = passphrase_decrypt(&passphrase, data, *len, ret, len, &err);
-    if (r == PASSPHRASE_TRUNCATED)
-        render_message("warning: %s was encrypted with only the start of a UTF-16 passphrase, so "
-                       "anyone who had the file could read or replace it",
-                       file);
-    if (r >= 0) return 0;
-    if (r == -EACCES && passphrase.defect)
-        return cli_fail(EXIT_FAILED, "%s: %s: it %s", file, err.text, passphrase.defect);
-    int code = cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
-    if (r == -EACCES)
-        render_message("if Orlop 0.4.0 or older read the passphrase from a UTF-16 file, pipe it "
-                       "through `iconv -t UTF-16` to --passphrase-file -");
-    return code;
-}
-
-/* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
- * for it is not given another file in its place. */
-static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
-    enum age_lock lock = age_detect((const uint8_t *) *data, u->len);
-    uint8_t *plain = NULL;
-    if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
-    if (lock == AGE_OPEN)
-        return cli_fail(EXIT_FAILED,
-                        "%s is not encrypted, so it cannot be verified; to restore it anyway, omit "
-                        "--passphrase-file and --identity",
-                        file);
-    const uint8_t *encrypted = (const uint8_t *) *data;
-    int r =
-        lock == AGE_KEY
-            ? decrypt_with_identity(file, choice->identity, encrypted, &u->len, &plain)
-            : decrypt_with_passphrase(file, choice->passphrase_file, encrypted, &u->len, &plain);
-    if (r) return r;
-    mem_free(*data);
-    *data = (char *) plain;
+/* An ignored option could make a restore replace more than the user intends. */
+static int check_options(const struct cli *cli, const struct restore_options *o,
+                         enum restore_form form, const char *what) {
+    const struct {
+        const char *name;
+        bool given;
+        unsigned forms;
+    } options[] = {
+        {"from", o->from != NULL, FORMS_APP | FORMS_CLUSTER},
+        {"dry-run", cli->dry_run, FORMS_APP | FORMS_CLUSTER},
+        {"cluster", o->whole_cluster, FORMS_CLUSTER},
+        {"project-name", o->whole_cluster && cli->project.name, FORMS_APP},
+        {"path", o->app.path != NULL, FORMS_APP},
+        {"no-binds", !o->app.binds, FORMS_APP},
+        {"no-snapshot", !o->app.keep, FORMS_APP},
+        {"detach", o->app.detach, FORMS_APP | FORM_END},
+        {"wait-timeout", o->app.timeout_s != 0, FORMS_APP | FORM_END},
+        {"foreign", o->app.import.foreign, FORM_EXPORT},
+        {"keys", o->app.import.keys != NULL, FORM_EXPORT},
+        {"node", o->cluster.nodes.n != 0, FORM_BACKUP | FORM_CLUSTER},
+        {"force", o->cluster.force, FORMS_CLUSTER},
+        {"passphrase-file", o->cluster.repository.passphrase_file != NULL, FORMS_CLUSTER},
+        {"credentials-file", o->cluster.repository.credentials_file != NULL, FORM_CLUSTER},
+        {"identity", o->cluster.identity != NULL, FORM_STATE},
+    };
+    for (size_t i = 0; i < array_len(options); i++)
+        if (options[i].given && !(options[i].forms & form))
+            return args_error(&restore_usage, "--%s does not apply to %s", options[i].name, what);
     return 0;
 }
 
-static int restore(struct cli *cli, const char *file, const struct choice *choice, bool force) {
-    auto_free char *data = NULL;
-    struct upload u = {0};
-    auto_client struct client *c = NULL;
-    int r = fd_read_file(AT_FDCWD, file, FILE_MAX, &data, &u.len);
-    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
-    r = decrypt(file, choice, &u, &data);
+static bool names_backup(const char *source) {
+    return str_eq(source, "latest") || !source[strspn(source, "0123456789")];
+}
+
+static int find_snapshot(struct client *c, char *name, bool *ret_exists) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct err err = {0};
+    void *answer;
+    q.name = name;
+    int r = client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                       &orlop__snap_list_answer__descriptor, &a, &answer, &err);
+    *ret_exists = r == 0;
+    return r == 0 || r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+static int resolve_name(struct client *c, char *name, struct restore_app *how) {
+    const bool is_backup = names_backup(name), is_file = access(name, F_OK) == 0;
+    bool is_snapshot;
+    int r = find_snapshot(c, name, &is_snapshot);
     if (r) return r;
-    u.data = data;
-    r = client_open(cli, &c);
-    if (!r) r = upload(c, &u, force);
-    return r;
+    if (is_snapshot && is_backup)
+        return cli_fail(EXIT_USAGE,
+                        "'%s' can mean a snapshot or a backup: use snapshot:%s or backup:%s", name,
+                        name, name);
+    if (!is_snapshot && !is_backup && !is_file)
+        return cli_fail(EXIT_NOT_FOUND,
+                        "there is no snapshot or file %s; see 'orlop snapshot ls' and 'orlop "
+                        "backup ls'",
+                        name);
+    *(is_snapshot ? &how->snapshot : is_backup ? &how->backup : &how->file) = name;
+    return 0;
+}
+
+static int resolve_source(struct client *c, char *source, struct restore_app *how) {
+    char *colon = strchr(source, ':');
+    if (str_starts(source, "snapshot:") && colon[1])
+        how->snapshot = colon + 1;
+    else if (str_starts(source, "backup:"))
+        how->backup = colon + 1;
+    else if (strchr(source, '/') || str_eq(source, "-"))
+        how->file = source;
+    else
+        return resolve_name(c, source, how);
+    return 0;
+}
+
+static int run_for_app(struct cli *cli, const struct args *args, struct restore_options *o) {
+    struct restore_app *how = &o->app;
+    const struct strv *nodes = &o->cluster.nodes;
+    auto_client struct client *c = NULL;
+    if (nodes->n > 1 || (nodes->n && strchr(nodes->v[0], '=')))
+        return args_error(&restore_usage, "without --cluster, --node takes one node name");
+    int r = client_open(cli, &c);
+    if (!r) r = resolve_source(c, o->from, how);
+    if (r) return r;
+    r = how->backup ? check_options(cli, o, FORM_BACKUP, "an app's backup")
+        : how->file ? check_options(cli, o, FORM_EXPORT, "an exported snapshot")
+                    : check_options(cli, o, FORM_SNAPSHOT, "a snapshot");
+    how->node = nodes->n ? nodes->v[0] : NULL;
+    how->dry_run = cli->dry_run;
+    how->yes = o->yes;
+    return r ? r : restore_app(cli, c, &restore_usage, args, how);
+}
+
+static int run_undo_or_accept(struct cli *cli, const struct args *args, struct restore_options *o) {
+    auto_client struct client *c = NULL;
+    if (o->app.undo && o->app.accept)
+        return args_error(&restore_usage, "--undo and --accept are mutually exclusive");
+    if (args->n > 1)
+        return args_error(&restore_usage, "--undo and --accept apply to the whole app");
+    int r = check_options(cli, o, FORM_END, "--undo or --accept");
+    if (!r) r = client_open(cli, &c);
+    return r ? r : restore_app(cli, c, &restore_usage, args, &o->app);
+}
+
+static int run_for_cluster(struct cli *cli, const struct args *args, struct restore_options *o) {
+    const char *from = o->from ? o->from : "latest";
+    const bool is_file = !names_backup(from);
+    o->cluster.yes = o->yes || !isatty(STDIN_FILENO);
+    if (args->n > (is_file ? 0 : 1))
+        return args_error(&restore_usage, "--cluster takes one REPOSITORY, or --from FILE");
+    int r = is_file ? check_options(cli, o, FORM_STATE, "a state file")
+                    : check_options(cli, o, FORM_CLUSTER, "a cluster's backup");
+    if (r) return r;
+    if (is_file) return restore_state(cli, from, &o->cluster, true);
+    if (!str_eq(from, "latest") &&
+        (str_to_u64(from, UINT64_MAX, &o->cluster.backup) < 0 || !o->cluster.backup))
+        return args_error(&restore_usage, "--from needs a number from 'orlop backup ls'");
+    return restore_cluster(cli, &restore_usage, args->operands[0], &o->cluster);
+}
+
+/* Up to release 0.4.0 this was the only form, and it did not ask. */
+static int run_for_file_operand(struct cli *cli, const struct args *args,
+                                struct restore_options *o) {
+    struct stat st;
+    if (args->n != 1) return args_error(&restore_usage, "specify --from SOURCE or --cluster");
+    const char *file = args->operands[0];
+    int code = stat(file, &st) < 0 ? errno : S_ISDIR(st.st_mode) ? EISDIR : 0;
+    if (code)
+        return cli_fail(EXIT_USAGE,
+                        "read %s: %s; an app needs --from SOURCE, and a repository --cluster", file,
+                        err_text(-code));
+    o->cluster.yes = true;
+    int r = check_options(cli, o, FORM_STATE, "a state file");
+    return r ? r : restore_state(cli, file, &o->cluster, cli->dry_run);
+}
+
+static int run_restore(struct cli *cli, const struct args *args, struct restore_options *o) {
+    if ((o->from && !*o->from) || (o->app.path && !*o->app.path) ||
+        (args->n && !*args->operands[0]))
+        return args_error(&restore_usage, "a name must not be empty");
+    if (o->app.undo || o->app.accept) return run_undo_or_accept(cli, args, o);
+    if (o->whole_cluster) return run_for_cluster(cli, args, o);
+    return o->from ? run_for_app(cli, args, o) : run_for_file_operand(cli, args, o);
 }
 
 int cmd_restore(struct cli *cli, int argc, char **argv) {
-    bool force = false;
-    struct choice choice = {0};
+    struct restore_options o = {.app = {.binds = true, .keep = true, .confirm = true}};
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force,
+        {0, "from", "SOURCE", OPT_TEXT, &o.from, "a snapshot, a backup number, 'latest' or a file"},
+        {0, "path", "PATH", OPT_TEXT, &o.app.path,
+         "restore only this file or directory of SERVICE"},
+        {0, "no-binds", NULL, OPT_CLEAR, &o.app.binds,
+         "leave bind-mounted host paths that have files unchanged"},
+        {0, "no-snapshot", NULL, OPT_CLEAR, &o.app.keep, "do not keep the replaced data"},
+        {0, "node", "NODE", OPT_LIST, &o.cluster.nodes,
+         "where a lost node's backup goes; with --cluster, OLD=NEW (repeatable)"},
+        {'y', "yes", NULL, OPT_FLAG, &o.yes, "do not ask for confirmation"},
+        {'d', "detach", NULL, OPT_FLAG, &o.app.detach, "return once the restore has started"},
+        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &o.app.timeout_s, "maximum time to wait"},
+        {0, "undo", NULL, OPT_FLAG, &o.app.undo, "cancel an unfinished restore or move"},
+        {0, "accept", NULL, OPT_FLAG, &o.app.accept,
+         "finish a restore or move whose app has failed to start"},
+        IMPORT_OPTIONS(&o.app.import),
+        {0, "cluster", NULL, OPT_FLAG, &o.whole_cluster, "restore the whole cluster"},
+        {'f', "force", NULL, OPT_FLAG, &o.cluster.force,
          "replace existing apps, and give up data that the backup does not record"},
-        {0, "passphrase-file", "FILE", OPT_TEXT, &choice.passphrase_file,
-         "decrypt with the passphrase on the first line of FILE (- for stdin)"},
-        {0, "identity", "FILE", OPT_TEXT, &choice.identity,
-         "decrypt with the age private key in FILE"},
+        REPOSITORY_OPTIONS(&o.cluster.repository),
+        {0, "identity", "FILE", OPT_TEXT, &o.cluster.identity,
+         "decrypt a state file with the age private key in FILE"},
+        /* Not the usual project options, because -f is --force here. */
+        {'p', "project-name", "NAME", OPT_TEXT, &cli->project.name, "name of the app"},
         {0}};
     auto_args struct args args = {0};
-    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
-    if (r) return args_exit(r);
-    return restore(cli, args.operands[0], &choice, force);
+    int r = args_parse(cli, &restore_usage, opts, false, argc, argv, &args);
+    r = r ? args_exit(r) : run_restore(cli, &args, &o);
+    strv_fini(&o.cluster.nodes);
+    return r;
 }

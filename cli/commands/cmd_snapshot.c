@@ -16,8 +16,7 @@
 static const struct usage create_usage = {
     .line = "snapshot create [OPTIONS] [APP|SERVICE|CONTAINER]",
     .summary = "Take a snapshot of an app's volumes, container files and revision, and print its\n"
-               "name. The default is the current app. 'orlop app rollback --snapshot' restores\n"
-               "it.",
+               "name. The default is the current app. 'orlop restore --from NAME' restores it.",
     .examples = "orlop snapshot create --name before-upgrade\n"
                 "orlop snapshot create db",
     .max = 1};
@@ -56,7 +55,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
         {0, "binds", NULL, OPT_FLAG, &binds,
          "include writable bind mounts below the project directory"},
         {0, "memory", NULL, OPT_FLAG, &memory,
-         "include memory, so that processes resume after a rollback"},
+         "include memory, so that processes resume after a restore"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

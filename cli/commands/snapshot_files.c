@@ -155,18 +155,19 @@ static void on_import_closed(void *ctx, struct bus_stream *s, const struct err *
     inlet_off(&u->in);
 }
 
-static int tell_imported(const struct buf *answer, struct arena *a, struct err *err) {
+static int tell_imported(const struct buf *answer, struct arena *a, const Orlop__SnapInfo **ret,
+                         struct err *err) {
     const Orlop__SnapInfo *m =
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
     if (!m || !*m->name) return err_say(err, -EBADMSG, "malformed response from the scheduler");
     for (size_t i = 0; i < m->n_left_out; i++) render_message("not included: %s", m->left_out[i]);
     str_make_printable(m->name, "");
-    puts(m->name);
+    *ret = m;
     return 0;
 }
 
 static int upload_packs(struct client *c, uint32_t method, const Orlop__SnapImportRequest *q,
-                        int fd, struct arena *a) {
+                        int fd, struct arena *a, const Orlop__SnapInfo **ret) {
     static const struct bus_stream_ops ops = {
         .data = on_import_answer, .writable = send_pending, .closed = on_import_closed};
     struct packs_upload u = {0};
@@ -179,7 +180,7 @@ static int upload_packs(struct client *c, uint32_t method, const Orlop__SnapImpo
     while (r == 0 && u.stream) client_run_once(c);
     inlet_close(&u.in);
     uv_run(client_loop(c), UV_RUN_NOWAIT);
-    if (r == 0) r = u.err.code ? u.err.code : tell_imported(&u.answer, a, &u.err);
+    if (r == 0) r = u.err.code ? u.err.code : tell_imported(&u.answer, a, ret, &u.err);
     buf_fini(&u.pending);
     buf_fini(&u.answer);
     return exit_of_transfer(c, r, &u.err);
@@ -214,13 +215,8 @@ static int open_with_keys(const char *dir, Orlop__SnapFileHead *head, struct are
     return head->content ? 0 : err_say(err, -EBADMSG, "the file is damaged");
 }
 
-struct import_choice {
-    const char *name, *keys;
-    bool foreign;
-};
-
-static int import_from(struct cli *cli, const char *path, const struct import_choice *o,
-                       struct arena *a) {
+int snapshot_import_file(struct cli *cli, const char *path, const struct import_choice *o,
+                         struct arena *a, const Orlop__SnapInfo **ret) {
     Orlop__SnapImportRequest q = ORLOP__SNAP_IMPORT_REQUEST__INIT;
     struct err err = {0};
     auto_client struct client *c = NULL;
@@ -237,7 +233,7 @@ static int import_from(struct cli *cli, const char *path, const struct import_ch
         r = upload_packs(c,
                          o->foreign || o->keys ? ORLOP__PACK_METHOD__SNAPSHOT_ADOPT
                                                : ORLOP__PACK_METHOD__SNAPSHOT_IMPORT,
-                         &q, fd, a);
+                         &q, fd, a, ret);
     return r;
 }
 
@@ -247,14 +243,14 @@ int snapshot_import(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &o.name, "snapshot name (default: its original name)"},
-        {0, "foreign", NULL, OPT_FLAG, &o.foreign,
-         "accept another cluster's file, skipping signature verification"},
-        {0, "keys", "DIR", OPT_TEXT, &o.keys,
-         "a copy of the source cluster's /var/lib/orlop/cluster"},
+        IMPORT_OPTIONS(&o),
         {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    return import_from(cli, args.operands[0], &o, &a);
+    const Orlop__SnapInfo *m = NULL;
+    r = snapshot_import_file(cli, args.operands[0], &o, &a, &m);
+    if (m) puts(m->name);
+    return r;
 }
 
 /* ---- copy ---- */

@@ -16,6 +16,7 @@ const struct cli_command cli_commands[] = {
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"canary", "list, promote or abort canary releases", cmd_canary},
     {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},
+    {"restore", "restore an app or the cluster from a snapshot or backup", cmd_restore},
     {"clone", "run a copy of an app, with its data", cmd_clone},
     {"move", "move a service to another node, with its volumes", cmd_move},
     {"route", "manage HTTP routes and the reverse proxy", cmd_route},
@@ -72,8 +73,7 @@ const struct cli_command cli_commands[] = {
     {"tenant", "manage tenants and their quotas", cmd_tenant},
     {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
     {"webhook", "send events to a URL", cmd_webhook},
-    {"backup", "back up and restore the cluster, with its data", cmd_backup},
-    {"restore", "restore the cluster's state from a file", cmd_restore},
+    {"backup", "back up the cluster, with its data", cmd_backup},
     {"recover", "recover from a permanent loss of quorum", cmd_recover},
     {"sim", "simulate placement and node failures", cmd_sim},
 

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/select.h>
 #include <unistd.h>
 
 #include "cli/core/cli.h"
@@ -35,6 +36,28 @@ int prompt_line(const char *question, bool secret, const char *otherwise, char *
     *ret = need(mem_strdup(line));
     explicit_bzero(line, sizeof line);
     return 0;
+}
+
+/* On macOS, poll does not support terminals. */
+static bool stdin_stays_idle(int ms) {
+    struct timeval timeout = {.tv_sec = ms / 1000, .tv_usec = (suseconds_t) (ms % 1000) * 1000};
+    fd_set fds;
+    FD_ZERO(&fds);
+    FD_SET(STDIN_FILENO, &fds);
+    int r = select(STDIN_FILENO + 1, &fds, NULL, NULL, &timeout);
+    return r == 0 || (r < 0 && errno == EINTR);
+}
+
+int prompt_confirm(void (*idle)(void *ctx), void *ctx, int idle_ms) {
+    auto_free char *line = NULL;
+    if (isatty(STDIN_FILENO)) {
+        fputs("Continue? [y/N] ", stderr);
+        fflush(stderr);
+        while (idle && stdin_stays_idle(idle_ms)) idle(ctx);
+    }
+    int r = prompt_line("", false, "--yes", &line);
+    if (r || (line && (*line == 'y' || *line == 'Y'))) return r;
+    return cli_fail(EXIT_FAILED, "nothing was changed");
 }
 
 static int read_secret(const char *file, struct passphrase *ret) {

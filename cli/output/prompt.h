@@ -12,6 +12,8 @@
 /* Reads a line from the terminal, without echo if SECRET. OTHERWISE is the option to suggest when there is no
  * terminal. */
 must_use int prompt_line(const char *question, bool secret, const char *otherwise, char **ret);
+/* Asks whether to continue; 0 means yes. IDLE, which may be NULL, is called every IDLE_MS until the user responds. */
+must_use int prompt_confirm(void (*idle)(void *ctx), void *ctx, int idle_ms);
 /* Reads FILE ("-": stdin), or prompts if FILE is NULL. A passphrase that IS_NEW is prompted for twice, and must have no
  * defect. */
 must_use int prompt_passphrase(const char *file, bool is_new, struct passphrase *ret);

@@ -37,9 +37,12 @@ enum {
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
 
     /* Not released yet. */
-    RULES_TASK_DATA = 9,       /* anonymous volumes and suspended micro-VMs pin their replica */
-    RULES_RESTORE_MISSING = 9, /* missing host paths are restored; no undo of a cluster restore */
-    RULES_BACKUP_KEYRINGS = 9, /* catalogs from before a change of the passphrase stay readable */
+    RULES_TASK_DATA = 9,        /* anonymous volumes and suspended micro-VMs pin their replica */
+    RULES_RESTORE_MISSING = 9,  /* missing host paths are restored; no undo of a cluster restore */
+    RULES_BACKUP_KEYRINGS = 9,  /* catalogs from before a change of the passphrase stay readable */
+    RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */
+    RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
+    RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
     RULES_NEWEST = 9,
 };
 

@@ -46,7 +46,7 @@ static char *node_is_down(struct describe *d, const struct node *n, const char *
             ? or_no_blocker(describe_printf(d, "`orlop node demote %s` and ", n->name))
             : "";
     const char *restore = str_starts(resource, "volume ")
-                              ? ", or restore a copy with `orlop app rollback --snapshot NAME`"
+                              ? ", or restore a copy with `orlop restore --from SNAPSHOT`"
                               : "";
     if (*restore && d->s->backups) restore = ", or restore its backup as `orlop why` shows";
     if (!*resource)

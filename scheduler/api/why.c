@@ -119,10 +119,9 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
     if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
     why_printf(w,
-               "%s: waiting for that node. If its disk is lost, `orlop app rollback %s "
-               "--snapshot NAME` restores a snapshot that is on another node or imported, or "
-               "`orlop node rm "
-               "--force %s` starts with an empty volume",
+               "%s: waiting for that node. If its disk is lost, `orlop restore %s "
+               "--from SOURCE` restores a backup, or a snapshot that is on another node, or "
+               "`orlop node rm --force %s` starts with an empty volume",
                name, t->service->name, t->node->name);
 }
 

@@ -10,14 +10,33 @@
 
 enum { PROBLEM_TEXT_MAX = 640, PROBLEM_REMEDY_MAX = 400 };
 
+/* These commands refuse --tenant. */
+static bool is_cluster_command(const char *command) {
+    static const char *const prefixes[] = {"node ",       "system ",   "recover",
+                                           "route retry", "route set", "tenant "};
+    for (size_t i = 0; i < array_len(prefixes); i++)
+        if (str_starts(command, prefixes[i])) return true;
+    return str_starts(command, "backup ") && !str_starts(command, "backup verify");
+}
+
+/* Without --tenant, an administrator's command would act on another app of the same name. */
 static void expand_remedy(const char *from, const Orlop__Problem *m,
                           char to[static PROBLEM_REMEDY_MAX]) {
-    const char *const names[][2] = {{"NODE", m->node}, {"APP", m->app}, {"SERVICE", m->service}};
+    static const char program[] = "`orlop ";
+    char for_tenant[TENANT_FULL_MAX];
+    snprintf(for_tenant, sizeof for_tenant, "%s--tenant %s ", program, m->tenant);
+    const char *const names[][2] = {
+        {"NODE", m->node}, {"APP", m->app}, {"SERVICE", m->service}, {program, for_tenant}};
     size_t len = 0;
     while (*from) {
         size_t i = 0;
         while (i < array_len(names) && !str_starts(from, names[i][0])) i++;
         bool is_name = i < array_len(names);
+        if (str_starts(from, program)) {
+            const char *command = from + strlen(program);
+            is_name &=
+                *m->tenant && !is_cluster_command(command) && !str_starts(command, "--tenant");
+        }
         size_t n = is_name ? strlen(names[i][1]) : 1;
         if (len + n >= PROBLEM_REMEDY_MAX) break;
         memcpy(to + len, is_name ? names[i][1] : from, n);

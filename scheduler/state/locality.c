@@ -329,9 +329,12 @@ int locality_check_volume(const struct state *s, const char *volume, struct err 
     if (!locality_is_lost(s, volume)) return 0;
     const char *node = locality_node(s, volume);
     return err_say(why, -ENODATA,
-                   "volume %s was on the former disk of node %s: restore it with `orlop app "
-                   "rollback --snapshot NAME`, or start empty after `orlop volume rm --node %s %s`",
-                   tenant_bare(volume), node, node, tenant_bare(volume));
+                   "volume %s was on the former disk of node %s: restore it with `orlop %s`, "
+                   "or start empty after `orlop volume rm --node %s %s`",
+                   tenant_bare(volume), node,
+                   s->rules >= RULES_KEEP_REPLACED ? "restore --from SOURCE"
+                                                   : "app rollback --snapshot NAME",
+                   node, tenant_bare(volume));
 }
 
 /* --- volumes that are waited for ------------------------------------------------------------- */

@@ -173,11 +173,41 @@ bool rule_has_host_port(const struct spec_service *def) {
     return false;
 }
 
+static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
+            p->slot == slot && str_eq(p->service, svc->name))
+            return true;
+    }
+    return false;
+}
+
+/* A restore has stopped a replica of SVC whose data is on N. A cordon must not keep it from starting again. */
+static bool is_restored_on(const struct node *n, const struct service *svc,
+                           const struct spec_service *def) {
+    const struct state *s = svc->app->state;
+    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    char what[LOCALITY_TEXT_MAX];
+    if (s->rules < RULES_RESTORE_CORDONED || !w || w->kind != ORLOP__SWAP__KIND__ROLLBACK ||
+        w->phase != ORLOP__SWAP__PHASE__STARTING || spec_is_global(def) ||
+        !snaps_swap_is_of(w, svc->name))
+        return false;
+    for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
+        const struct node *home = restores_anonymous(w, svc, slot)
+                                      ? snaps_swap_node(s, svc, slot)
+                                      : data_home(s, svc, state_spec_of(svc), def, slot, what);
+        if (home == n) return true;
+    }
+    return false;
+}
+
 int rule_belongs(const struct node *n, const struct service *svc, const struct spec_service *def,
                  uint32_t more, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
     const struct task *holder = NULL;
-    if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
+    if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE && !is_restored_on(n, svc, def))
         return err_say(why, -ENOSPC,
                        "node %s accepts no new containers: run `orlop node activate %s`", n->name,
                        n->name);
@@ -191,17 +221,6 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     if (!most || here < most) return 0;
     return err_say(why, -ENOSPC, "%s allows at most %u replicas on a node; node %s has %u",
                    svc->name, most, n->name, here);
-}
-
-static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
-    if (w->back) return swaps_has_anonymous(state_newest(svc, slot));
-    for (size_t i = 0; i < w->n_fills; i++) {
-        const Orlop__SnapPlace *p = w->fills[i]->place;
-        if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *w->fills[i]->tree &&
-            p->slot == slot && str_eq(p->service, svc->name))
-            return true;
-    }
-    return false;
 }
 
 /* A move has not succeeded until the replica has started on the requested node. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
+#include "proto/model/state_version.h"
 #include "rows.h"
 
 const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
@@ -30,6 +31,10 @@ const char *snaps_swap_word(const Orlop__Swap *w) {
                                                 : "rollback";
 }
 
+const char *swaps_command(const struct state *s) {
+    return s->rules >= RULES_KEEP_REPLACED ? "restore" : "app rollback";
+}
+
 bool swaps_undo_stops(const Orlop__Swap *w) {
     return w && w->back && w->phase == ORLOP__SWAP__PHASE__STOPPING;
 }
@@ -45,9 +50,8 @@ int swaps_check_none(const struct state *s, const char *app, struct err *why) {
     const Orlop__Swap *w = snaps_swap(s, app);
     if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
     if (swaps_undo_stops(w)) return refuse_in_undo(w, why);
-    return err_say(why, -EBUSY,
-                   "a %s of app %s is under way: wait for it, or `orlop app rollback %s --undo`",
-                   snaps_swap_word(w), tenant_bare(app), tenant_bare(app));
+    return err_say(why, -EBUSY, "a %s of app %s is under way: wait for it, or `orlop %s %s --undo`",
+                   snaps_swap_word(w), tenant_bare(app), swaps_command(s), tenant_bare(app));
 }
 
 int swaps_check_removal(const struct state *s, const char *app, struct err *why) {
@@ -63,9 +67,9 @@ int swaps_check_volume(const struct state *s, const char *volume, struct err *wh
     const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
     if (!w) return 0;
     return err_say(why, -EBUSY,
-                   "volume %s is kept for the %s of app %s until the app runs, or until `orlop app "
-                   "rollback --accept` or `--undo`",
-                   tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app));
+                   "volume %s is kept for the %s of app %s until the app runs, or until `orlop %s "
+                   "--accept` or `--undo`",
+                   tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app), swaps_command(s));
 }
 
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc,

@@ -5,6 +5,7 @@
 
 #include "cli/core/cli.h"
 #include "handlers.h"
+#include "proto/model/snapshot_names.h"
 #include "reply.h"
 #include "snapshot_api.pb-c.h"
 
@@ -12,6 +13,7 @@ enum { CLONE_REQUEST_MAX = 64 << 10 }; /* it is kept until the call ends */
 
 struct clone_call {
     Orlop__AppCloneRequest *request;
+    char name[SNAP_TEMPORARY_NAME_MAX];
     const Orlop__SnapInfo *snapshot;
     const Orlop__WriteAnswer *answer, *removed;
     struct err error, remove_error;
@@ -56,6 +58,7 @@ static void take_clone_snapshot(struct call *c) {
         return;
     }
     q.request = call_request_id(c);
+    q.name = snap_temporary_name(x->name);
     q.app = x->request->app;
     q.binds = x->request->binds;
     call_request(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base, &x->snapshot);

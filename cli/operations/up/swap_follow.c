@@ -95,7 +95,7 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
                                                   .starts = true});
     if (r == EXIT_DEPLOYMENT && !m->back && m->kind != ORLOP__SWAP__KIND__CLONE)
         fprintf(stderr,
-                "%s: its previous files are kept until it runs; 'orlop app rollback %s --undo' "
+                "%s: its previous files are kept until it runs; 'orlop restore %s --undo' "
                 "brings them back and discards all writes since\n",
                 w->app, w->app);
     return r;

@@ -45,7 +45,7 @@ static void report_backup_problems(struct sched *s, const struct problem_sink *t
     char time[ZONE_TEXT_MAX];
     if (!m) return;
     const char *error = restore_error(s, m);
-    if (error) failed.remedy = "fix the cause, then run `orlop backup restore` again";
+    if (error) failed.remedy = "fix the cause, then run `orlop restore --cluster` again";
     if (!error) error = backup_last_error(s);
     if (error) problem_report(to, failed, "%s", error);
     if (m->settings->paused) {

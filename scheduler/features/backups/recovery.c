@@ -131,7 +131,7 @@ static int restore_app(struct operation *op) {
     if (!backups_is_restoring(s, app)) return restore_next_app(op);
     if (omits_bind_mounts(w, x->fetch.app))
         return err_say(&op->err, -ENODATA,
-                       "its rollback omits its bind mounts: undo it, and repeat it with --binds");
+                       "its restore omits its bind mounts: undo it, and repeat it with them");
     if (has_data_in_place(s, app)) return snap ? remove_fetched(op, snap) : release_app(op);
     if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
         return op_delay(op, RECOVERY_POLL_MS, restore_app);

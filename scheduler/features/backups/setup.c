@@ -80,10 +80,10 @@ static int check_takeover(struct operation *op, const Orlop__BackupState *old) {
                        "this cluster's backups there have another passphrase; change it with "
                        "'orlop backup passphrase'");
     if (!old && m->n_backups)
-        return err_say(
-            &op->err, -EEXIST,
-            "the repository already has backups: restore them with 'orlop backup restore', or use "
-            "--force to take it over");
+        return err_say(&op->err, -EEXIST,
+                       "the repository already has backups: restore them with 'orlop restore "
+                       "--cluster', or use "
+                       "--force to take it over");
     if (owned && restored) return 0;
     const Orlop__BackupRecovery *recovery = restored ? old->recovery : NULL;
     bool original = restored && (str_eq(m->owner, old->record->cluster_id) ||

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "proto/base/str.h"
+#include "proto/model/snapshot_names.h"
 #include "scheduler/features/backups/state/backups.h"
-#include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/state/data_inventory.h"
@@ -28,7 +28,7 @@ static bool has_lost_data(const struct service *svc) {
 
 struct recovery {
     const Orlop__Snap *snap;
-    bool has_data, reachable, binds;
+    bool has_data, reachable;
 };
 
 static struct recovery examine_snapshot(const struct service *svc, const struct spec_service *def,
@@ -39,7 +39,6 @@ static struct recovery examine_snapshot(const struct service *svc, const struct 
         if (!snaps_is_volume_data(p->place) || !subset_has_place(svc->app->spec, def, p->place))
             continue;
         c.has_data = true;
-        c.binds |= snap_is_bind(p->place);
         c.reachable &= snap_holder(svc->app->state, p, NULL) != NULL;
     }
     return c;
@@ -62,27 +61,27 @@ static const char *age_text(struct why *w, int64_t unix_ms, char buf[static 32])
     return buf;
 }
 
-static void print_command(struct why *w, const struct service *svc, const char *option,
-                          const char *value, bool binds, int64_t unix_ms) {
+static void print_command(struct why *w, const struct service *svc, const char *source,
+                          int64_t unix_ms) {
     const struct app *a = svc->app;
     char age[32];
     why_printf(w,
-               "%s: its newest available copy is %s old; `orlop %s%s%sapp rollback -p %s %s %s "
-               "%s%s` starts it from that copy, and other services keep their data",
+               "%s: its newest available copy is %s old; `orlop %s%s%srestore %s %s --from "
+               "%s` starts it from that copy, and other services keep their data",
                svc->name, age_text(w, unix_ms, age), a->owner.set ? "--tenant " : "", a->owner.name,
-               a->owner.set ? " " : "", tenant_bare(a->name), svc->name, option, value,
-               binds ? " --binds" : "");
+               a->owner.set ? " " : "", tenant_bare(a->name), svc->name, source);
 }
 
 void recovery_hint(struct why *w, const struct service *svc) {
     const struct spec_service *def = svc->oneoff ? NULL : rule_wanted(svc);
     struct recovery on_node = {0}, in_store = {0};
     const Orlop__Snap *m;
-    char age[32], what[LOCALITY_TEXT_MAX];
+    char age[32];
     size_t parts = 0;
     if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc)) return;
     for (size_t i = 0; parts < HINT_PARTS_MAX && (m = snaps_next(w->d.s, &i));) {
         if (!str_eq(m->app, svc->app->name) || !snap_covers(m, svc->name) || m->slot) continue;
+        if (m->replaced || snap_is_temporary(m->name)) continue;
         const struct recovery c = examine_snapshot(svc, def, m);
         struct recovery *best = c.reachable ? &on_node : &in_store;
         if (c.has_data && (c.reachable || m->n_copies) && moment_of(&c) >= moment_of(best))
@@ -92,14 +91,14 @@ void recovery_hint(struct why *w, const struct service *svc) {
     bool opts_out = def->def->snapshot && def->def->snapshot->no_backup;
     int64_t backup_ms = opts_out ? 0 : backups_app_time(w->d.s, svc->app->name);
     if (backup_ms > moment_of(&on_node))
-        print_command(w, svc, "--backup", "latest", locality_is_bound(def->def, what), backup_ms);
+        print_command(w, svc, "latest", backup_ms);
     else if (on_node.snap)
-        print_command(w, svc, "--snapshot", on_node.snap->name, on_node.binds, moment_of(&on_node));
+        print_command(w, svc, on_node.snap->name, moment_of(&on_node));
     if (in_store.snap && moment_of(&in_store) > backup_ms &&
         moment_of(&in_store) > moment_of(&on_node))
         why_printf(w,
                    "%s: %s has snapshot %s, which is %s old; to use it, download it and run `orlop "
-                   "snapshot import --name NEW FILE`",
+                   "restore --from FILE`",
                    svc->name, in_store.snap->copies[0], in_store.snap->name,
                    age_text(w, moment_of(&in_store), age));
 }

@@ -8,6 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/model/schedule.h"
+#include "proto/model/snapshot_names.h"
 #include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/features/backups/fetch.h"
@@ -17,6 +18,7 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/features/snapshots/temporary.h"
 #include "scheduler/state/rules.h"
 
 #define VERIFY_PREFIX "orlop-verify-"
@@ -67,8 +69,8 @@ static bool is_temporary(const Orlop__Snap *m) {
 const Orlop__Snap *verify_newest(const struct state *s, const char *app, const char *service) {
     const Orlop__Snap *m, *newest = NULL;
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(m->app, app) && !m->slot && !is_temporary(m) &&
-            (!service || snap_covers(m, service)) &&
+        if (str_eq(m->app, app) && !m->slot && !m->replaced && !is_temporary(m) &&
+            !snap_is_temporary(m->name) && (!service || snap_covers(m, service)) &&
             (!newest || m->moment_unix_ms >= newest->moment_unix_ms))
             newest = m;
     return newest;
@@ -102,6 +104,7 @@ static int start_clone(struct operation *op) {
     if (r < 0) return r;
     list_left_out(v, snaps_manifest(s, m->manifest), begin.manifest);
     begin.request = &id;
+    begin.swap->verification = s->rules >= RULES_VERIFY_NO_QUOTA;
     fill_random(&begin.swap->id, sizeof begin.swap->id);
     begin.swap->id |= 1;
     op->on_error = NULL; /* a failure of the log says nothing about the data */
@@ -217,6 +220,7 @@ static int start_verification(struct operation *op) {
     op->on_error = record_failure;
     if (!v->of_backup) return start_clone(op);
     q.app = v->app;
+    q.single_use = true;
     q.name = (char *) (uintptr_t) tenant_bare(v->clone);
     v->fetch = backup_fetch_start(op->sched, &q, on_verify_fetched, op, &op->err);
     return v->fetch ? op_await(op, start_clone) : op->err.code;
@@ -268,7 +272,7 @@ static bool is_under_test(const struct verifier *x, const char *name) {
     return false;
 }
 
-/* A proposal that fails is repeated by the next tick, here and below. */
+/* A proposal that fails is repeated by the next tick. */
 static void remove_clone(struct sched *s, const struct app *a) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     uint8_t client[16];
@@ -278,17 +282,6 @@ static void remove_clone(struct sched *s, const struct app *a) {
     q.app = a->name;
     q.volumes = q.leave_networks = true;
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_APP_REMOVE, &q, NULL, NULL);
-}
-
-static void remove_fetched(struct sched *s, const Orlop__Snap *m) {
-    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
-    struct tenant_id tenant = tenant_of(m->app);
-    uint8_t client[16];
-    Orlop__RequestId id = new_request_id(client);
-    q.request = &id;
-    q.tenant = tenant.name;
-    q.name = m->name;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &q, NULL, NULL);
 }
 
 static bool is_verify_due(const struct app *a, const Orlop__SnapshotPolicy *p, int64_t now_s) {
@@ -327,7 +320,7 @@ void verify_tick(struct verifier *x, bool may_plan) {
             start_if_due(x, a);
     }
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (is_temporary(m) && !is_under_test(x, m->name)) remove_fetched(x->sched, m);
+        if (is_temporary(m) && !is_under_test(x, m->name)) temporary_remove(x->sched, m);
 }
 
 void verify_fini(struct verifier *x) {

@@ -84,8 +84,8 @@ static void finish_creation(struct operation *op) {
     selection_fini(&c->choice);
 }
 
-static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
-                       struct err *why) {
+int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
+                 struct err *why) {
     char key[TENANT_FULL_MAX];
     int r = snaps_check(e->snap, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
@@ -95,13 +95,13 @@ static int check_entry(const struct state *s, const Orlop__EntrySnapAdd *e, uint
 
 /* Gives the reason in case the entry was rejected. end_capture drops it if the snapshot exists. */
 static int creation_logged(struct operation *op) {
-    int r = check_entry(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
+    int r = create_check(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
     return r < 0 ? r : err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);
 }
 
 static int log_creation(struct operation *op) {
     Orlop__EntrySnapAdd *e = &creation_of(op)->entry;
-    int r = check_entry(&op->sched->state, e, NULL, &op->err);
+    int r = create_check(&op->sched->state, e, NULL, &op->err);
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, creation_logged);
 }
 
@@ -179,18 +179,17 @@ static int check_turn(struct creation *c, const struct create_order *o, struct e
     return swaps_check_none(&c->x->sched->state, o->app->name, why);
 }
 
-/* "shop-20260131-080000", in UTC; with "-2" where that is taken. */
-static char *make_name(struct choice *c, const struct state *s, int64_t now_ms) {
+char *create_name(struct arena *a, const struct state *s, const char *app, const char *label,
+                  int64_t now_ms) {
     char name[SNAPS_NAME_MAX + 1], when[32], key[TENANT_FULL_MAX];
     struct tm tm;
     gmtime_r(&(time_t){now_ms / 1000}, &tm);
     strftime(when, sizeof when, "%Y%m%d-%H%M%S", &tm);
-    size_t len = (size_t) snprintf(name, sizeof name, "%.63s%s%.48s-%s", tenant_bare(c->snap.app),
-                                   c->snap.n_services == 1 ? "-" : "",
-                                   c->snap.n_services == 1 ? c->snap.services[0] : "", when);
-    for (unsigned i = 2; snaps_find(s, tenant_beside(c->snap.app, name, key)); i++)
+    size_t len = (size_t) snprintf(name, sizeof name, "%.63s%s%.48s-%s", tenant_bare(app),
+                                   *label ? "-" : "", label, when);
+    for (unsigned i = 2; snaps_find(s, tenant_beside(app, name, key)); i++)
         snprintf(name + len, sizeof name - len, "-%u", i);
-    return arena_strdup(&c->arena, name);
+    return arena_strdup(a, name);
 }
 
 static int fill_policy(struct creation *c, const struct create_order *o) {
@@ -210,7 +209,8 @@ static int fill_entry(struct creation *c, const struct create_order *o, struct e
     m->id = o->id;
     m->moment_unix_ms = sched_now_ms(s);
     m->name = *o->name ? arena_strdup(&c->choice.arena, o->name)
-                       : make_name(&c->choice, &s->state, m->moment_unix_ms);
+                       : create_name(&c->choice.arena, &s->state, m->app,
+                                     m->n_services == 1 ? m->services[0] : "", m->moment_unix_ms);
     if (!m->name || (o->policy && fill_policy(c, o) < 0)) return err_set(why, -ENOMEM, "snapshot");
     return 0;
 }
@@ -226,7 +226,7 @@ static int begin_creation(struct operation *op) {
                                 why);
     if (!r) r = check_turn(c, o, why);
     if (!r) r = fill_entry(c, o, why);
-    if (!r) r = check_entry(&s->state, &c->entry, &room_bytes, why);
+    if (!r) r = create_check(&s->state, &c->entry, &room_bytes, why);
     if (!r && !map_len(&c->choice.nodes))
         r = err_say(why, -ENODATA,
                     "nothing to snapshot: no available node has any of its containers or volumes");

@@ -30,4 +30,11 @@ struct create_order {
 void create_snapshot(struct snapshots *x, const struct create_order *o);
 void creations_tick(struct snapshots *x, int64_t mono_ms);
 
+/* An unused name in A, such as "shop-LABEL-20260131-080000", in UTC. LABEL may be "". */
+char *create_name(struct arena *a, const struct state *s, const char *app, const char *label,
+                  int64_t now_ms);
+/* Checks that apply would accept E. RET_ROOM is as for snaps_quota_check. */
+must_use int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
+                          struct err *why);
+
 #endif

@@ -15,6 +15,7 @@
 #include "state/move.h"
 #include "state/snaps.h"
 #include "swapper.h"
+#include "temporary.h"
 
 static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
@@ -32,6 +33,7 @@ static void tick(struct sched *s, bool may_plan) {
     struct snapshots *x = snapshots_of(s);
     on_snapshots_turn(&x->waiter);
     creations_tick(x, clock_mono_ms());
+    temporary_tick(x, clock_mono_ms());
     if (x->sched->ready) snap_gc_tick(x);
     if (may_plan) snap_schedule_tick(x);
     if (may_plan) replication_tick(x, clock_mono_ms());
@@ -45,6 +47,7 @@ static void fini(struct sched *s) {
     map_fini(&x->creations);
     replication_end(x);
     map_fini(&x->copies);
+    temporary_fini(x);
     snap_gc_fini(x);
     snap_schedule_fini(x);
 }
@@ -81,7 +84,7 @@ static void explain_swap(struct why *w, const struct app *a) {
     else if (!w->healthy && !swap->back && !swaps_is_irreversible(w->d.s, swap))
         why_printf(w,
                    "%s: its files from before the %s are kept until it runs; `orlop "
-                   "app rollback %s --undo` brings them back and discards all writes since",
+                   "restore %s --undo` brings them back and discards all writes since",
                    app, snaps_swap_word(swap), app);
 }
 

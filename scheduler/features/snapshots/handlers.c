@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop snapshot`, `app rollback --snapshot`, `clone` and `move`. */
+/* `orlop snapshot`, `restore`, `clone` and `move`. */
 #include <errno.h>
 #include <sys/random.h>
 
 #include "api.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/check.h"
+#include "replaced.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/snapshots/create.h"
@@ -16,6 +19,7 @@
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/state/names.h"
+#include "temporary.h"
 
 /* The same for a request that is repeated, and never 0. */
 static uint64_t id_of_request(const Orlop__RequestId *id) {
@@ -87,12 +91,29 @@ static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
     return r;
 }
 
+static int check_keep_as(const struct state *s, const char *app, const char *name,
+                         struct err *why) {
+    char key[TENANT_FULL_MAX];
+    if (s->rules < RULES_KEEP_REPLACED)
+        return err_say(why, -ENOTSUP,
+                       "keeping the replaced data requires all schedulers to be upgraded");
+    if (!check_is_name(name, SNAPS_NAME_MAX))
+        return err_say(why, -EINVAL, "invalid snapshot name '%.60s'", name);
+    if (snaps_find(s, tenant_beside(app, name, key)))
+        return err_say(why, -EEXIST, "snapshot %s already exists", name);
+    return 0;
+}
+
 static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Snap *m,
                          const Orlop__SnapRollbackRequest *r, Orlop__SwapBeginRequest *ret,
                          struct err *why) {
     const struct rollback_options o = {r->services, r->n_services, r->path,
                                        r->binds ? ROLLBACK_BINDS_OVERWRITE : ROLLBACK_BINDS_LEAVE};
-    return rollback_plan_with(a, s, m, &o, ret, why);
+    int e = rollback_plan_with(a, s, m, &o, ret, why);
+    if (e < 0 || !*r->keep_as) return e;
+    ret->swap->keep_as = r->keep_as;
+    ret->swap->keep_optional = r->keep_optional;
+    return check_keep_as(s, m->app, r->keep_as, why);
 }
 
 void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
@@ -103,9 +124,11 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
+    if (m) temporary_renew(snapshots_of(s), m);
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
-        rollback_describe(&a, begin.swap, &plan);
+        rollback_describe(&a, &s->state, &begin, &plan);
+        replaced_plan(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)

@@ -3,6 +3,8 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_LEADER_H
 
+#include <errno.h>
+
 #include "scheduler/features/descriptors.h"
 
 struct snapshots {
@@ -14,10 +16,17 @@ struct snapshots {
     uint64_t swept_for;   /* the leadership or restore for which all nodes were marked */
     struct map copies;    /* by snapshot and destination: replication.c */
     struct map tried;     /* attempts by app and schedule: snap_schedule.c */
+    struct map temporary; /* snapshot -> the deadline for its next use: temporary.c */
 };
 
 static inline struct snapshots *snapshots_of(const struct sched *s) {
     return feature_data(s, &snapshots_feature);
+}
+
+/* A request to a node that has failed with CODE is worth repeating. */
+static inline bool snapshots_is_transient(int code) {
+    return code == -EBUSY || code == -EAGAIN || code == -ECONNRESET || code == -ESHUTDOWN ||
+           code == -ECANCELED || code == -ENOTCONN || code == -ENOBUFS;
 }
 
 #endif

@@ -140,10 +140,8 @@ static void take_trees(struct precopy *m) {
 }
 
 static void note_failure(struct precopy *m, const struct err *err) {
-    bool passes = err->code == -EAGAIN || err->code == -EBUSY || err->code == -ESHUTDOWN ||
-                  err->code == -ECONNRESET || err->code == -ECANCELED || err->code == -ENOTCONN;
     m->said = *err;
-    m->tries = passes ? m->tries + 1 : PRECOPY_TRIES;
+    m->tries = snapshots_is_transient(err->code) ? m->tries + 1 : PRECOPY_TRIES;
     m->not_before_ms = clock_mono_ms() + MOVER_AGAIN_MS;
 }
 

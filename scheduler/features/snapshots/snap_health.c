@@ -134,12 +134,18 @@ static void check_verification(const struct problem_sink *to, const struct app *
         if (!svc || (p && *p->verify)) svc = value;
     }
     if (svc)
-        problem_report(to,
-                       (struct finding){.kind = PROBLEM_VERIFY_FAILED,
-                                        .service = svc,
-                                        .since_ms = last->unix_ms},
-                       "the test restore%s%s failed: %s", *last->snapshot ? " of " : "",
-                       last->snapshot, last->error);
+        problem_report(
+            to,
+            (struct finding){.kind = PROBLEM_VERIFY_FAILED,
+                             .service = svc,
+                             .remedy =
+                                 a->owner.set
+                                     ? "fix the cause; a cluster administrator can then run `orlop "
+                                       "snapshot verify -p APP` or `orlop backup verify APP`"
+                                     : NULL,
+                             .since_ms = last->unix_ms},
+            "the test restore%s%s failed: %s", *last->snapshot ? " of " : "", last->snapshot,
+            last->error);
 }
 
 int snap_health_problems(const struct problem_sink *to, const struct app *a,

@@ -6,6 +6,7 @@
 #include "precopy.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "replaced.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -24,10 +25,11 @@ struct swap_phase {
     bool back;
     bool left; /* the phase is over; it is freed once no proposal is pending */
     bool proposing;
-    bool put_off;          /* its tenant has had its share of time */
-    int64_t not_before_ms; /* of the next proposal */
-    struct map nodes;      /* struct swap_node */
-    struct precopy *mover; /* NULL: the row has the trees */
+    bool put_off;              /* its tenant has had its share of time */
+    int64_t not_before_ms;     /* of the next proposal */
+    struct map nodes;          /* struct swap_node */
+    struct precopy *mover;     /* NULL: the row has the trees */
+    struct replaced *replaced; /* NULL: this phase saves no data */
     struct err failed, waiting;
 };
 
@@ -56,6 +58,7 @@ static void leave_phase(struct swap_phase *p) {
         node_call_cancel(n->call);
     }
     precopy_end(steal_ptr(&p->mover));
+    replaced_end(steal_ptr(&p->replaced));
     p->left = true;
     free_phase(p);
 }
@@ -65,6 +68,7 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
     if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("out of memory");
     *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
     p->mover = precopy_begin(x, w);
+    p->replaced = replaced_begin(x, w);
     for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         if (map_get(&p->nodes, w->fills[i]->node)) continue;
         struct swap_node *n = mem_zalloc(sizeof *n);
@@ -76,11 +80,6 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
 }
 
 /* --- nodes ----------------------------------------------------------------------------------- */
-
-static bool passes_by_itself(int code) {
-    return code == -EBUSY || code == -EAGAIN || code == -ECONNRESET || code == -ESHUTDOWN ||
-           code == -ECANCELED || code == -ENOTCONN || code == -ENOBUFS;
-}
 
 static void on_node_swapped(void *ctx, const struct node_call *call, const struct err *err) {
     struct swap_node *n = ctx;
@@ -144,7 +143,7 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
     bool may_fail = !w->back && !p->failed.code;
     if (may_fail && (!node || (!node->up && w->phase != ORLOP__SWAP__PHASE__SWAPPING)))
         err_say(&p->failed, -EHOSTDOWN, "node %s is %s", name, node ? "down" : "removed");
-    else if (may_fail && n->said.code && !passes_by_itself(n->said.code))
+    else if (may_fail && n->said.code && !snapshots_is_transient(n->said.code))
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
     if (conn && !n->call && clock_mono_ms() >= n->not_before_ms &&
@@ -201,10 +200,11 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
         sched__soon(s);
         return;
     }
-    if (p->failed.code ||
-        (!p->waiting.code && (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
-                              swaps_may_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0)))
-        propose_step(p, w);
+    bool complete = !p->failed.code && !p->waiting.code &&
+                    (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
+                     swaps_may_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0);
+    if (complete && p->replaced) replaced_poll(p->replaced, w, &p->waiting, &p->failed);
+    if (p->failed.code || (complete && !p->waiting.code)) propose_step(p, w);
 }
 
 void swapper_poll(struct snapshots *x) {

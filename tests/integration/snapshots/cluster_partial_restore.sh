@@ -142,8 +142,9 @@ is_copied() { o snapshot inspect four | jq -e '[.. | .missing_copies? // empty] 
 wait_until 60 is_copied || fail "no copy: $(o snapshot ls)"
 write five
 machine_kill 2
-advice() { o why db | sed -n 's/.* old; .orlop \(app rollback .*\). starts it.*/\1/p' | grep .; }
+advice() { o why db | sed -n 's/.* old; .orlop \(restore .*\). starts it.*/\1/p' | grep .; }
 wait_until 60 advice || fail "no advice: $(o why db)"
 read -ra command <<<"$(advice)"
 expect_code 0 o "${command[@]}"
+expect_match "a second writer" "node m2 is unreachable, but db may still be serving" "$out"
 expect "only the database went back" "four four four four four five" "$(words)"

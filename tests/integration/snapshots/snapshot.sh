@@ -72,14 +72,14 @@ sed -i '/healthcheck/d' compose.yaml
 VERSION=4 expect_code 0 orlop up
 mark 4 a b
 expect_code 6 orlop app rollback --snapshot broken --wait-timeout 1
-expect_match "the way out" "orlop (app rollback t --undo|why t)" "$out"
+expect_match "the way out" "orlop (restore t --undo|why t)" "$out"
 is_kept() { orlop why t | grep -q 'files from before the rollback are kept'; }
 wait_until 30 is_kept || fail "why: $(orlop why t)"
 expect_code 1 orlop app rollback --snapshot one
 expect_match "not on top of it" 'did not start successfully' "$out"
 expect_code 0 orlop app rollback --undo
 expect "undone" "4 4 4 4 4 4, 4" "$(marks), $(version)"
-is_given_up() { [[ $(orlop why t) == *'its last rollback was aborted: by `orlop app rollback --undo`'* ]]; }
+is_given_up() { [[ $(orlop why t) == *'its last rollback was aborted: by `orlop restore --undo`'* ]]; }
 wait_until 30 is_given_up || fail "why: $(orlop why t)"
 
 echo "hooks, and who is paused"

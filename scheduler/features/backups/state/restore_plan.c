@@ -257,6 +257,28 @@ static void warn_of_copy_targets(struct restore_plan *p, const Orlop__App *app) 
     }
 }
 
+/* The restored state has no tasks, so services that had completed run again. */
+static void warn_of_reruns(struct restore_plan *p) {
+    const Orlop__Snapshot *m = p->state;
+    struct map completed = {0};
+    char key[2 * TENANT_FULL_MAX];
+    for (size_t i = 0; i < m->n_tasks; i++) {
+        Orlop__SnapshotTask *t = m->tasks[i];
+        if (t->want != ORLOP__WANT__WANT_RUN || !t->status ||
+            t->status->state != ORLOP__TASK_STATE__COMPLETE)
+            continue;
+        snprintf(key, sizeof key, "%s/%s", t->app, t->service);
+        if (map_set(&completed, key, t) < 0) p->arena->exhausted = true;
+    }
+    for (size_t i = 0; i < m->n_services; i++) {
+        snprintf(key, sizeof key, "%s/%s", m->services[i]->app, m->services[i]->service);
+        if (map_get(&completed, key))
+            ADD_LINE(p, warnings, "%s: the one-shot service %s runs again on the restored data",
+                     m->services[i]->app, m->services[i]->service);
+    }
+    map_fini(&completed);
+}
+
 static void rewrite_apps(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     size_t kept = 0;
@@ -275,6 +297,7 @@ static void rewrite_apps(struct restore_plan *p) {
         if (!m->services[i]->oneoff && !m->services[i]->removed)
             m->services[kept++] = m->services[i];
     m->n_services = kept;
+    warn_of_reruns(p);
     m->n_tasks = m->n_facts = m->n_clients = m->n_resting = m->n_volumes_gone = 0;
     m->snaps = NULL;
 }
@@ -381,7 +404,7 @@ static int check_target(const struct restore_plan *p, struct err *why) {
     if (!p->request->force && (map_len(&p->present->apps) || map_len(&p->present->homes)))
         return err_say(why, -EEXIST,
                        "this cluster has apps or volumes, which the restore would replace; use "
-                       "--force to proceed, or `orlop backup fetch` for a single app");
+                       "--force to proceed, or `orlop restore APP --from NUMBER` for a single app");
     return 0;
 }
 

@@ -14,6 +14,8 @@
 #include "binds.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "rollback_keep.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data_inventory.h"
@@ -247,16 +249,30 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
     return err_say(why, -EBUSY, "the %s of app %s is still under way", snaps_swap_word(w), app);
 }
 
-static int may_follow(const struct state *s, const Orlop__Swap *w, struct err *why) {
+/* Ending W deletes the files that it has set aside, and the anonymous volumes that no container has taken yet. */
+static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next) {
+    if (!*next->keep_as || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return false;
+    const bool saved = keep_find(s, w) != NULL;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (keep_is_replaced(f) && !saved) return false;
+        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *f->tree && next->n_only)
+            return false;
+    }
+    return true;
+}
+
+static int may_follow(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next,
+                      struct err *why) {
     int r = swaps_check_none(s, w->app, why);
     if (r < 0 || snaps_swap_is_over(w) || swaps_is_irreversible(s, w) ||
-        swaps_may_advance(s, w, INT64_MAX, NULL) == 0)
+        may_supersede(s, w, next) || swaps_may_advance(s, w, INT64_MAX, NULL) == 0)
         return r;
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
-        "`orlop app rollback` restores it with --undo, or deletes it with --accept",
-        snaps_swap_word(w), tenant_bare(w->app));
+        "`orlop %s` restores it with --undo, or deletes it with --accept",
+        snaps_swap_word(w), tenant_bare(w->app), swaps_command(s));
 }
 
 /* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */
@@ -289,9 +305,9 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
         e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
-    if (!e && w) e = may_follow(s, w, why);
+    if (!e && w) e = may_follow(s, w, r->swap, why);
     if (!e) e = check_volumes(s, r->swap, why);
-    if (!e) e = quota_check_swap(s, r->swap, why);
+    if (!e && !r->swap->verification) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_quota_check_swap(s, r, why);
 }
 
@@ -320,7 +336,10 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     int e = apply__may_swap(s, r, why);
     if (e < 0) return e;
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
-    if (r->undo) return turn_back(s, *w, "by `orlop app rollback --undo`");
+    if (r->undo)
+        return turn_back(s, *w,
+                         s->rules >= RULES_KEEP_REPLACED ? "by `orlop restore --undo`"
+                                                         : "by `orlop app rollback --undo`");
     if (w && !snaps_swap_is_over(w)) e = end_as_it_is(s, w);
     if (e < 0 || r->accept) return e;
     forget_swaps(s);

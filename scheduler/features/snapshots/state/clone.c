@@ -257,7 +257,8 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
         return err_say(why, -EEXIST, "app %s already exists", manifest->name);
     int r = *c->asked->node ? target_fit_node(c->s, c->asked->node, &n, why) : 0;
     if (!r) r = tenants_isolate(c->s, manifest, why);
-    if (!r) r = apply_admits_app(c->s, &q, why);
+    /* Apply admits a test restore later, when the swap exempts it from the quota. */
+    if (!r && !c->verification) r = apply_admits_app(c->s, &q, why);
     if (!r) r = spec_copy(manifest, 1, &c->spec);
     if (!r) r = tenants_name_volumes(c->s, c->spec);
     if (!r) r = quota_disk_limit(c->s, c->spec);

@@ -57,8 +57,8 @@ int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p, st
     if (b->s->rules >= RULES_ONLY_COPY && b->snap->n_copies && !snap_holder(b->s, p, NULL))
         return err_say(
             why, -EHOSTDOWN,
-            "no running node has %.60s of this snapshot; download its copy from %.40s, run "
-            "`orlop snapshot import --name NEW FILE`, and roll back to NEW",
+            "no running node has %.60s of this snapshot; download its copy from %.40s, and run "
+            "`orlop restore --from FILE`",
             snap_place_name(b->snap->app, p->place, name), b->snap->copies[0]);
     if (is_lost)
         return err_say(
@@ -281,11 +281,40 @@ static bool shares_files(const struct rollback *b, const struct service *svc) {
     return false;
 }
 
+static bool has_accepting_node(const struct state *s, const struct spec_service *def) {
+    void *n;
+    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
+        if (accepts(n, def)) return true;
+    return false;
+}
+
+/* Only a replica with data returns to a node that is cordoned or drained (rule_belongs). */
+static int check_can_restart(const struct rollback *b, const struct service *svc, struct err *why) {
+    char what[LOCALITY_TEXT_MAX];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!rule_lives(t) || !t->node || !t->node->up ||
+            t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || spec_is_global(t->def))
+            continue;
+        if (data_home(b->s, svc, t->spec, t->def, t->slot, what)
+                ? b->s->rules >= RULES_RESTORE_CORDONED
+                : has_accepting_node(b->s, t->def))
+            continue;
+        return err_say(why, -EBUSY,
+                       "%s could not start again, because node %s accepts no new containers: run "
+                       "`orlop node activate %s` first",
+                       svc->name, t->node->name, t->node->name);
+    }
+    return 0;
+}
+
 static int hold_service(struct rollback *b, const struct service *svc, struct err *why) {
     int r = 0;
     if (svc->oneoff) return 0;
-    if (is_of_snapshot(b, svc->name) || shares_files(b, svc))
+    if (is_of_snapshot(b, svc->name) || shares_files(b, svc)) {
         PB_LIST_ADD_WORD(b->arena, b->swap, services, svc->name);
+        r = check_can_restart(b, svc, why);
+    }
     for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
          slot++) {
         const struct task *t = swaps_placed(svc, slot);
@@ -400,22 +429,6 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     map_fini(&b.bind_nodes);
     strv_fini(&b.host_paths);
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
-}
-
-void rollback_describe(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbackPlan *ret) {
-    char name[TENANT_FULL_MAX], text[ROLLBACK_TEXT_MAX];
-    for (size_t i = 0; i < w->n_fills; i++) {
-        const Orlop__SwapFill *f = w->fills[i];
-        if (f->if_missing || (!f->was_here && !snaps_is_volume_data(f->place))) continue;
-        snprintf(text, sizeof text, "%s%s%s on node %s", f->subpath, *f->subpath ? " in " : "",
-                 snap_place_name(w->app, f->place, name), f->node);
-        str_make_printable(text, "");
-        PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
-    }
-    ret->restarts = w->services;
-    ret->n_restarts = w->n_services;
-    ret->notes = w->notes;
-    ret->n_notes = w->n_notes;
 }
 
 /* --- what has become of memories ------------------------------------------------------------- */

@@ -29,8 +29,9 @@ struct rollback_options {
 must_use int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap *m,
                                 const struct rollback_options *o, Orlop__SwapBeginRequest *ret,
                                 struct err *why);
-/* Lists what the planned swap W replaces and restarts. RET allocates in A, and borrows from W. */
-void rollback_describe(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbackPlan *ret);
+/* Lists what the planned request Q replaces and restarts, and its risks. RET allocates in A, and borrows from Q. */
+void rollback_describe(struct arena *a, const struct state *s, const Orlop__SwapBeginRequest *q,
+                       Orlop__SnapRollbackPlan *ret);
 
 /* Reports which containers resumed from saved memory, and why others did not. The texts are in A. */
 void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop__Swap *w,

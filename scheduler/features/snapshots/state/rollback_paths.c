@@ -189,12 +189,12 @@ static int fill_or_note(struct rollback *b, const char *path, bool is_data, stru
     if (is_replaced(b, path)) return 0;
     if (saved && planned) {
         rollback__note(b, "host path %.200s is left unchanged, unless it is missing or empty%s",
-                       path, is_data ? ": --binds overwrites it" : "");
+                       path, is_data ? ": this restore excludes bind mounts" : "");
         return 0;
     }
     rollback__note(b, "host path %.200s is left unchanged: %s", path,
                    !saved    ? "the snapshot does not have it"
-                   : is_data ? "--binds restores it"
+                   : is_data ? "this restore excludes bind mounts"
                              : "it is read-only");
     note_left_behind(b, path);
     return 0;
@@ -248,7 +248,8 @@ static int fill_volume_path(struct rollback *b, const Orlop__SnapPart *p, const 
 static int fill_bind_path(struct rollback *b, const Orlop__SnapPart *p, const char *path,
                           struct err *why) {
     if (b->options->binds == ROLLBACK_BINDS_LEAVE)
-        return err_say(why, -EINVAL, "that is host path %.160s; add --binds to overwrite it", path);
+        return err_say(why, -EINVAL,
+                       "that is host path %.160s, and this restore excludes bind mounts", path);
     const struct node *n =
         is_on_several_nodes(b, p) ? state_node(b->s, p->node) : node_of_users(b, p->place->path);
     return fill_host_path(b, p, path, n, why);

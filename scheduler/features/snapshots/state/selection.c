@@ -291,6 +291,7 @@ void selection_fini(struct choice *c) {
 }
 
 int selection_check(const struct choice *c, const struct state *s, struct err *why) {
+    if (c->unfrozen) return 0; /* its app need not exist */
     char name[STATE_NAME_MAX];
     void *svc;
     int r = check_app_is_quiet(s, c->snap.app, why);

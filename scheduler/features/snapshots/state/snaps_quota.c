@@ -123,13 +123,15 @@ static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlo
     const Orlop__Swap *w;
     uint64_t bytes = snaps_quota_aside(s, next);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
-        if (snaps_swap_is_over(w) || !tenant_same(w->app, next->app) || str_eq(w->app, next->app))
+        if (snaps_swap_is_over(w) || w->verification || !tenant_same(w->app, next->app) ||
+            str_eq(w->app, next->app))
             continue;
         if (__builtin_add_overflow(bytes, w->aside_bytes, &bytes) || bytes > t->disk_bytes)
             return err_say(why, -EDQUOT,
                            "the data kept for undo would exceed the disk quota of tenant %s: wait "
-                           "for the %s of app %s, or run `orlop app rollback %s --accept`",
-                           t->name, snaps_swap_word(w), tenant_bare(w->app), tenant_bare(w->app));
+                           "for the %s of app %s, or run `orlop %s %s --accept`",
+                           t->name, snaps_swap_word(w), tenant_bare(w->app), swaps_command(s),
+                           tenant_bare(w->app));
     }
     return 0;
 }
@@ -139,7 +141,8 @@ int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest 
                            struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_owner(s, r->swap->app, &tenant, why);
-    if (!e && tenant && tenant->disk_bytes) e = check_aside(s, tenant, r->swap, why);
+    if (!e && tenant && tenant->disk_bytes && !r->swap->verification)
+        e = check_aside(s, tenant, r->swap, why);
     if (e < 0) return e;
     struct snaps_uses u = snaps_count(s, r->swap->app);
     if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))

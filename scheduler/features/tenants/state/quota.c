@@ -100,6 +100,14 @@ static void add_oneoffs(struct quota_use *u, const struct app *a) {
     }
 }
 
+/* The swap of an administrator's test restore into APP, or NULL. A tenant can set App.verification, but not this. */
+static const Orlop__Swap *test_restore_of(const struct state *s, const Orlop__App *app) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Swap *w =
+        app->verification ? snaps_swap(s, tenant_full(app->tenant, app->name, key)) : NULL;
+    return w && w->verification && !snaps_swap_is_over(w) ? w : NULL;
+}
+
 void quota_sum(const struct state *s, const char *tenant, const struct app *but,
                struct quota_use *ret) {
     void *value;
@@ -107,7 +115,9 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
-        if (a != but) add_app(s, ret, a->spec->app);
+        const Orlop__Swap *test = test_restore_of(s, a->spec->app);
+        if (a != but && !(test && test->revision == a->spec->revision))
+            add_app(s, ret, a->spec->app);
         add_oneoffs(ret, a);
     }
     list_each (it, &s->standing)
@@ -342,7 +352,8 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     if (!t) return 0;
     for (size_t i = 0; i < app->n_services && r == 0; i++)
         r = check_limits(s, t, app->services[i], why);
-    if (r < 0) return r;
+    const Orlop__Swap *test = test_restore_of(s, app);
+    if (r < 0 || (test && test->phase == ORLOP__SWAP__PHASE__SWAPPING)) return r;
     quota_sum(s, t->name, old, &b.wants);
     add_app(s, &b.wants, app);
     const struct quota_change next = {.app = app};

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
+/* `orlop restore --cluster` and `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "cli/client/open.h"
 #include "cli/commands/backup_commands.h"
-#include "cli/commands/backup_request.h"
+#include "cli/commands/restore.h"
 #include "cli/commands/subcommand.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "proto/base/mem.h"
 #include "proto/model/zone.h"
 
-static const struct usage restore_usage = {
+static const struct usage backup_restore_usage = {
     .line = "backup restore [OPTIONS] [REPOSITORY]",
     .summary = "Restore a whole cluster onto this cluster's nodes: its state, images, volumes\n"
                "and bind mounts. The plan is shown first. Each app starts once its data is in\n"
-               "place. After an interruption, run the same command again.",
+               "place. After an interruption, run the same command again. This is the older form\n"
+               "of 'orlop restore --cluster'.",
     .examples = "orlop backup restore --dry-run /mnt/backups\n"
                 "orlop backup restore --from 41 --node db1=new2 /mnt/backups",
     .max = 1,
@@ -40,13 +40,6 @@ static void print_plan(const Orlop__BackupPlan *m) {
     fflush(stdout);
 }
 
-static int confirm_plan(void) {
-    auto_free char *line = NULL;
-    int r = prompt_line("Continue? [y/N] ", false, "--yes", &line);
-    if (r || *line == 'y' || *line == 'Y') return r;
-    return cli_fail(EXIT_FAILED, "nothing was changed");
-}
-
 static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, bool yes,
                             struct arena *a) {
     auto_client struct client *c = NULL;
@@ -59,7 +52,7 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, boo
     const Orlop__BackupPlan *plan = answer;
     print_plan(plan);
     if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
-    if (!yes && !plan->resumes && (r = confirm_plan())) return r;
+    if (!yes && !plan->resumes && (r = prompt_confirm(NULL, NULL, 0))) return r;
     q->backup = plan->backup;
     q->resume = plan->resumes;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
@@ -69,32 +62,36 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, boo
     return r;
 }
 
-int backup_restore(struct cli *cli, int argc, char **argv) {
+int restore_cluster(struct cli *cli, const struct usage *u, char *url,
+                    struct restore_cluster *how) {
     Orlop__BackupRestoreRequest q = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
-    struct repository_options repository = {0};
-    auto_strv struct strv nodes = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    q.backup = how->backup;
+    q.force = how->force;
+    q.nodes = subcommand_pairs(&how->nodes, &a);
+    q.n_nodes = how->nodes.n;
+    for (size_t i = 0; i < q.n_nodes; i++)
+        if (!*q.nodes[i]->key || !*q.nodes[i]->value) return args_error(u, "--node needs OLD=NEW");
+    int r = backup_read_repository(u, &how->repository, url, &a, &q.repository);
+    return r ? r : plan_and_restore(cli, &q, how->yes, &a);
+}
+
+int backup_restore(struct cli *cli, int argc, char **argv) {
+    struct restore_cluster how = {0};
     uint32_t number = 0;
-    bool force = false, yes = false;
     const struct opt opts[] = {
-        REPOSITORY_OPTIONS(&repository),
+        REPOSITORY_OPTIONS(&how.repository),
         {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to restore (default: the newest)"},
-        {0, "node", "OLD=NEW", OPT_LIST, &nodes,
+        {0, "node", "OLD=NEW", OPT_LIST, &how.nodes,
          "put the data of node OLD on node NEW (repeatable)"},
-        {0, "force", NULL, OPT_FLAG, &force,
+        {0, "force", NULL, OPT_FLAG, &how.force,
          "replace existing apps, volumes and bind-mounted host paths"},
-        {'y', "yes", NULL, OPT_FLAG, &yes, "do not ask for confirmation"},
+        {'y', "yes", NULL, OPT_FLAG, &how.yes, "do not ask for confirmation"},
         {0}};
     auto_args struct args args = {0};
-    int r = args_parse(cli, &restore_usage, opts, false, argc, argv, &args);
-    if (r) return args_exit(r);
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    q.backup = number;
-    q.force = force;
-    q.nodes = subcommand_pairs(&nodes, &a);
-    q.n_nodes = nodes.n;
-    for (size_t i = 0; i < q.n_nodes; i++)
-        if (!*q.nodes[i]->key || !*q.nodes[i]->value)
-            return args_error(&restore_usage, "--node needs OLD=NEW");
-    r = backup_read_repository(&restore_usage, &repository, args.operands[0], &a, &q.repository);
-    return r ? r : plan_and_restore(cli, &q, yes, &a);
+    int r = args_parse(cli, &backup_restore_usage, opts, false, argc, argv, &args);
+    how.backup = number;
+    r = r ? args_exit(r) : restore_cluster(cli, &backup_restore_usage, args.operands[0], &how);
+    strv_fini(&how.nodes);
+    return r;
 }

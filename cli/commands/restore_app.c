@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Restores an app, some of its services or one path. A backup or a file first becomes a temporary snapshot. */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "app_changes.h"
+#include "app_revisions.h"
+#include "cli/client/hint.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/swap_follow.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/model/snapshot_names.h"
+#include "restore.h"
+
+struct app_restore {
+    struct cli *cli;
+    struct client *client;
+    struct arena *arena;
+    const struct restore_app *how;
+    Orlop__SnapRollbackRequest request;
+    bool temporary; /* the request's snapshot exists only for this restore */
+};
+
+/* --- the source ------------------------------------------------------------------------------ */
+
+static int find_app_of(struct client *c, struct arena *a, Orlop__SnapRollbackRequest *of) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    void *answer;
+    q.name = of->snapshot;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                        &orlop__snap_list_answer__descriptor, a, &answer);
+    const Orlop__SnapListAnswer *m = r ? NULL : answer;
+    if (m && m->n_snapshots) of->app = m->snapshots[0]->app;
+    return r;
+}
+
+int restore_fetch(struct client *c, char *app, const struct restore_app *how, struct arena *a,
+                  char **ret_name) {
+    Orlop__BackupFetchRequest q = ORLOP__BACKUP_FETCH_REQUEST__INIT;
+    char name[SNAP_TEMPORARY_NAME_MAX];
+    if (!str_eq(how->backup, "latest") &&
+        (str_to_u64(how->backup, UINT64_MAX, &q.backup) < 0 || !q.backup))
+        return cli_fail(EXIT_USAGE, "a backup needs a number from 'orlop backup ls', or 'latest'");
+    q.app = app;
+    q.name = *ret_name = need(arena_strdup(a, snap_temporary_name(name)));
+    q.single_use = true;
+    q.services = how->services;
+    q.n_services = how->n_services;
+    if (how->path) q.path = how->path;
+    if (how->node) q.node = how->node;
+    return backup_fetch(c, &q);
+}
+
+void restore_drop_temporary(struct client *c, char *name) {
+    Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    struct err err = {0};
+    void *answer;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    client_request_id(c, &id);
+    q.request = &id;
+    q.name = name;
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
+                   &orlop__write_answer__descriptor, &a, &answer, &err) < 0)
+        render_message("temporary snapshot %s may not have been removed: %s", name, err.text);
+}
+
+static int import_source(struct app_restore *x) {
+    char name[SNAP_TEMPORARY_NAME_MAX];
+    struct import_choice choice = x->how->import;
+    const Orlop__SnapInfo *m = NULL;
+    choice.name = snap_temporary_name(name);
+    int r = snapshot_import_file(x->cli, x->how->file, &choice, x->arena, &m);
+    if (r) return r;
+    x->temporary = true;
+    x->request.snapshot = m->name;
+    if (*x->request.app && !str_eq(x->request.app, m->app))
+        return cli_fail(EXIT_FAILED, "%s has the data of app %s, not of %s", x->how->file,
+                        render_printable(m->app), x->request.app);
+    x->request.app = m->app;
+    return 0;
+}
+
+static int open_source(struct app_restore *x) {
+    Orlop__SnapRollbackRequest *q = &x->request;
+    if (x->how->file) return import_source(x);
+    if (x->how->snapshot) {
+        q->snapshot = x->how->snapshot;
+        return *q->app ? 0 : find_app_of(x->client, x->arena, q);
+    }
+    int r = restore_fetch(x->client, q->app, x->how, x->arena, &q->snapshot);
+    x->temporary = r == 0;
+    return r;
+}
+
+/* --- the plan -------------------------------------------------------------------------------- */
+
+static bool asks_user(const struct restore_app *how, const Orlop__SnapRollbackPlan *plan) {
+    return !how->dry_run && !how->yes && (how->confirm || plan->n_warnings) && isatty(STDIN_FILENO);
+}
+
+static void print_keep(FILE *out, const struct app_restore *x,
+                       const Orlop__SnapRollbackPlan *plan) {
+    const char *app = x->request.app;
+    if (plan->replaces_nothing || !x->how->confirm) return;
+    if (!x->how->keep || !*plan->keep_as)
+        fprintf(out, "%s: warning: the current data will not be kept%s\n", app,
+                x->how->keep ? ", because a scheduler runs an older release" : "");
+    else if (*plan->keep_risk)
+        fprintf(out, "%s: warning: the current data will not be kept unless it fits: %s\n", app,
+                render_printable(plan->keep_risk));
+    else
+        fprintf(out, "%s: the current data will be kept as snapshot %s\n", app,
+                render_printable(plan->keep_as));
+}
+
+static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPlan *plan) {
+    const struct restore_app *how = x->how;
+    const char *app = x->request.app;
+    FILE *out = how->dry_run ? stdout : stderr;
+    char age[RENDER_AGE_MAX], services[1024];
+    fprintf(out, "%s: the data from %s %s:\n", app, render_age(plan->moment_unix_ms, age),
+            how->dry_run ? "would overwrite" : "overwrites");
+    for (size_t i = 0; i < plan->n_overwrites; i++)
+        fprintf(out, "  %s\n", render_printable(plan->overwrites[i]));
+    if (!plan->n_overwrites) fputs("  nothing\n", out);
+    str_join(plan->restarts, plan->n_restarts, services, sizeof services);
+    fprintf(out, "%s: services to restart: %s\n", app, render_printable(services));
+    str_join(plan->reruns, plan->n_reruns, services, sizeof services);
+    if (plan->n_reruns)
+        fprintf(out, "%s: one-shot services that run again on the restored data: %s\n", app,
+                render_printable(services));
+    /* Otherwise swap_follow prints them. */
+    for (size_t i = 0; (how->dry_run || how->detach || asks_user(how, plan)) && i < plan->n_notes;
+         i++)
+        fprintf(out, "%s: %s\n", app, render_printable(plan->notes[i]));
+    print_keep(out, x, plan);
+    for (size_t i = 0; i < plan->n_warnings; i++)
+        fprintf(out, "%s: warning: %s\n", app, render_printable(plan->warnings[i]));
+}
+
+static int request_plan(const struct app_restore *x, struct arena *a,
+                        const Orlop__SnapRollbackPlan **ret, struct err *err) {
+    void *plan = NULL;
+    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, &x->request.base,
+                       &orlop__snap_rollback_plan__descriptor, a, &plan, err);
+    *ret = plan;
+    return r;
+}
+
+/* Each request for the plan keeps a temporary snapshot from expiring. The restore itself reports a lasting error. */
+static void renew_source(void *ctx) {
+    const Orlop__SnapRollbackPlan *plan;
+    struct err err = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    (void) request_plan(ctx, &a, &plan, &err);
+}
+
+/* A scheduler without this method would ignore a selection, and overwrite the whole app. */
+static int agree_on_plan(struct app_restore *x) {
+    Orlop__SnapRollbackRequest *q = &x->request;
+    const Orlop__SnapRollbackPlan *plan;
+    struct err err = {0};
+    int r = request_plan(x, x->arena, &plan, &err);
+    if (r == -ENOSYS && !q->n_services && !q->binds && !x->how->dry_run && !x->how->confirm)
+        return 0;
+    if (r == -ENOSYS)
+        return cli_fail(EXIT_FAILED, "this cluster's release can only restore a whole snapshot, "
+                                     "with 'orlop app rollback --snapshot'; upgrade it");
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    print_plan(x, plan);
+    if (x->how->keep) q->keep_as = plan->keep_as;
+    q->keep_optional = *q->keep_as && *plan->keep_risk;
+    return asks_user(x->how, plan) ? prompt_confirm(renew_source, x, SNAP_TEMPORARY_IDLE_MS / 12)
+                                   : 0;
+}
+
+/* --- the restore ----------------------------------------------------------------------------- */
+
+static void report_kept(const struct app_restore *x, bool restored) {
+    const Orlop__SnapRollbackRequest *q = &x->request;
+    Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
+    struct err err = {0};
+    void *answer;
+    list.name = q->keep_as;
+    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list.base,
+                       &orlop__snap_list_answer__descriptor, x->arena, &answer, &err);
+    if (r == 0)
+        render_message("%s: to get the replaced data back, run '%s restore %s%s%s --from %s%s%s'",
+                       q->app, hint_command(), q->app, *q->path ? " " : "",
+                       *q->path ? q->services[0] : "", q->keep_as, *q->path ? " --path " : "",
+                       q->path);
+    else if (r == -ENOENT && restored)
+        render_message("%s: %s", q->app,
+                       q->keep_optional ? "the replaced data was not kept"
+                                        : "there was no data to keep");
+}
+
+static int restore_from_source(struct app_restore *x) {
+    Orlop__SnapRollbackRequest *q = &x->request;
+    struct client *c = x->client;
+    int r = open_source(x);
+    if (!r) r = agree_on_plan(x);
+    const bool begins = !r && !x->how->dry_run;
+    const Orlop__App *before = begins ? app_changes_fetch(c, q->app, 0, x->arena) : NULL;
+    if (begins) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q->base);
+    if (x->temporary) restore_drop_temporary(c, q->snapshot);
+    if (r || !begins || x->how->detach) return r;
+    r = swap_follow(c, q->app, false, x->how->timeout_s);
+    /* Also after a failure, which a restored secret may explain. */
+    if (before) app_changes_warn(before, app_changes_fetch(c, q->app, 0, x->arena));
+    if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) report_kept(x, r == 0);
+    return r;
+}
+
+/* The app may have been removed. If an app and a service have the same name, it means the app, unless -p is given. */
+static bool operand_is_app(const struct app_restore *x, char *name) {
+    return x->how->undo || x->how->accept ||
+           !app_is_current_service(x->cli, x->client, name, x->arena) ||
+           (!x->cli->project.name && app_changes_fetch(x->client, name, 0, x->arena));
+}
+
+int restore_app(struct cli *cli, struct client *c, const struct usage *u, const struct args *args,
+                struct restore_app *how) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct app_restore x = {.cli = cli,
+                            .client = c,
+                            .arena = &a,
+                            .how = how,
+                            .request = ORLOP__SNAP_ROLLBACK_REQUEST__INIT};
+    Orlop__SnapRollbackRequest *q = &x.request;
+    const bool names_app = args->n && operand_is_app(&x, args->operands[0]);
+    q->services = how->services = args->operands + names_app;
+    q->n_services = how->n_services = (size_t) args->n - names_app;
+    if (how->path && how->n_services != 1) return args_error(u, "--path needs exactly one SERVICE");
+    auto_free char *app = names_app ? need(mem_strdup(args->operands[0])) : NULL;
+    int r = app ? 0 : project_app(cli, how->snapshot || how->file, &app);
+    if (r) return r;
+    if (app) q->app = app;
+    if (how->path) q->path = how->path;
+    for (size_t len = strlen(q->path); len > 1 && q->path[len - 1] == '/';) q->path[--len] = 0;
+    q->binds = how->binds;
+    q->undo = how->undo;
+    q->accept = how->accept;
+    if (!how->undo && !how->accept) return restore_from_source(&x);
+    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q->base);
+    return r || how->detach || how->accept ? r : swap_follow(c, q->app, true, how->timeout_s);
+}

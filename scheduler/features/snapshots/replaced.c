@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replaced.h"
+
+#include <errno.h>
+
+#include "create.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "scheduler/fanout/operation.h"
+#include "scheduler/features/snapshots/state/rollback_keep.h"
+#include "scheduler/features/snapshots/state/snaps_quota.h"
+#include "scheduler/session/agents.h"
+#include "snap_capture.h"
+#include "snap_gc.h"
+
+enum { KEEP_RETRY_MS = 500, KEEP_ATTEMPTS = 40, KEEP_RESERVE_BYTES = 256 << 20 };
+
+/* --- the plan -------------------------------------------------------------------------------- */
+
+/* An estimate: it assumes that the current data is as large as the restored data, and that none of it is shared
+ * with other snapshots. */
+static int check_disk(const struct sched *s, const Orlop__Swap *w, const char *node,
+                      struct err *why) {
+    const struct disk_space disk = agents_info_of(s->agents, node).disk;
+    uint64_t bytes = KEEP_RESERVE_BYTES;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (!str_eq(f->node, node)) continue;
+        if (!*f->subpath) bytes += f->bytes;
+        if (keep_is_replaced(f)) bytes += f->bytes;
+    }
+    if (!disk.bytes || bytes <= disk.free_bytes) return 0;
+    return err_say(why, -ENOSPC, "node %s has %llu MiB free, and may need %llu MiB", node,
+                   (unsigned long long) (disk.free_bytes >> 20),
+                   (unsigned long long) (bytes >> 20));
+}
+
+static int check_tenant_room(struct sched *s, const Orlop__Swap *w, uint64_t bytes,
+                             struct err *why) {
+    Orlop__Snap snap = ORLOP__SNAP__INIT;
+    Orlop__EntrySnapAdd entry = ORLOP__ENTRY_SNAP_ADD__INIT;
+    uint64_t room_bytes = 0;
+    snap.app = w->app;
+    snap.moment_unix_ms = sched_now_ms(s);
+    entry.snap = &snap;
+    int r = snaps_quota_check(&s->state, &entry, &room_bytes, why);
+    if (r < 0 || bytes <= room_bytes) return r;
+    return err_say(why, -EDQUOT, "only %llu MiB of the tenant's quota for snapshots are left",
+                   (unsigned long long) (room_bytes >> 20));
+}
+
+void replaced_plan(struct sched *s, struct arena *a, const Orlop__Swap *w,
+                   Orlop__SnapRollbackPlan *ret) {
+    struct map nodes = {0};
+    struct err why = {0};
+    const char *node;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        if (!keep_is_replaced(w->fills[i])) continue;
+        if (map_set(&nodes, w->fills[i]->node, s) < 0) sched_die("out of memory");
+        bytes += w->fills[i]->bytes;
+    }
+    ret->replaces_nothing = !map_len(&nodes);
+    if (map_len(&nodes) && s->state.rules >= RULES_KEEP_REPLACED) {
+        int r = check_tenant_room(s, w, bytes, &why);
+        for (size_t i = 0; !r && map_next(&nodes, &i, &node, NULL);)
+            r = check_disk(s, w, node, &why);
+        ret->keep_as = create_name(a, &s->state, w->app, "before-restore", sched_now_ms(s));
+        ret->keep_risk = arena_strdup(a, why.text);
+    }
+    map_fini(&nodes);
+}
+
+/* --- one capture ----------------------------------------------------------------------------- */
+
+struct replaced {
+    struct snapshots *x;
+    char app[TENANT_FULL_MAX];
+    struct map held;      /* nodes whose garbage collection is suspended */
+    struct keep_op *keep; /* NULL: no capture is running */
+    bool is_final;
+    unsigned attempts;
+    int64_t not_before_ms;
+    struct err result; /* of the last attempt */
+};
+
+struct keep_op {
+    struct operation op;
+    struct replaced *owner; /* NULL: the phase has ended */
+    struct choice choice;
+    Orlop__EntrySnapAdd entry;
+    struct snap_capture *capture;
+};
+
+static struct keep_op *keep_of(struct operation *op) {
+    return container_of(op, struct keep_op, op);
+}
+
+static void hold_node(struct replaced *k, const char *node) {
+    if (map_get(&k->held, node)) return;
+    if (map_set(&k->held, node, k) < 0) sched_die("out of memory");
+    snap_gc_hold(k->x, node, k->app);
+}
+
+/* replaced_poll ignores this error if the snapshot exists. */
+static int keep_logged(struct operation *op) {
+    return err_say(&op->err, -EAGAIN, "the snapshot could not be recorded");
+}
+
+static int log_kept(struct operation *op) {
+    Orlop__EntrySnapAdd *e = &keep_of(op)->entry;
+    if (!keep_of(op)->owner->is_final || !e->snap->n_parts) return OP_DONE;
+    int r = create_check(&op->sched->state, e, NULL, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, keep_logged);
+}
+
+static void on_kept_captured(void *ctx, const struct err *err) {
+    keep_of(ctx)->capture = NULL;
+    op_resume(ctx, err);
+}
+
+static int capture_replaced(struct operation *op) {
+    struct keep_op *o = keep_of(op);
+    const struct state *s = &op->sched->state;
+    uint64_t room_bytes = 0;
+    const char *node;
+    void *request;
+    if (keep_select(s, snaps_swap(s, o->owner->app), &o->choice, &o->entry) < 0)
+        return err_say(&op->err, -ENOMEM, "out of memory");
+    if (!map_len(&o->choice.nodes)) return OP_DONE;
+    o->choice.snap.moment_unix_ms = sched_now_ms(op->sched);
+    for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, &request);) {
+        ((Orlop__CaptureRequest *) request)->at_rest = o->owner->is_final;
+        hold_node(o->owner, node);
+    }
+    int r = create_check(s, &o->entry, &room_bytes, &op->err);
+    if (!r)
+        r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_kept_captured, op, &o->capture,
+                               &op->err);
+    return r < 0 ? r : op_await(op, log_kept);
+}
+
+static void finish_keep(struct operation *op) {
+    struct keep_op *o = keep_of(op);
+    if (o->capture) snap_capture_cancel(o->capture);
+    selection_fini(&o->choice);
+    if (!o->owner) return;
+    o->owner->keep = NULL;
+    o->owner->result = op->err;
+    o->owner->not_before_ms = clock_mono_ms() + KEEP_RETRY_MS;
+    if (op->sched->ready) sched__soon(op->sched);
+}
+
+/* --- for the swapper ------------------------------------------------------------------------- */
+
+struct replaced *replaced_begin(struct snapshots *x, const Orlop__Swap *w) {
+    if (!*w->keep_as || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return NULL;
+    struct replaced *k = mem_zalloc(sizeof *k);
+    if (!k) sched_die("out of memory");
+    k->x = x;
+    k->is_final = w->phase == ORLOP__SWAP__PHASE__STOPPING;
+    snprintf(k->app, sizeof k->app, "%s", w->app);
+    /* Nothing refers to the first capture's data yet. */
+    for (size_t i = 0; k->is_final && i < w->n_fills; i++) hold_node(k, w->fills[i]->node);
+    return k;
+}
+
+static bool needs_attempt(const struct replaced *k) {
+    if (!k->attempts) return true;
+    /* The swapper ends the phase if a node stays disconnected. */
+    return k->is_final && k->attempts < KEEP_ATTEMPTS &&
+           (snapshots_is_transient(k->result.code) || k->result.code == -EHOSTDOWN);
+}
+
+void replaced_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting,
+                   struct err *failed) {
+    static const struct op_kind kind = {.size = sizeof(struct keep_op), .finish = finish_keep};
+    if (keep_find(&k->x->sched->state, w)) return;
+    if (!k->keep && needs_attempt(k) && clock_mono_ms() >= k->not_before_ms) {
+        k->attempts++;
+        k->keep = op_new(k->x->sched, &kind, NULL);
+        k->keep->owner = k;
+        op_run(&k->keep->op, capture_replaced);
+    }
+    const int code = k->result.code;
+    const bool no_room = code == -ENOSPC || code == -EDQUOT;
+    if (k->keep || needs_attempt(k))
+        err_say(waiting, -EAGAIN, "saving the current data%s%s", code ? ": " : "", k->result.text);
+    else if (no_room ? !w->keep_optional : code && k->is_final)
+        err_say(failed, code, "cannot save the current data (--no-snapshot skips this): %s",
+                k->result.text);
+}
+
+void replaced_end(struct replaced *k) {
+    const char *node;
+    if (!k) return;
+    if (k->keep) {
+        k->keep->owner = NULL;
+        op_cancel(&k->keep->op, -ECANCELED, "the restore has left this phase");
+    }
+    for (size_t i = 0; map_next(&k->held, &i, &node, NULL);)
+        snap_gc_release(k->x, node, k->app, true);
+    map_fini(&k->held);
+    mem_free(k);
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Describes a planned restore to the user who must confirm it. */
+#include <stdio.h>
+
+#include "info.h"
+#include "pb_list.h"
+#include "rollback.h"
+#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/rules.h"
+#include "swaps.h"
+
+enum { PLAN_LINE_MAX = 2048, PLAN_WARNINGS_MAX = 32 };
+
+static void list_overwrites(struct arena *a, const Orlop__Swap *w, Orlop__SnapRollbackPlan *ret) {
+    char name[TENANT_FULL_MAX], text[PLAN_LINE_MAX];
+    for (size_t i = 0; i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (f->if_missing || (!f->was_here && !snaps_is_volume_data(f->place))) continue;
+        snprintf(text, sizeof text, "%s%s%s on node %s", f->subpath, *f->subpath ? " in " : "",
+                 snap_place_name(w->app, f->place, name), f->node);
+        str_make_printable(text, "");
+        PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
+    }
+}
+
+/* A node that the leader cannot reach may still be reachable for clients. */
+static void warn_of_second_writer(struct arena *a, const struct service *svc,
+                                  Orlop__SnapRollbackPlan *ret) {
+    const struct spec_service *def = rule_wanted(svc);
+    char what[LOCALITY_TEXT_MAX], text[PLAN_LINE_MAX];
+    if (!def || spec_is_global(def)) return;
+    for (uint32_t slot = 1; slot <= rule_replicas(svc) && ret->n_warnings < PLAN_WARNINGS_MAX;
+         slot++) {
+        const struct node *n = data_home(svc->app->state, svc, state_spec_of(svc), def, slot, what);
+        const struct task *t = swaps_placed(svc, slot);
+        if (!n || n->up || (t && rule_final(t) && !rule_forgotten(t))) continue;
+        if ((t ? t->def : def)->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP &&
+            n->leased)
+            continue;
+        snprintf(text, sizeof text,
+                 "node %s is unreachable, but %s may still be serving there. Switch that node off "
+                 "first: "
+                 "otherwise two containers can accept writes, and their data diverges",
+                 n->name, svc->name);
+        PB_LIST_ADD_WORD(a, ret, warnings, text);
+    }
+}
+
+/* A seed job on which nothing depends looks like any other service, until it has exited. SVC may be NULL. */
+static bool runs_once(const struct spec_service *def, const struct service *svc) {
+    const struct task *t = svc ? swaps_placed(svc, 1) : NULL;
+    return def && def->def->replicas &&
+           (def->once || (t && t->want == ORLOP__WANT__WANT_RUN &&
+                          t->status.state == ORLOP__TASK_STATE__COMPLETE));
+}
+
+void rollback_describe(struct arena *a, const struct state *s, const Orlop__SwapBeginRequest *q,
+                       Orlop__SnapRollbackPlan *ret) {
+    const Orlop__Swap *w = q->swap;
+    const struct app *app = leftovers_visible_app(s, w->app);
+    struct spec *restored = NULL;
+    if (q->manifest && (spec_copy(q->manifest, 0, &restored) < 0 || spec_seal(restored) < 0))
+        a->exhausted = true;
+    list_overwrites(a, w, ret);
+    for (size_t i = 0; !a->exhausted && i < w->n_services; i++) {
+        const struct service *svc = app ? map_get(&app->services, w->services[i]) : NULL;
+        const struct spec_service *def = restored ? spec_find(restored, w->services[i]) : NULL;
+        if (!def && svc && w->n_only) def = rule_wanted(svc);
+        if (runs_once(def, svc)) PB_LIST_ADD(a, ret, reruns, w->services[i]);
+        if (svc) warn_of_second_writer(a, svc, ret);
+    }
+    spec_unref(restored);
+    ret->restarts = w->services;
+    ret->n_restarts = w->n_services;
+    ret->notes = w->notes;
+    ret->n_notes = w->n_notes;
+}

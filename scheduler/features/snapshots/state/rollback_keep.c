@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rollback_keep.h"
+
+#include <errno.h>
+
+#include "info.h"
+#include "pb_list.h"
+#include "scheduler/state/leftovers.h"
+#include "scheduler/state/rules.h"
+#include "swaps.h"
+
+const Orlop__Snap *keep_find(const struct state *s, const Orlop__Swap *w) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m =
+        *w->keep_as ? snaps_find(s, tenant_beside(w->app, w->keep_as, key)) : NULL;
+    return m && m->id == w->id ? m : NULL;
+}
+
+static int keep_place(struct choice *c, const char *node, Orlop__SnapPlace place,
+                      const char *task) {
+    Orlop__CaptureRequest *q = map_get(&c->nodes, node);
+    if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
+    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q || !p || map_set(&c->nodes, node, q) < 0) return -ENOMEM;
+    for (size_t i = 0; *place.path && i < q->n_places; i++)
+        if (str_eq(q->places[i]->place->path, place.path)) return 0;
+    q->app = c->snap.app;
+    p->place = arena_copy(&c->arena, &place.base);
+    p->task = arena_strdup(&c->arena, task);
+    PB_LIST_ADD(&c->arena, q, places, p);
+    return c->arena.exhausted ? -ENOMEM : 0;
+}
+
+/* Also for the restore of one path, because restoring a snapshot without them would empty them. */
+static int keep_containers(struct choice *c, const struct service *svc,
+                           const struct spec_service *def) {
+    char name[STATE_NAME_MAX];
+    int r = 0;
+    for (uint32_t slot = 1, n = rule_replicas(svc); !r && slot <= n; slot++) {
+        const struct task *t = swaps_placed(svc, slot);
+        Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+        if (!t) continue;
+        if (!t->node->up || rule_forgotten(t)) {
+            selection_note(c, "the files of %s on node %s, which are unavailable",
+                           state_task_name(t, name), t->node->name);
+            continue;
+        }
+        place.service = svc->name;
+        place.slot = slot;
+        place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+        r = keep_place(c, t->node->name, place, t->id);
+        place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
+        if (!r && str_eq(t->def->hash, def->hash)) r = keep_place(c, t->node->name, place, t->id);
+    }
+    return r;
+}
+
+/* NULL if the app is down, or has none of W's services. Their volumes are then saved with W's revision. */
+static const struct app *deployed_app(const struct state *s, const Orlop__Swap *w) {
+    const struct app *a = leftovers_visible_app(s, w->app);
+    for (size_t i = 0; a && i < w->n_only; i++)
+        if (spec_find(a->spec, w->only[i])) return a;
+    return w->n_only && *w->manifest ? NULL : a;
+}
+
+int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
+                Orlop__EntrySnapAdd *ret) {
+    const struct app *a = deployed_app(s, w);
+    const Orlop__App *manifest = a ? a->spec->app : snaps_manifest(s, w->manifest);
+    char name[TENANT_FULL_MAX];
+    Orlop__App bare = ORLOP__APP__INIT;
+    struct tenant_id owner = tenant_of(w->app);
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
+    arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
+    orlop__entry_snap_add__init(ret);
+    ret->snap = &c->snap;
+    bare.name = (char *) (uintptr_t) tenant_bare(w->app);
+    bare.tenant = owner.name;
+    if (!manifest) manifest = &bare; /* only the volumes of an app that is down are restored */
+    ret->manifest = arena_copy(&c->arena, &manifest->base);
+    c->snap.name = arena_strdup(&c->arena, w->keep_as);
+    c->snap.app = arena_strdup(&c->arena, w->app);
+    c->snap.id = w->id;
+    c->snap.replaced = true;
+    c->snap.revision = a ? a->spec->revision : 1;
+    c->snap.compose_files =
+        arena_strdup(&c->arena, a && a->files && !a->owner.set ? a->files : w->compose_files);
+    for (size_t i = 0; i < w->n_only; i++)
+        if (!a || spec_find(a->spec, w->only[i]))
+            PB_LIST_ADD_WORD(&c->arena, &c->snap, services, w->only[i]);
+    if (!*w->manifest && w->n_only)
+        selection_note(c, "volumes and bind mounts that the restore of one path did not change");
+    int r = c->arena.exhausted ? -ENOMEM : 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        if (*f->awaited)
+            selection_note(c, "%s on node %s, which is unavailable",
+                           snap_place_name(w->app, f->place, name), f->awaited);
+        if (keep_is_replaced(f) && !*f->place->service) r = keep_place(c, f->node, *f->place, "");
+    }
+    for (size_t i = 0; !r && a && i < manifest->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        const struct service *svc = map_get(&a->services, def->def->name);
+        if (svc && snap_covers(&c->snap, svc->name)) r = keep_containers(c, svc, def);
+    }
+    return c->arena.exhausted ? -ENOMEM : r;
+}
