@@ -74,13 +74,14 @@ eventually() { wait_until 120 output_matches "$@" || fail "${*:2}: expected '$1'
 # Of the variables that a case sets, only those named in case_variables outlive it.
 case_variables=()
 run_cases() {
-    local case_name case_names=("$@") failed_cases=() case_state case_start
-    [ $# != 0 ] || mapfile -t case_names < <(
+    local case_name case_names=("$@") all_cases failed_cases=() case_state case_start
+    mapfile -t all_cases < <(
         shopt -s extdebug
         for case_name in $(compgen -A function case_); do declare -F "$case_name"; done | sort -nk 2 | sed 's/^case_//; s/ .*//'
     )
+    [ $# != 0 ] || case_names=("${all_cases[@]}")
     [ ${#case_names[@]} != 0 ] || fail "the script defines no case"
-    for case_name in "${case_names[@]}"; do declare -F "case_$case_name" >/dev/null || fail "there is no case $case_name"; done
+    for case_name in "${case_names[@]}"; do declare -F "case_$case_name" >/dev/null || fail "there is no case $case_name; choose from: ${all_cases[*]}"; done
     case_state=$(mktemp -p "${test_dir:-/tmp}" .case-XXXXXX)
     for case_name in "${case_names[@]}"; do
         case_start=$SECONDS

@@ -1,4 +1,5 @@
 """A plan: the app's features and a list of steps. It is a pure function of the seed, and has a text form."""
+import re
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -75,14 +76,24 @@ def generate(seed: int, length: int = LENGTH) -> Plan:
     return Plan(features, tuple(steps))
 
 
+def synopsis(kind: str) -> str:
+    return " ".join([kind, *(f"{name}={'|'.join(dict.fromkeys(values))}" for name, values in KINDS[kind].choices.items())])
+
+
+def syntax() -> str:
+    return "\n".join([f"A plan starts with `app` and any of: {' '.join(app.FEATURES)}",
+                      "Each further line is a step. With +SECONDS before it, it starts that long after the start of the previous one.",
+                      *(f"  {synopsis(kind)}" for kind in sorted(KINDS))])
+
+
 def parse_step(words: list[str]) -> Step:
     line = " ".join(words)
-    delay = float(words.pop(0)) if words[0].startswith("+") else None
+    delay = float(words.pop(0)) if re.fullmatch(r"\+\d*\.?\d+", words[0]) else None
     if not words or words[0] not in KINDS:
-        raise ValueError(f"unknown step: {line}")
+        raise ValueError(f"unknown step: {line}; --help lists the steps")
     arguments, choices = dict(word.partition("=")[::2] for word in words[1:]), KINDS[words[0]].choices
     if arguments.keys() != choices.keys() or any(value not in choices[name] for name, value in arguments.items()):
-        raise ValueError(f"{line}: the arguments are {choices}")
+        raise ValueError(f"{line}: expected {synopsis(words[0])}")
     return Step(words[0], arguments, delay)
 
 
