@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdio.h>
 
 #include "agent/backup/step.h"
@@ -35,20 +36,82 @@ static int image_archive_path(struct backup_step *s, const char *digest,
 
 /* ---- writing ---- */
 
-static int encrypt_catalog(struct backup_step *s, const char *path) {
+/* A key derivation takes about as long as a start of restic, so the two run in parallel. */
+struct catalog_crypto {
+    struct backup_step step; /* has only `request`, `dir` and `err` */
+    char path[CATALOG_PATH_MAX];
+    struct buf encrypted;
+    int result;
+};
+
+static void *encrypt_catalog(void *ctx) {
+    struct catalog_crypto *c = ctx;
+    struct backup_step *s = &c->step;
     auto_free char *data = NULL;
     size_t len = 0;
-    int r = fd_read_file(AT_FDCWD, path, BACKUP_CATALOG_MAX, &data, &len);
-    if (r < 0) return err_set(&s->err, r, "cannot read the backup's catalog");
-    return backup_encrypt(s, CATALOG_FILE, s->request->repository->passphrase, data, len);
+    int r = fd_read_file(AT_FDCWD, c->path, BACKUP_CATALOG_MAX, &data, &len);
+    c->result =
+        r < 0 ? err_set(&s->err, r, "cannot read the backup's catalog")
+              : backup_encrypt(s, CATALOG_FILE, s->request->repository->passphrase, data, len);
+    return NULL;
 }
 
-static int read_catalog_back(struct backup_step *s) {
+static void *test_decryption(void *ctx) {
+    struct catalog_crypto *c = ctx;
+    struct backup_step *s = &c->step;
+    auto_free char *file = NULL;
     auto_free uint8_t *data = NULL;
-    size_t len;
-    int r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
-    if (r == 0) r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &data, &len);
+    size_t len = 0;
+    int r = fd_read_file(s->dir, CATALOG_FILE, BACKUP_CATALOG_MAX, &file, &len);
+    if (r == 0) r = buf_add(&c->encrypted, file, len);
+    c->result =
+        r < 0 ? err_set(&s->err, r, "cannot read " CATALOG_FILE)
+              : backup_decrypt(s, s->request->repository->passphrase, &c->encrypted, &data, &len);
+    if (c->result < 0) c->result = err_wrap(&s->err, -EBADMSG, "cannot read the catalog back");
+    return NULL;
+}
+
+static int run_in_parallel(int (*step)(struct backup_step *s), struct backup_step *s,
+                           void *(*crypto)(void *ctx), struct catalog_crypto *c) {
+    pthread_t thread;
+    int r = -pthread_create(&thread, NULL, crypto, c);
+    if (r < 0) return err_set(&s->err, r, "cannot start a thread");
+    r = step(s);
+    pthread_join(thread, NULL);
+    return r < 0 || c->result == 0 ? r : err_say(&s->err, c->result, "%s", c->step.err.text);
+}
+
+static int check_catalog_owner(struct backup_step *s) {
+    return backup_require_owner(s, s->request->info->number - 1);
+}
+
+/* Leaves the uploaded catalog in `output`. */
+static int upload_catalog(struct backup_step *s) {
+    auto_free char *tags = backup_tags_format(s->request->info, NULL);
+    if (!tags) return err_set(&s->err, -ENOMEM, "cannot start restic");
+    const struct restic_command command = {
+        .args = RESTIC_ARGS("backup", "--quiet", "--json", "--ignore-inode", "--host", "cluster",
+                            "--tag", tags, CATALOG_FILE, CATALOG_IMAGES),
+        .directory = s->path};
+    int r = backup_restic_save(s, command);
+    if (r < 0) return r;
+    r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
     return r < 0 ? err_wrap(&s->err, -EBADMSG, "cannot read the catalog back") : 0;
+}
+
+/* Saves the leader an EXPIRE, which would list the repository again. */
+static bool nothing_expires(const struct backup_step *s) {
+    const Orlop__NodeBackupRequest *q = s->request;
+    struct backup_index after = s->index;
+    auto_strv struct strv expired = {0};
+    auto_free Orlop__BackupInfo **all = mem_array(after.n_catalogs + 1, sizeof *all);
+    if (!all || !q->retention) return false;
+    for (size_t i = 0; i < after.n_catalogs; i++) all[i] = after.catalogs[i];
+    all[after.n_catalogs++] = q->info;
+    after.catalogs = all;
+    return backup_index_expired(&after, q->retention, q->info->number, &expired, &expired, NULL) ==
+               0 &&
+           !expired.n;
 }
 
 static int write_image(struct backup_step *s, struct image_export *from, const char *path) {
@@ -68,11 +131,10 @@ static int write_image(struct backup_step *s, struct image_export *from, const c
 int backup_step_commit(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     char path[CATALOG_PATH_MAX];
-    auto_free char *tags = backup_tags_format(q->info, NULL);
-    int r = tags ? fd_mkdirs(s->dir, CATALOG_IMAGES, 0700) : -ENOMEM;
+    struct catalog_crypto crypto = {.step = {.request = q, .dir = s->dir}};
+    int r = fd_mkdirs(s->dir, CATALOG_IMAGES, 0700);
     if (r < 0) return err_set(&s->err, r, "cannot write the backup's catalog");
-    r = shared_catalog_path(s, path);
-    if (r == 0) r = encrypt_catalog(s, path);
+    r = shared_catalog_path(s, crypto.path);
     for (size_t i = 0; r == 0 && i < q->n_images; i++) {
         struct image_export *image = NULL;
         r = image_archive_path(s, q->images[i], path);
@@ -80,13 +142,15 @@ int backup_step_commit(struct backup_step *s) {
         if (r == 0) r = write_image(s, image, path);
         image_export_close(image);
     }
-    const struct restic_command command = {
-        .args = RESTIC_ARGS("backup", "--quiet", "--json", "--ignore-inode", "--host", "cluster",
-                            "--tag", tags, CATALOG_FILE, CATALOG_IMAGES),
-        .directory = s->path};
-    if (r == 0) r = backup_require_owner(s, q->info->number - 1);
-    if (r == 0) r = backup_restic_save(s, command);
-    return r < 0 ? r : read_catalog_back(s);
+    buf_init(&crypto.encrypted, BACKUP_CATALOG_MAX);
+    if (r == 0) r = run_in_parallel(check_catalog_owner, s, encrypt_catalog, &crypto);
+    if (r == 0) r = run_in_parallel(upload_catalog, s, test_decryption, &crypto);
+    if (r == 0 && (s->output.len != crypto.encrypted.len ||
+                   memcmp(buf_str(&s->output), buf_str(&crypto.encrypted), s->output.len) != 0))
+        r = err_say(&s->err, -EBADMSG, "cannot read the catalog back: its contents differ");
+    buf_fini(&crypto.encrypted);
+    s->response.nothing_expires = r == 0 && nothing_expires(s);
+    return r;
 }
 
 /* ---- reading ---- */

@@ -2,14 +2,18 @@
 /* The steps that move an app's trees between the snapshot store and the repository. */
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 
 #include "agent/backup/step.h"
 #include "agent/backup/tags.h"
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/dirs.h"
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/subpath.h"
 #include "runtime/backup/import.h"
-#include "runtime/snapshot/listing.h"
+#include "runtime/backup/layout.h"
+#include "runtime/snapshot/loose.h"
 
 /* NULL: see `err`. */
 static struct tree_view_part *parse_parts(struct backup_step *s) {
@@ -48,29 +52,134 @@ int backup_step_upload(struct backup_step *s) {
     struct tree_view *view = NULL;
     const struct tree_view_part *parts = parse_parts(s);
     if (!parts) return s->err.code;
-    const struct snapstore store = snapdir_store(s->paths, q->app, s->restic.cancel, path);
+    struct snapstore store = snapdir_store(s->paths, q->app, s->restic.cancel, path);
+    store.references = q->app;
     int r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
+    store.references = NULL; /* a leader of release 0.4.0 requests an ordinary capture */
+    if (r == -ENOENT) r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
     if (r == 0) r = upload_view(s, view);
     tree_view_free(view);
     return r;
 }
 
+/* ---- downloading ---- */
+
+struct download {
+    struct backup_step *step;
+    struct snapdir store;
+    char target[SNAPDIR_PATH_MAX + 2 * SNAPDIR_NAME_MAX]; /* in the store, so that files can move */
+    int dir;                                              /* the same */
+    struct backup_import *parts;
+    size_t n;
+    struct strv includes; /* arguments for the next `restic restore` */
+};
+
+static int describe_imports(struct download *d, const struct tree_view_part *parts) {
+    struct backup_step *s = d->step;
+    const Orlop__NodeBackupRequest *q = s->request;
+    const enum import_mode mode = q->test_only    ? IMPORT_TEST
+                                  : q->single_use ? IMPORT_LOOSE
+                                                  : IMPORT_CHUNKS;
+    char name[PATH_MAX];
+    d->parts = arena_alloc(&s->arena, (d->n + 1) * sizeof *d->parts);
+    for (size_t i = 0; d->parts && i < d->n; i++) {
+        const char *path = mode == IMPORT_LOOSE && i < q->n_subpaths ? q->subpaths[i] : "";
+        if (*path && !subpath_is_clean(path))
+            return err_say(&s->err, -EINVAL, "invalid path to restore");
+        snprintf(name, sizeof name, "%s/%s", q->app, parts[i].name);
+        d->parts[i] = (struct backup_import){d->dir, arena_strdup(&s->arena, name), parts[i].tree,
+                                             mode, path};
+    }
+    return !d->parts || s->arena.exhausted ? err_set(&s->err, -ENOMEM, "cannot start the download")
+                                           : 0;
+}
+
+/* restic takes a glob pattern. */
+static int include_path(struct download *d, const struct backup_import *part, const char *item,
+                        const char *path) {
+    const char *const components[] = {part->name, item, path};
+    struct buf b;
+    buf_init(&b, (size_t) 4 * PATH_MAX);
+    buf_puts(&b, "--include=");
+    for (size_t i = 0; i < array_len(components) && *components[i]; i++) {
+        buf_putc(&b, '/');
+        for (const char *c = components[i]; *c; c++) {
+            if (strchr("\\*?[]", *c)) buf_putc(&b, '\\');
+            buf_putc(&b, *c);
+        }
+    }
+    int r = buf_error(&b) ? buf_error(&b) : strv_add(&d->includes, buf_str(&b));
+    buf_fini(&b);
+    return r < 0 ? err_set(&d->step->err, r, "cannot start the download") : 0;
+}
+
+static int restore_included(struct download *d) {
+    struct backup_step *s = d->step;
+    const char *const head[] = {"restore",    "--quiet",  "--no-lock",
+                                "--no-cache", "--target", d->target};
+    size_t n = array_len(head);
+    if (!d->includes.n) return 0;
+    auto_free const char **args = mem_array(n + d->includes.n + 3, sizeof *args);
+    if (!args) return err_set(&s->err, -ENOMEM, "cannot start restic");
+    memcpy(args, head, sizeof head);
+    for (size_t i = 0; i < d->includes.n; i++) args[n++] = d->includes.v[i];
+    args[n++] = "--";
+    args[n] = s->request->upload->restic_id;
+    struct restic restic = s->restic;
+    restic.temp_dir = d->target;
+    int r = restic_run(&restic, &(struct restic_command){.args = args}, &s->err);
+    strv_fini(&d->includes);
+    return r;
+}
+
+/* Selects the data of part I, and adds its size to *BYTES. */
+static int include_data(struct download *d, size_t i, uint64_t *bytes) {
+    const Orlop__SnapPart *whole = d->step->request->upload->parts[i];
+    const struct backup_import *part = &d->parts[i];
+    uint64_t size = whole->bytes + whole->listing_bytes;
+    bool sparse = false;
+    /* A failed restore may have left them. */
+    int r = part->mode == IMPORT_LOOSE ? loose_remove(&d->store, &part->tree) : 0;
+    if (r < 0) return err_set(&d->step->err, r, "cannot remove an earlier download");
+    if (*part->path) r = backup_import_measure(part, &size, &sparse, &d->step->err);
+    if (r == 0 && sparse) r = include_path(d, part, LAYOUT_SPARSE, "");
+    *bytes += size;
+    return r < 0 ? r : include_path(d, part, *part->path ? LAYOUT_DATA : "", part->path);
+}
+
+static int download_parts(struct download *d) {
+    struct err *err = &d->step->err;
+    uint64_t bytes = 0;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < d->n; i++)
+        if (*d->parts[i].path) r = include_path(d, &d->parts[i], LAYOUT_LISTING, "");
+    if (r == 0) r = restore_included(d);
+    for (size_t i = 0; r == 0 && i < d->n; i++) r = include_data(d, i, &bytes);
+    if (r == 0) r = snapdir_fits(&d->store, d->dir, bytes, err);
+    if (r == 0) r = restore_included(d);
+    for (size_t i = 0; r == 0 && i < d->n; i++)
+        r = backup_import_tree(&d->store, &d->parts[i], err);
+    return r;
+}
+
 /* Downloads even the trees that the store has, so that a test restore tests the repository. */
 int backup_step_download(struct backup_step *s) {
-    const Orlop__NodeBackupRequest *q = s->request;
-    char path[SNAPDIR_PATH_MAX], name[PATH_MAX];
+    char path[SNAPDIR_PATH_MAX], name[SNAPDIR_NAME_MAX];
     const struct tree_view_part *parts = parse_parts(s);
     if (!parts) return s->err.code;
-    const struct snapstore store = snapdir_store(s->paths, q->app, s->restic.cancel, path);
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < q->upload->n_parts; i++) bytes += q->upload->parts[i]->bytes;
-    int r = backup_check_space(s, 2 * bytes); /* as files, and in the store */
-    if (r == 0)
-        r = backup_restic(s, RESTIC_ARGS("restore", "--quiet", "--no-lock", "--no-cache",
-                                         "--target", s->path, "--", q->upload->restic_id));
-    for (size_t i = 0; r == 0 && i < q->upload->n_parts; i++) {
-        snprintf(name, sizeof name, "%s/%s", q->app, parts[i].name);
-        r = backup_import_tree(&store, s->dir, name, &parts[i].tree, &s->err);
+    const struct snapstore store = snapdir_store(s->paths, s->request->app, s->restic.cancel, path);
+    struct download d = {
+        .step = s, .store = SNAPDIR_CLOSED, .dir = -1, .n = s->request->upload->n_parts};
+    int r = snapdir_open(&d.store, &store, SNAPDIR_WRITE, &s->err);
+    if (r == 0) r = d.dir = snapdir_make_work_dir(&d.store, name, &s->err);
+    if (r >= 0) {
+        snprintf(d.target, sizeof d.target, "%s/work/%s", path, name);
+        r = describe_imports(&d, parts);
+        if (r == 0) r = download_parts(&d);
+        (void) !fd_remove_tree(d.store.work, name); /* else a sweep does */
     }
+    strv_fini(&d.includes);
+    fd_close(&d.dir);
+    snapdir_close(&d.store);
     return r;
 }

@@ -94,6 +94,7 @@ static int begin_taking(struct capture *c, const struct snapstore_source *source
     /* Twice: what is written meanwhile is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
+    if (c->request->for_backup) store.references = c->request->app;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, sources, n, ret, &c->err);
     if (r == 0) c->room_bytes += snapstore_estimate(*ret);

@@ -262,7 +262,7 @@ static int restore_part(const struct restore_dir *f, int dir, const struct snaps
 
 /* One that is staged with another tree gets the difference. */
 int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
-    struct snapstore_restore how = {.obey_quotas = has_quota(f)};
+    struct snapstore_restore how = {.obey_quotas = has_quota(f), .take_loose = f->last_of_tree};
     struct snapstore_id has;
     struct snapstore_tree known;
     auto_free char *staged = NULL;

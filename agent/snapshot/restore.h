@@ -16,6 +16,7 @@ struct restore_dir {
         present; /* the files to replace: a volume's directory (may not exist), or snapdir_of_slot */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;       /* a container's root gets a new machine-id */
+    bool last_of_tree;   /* no later target needs the same tree */
 };
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,

@@ -240,6 +240,7 @@ static int stage_entry(const struct restore_dir *f, int work, const struct snaps
                        struct err *err) {
     const Orlop__SwapFill *what = f->what;
     struct snapstore_restore how = {.obey_quotas = tenant_of(f->app).set,
+                                    .take_loose = f->last_of_tree,
                                     .path = *what->subpath ? what->subpath : what->place->file};
     struct snapstore_id has;
     auto_free char *staged = NULL;

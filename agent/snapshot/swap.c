@@ -37,16 +37,27 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
     return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
 }
 
+static bool is_last_of_tree(const Orlop__NodeSwapRequest *q, size_t fill) {
+    for (size_t i = fill + 1; i < q->n_fills; i++)
+        if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
+            restore_path_is_needed(q->fills[i], q))
+            return false;
+    return true;
+}
+
 static void run_swap_job(void *ctx) {
     struct swap_job *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
         snapdir_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
     int r = 0;
-    for (size_t i = 0; r == 0 && i < j->request->n_fills; i++)
-        if (j->request->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
-            restore_path_is_needed(j->fills[i].what, j->request))
-            r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
+    for (size_t i = 0; r == 0 && i < j->request->n_fills; i++) {
+        if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) {
+            if (!restore_path_is_needed(j->fills[i].what, j->request)) continue;
+            j->fills[i].last_of_tree = is_last_of_tree(j->request, i);
+        }
+        r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
+    }
     j->err.code = r;
 }
 

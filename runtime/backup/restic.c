@@ -24,6 +24,8 @@ enum {
     RESTIC_STOP_MS = 3000, /* for removing its lock after SIGINT */
     RESTIC_KEYS_MAX = 16 << 10,
     RESTIC_TRIES = 3,
+    RESTIC_EXIT_INCOMPLETE =
+        3, /* it has saved a snapshot without the files that it could not read */
     RESTIC_READ_BYTES = 4096,
 };
 
@@ -232,6 +234,9 @@ static int reap_restic(struct restic_process *p, struct err *err) {
     if (status < 0) return err_set(err, status, "cannot wait for restic");
     if (WIFSIGNALED(status))
         return err_say(err, -EIO, "restic was killed by signal %d", WTERMSIG(status));
+    const struct view_mount *mount = p->command->mount;
+    if (mount && mount->changed.code && (!status || WEXITSTATUS(status) == RESTIC_EXIT_INCOMPLETE))
+        return err_say(err, -ETXTBSY, "%s", mount->changed.text);
     restic_messages_add(&p->messages, "\n", 1);
     bool failed = (status && !restic_messages_only_labels(&p->messages)) ||
                   (p->messages.skipped_snapshot && p->command->strict);

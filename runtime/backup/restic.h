@@ -37,6 +37,7 @@ struct restic_command {
 
 /* -EKEYREJECTED: wrong password. -ENOLCK: the repository is locked. -ENOMEDIUM: it cannot be opened,
  * perhaps because it does not exist. -EBADMSG: it is damaged. -EROFS: it refuses deletions.
+ * -ETXTBSY: files of the mount have changed; the others are uploaded.
  * -ENOSPC, -ECANCELED, -ENOPKG, -EIO. */
 must_use int restic_run(const struct restic *r, const struct restic_command *c, struct err *err);
 

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/backup/layout.h"
 #include "runtime/snapshot/chunks.h"
+#include "runtime/snapshot/references.h"
 
 enum { VIEW_APP = TREE_VIEW_ROOT + 1 };
 enum { ITEM_PART, ITEM_SPARSE, ITEM_LISTING, ITEM_DATA /* + the index of an entry */ };
@@ -25,6 +27,8 @@ struct tree_view {
     struct snapdir store;
     struct chunks *chunks;
     struct chunk_io io;
+    const struct listing_head *open_head; /* the referenced file that was read last */
+    int open_file;
     const char *app;
     size_t n;
     struct view_tree trees[];
@@ -60,7 +64,8 @@ int tree_view_new(const struct snapstore *s, const char *app, const struct tree_
                   size_t n, struct tree_view **ret, struct err *err) {
     struct tree_view *v = mem_zalloc(sizeof *v + n * sizeof *v->trees);
     if (!v) return err_set(err, -ENOMEM, "cannot read the snapshot");
-    *v = (struct tree_view){.store = SNAPDIR_CLOSED, .io.fd = -1, .app = app, .n = n};
+    *v = (struct tree_view){
+        .store = SNAPDIR_CLOSED, .io.fd = -1, .open_file = -1, .app = app, .n = n};
     int r = snapdir_open(&v->store, s, SNAPDIR_READ, err);
     if (r == 0) r = chunks_open(&v->store, &v->chunks, err);
     if (r == 0 && chunk_io_init(&v->io, &v->store) < 0)
@@ -84,6 +89,7 @@ void tree_view_free(struct tree_view *v) {
         mem_free(v->trees[i].by_name);
         mem_free(v->trees[i].extra_links);
     }
+    fd_close(&v->open_file);
     chunk_io_fini(&v->io);
     chunks_free(v->chunks);
     snapdir_close(&v->store);
@@ -107,7 +113,7 @@ static uint32_t entry_of(uint64_t node) {
 
 /* Resolves hard links. 0: ENTRY does not appear in data/. */
 static uint64_t node_of_entry(const struct listing *l, uint64_t dir, uint32_t entry) {
-    if (!l->entries[entry].head->mode) entry = (uint32_t) l->entries[entry].head->size;
+    entry = listing_inode(l, entry);
     const struct listing_head *h = l->entries[entry].head;
     bool shown = S_ISDIR(h->mode) || S_ISLNK(h->mode) || (S_ISREG(h->mode) && !layout_is_sparse(h));
     return shown ? dir - entry_of(dir) + entry : 0;
@@ -220,11 +226,34 @@ static ssize_t copy_or_zero(uint8_t *out, size_t len, const void *from, uint64_t
     return (ssize_t) len;
 }
 
-static ssize_t read_piece(struct tree_view *v, const struct listing_head *h,
+static int read_referenced(struct tree_view *v, const struct view_tree *t, uint32_t entry,
+                           const struct listing_piece *p, struct err *err) {
+    const struct listing_entry *e = &t->listing.entries[entry];
+    if (v->open_head != e->head) {
+        fd_close(&v->open_file);
+        v->open_head = e->head;
+        v->open_file = references_open(&v->store, &t->part->tree, &t->listing, entry);
+    }
+    int r = v->open_file < 0 ? v->open_file
+                             : references_read(&v->store, v->open_file, e->head, p, v->io.data);
+    if (r == 0) return 0;
+    if (r == -ETXTBSY)
+        err_say(err, r, "\"%.60s\" changed before it was uploaded", e->name);
+    else
+        err_set(err, r, "cannot read \"%.60s\"", e->name);
+    if (err) str_make_printable(err->text, "");
+    return r;
+}
+
+static ssize_t read_piece(struct tree_view *v, const struct view_tree *t, uint32_t entry,
                           const struct listing_piece *p, uint64_t offset, uint8_t *out, size_t len,
                           struct err *err) {
-    uint32_t size = listing_piece_len(h->size, p->place), skip = offset % CHUNK_BYTES;
-    int r = chunks_read(v->chunks, &v->io, chunks_find(v->chunks, &p->id, size), err);
+    uint32_t size = listing_piece_len(t->listing.entries[entry].head->size, p->place),
+             skip = offset % CHUNK_BYTES;
+    uint32_t number = chunks_find(v->chunks, &p->id, size);
+    int r = number == CHUNK_NONE && v->store.options.references
+                ? read_referenced(v, t, entry, p, err)
+                : chunks_read(v->chunks, &v->io, number, err);
     return r < 0 ? r : copy_or_zero(out, len, v->io.data + skip, size - skip);
 }
 
@@ -233,13 +262,13 @@ static int compare_place(const void *key, const void *piece) {
     return (a > b) - (a < b);
 }
 
-static ssize_t read_data_file(struct tree_view *v, const struct listing_head *h, uint64_t offset,
-                              uint8_t *out, size_t len, struct err *err) {
+static ssize_t read_data_file(struct tree_view *v, const struct view_tree *t, uint32_t entry,
+                              uint64_t offset, uint8_t *out, size_t len, struct err *err) {
     size_t n;
     const uint64_t place = offset / CHUNK_BYTES;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_pieces(t->listing.entries[entry].head, &n);
     p = n ? bsearch(&place, p, n, sizeof *p, compare_place) : NULL;
-    return p ? read_piece(v, h, p, offset, out, len, err)
+    return p ? read_piece(v, t, entry, p, offset, out, len, err)
              : copy_or_zero(out, len, NULL, CHUNK_BYTES - offset % CHUNK_BYTES);
 }
 
@@ -255,7 +284,7 @@ static ssize_t read_archive(struct tree_view *v, const struct view_tree *t, uint
     if (at >= m->data_bytes)
         return copy_or_zero(out, len, NULL, m == last ? len : m[1].offset - offset);
     const struct listing_head *h = t->listing.entries[m->entry].head;
-    return read_piece(v, h, &listing_pieces(h, &n)[at / CHUNK_BYTES], at, out, len, err);
+    return read_piece(v, t, m->entry, &listing_pieces(h, &n)[at / CHUNK_BYTES], at, out, len, err);
 }
 
 ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint8_t *out,
@@ -267,10 +296,10 @@ ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint
     if ((uint32_t) node == ITEM_LISTING)
         return copy_or_zero(out, len, t->listing.data + offset, len);
     for (size_t done = 0; done < len;) {
-        ssize_t n = is_data_node(node)
-                        ? read_data_file(v, t->listing.entries[entry_of(node)].head, offset + done,
-                                         out + done, len - done, err)
-                        : read_archive(v, t, offset + done, out + done, len - done, err);
+        ssize_t n =
+            is_data_node(node)
+                ? read_data_file(v, t, entry_of(node), offset + done, out + done, len - done, err)
+                : read_archive(v, t, offset + done, out + done, len - done, err);
         if (n < 0) return n;
         done += (size_t) n;
     }

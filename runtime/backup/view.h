@@ -32,7 +32,8 @@ uint64_t tree_view_next(const struct tree_view *v, uint64_t dir, uint64_t *posit
  * hash of the path, and the ctime a hash of the contents. */
 struct stat tree_view_stat(const struct tree_view *v, uint64_t node);
 const char *tree_view_readlink(const struct tree_view *v, uint64_t node);
-/* Short only at the end of the file. -EBADMSG: the store is damaged. */
+/* Short only at the end of the file. -EBADMSG: the store is damaged.
+ * -ETXTBSY: the tree refers to a file that has changed since the capture. */
 must_use ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint8_t *out,
                                 size_t len, struct err *err);
 

@@ -15,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
+#include "runtime/backup/device_number.h"
 
 enum { VIEW_REPLY_MAX = 1 << 20, VIEW_CACHE_S = 86400, VIEW_PROTOCOL_MINOR = 28 };
 
@@ -47,7 +48,11 @@ int view_mount_init(struct view_mount *m, struct tree_view *view, struct err *er
     m->device = open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (m->device < 0)
         return err_set(err, -errno, "backups need the kernel's fuse module: cannot open /dev/fuse");
+    struct device_reservation lower = {0};
+    if (view) device_numbers_reserve(&lower);
     int r = m->reply ? mount_detached(m->device) : -ENOMEM;
+    device_numbers_release(&lower);
+    if (r == -EMFILE) r = mount_detached(m->device);
     if (r < 0) return err_set(err, r, "cannot mount a FUSE file system");
     m->root = r;
     return 0;
@@ -151,7 +156,8 @@ int view_mount_serve(struct view_mount *m, struct err *err) {
                    : err_set(err, -errno, "cannot read from /dev/fuse");
     uint32_t opcode = q.header.opcode;
     if (opcode == FUSE_FORGET || opcode == FUSE_BATCH_FORGET || opcode == FUSE_INTERRUPT) return 0;
-    ssize_t n = reply_to(m, &q, err);
+    struct err why = {0};
+    ssize_t n = reply_to(m, &q, &why);
     size_t len = n < 0 ? 0 : (size_t) n;
     int failure = opcode == FUSE_READ && n < 0 ? (int) n : 0;
     struct fuse_out_header header = {.len = (uint32_t) (sizeof header + len),
@@ -161,5 +167,6 @@ int view_mount_serve(struct view_mount *m, struct err *err) {
     if (opcode == FUSE_READ) m->read_bytes += len;
     if (writev(m->device, parts, 2) < 0 && errno != ENOENT) /* ENOENT: the reader was killed */
         return err_set(err, -errno, "cannot write to /dev/fuse");
-    return failure;
+    if (failure == -ETXTBSY) m->changed = why;
+    return failure && failure != -ETXTBSY ? err_say(err, failure, "%s", why.text) : 0;
 }

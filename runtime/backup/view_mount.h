@@ -10,6 +10,7 @@ struct view_mount {
     int root;   /* the mounted directory */
     int device; /* when it is readable, call view_mount_serve */
     uint64_t read_bytes;
+    struct err changed; /* the last read that failed with -ETXTBSY; serving does not fail for it */
     struct tree_view *view;
     uint8_t *reply;
 };

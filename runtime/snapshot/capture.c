@@ -4,18 +4,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "runtime/snapshot/references.h"
 
 enum {
     WARM_PASSES_MAX = 4,
     WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little to settle */
     WARM_ENOUGH_MS = 10,          /* and so does one that made reflinks for no longer */
     IDS_A_JOB = 64,
+    ALWAYS_COPY_BYTES = 64 << 20,
+    CLOCK_TICK_MS = 20,
 };
 
 void snapstore_capture_free(struct snapstore_capture *c) {
@@ -43,7 +47,10 @@ static int run_pass(struct snapstore_capture *c, enum capture_step step, struct 
     c->step = step;
     c->pass++;
     c->flushed = false;
-    for (size_t i = 0; r == 0 && i < c->n_sources; i++) r = scan_source(c, &c->sources[i], err);
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
+        r = scan_source(c, &c->sources[i], err);
+        c->sources[i].reference_idle = false; /* a file that changes again is in use */
+    }
     int waited = thread_pool_wait(c->crew, r < 0 ? NULL : err);
     if (r == 0) r = waited;
     if (r < 0) c->step = CAPTURE_OVER;
@@ -65,14 +72,6 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     return s->only ? 0 : err_set(err, -ENOMEM, "cannot open a directory");
 }
 
-static int make_reflinks_folder(struct snapstore_capture *c, struct err *err) {
-    int r = snapdir_new_name(c->reflinks_name);
-    if (r == 0 && mkdirat(c->shelf.work, c->reflinks_name, 0700) < 0) r = -errno;
-    if (r == 0) c->reflinks = openat(c->shelf.work, c->reflinks_name, O_PATH | O_CLOEXEC);
-    if (r == 0 && c->reflinks < 0) r = -errno;
-    return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
-}
-
 static int estimate(struct snapstore_capture *c, struct err *err) {
     int r = run_pass(c, CAPTURE_BEGIN, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
@@ -83,6 +82,24 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
         r = scan_account(c, s, err);
     }
     return r < 0 ? r : snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+}
+
+/* Files that have changed since the last capture are likely to change again, so they are copied if they fit.
+ * Without an earlier capture nothing tells them apart, and copying a large directory would mostly be wasted. */
+static int plan_references(struct snapstore_capture *c, struct err *err) {
+    uint64_t before = 0, changed = 0;
+    for (size_t i = 0; i < c->n_sources; i++) before += stat_cache_load(c, &c->sources[i]);
+    int r = run_pass(c, CAPTURE_BEGIN, err);
+    if (r < 0) return r;
+    for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++) {
+        c->room_bytes += s->listed_bytes;
+        changed += s->uncached_bytes;
+    }
+    c->short_of_room =
+        snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes + changed + changed / 4, NULL) < 0;
+    for (size_t i = 0; i < c->n_sources; i++)
+        c->sources[i].reference_idle = c->short_of_room || (!before && changed > ALWAYS_COPY_BYTES);
+    return snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
 }
 
 int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources, size_t n,
@@ -97,8 +114,9 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
     if (r == 0) r = thread_pool_new(&c->shelf, false, &c->crew, err);
-    if (r == 0) r = estimate(c, err);
-    if (r == 0) r = make_reflinks_folder(c, err);
+    if (r == 0) r = s->references ? plan_references(c, err) : estimate(c, err);
+    if (r == 0) c->reflinks = snapdir_make_work_dir(&c->shelf, c->reflinks_name, err);
+    if (r == 0 && c->reflinks < 0) r = c->reflinks;
     if (r < 0)
         snapstore_capture_free(c);
     else
@@ -112,7 +130,11 @@ uint64_t snapstore_estimate(const struct snapstore_capture *c) {
 
 /* What is written during a pass is left for the next, and at last for settle: so again, while passes get shorter. */
 int snapstore_warm(struct snapstore_capture *c, struct err *err) {
-    int64_t before_ms = INT32_MAX;
+    int64_t before_ms = INT32_MAX, quiet_ms = c->shelf.options.quiet_ms;
+    /* A file that was written just before the capture would count as being in use, and be copied. */
+    if (c->short_of_room && c->step == CAPTURE_BEGIN)
+        (void) TEMP_FAILURE_RETRY(
+            poll(NULL, 0, (quiet_ms > 0 ? (int) quiet_ms : CAPTURE_QUIET_MS) + CLOCK_TICK_MS));
     for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
         uint64_t had = c->chunks->new_bytes;
         int64_t began_ms = clock_mono_ms();
@@ -148,9 +170,8 @@ static int read_reflinks(struct snapstore_capture *c, struct err *err) {
 
 static void mark_span(struct chunks *chunks, const struct span *span, struct snapstore_tree *t) {
     for (uint32_t k = 0; k < span->n; k++) {
-        if (span->chunk[k] == CHUNK_NONE) continue;
+        if (span->ids || span->chunk[k] == CHUNK_NONE) continue;
         struct chunk *chunk = &chunks->all[span->chunk[k]];
-        t->bytes += chunk->is.len;
         if (!chunk->used && span->chunk[k] >= chunks->first_new) t->new_bytes += chunk->is.len;
         chunk->used = true;
     }
@@ -193,7 +214,8 @@ static void put_inode(const struct chunks *chunks, const struct found *f, struct
     for (const struct span *s = f->inode->spans; s; s = s->next)
         for (uint32_t k = 0; k < s->n; k++) {
             if (s->chunk[k] == CHUNK_NONE) continue;
-            const struct listing_piece p = {s->place + k, chunks->all[s->chunk[k]].is.id};
+            const struct listing_piece p = {s->place + k,
+                                            s->ids ? s->ids[k] : chunks->all[s->chunk[k]].is.id};
             buf_add(b, &p, sizeof p);
         }
 }
@@ -223,10 +245,15 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     auto_listing struct listing l = {0};
     int r = list_source(c->chunks, s, &l, err);
     if (r < 0) return r;
+    ret->bytes = l.bytes;
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
     if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
     r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
+    /* Other file systems are always copied. They may be on a server, for which a sweep must not wait. */
+    if (r == 0 && c->shelf.options.references && s->honest_times &&
+        (r = references_set_source(&c->shelf, &ret->id, s->folder)) < 0)
+        return err_set(err, r, "cannot write to the snapshot store");
     if (r == 0) stat_cache_save(&c->shelf, s->folder, s->only, &ret->id, s->found, s->n_found);
     return r;
 }
@@ -239,6 +266,8 @@ int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret, stru
         mark_source(c->chunks, &c->sources[i], &ret[i]);
     if (r == 0) r = give_ids(c, err);
     if (r == 0) r = chunks_commit(c->chunks, err);
+    if (r == 0 && c->shelf.options.references && (r = references_clear(&c->shelf)) < 0)
+        return err_set(err, r, "cannot clean up the snapshot store");
     for (size_t i = 0; r == 0 && i < c->n_sources; i++)
         r = write_tree(c, &c->sources[i], &ret[i], err);
     return r;

@@ -10,12 +10,17 @@
 #include "runtime/snapshot/reflink.h"
 #include "runtime/snapshot/thread_pool.h"
 
+enum { CAPTURE_QUIET_MS = 1000 };
+
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
+
+#define CHUNK_REFERENCED (CHUNK_NONE - 1)
 
 /* Consecutive chunks of a file. */
 struct span {
     struct span *next;
-    uint64_t place; /* file offset, in chunks */
+    uint64_t place;           /* file offset, in chunks */
+    struct snapstore_id *ids; /* of the chunks that are CHUNK_REFERENCED; NULL: all are copied */
     uint32_t n;
     uint32_t chunk[]; /* CHUNK_NONE: zeros */
 };
@@ -44,14 +49,16 @@ struct found { /* a directory entry seen by the scan */
 
 struct source {
     int folder;
-    char *only;        /* see snapstore_source.only */
-    bool honest_times; /* an mmap write to a clean page updates the timestamps */
+    char *only;          /* see snapstore_source.only */
+    bool honest_times;   /* an mmap write to a clean page updates the timestamps */
+    bool reference_idle; /* the next pass does not copy idle files */
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
     struct found *found;
     uint32_t n_found;
     size_t cap_found;
     uint64_t bytes, listed_bytes;      /* of this pass: in the files, and in their listing */
+    uint64_t uncached_bytes;           /* of the files that are new or changed at the start */
     uint64_t names_bytes, extra_bytes; /* memory: for `found`; for the inodes' `extra` */
     uint64_t memory_bytes;             /* as the capture has counted it */
 };
@@ -69,7 +76,8 @@ struct snapstore_capture {
     char reflinks_name[SNAPDIR_NAME_MAX]; /* a directory in work/ */
     int reflinks;
     uint64_t n_reflinks;
-    bool flushed; /* this pass has reflinked a file */
+    bool short_of_room; /* with references: the changed files do not fit */
+    bool flushed;       /* this pass has reflinked a file */
 };
 
 /* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */
@@ -84,7 +92,8 @@ void scan_forget(struct source *s); /* frees its names and inodes */
 must_use int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
                           struct err *err);
 must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
-must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n);
+must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n,
+                                       bool referenced);
 void content_forget(struct inode *i); /* frees its spans */
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */

@@ -22,10 +22,12 @@ enum {
     REFLINK_MIN_BYTES = 1 << 20, /* less is read sooner than it is written back */
 };
 
-struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n) {
-    struct span *s = mem_alloc(sizeof *s + n * sizeof *s->chunk);
+struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n, bool referenced) {
+    struct span *s =
+        mem_alloc(sizeof *s + n * (sizeof *s->chunk + (referenced ? sizeof *s->ids : 0)));
     if (!s) return NULL;
     *s = (struct span){.place = place, .n = n};
+    if (referenced) s->ids = (struct snapstore_id *) (s->chunk + n);
     memset(s->chunk, 0xff, n * sizeof *s->chunk);
     **tail = s;
     *tail = &s->next;
@@ -62,8 +64,13 @@ static int read_span(const struct crew_job *job, struct chunk_io *h, struct err 
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         memset(h->data + n, 0, len - (size_t) n); /* it has shrunk, and the next pass sees that */
-        if (!is_zeros(h->data, len))
+        if (is_zeros(h->data, len)) continue;
+        if (!s->ids)
             r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
+        else if ((r = snapstore__digest(h->data, len, &s->ids[k])) < 0)
+            err_set(err, r, "cannot hash a file");
+        else
+            s->chunk[k] = CHUNK_REFERENCED;
     }
     return r;
 }
@@ -82,15 +89,15 @@ static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) 
 }
 
 /* By the crew, or with H by the caller, who is one of it. */
-static int read_file(struct snapstore_capture *c, struct inode *i, int fd, struct chunk_io *h,
-                     struct err *err) {
+static int read_file(struct snapstore_capture *c, struct inode *i, int fd, bool referenced,
+                     struct chunk_io *h, struct err *err) {
     struct span **tail = &i->spans;
     struct crew_job job = {.run = read_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
     for (uint64_t place = 0, end = 0, n;; place += n) {
         int r = place < end ? 1 : next_data(fd, i->head.size, &place, &end);
         if (r <= 0) return r < 0 ? err_set(err, r, "cannot find the holes of a sparse file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
-        job.what = content_new_span(&tail, place, (uint32_t) n);
+        job.what = content_new_span(&tail, place, (uint32_t) n, referenced);
         if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");
         job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
         r = h ? read_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
@@ -124,14 +131,14 @@ static int reflink_file(const struct crew_job *job, struct chunk_io *h, struct e
     if (r == -EIO) return err_set(err, r, "cannot write a file back to its disk");
     i->reflink.unread = r == 0 && !again;
     /* btrfs refuses those that are marked not to be copied on write. */
-    return r < 0 ? read_file(c, i, job->fd, h, err) : 0;
+    return r < 0 ? read_file(c, i, job->fd, false, h, err) : 0;
 }
 
 int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
                  struct err *err) {
     const struct crew_job job = {.run = reflink_file, .ctx = c, .what = i, .fd = fd};
     if (i->stamp.trusted || i->head.size < REFLINK_MIN_BYTES || !has_reflinks(c, s, fd))
-        return read_file(c, i, fd, NULL, err);
+        return read_file(c, i, fd, i->stamp.trusted && s->reference_idle, NULL, err);
     c->flushed = true;
     if (!i->reflink.number) i->reflink.number = ++c->n_reflinks;
     return thread_pool_submit(c->crew, &job, err);
@@ -139,5 +146,6 @@ int content_take(struct snapstore_capture *c, struct source *s, struct inode *i,
 
 int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {
     auto_fd int fd = open_reflink(c, i->reflink.number, O_RDONLY);
-    return fd < 0 ? err_set(err, -errno, "cannot open a reflink") : read_file(c, i, fd, NULL, err);
+    return fd < 0 ? err_set(err, -errno, "cannot open a reflink")
+                  : read_file(c, i, fd, false, NULL, err);
 }

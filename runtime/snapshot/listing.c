@@ -182,8 +182,7 @@ void listing_fini(struct listing *l) {
     *l = (struct listing){0};
 }
 
-/* L->n if there is none. */
-static uint32_t find_path(const struct listing *l, const char *path) {
+uint32_t listing_find(const struct listing *l, const char *path) {
     uint32_t at = 0;
     while (*path) {
         size_t len = strcspn(path, "/");
@@ -202,7 +201,7 @@ static void put_subtree(const struct listing *l, uint32_t top, const char *name,
                         uint32_t *first_names, struct buf *b) {
     for (uint32_t i = top; i < l->entries[top].end; i++) {
         const struct listing_entry *e = &l->entries[i];
-        const uint32_t inode = e->head->mode ? i : (uint32_t) e->head->size;
+        const uint32_t inode = listing_inode(l, i);
         const struct listing_head link = {.size = first_names[inode]};
         const struct listing_head *h = link.size ? &link : l->entries[inode].head;
         unsigned depth = 1;
@@ -217,7 +216,7 @@ static void put_subtree(const struct listing *l, uint32_t top, const char *name,
 int listing_extract(struct listing *l, const char *path, const char *name, struct err *err) {
     const struct listing_head root = {
         .mode = S_IFDIR | 0700, .uid = l->entries[0].head->uid, .gid = l->entries[0].head->gid};
-    const uint32_t top = find_path(l, path);
+    const uint32_t top = listing_find(l, path);
     struct buf b;
     if (top == l->n) return err_say(err, -ENOENT, "the snapshot does not have \"%.160s\"", path);
     auto_free uint32_t *first_names = mem_array(l->n, sizeof *first_names);

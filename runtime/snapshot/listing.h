@@ -57,6 +57,13 @@ must_use int listing_parse(char *data, size_t len, struct listing *ret, struct e
 void listing_fini(struct listing *l);
 #define auto_listing __attribute__((cleanup(listing_fini)))
 
+/* The entry at PATH ("": the root), or L->n. */
+uint32_t listing_find(const struct listing *l, const char *path);
+/* Resolves a hard link. */
+static inline uint32_t listing_inode(const struct listing *l, uint32_t entry) {
+    return l->entries[entry].head->mode ? entry : (uint32_t) l->entries[entry].head->size;
+}
+
 /* Reduces L to a tree whose only entry, NAME, is what L has at PATH ("": its root). -ENOENT. */
 must_use int listing_extract(struct listing *l, const char *path, const char *name,
                              struct err *err);

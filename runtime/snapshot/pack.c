@@ -2,10 +2,12 @@
 #include "runtime/snapshot/pack.h"
 
 #include <errno.h>
+#include <fcntl.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/snapshot/chunks.h"
+#include "runtime/snapshot/loose.h"
 
 static int read_fd(void *ctx, void *data, size_t n, struct err *err) {
     ssize_t got = fd_read_full(*(int *) ctx, data, n);
@@ -64,14 +66,32 @@ static bool has_bit(const uint8_t *bits, size_t i) {
 
 /* ---- send ---- */
 
+static int send_loose_piece(struct packer *p, int loose, const struct listing *l,
+                            const struct listing_cursor *k) {
+    const struct listing_head *h = l->entries[k->entry].head;
+    char name[LOOSE_NAME_MAX];
+    size_t n;
+    auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
+    int r = fd < 0 ? -errno
+                   : snapdir_read_piece(fd, h, &listing_pieces(h, &n)[k->next - 1], p->hand.data);
+    if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
+    return p->pipe->write(p->pipe->ctx, p->hand.data, k->len, p->err);
+}
+
 /* WANTED is NULL without a dialogue. */
-static int send_chunks(struct packer *p, const struct listing *l, const uint8_t *wanted) {
+static int send_chunks(struct packer *p, const struct snapstore_id *id, const struct listing *l,
+                       const uint8_t *wanted) {
+    auto_fd int loose = wanted ? loose_lock(&p->shelf, id) : -1;
     size_t i = 0;
     for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
             continue;
         int r = snapdir_check_cancel(&p->shelf, p->err);
+        if (r == 0 && number == CHUNK_NONE && loose >= 0) {
+            if ((r = send_loose_piece(p, loose, l, &k)) < 0) return r;
+            continue;
+        }
         if (r == 0) r = chunks_read(p->chunks, &p->hand, number, p->err);
         if (r == 0) r = p->pipe->write(p->pipe->ctx, p->hand.data, k.len, p->err);
         if (r < 0) return r;
@@ -88,11 +108,11 @@ static int send_tree(struct packer *p, const struct snapstore_id *id) {
     if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
     if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
     if (r < 0) return r;
-    if (!p->pack->dialogue) return send_chunks(p, &l, NULL);
+    if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
     auto_free uint8_t *wanted = mem_alloc(bits_len(&l));
     if (!wanted) return err_set(p->err, -ENOMEM, "cannot send the snapshot");
     r = p->pipe->read(p->pipe->ctx, wanted, bits_len(&l), p->err);
-    return r < 0 ? r : send_chunks(p, &l, wanted);
+    return r < 0 ? r : send_chunks(p, id, &l, wanted);
 }
 
 int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p, struct err *err) {

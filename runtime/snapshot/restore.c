@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 #include "runtime/snapshot/capture.h"
+#include "runtime/snapshot/loose.h"
 #include "runtime/snapshot/restore_attrs.h"
 
 enum {
@@ -26,7 +27,10 @@ struct restore {
     struct listing to, from;
     bool *touched; /* for each entry of TO */
     size_t n_touched, n_made;
-    int top, disk; /* open_disk */
+    int top, disk;           /* open_disk */
+    int loose;               /* the tree's loose files, or negative */
+    uint32_t *loose_entries; /* for each entry of TO, its number in the whole tree */
+    bool take_loose, short_of_room;
     struct err *err;
 };
 
@@ -56,7 +60,12 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
     const struct listing_piece *p = listing_pieces(head, &n);
     for (size_t k = job->from; k < job->to; k++) {
         uint32_t len = listing_piece_len(head->size, p[k].place);
-        int r = chunks_read(t->chunks, h, chunks_find(t->chunks, &p[k].id, len), err);
+        uint32_t number = chunks_find(t->chunks, &p[k].id, len);
+        if (number == CHUNK_NONE)
+            return err_say(err, -EBADMSG,
+                           "the snapshot store on this node is damaged, or an earlier restore has "
+                           "used the downloaded files");
+        int r = chunks_read(t->chunks, h, number, err);
         if (r < 0) return r;
         r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
         if (r < 0) return err_set(err, r, "cannot restore a file");
@@ -97,6 +106,40 @@ static int fill_file(struct restore *t, int fd, struct listing_entry *e,
         job.from = k + 1;
     }
     return 0;
+}
+
+static int copy_loose(const struct restore *t, int from, int to, const struct listing_entry *e) {
+    auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
+    size_t n;
+    const struct listing_piece *p = listing_pieces(e->head, &n);
+    if (!data) return fail_on(t, -ENOMEM, e->name);
+    for (size_t k = 0; k < n; k++) {
+        const uint64_t offset = p[k].place * CHUNK_BYTES;
+        int r = snapdir_read_piece(from, e->head, &p[k], data);
+        if (r == 0)
+            r = fd_pwrite_all(to, data, listing_piece_len(e->head->size, p[k].place), offset);
+        if (r < 0) return fail_on(t, r, e->name);
+        if ((k + 1) % PIECES_A_JOB && k + 1 < n) continue;
+        if (t->short_of_room)
+            loose_free_range(&t->shelf, from, 0,
+                             offset + listing_piece_len(e->head->size, p[k].place));
+        if ((r = snapdir_check_cancel(&t->shelf, t->err)) < 0) return r;
+    }
+    return ftruncate(to, (off_t) e->head->size) < 0 ? fail_on(t, -errno, e->name) : 0;
+}
+
+/* Creates ENTRY in DIR from its loose file. Returns 1 if it has none. */
+static int bring_loose(const struct restore *t, int dir, uint32_t entry) {
+    const struct listing_entry *e = &t->to.entries[entry];
+    char name[LOOSE_NAME_MAX];
+    loose_name(t->loose_entries[entry], name);
+    /* A link cannot cross mounts or quota projects. */
+    if (t->take_loose && linkat(t->loose, name, dir, e->name, 0) == 0) return 0;
+    auto_fd int from = open_below(t->loose, name, O_RDWR);
+    if (from < 0) return from == -ENOENT ? 1 : fail_on(t, from, e->name);
+    if (t->short_of_room && unlinkat(t->loose, name, 0) < 0) return fail_on(t, -errno, e->name);
+    auto_fd int to = open_below(dir, e->name, O_WRONLY | O_CREAT | O_EXCL);
+    return to < 0 ? fail_on(t, to, e->name) : copy_loose(t, from, to, e);
 }
 
 /* ---- names ---- */
@@ -150,6 +193,7 @@ static int bring(struct restore *t, int dir, uint32_t entry, const struct listin
     }
     if (same) return 0;
     if (S_ISREG(e->head->mode)) {
+        if (!old && t->loose >= 0 && (r = bring_loose(t, dir, entry)) <= 0) return r;
         auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
         return fd < 0 ? fail_on(t, fd, e->name) : fill_file(t, fd, e, old ? old->head : NULL);
     }
@@ -209,6 +253,31 @@ static int check_empty(const struct restore *t) {
                  : 0;
 }
 
+/* Precedes listing_extract, which puts the entries at the path below a new root. */
+static int find_loose(struct restore *t, const struct snapstore_restore *what) {
+    const uint32_t top = what->path ? listing_find(&t->to, what->path) : 0;
+    t->loose = loose_lock(&t->shelf, &what->tree);
+    if (t->loose == -ENOENT) return 0;
+    t->loose_entries = mem_array(t->to.n + 1, sizeof *t->loose_entries);
+    if (t->loose < 0 || !t->loose_entries)
+        return err_set(t->err, t->loose < 0 ? t->loose : -ENOMEM,
+                       "cannot open the downloaded files");
+    for (uint32_t i = top; i < t->to.n; i++)
+        t->loose_entries[i - top + (what->path != NULL)] = listing_inode(&t->to, i);
+    t->take_loose = what->take_loose;
+    return 0;
+}
+
+/* Loose files that move within one disk need no room. */
+static int check_room(struct restore *t, uint64_t bytes) {
+    struct stat from, to;
+    if (!t->take_loose || fstat(t->loose, &from) < 0 || fstat(t->top, &to) < 0 ||
+        from.st_dev != to.st_dev)
+        return snapdir_fits(&t->shelf, t->disk, bytes, t->err);
+    t->short_of_room = snapdir_fits(&t->shelf, t->loose, bytes, NULL) < 0;
+    return 0;
+}
+
 static int prepare(struct restore *t, const struct snapstore *s,
                    const struct snapstore_restore *what) {
     int r = snapdir_open(&t->shelf, s, SNAPDIR_READ, t->err);
@@ -216,11 +285,11 @@ static int prepare(struct restore *t, const struct snapstore *s,
     if (r == 0)
         r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
                        : check_empty(t);
+    if (r == 0) r = find_loose(t, what);
     if (r == 0 && what->path) r = listing_extract(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && what->path && what->from)
         r = listing_extract(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
-    if (r == 0 && t->to.bytes > t->from.bytes)
-        r = snapdir_fits(&t->shelf, t->disk, t->to.bytes - t->from.bytes, t->err);
+    if (r == 0 && t->to.bytes > t->from.bytes) r = check_room(t, t->to.bytes - t->from.bytes);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
     if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
     if (r < 0) return r;
@@ -249,17 +318,22 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
     auto_fd int disk = top < 0 ? top : open_disk(top);
     if (disk < 0) return err_set(err, disk, "cannot restore into a directory");
-    struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .err = err};
+    struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .loose = -1, .err = err};
     int r = prepare(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);
     if (r == 0) r = write_all(&t);
     if (what->obey_quotas) sys_obey_quotas(false);
-    if (r == 0 && !what->path) stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
+    if (r == 0 && t.take_loose && (r = loose_remove_locked(&t.shelf, &what->tree)) < 0)
+        err_set(err, r, "cannot remove the downloaded files");
+    if (r == 0 && !what->path && t.loose < 0)
+        stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
     thread_pool_free(t.crew);
     chunks_free(t.chunks);
     listing_fini(&t.to);
     listing_fini(&t.from);
     mem_free(t.touched);
+    mem_free(t.loose_entries);
+    fd_close(&t.loose);
     snapdir_close(&t.shelf);
     return r;
 }

@@ -16,7 +16,7 @@
 #include "proto/platform/sys.h"
 #include "runtime/snapshot/capture.h"
 
-enum { KEY_MAX = 40, QUIET_MS = 1000 };
+enum { KEY_MAX = 40 };
 enum {
     NAME_COST = 48,
     INODE_COST = sizeof(struct inode) + 2 * KEY_MAX
@@ -162,7 +162,7 @@ static int read_extra(const struct scan *w, struct inode *i, int fd) {
 /* A change within the clock's tick leaves ctime as it is, and a write stamps the file before its bytes arrive. */
 static bool is_quiet(const struct scan *w, const struct stat *st) {
     int64_t quiet_ms = w->capture->shelf.options.quiet_ms;
-    if (!quiet_ms) quiet_ms = QUIET_MS;
+    if (!quiet_ms) quiet_ms = CAPTURE_QUIET_MS;
     if (!st->st_ctim.tv_nsec) quiet_ms += 1000; /* it may count in seconds */
     int64_t until_ms = clock__ns(CLOCK_REALTIME_COARSE) / 1000000 - quiet_ms;
     if (st->st_ctim.tv_sec != until_ms / 1000) return st->st_ctim.tv_sec < until_ms / 1000;
@@ -189,7 +189,10 @@ static bool is_unchanged(const struct inode *i, const struct stat *st) {
 
 static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st, const char *name) {
     struct snapstore_capture *c = w->capture;
-    if (c->step == CAPTURE_BEGIN) return 0;
+    if (c->step == CAPTURE_BEGIN) {
+        w->source->uncached_bytes += bytes_in(st);
+        return 0;
+    }
     content_forget(i);
     if (i->extra) w->source->extra_bytes -= i->head.xattrs_len + i->head.data_len;
     i->head = head_of(st);

@@ -44,6 +44,9 @@ struct snapstore {
      * chunk that is in the index already. Several threads call it. */
     int (*forward)(void *ctx, const void *data, uint32_t len, struct err *err);
     void *forward_ctx;
+    /* Unless NULL, names a series of captures that copy only what is likely to change. For other files they store
+     * digests, and a reader must find the data unchanged in the source. See references.h. */
+    const char *references;
 };
 
 struct snapstore_tree {
@@ -54,7 +57,7 @@ struct snapstore_tree {
     uint64_t new_bytes; /* bytes that the capture added to the store */
 };
 
-/* Returns a tree's sizes. A stored tree is always complete. */
+/* Returns a tree's sizes. A stored tree is complete, unless it came as loose files (loose.h). */
 must_use int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                             struct snapstore_tree *ret, struct err *err);
 
@@ -91,6 +94,7 @@ struct snapstore_restore {
     /* NULL if the directory is empty. Otherwise the tree that it holds, unmodified; only the difference is written. */
     const struct snapstore_id *from;
     bool obey_quotas; /* see sys_obey_quotas */
+    bool take_loose;  /* move the tree's loose files (loose.h) instead of copying them */
     /* Unless NULL, restore only this path of the tree ("": its root), under the name SNAPSTORE_ENTRY. */
     const char *path;
 };

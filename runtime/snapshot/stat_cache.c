@@ -52,11 +52,14 @@ static bool recall_pieces(const struct chunks *chunks, struct inode *i,
     struct span **tail = &i->spans;
     for (size_t from = 0, to; from < n; from = to) {
         for (to = from + 1; to < n && p[to].place == p[to - 1].place + 1;) to++;
-        struct span *s = content_new_span(&tail, p[from].place, (uint32_t) (to - from));
+        struct span *s = content_new_span(&tail, p[from].place, (uint32_t) (to - from),
+                                          chunks->shelf->options.references != NULL);
         if (!s) return false;
         for (size_t k = from; k < to; k++) {
+            if (s->ids) s->ids[k - from] = p[k].id;
             s->chunk[k - from] =
-                chunks_find(chunks, &p[k].id, listing_piece_len(h->size, p[k].place));
+                s->ids ? CHUNK_REFERENCED
+                       : chunks_find(chunks, &p[k].id, listing_piece_len(h->size, p[k].place));
             if (s->chunk[k - from] == CHUNK_NONE) return false;
         }
     }

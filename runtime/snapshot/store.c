@@ -13,6 +13,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "runtime/snapshot/references.h"
 
 int snapdir_check_cancel(const struct snapdir *s, struct err *err) {
     bool cancelled = s->options.cancel && atomic_load(s->options.cancel);
@@ -59,6 +60,17 @@ ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at) {
     return (ssize_t) done;
 }
 
+int snapdir_read_piece(int fd, const struct listing_head *h, const struct listing_piece *p,
+                       uint8_t *data) {
+    struct snapstore_id id;
+    ssize_t n =
+        snapdir_pread(fd, data, listing_piece_len(h->size, p->place), p->place * CHUNK_BYTES);
+    if (n < 0) return (int) n;
+    int r = snapstore__digest(data, (size_t) n, &id);
+    if (r < 0) return r;
+    return n == listing_piece_len(h->size, p->place) && snapstore_id_eq(&id, &p->id) ? 0 : -EBADMSG;
+}
+
 static int put_as(const struct snapdir *s, int dir, const char *name, const void *data, size_t len,
                   unsigned rename_flags) {
     char draft[SNAPDIR_NAME_MAX];
@@ -82,6 +94,13 @@ static int open_folder(int dir, const char *name, bool make, int *ret) {
     if (r < 0) return r;
     *ret = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return *ret < 0 ? -errno : 0;
+}
+
+int snapdir_make_work_dir(const struct snapdir *s, char ret_name[static SNAPDIR_NAME_MAX],
+                          struct err *err) {
+    int dir = -1, r = snapdir_new_name(ret_name);
+    if (r == 0) r = open_folder(s->work, ret_name, true, &dir);
+    return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : dir;
 }
 
 /* The folders above it may be new as well. */
@@ -123,6 +142,16 @@ static int take_lock(int top, enum shelf_use use) {
     return 0;
 }
 
+static int open_references(struct snapdir *s, bool make) {
+    const char *name = s->options.references;
+    auto_fd int all = -1;
+    fd_close(&s->trees);
+    fd_close(&s->known);
+    int r = listing_is_name(name) ? open_folder(s->top, REFERENCES_DIR, make, &all) : -EINVAL;
+    if (r == 0) r = open_folder(all, name, make, &s->trees);
+    return r < 0 ? r : open_folder(all, name, false, &s->known);
+}
+
 int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_use use,
                  struct err *err) {
     bool make = use == SNAPDIR_WRITE;
@@ -136,6 +165,7 @@ int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_
     if (r == 0) r = open_folder(s->top, "work", make, &s->work);
     if (r == 0 && make) r = make_key(s);
     if (r == 0) r = read_key(s);
+    if (r == 0 && options->references) r = open_references(s, make);
     return r < 0 ? err_set(err, r, "cannot open the snapshot store %s", options->path) : 0;
 }
 

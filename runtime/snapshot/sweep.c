@@ -7,6 +7,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "runtime/snapshot/capture.h"
+#include "runtime/snapshot/loose.h"
+#include "runtime/snapshot/references.h"
 
 static bool is_root(const struct snapstore_sweep *what, const struct snapstore_id *id) {
     for (size_t i = 0; i < what->n_roots; i++)
@@ -14,16 +16,24 @@ static bool is_root(const struct snapstore_sweep *what, const struct snapstore_i
     return false;
 }
 
+static int sweep_loose(const struct snapdir *s, const struct snapstore_id *id, struct err *err) {
+    int r = loose_remove(s, id);
+    return r < 0 ? err_set(err, r, "cannot remove downloaded files") : 0;
+}
+
 static int mark_tree(const struct snapdir *s, struct chunks *chunks, const struct snapstore_id *id,
                      struct err *err) {
     auto_listing struct listing l = {0};
+    bool complete = true;
     int r = snapdir_read_tree(s, id, &l, err);
     if (r == -EBADMSG) return 0; /* nothing can be had of it */
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(&l, &k);) {
         uint32_t number = chunks_find(chunks, k.id, k.len);
         if (number != CHUNK_NONE) chunks->all[number].used = true;
+        complete = complete && number != CHUNK_NONE;
     }
-    return r;
+    /* A lasting snapshot may have the same tree as an abandoned download. */
+    return r == 0 && complete ? sweep_loose(s, id, err) : r;
 }
 
 static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what, const char *name,
@@ -43,6 +53,8 @@ static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what,
         swept->spared++;
         return mark_tree(s, chunks, &id, err);
     }
+    int r = sweep_loose(s, &id, err);
+    if (r < 0) return r;
     return unlinkat(s->trees, name, 0) < 0 ? err_set(err, -errno, "cannot remove %s", name) : 0;
 }
 
@@ -68,6 +80,7 @@ static int sweep_leavings(const struct snapdir *s, struct err *err) {
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
     strv_fini(&names);
     if (r == 0) r = stat_cache_sweep(s);
+    if (r == 0) r = references_sweep(s);
     return r < 0 ? err_set(err, r, "cannot clean up the snapshot store") : 0;
 }
 

@@ -57,6 +57,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_ROUTE_CERTIFICATE] = {"route.certificate_expiring", PROBLEM_WARNING,
                                    "replace the certificate's secret and run `orlop up`; with "
                                    "ACME, fix the cause and run `orlop route retry`"},
+    [PROBLEM_BACKUP_NO_ROOM] = {"backup.no_room", PROBLEM_WARNING,
+                                "free or add disk space on NODE; until then, restore only single "
+                                "paths there, or the app onto another node"},
     [PROBLEM_BACKUP_FAILED] =
         {"backup.failed", PROBLEM_WARNING,
          "fix the cause shown by `orlop backup status`, then run `orlop backup run`"},

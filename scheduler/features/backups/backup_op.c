@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -25,6 +26,8 @@ enum {
     OP_CHECK_MS = 120000, /* restic retries an unreachable server for up to 15 minutes */
     OP_CONNECT_MS = 100,
     OP_CONNECT_TRIES = 150,
+    OP_OWNER_VALID_MS = 5000, /* between a check of the owner and the start of its upload */
+    OP_CATALOG_KEEP_MS = 10000,
     OP_REPORT_MS = 5000,
     OP_RESPONSE_BYTES = 16 << 20,
     OP_WORKER_RESPONSE_BYTES = 4096,
@@ -263,6 +266,7 @@ static int send_request(struct operation *op) {
     q.repository = &repository;
     q.info = &b->info;
     describe_cluster(op, &q);
+    b->owner_checked_ms = q.step == NODE_STEP(OPEN) ? clock_mono_ms() : 0;
     int r =
         node_call_start(s, node, ORLOP__BACKUP_METHOD__NODE_BACKUP, &q.base, &ops, op, &op->call);
     if (r < 0) return err_set(&op->err, r, "cannot send a request to node %s", node);
@@ -271,8 +275,8 @@ static int send_request(struct operation *op) {
     return op_await(op, b->after_call);
 }
 
-int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
-            op_step *next) {
+static int queue_request(struct operation *op, const char *node,
+                         Orlop__NodeBackupRequest__Step step, op_step *next) {
     struct backup_op *b = backup_of(op);
     b->request.step = step;
     b->node = node;
@@ -281,6 +285,25 @@ int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__St
     b->connect_tries = 0;
     *b->retried_error = 0;
     return op_delay(op, 0, send_request);
+}
+
+static int upload_after_check(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    b->request = b->upload.request;
+    return queue_request(op, b->upload.node, NODE_STEP(UPLOAD), b->upload.next);
+}
+
+/* The leader's node checks, because a worker may run release 0.4.0. */
+int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
+            op_step *next) {
+    struct backup_op *b = backup_of(op);
+    bool checked = b->response && b->owner_checked_ms &&
+                   clock_mono_ms() - b->owner_checked_ms < OP_OWNER_VALID_MS;
+    if (step != NODE_STEP(UPLOAD) || checked) return queue_request(op, node, step, next);
+    b->upload.request = b->request;
+    b->upload.node = node;
+    b->upload.next = next;
+    return queue_request(op, NULL, NODE_STEP(OPEN), upload_after_check);
 }
 
 int op_collect_image(struct operation *op, char *digest, op_step *next) {
@@ -323,6 +346,8 @@ int op_write_catalog(struct operation *op, const Orlop__BackupCatalog *c, op_ste
     auto_free uint8_t *data = r < 0 ? NULL : pb_pack(&whole.base, &len);
     mem_free(whole.state.data);
     if (!data) return err_set(&op->err, r < 0 ? r : -ENOMEM, "cannot save the cluster state");
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    if (state) b->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
     b->info = *c->info;
     b->request.images = c->images;
     b->request.n_images = c->n_images;
@@ -371,4 +396,41 @@ int op_read_catalog(struct operation *op, uint64_t number, op_step *next) {
     backup_of(op)->info.number = number;
     backup_of(op)->after_read = next;
     return r < 0 ? r : op_call(op, NULL, NODE_STEP(READ), parse_catalog);
+}
+
+void backups_forget_catalog(struct sched *s) {
+    struct planned_catalog *p = &backups_leader(s)->planned;
+    if (p->until_ms) arena_fini(&p->arena);
+    *p = (struct planned_catalog){0};
+}
+
+void op_keep_catalog(struct operation *op) {
+    struct planned_catalog *p = &backups_leader(op->sched)->planned;
+    const struct backup_op *b = backup_of(op);
+    backups_forget_catalog(op->sched);
+    arena_init(&p->arena, op->kind->arena_bytes);
+    p->until_ms = clock_mono_ms() + OP_CATALOG_KEEP_MS;
+    p->catalog = arena_copy(&p->arena, &b->catalog->base);
+    p->response = arena_copy(&p->arena, &b->catalog_response->base);
+    if (p->catalog && p->response) p->repository = arena_copy(&p->arena, &b->repository->base);
+}
+
+static bool is_same_repository(const Orlop__BackupRepository *a, const Orlop__BackupRepository *b) {
+    size_t a_len = 0, b_len = 0;
+    auto_free uint8_t *x = pb_pack(&a->base, &a_len), *y = pb_pack(&b->base, &b_len);
+    return x && y && a_len == b_len && CRYPTO_memcmp(x, y, a_len) == 0;
+}
+
+int op_reread_catalog(struct operation *op, uint64_t number, op_step *next) {
+    const struct planned_catalog *p = &backups_leader(op->sched)->planned;
+    struct backup_op *b = backup_of(op);
+    if (!p->repository || p->catalog->info->number != number ||
+        !is_same_repository(p->repository, b->repository))
+        return op_read_catalog(op, number, next);
+    b->catalog = arena_copy(&op->arena, &p->catalog->base);
+    b->catalog_response = b->response = arena_copy(&op->arena, &p->response->base);
+    backups_forget_catalog(op->sched);
+    if (!b->catalog || !b->response) return -ENOMEM;
+    b->info = *b->response->backups[0];
+    return op_delay(op, 0, next);
 }

@@ -49,6 +49,12 @@ struct backup_op {
     struct strv held_nodes;
     char catalog_path[PATHS_FULL_MAX];
     char retried_error[ERR_TEXT_MAX]; /* of the current call */
+    int64_t owner_checked_ms;         /* monotonic; 0: not since the last request */
+    struct {
+        Orlop__NodeBackupRequest request;
+        const char *node;
+        op_step *next;
+    } upload; /* that waits for the check of the owner */
     unsigned connect_tries;
     int64_t reported_ms;
 };
@@ -57,12 +63,23 @@ static inline struct backup_op *backup_of(struct operation *op) {
     return container_of(op, struct backup_op, base);
 }
 
+/* The catalog that a plan has read, for the restore that follows it. Reading it costs three key derivations. */
+struct planned_catalog {
+    struct arena arena;
+    Orlop__BackupRepository *repository; /* NULL: there is none */
+    Orlop__BackupCatalog *catalog;
+    Orlop__NodeBackupResponse *response;
+    int64_t until_ms; /* monotonic */
+};
+
 /* The leader's in-memory state. */
 struct backups_leader {
     struct list ops;
-    int64_t not_before_ms;    /* monotonic; for scheduled backups */
-    struct err restore_error; /* of the last attempt */
-    int64_t restored_ms;      /* when that ended; monotonic */
+    int64_t not_before_ms;      /* monotonic; for scheduled backups */
+    struct err restore_error;   /* of the last attempt */
+    int64_t restored_ms;        /* when that ended; monotonic */
+    unsigned restore_doublings; /* of the delay before the next attempt */
+    struct planned_catalog planned;
 };
 
 static inline struct backups_leader *backups_leader(const struct sched *s) {
@@ -88,7 +105,8 @@ must_use int op_hold(struct operation *op, const char *node, const char *app);
 void op_release(struct operation *op);
 
 /* Actions. Each returns what the calling step should return. */
-/* Sends `request` to NODE, which must outlive the call. NULL: to the leader's, with the passphrase. */
+/* Sends `request` to NODE, which must outlive the call. NULL: to the leader's, with the passphrase.
+ * Each UPLOAD is preceded by its own check of the repository's owner. */
 must_use int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
                      op_step *next);
 /* Copies an image to the leader's node. */
@@ -97,6 +115,12 @@ must_use int op_change(struct operation *op, const Orlop__BackupChange *change, 
 /* NUMBER 0: the latest (agent/backup/ownership.h). Sets `catalog` and `info`. */
 must_use int op_read_catalog(struct operation *op, uint64_t number, op_step *next);
 must_use int op_write_catalog(struct operation *op, const Orlop__BackupCatalog *c, op_step *next);
+
+/* Keeps the result of op_read_catalog for a few seconds. */
+void op_keep_catalog(struct operation *op);
+/* As op_read_catalog, but takes the kept one if the number, the repository and its passphrase match. */
+must_use int op_reread_catalog(struct operation *op, uint64_t number, op_step *next);
+void backups_forget_catalog(struct sched *s);
 
 /* Adds the connected nodes that run restic: those with a scheduler, or with data to back up. */
 must_use int op_list_nodes(struct operation *op, struct strv *ret);

@@ -9,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/model/backup.h"
 #include "proto/model/zone.h"
+#include "restore_room.h"
 #include "scheduler/problems/derive.h"
 
 enum { BACKUP_MIN_INTERVAL_MS = 10000 }; /* in case an attempt cannot even be logged */
@@ -24,6 +25,7 @@ static void tick_backups(struct sched *s, bool may_plan) {
     struct backups_leader *leader = backups_leader(s);
     const Orlop__BackupState *m = backups_get(&s->state);
     if (!s->ready) leader->restore_error = (struct err){0};
+    if (clock_mono_ms() >= leader->planned.until_ms) backups_forget_catalog(s);
     if (!may_plan || !m) return;
     backup_recovery_tick(s);
     if (m->settings->paused || clock_mono_ms() < leader->not_before_ms ||
@@ -48,6 +50,7 @@ static void report_backup_problems(struct sched *s, const struct problem_sink *t
     if (error) failed.remedy = "fix the cause, then run `orlop restore --cluster` again";
     if (!error) error = backup_last_error(s);
     if (error) problem_report(to, failed, "%s", error);
+    if (!m->settings->paused) restore_room_report(s, m->record, to);
     if (m->settings->paused) {
         overdue.remedy = "once no other cluster uses the repository, run `orlop backup setup`";
         problem_report(to, overdue, "backups are paused since the restore");
@@ -119,6 +122,7 @@ const struct feature backups_feature = {
     .methods = backup_methods,
     .data_size = sizeof(struct backups_leader),
     .start = start_backups,
+    .fini = backups_forget_catalog,
     .tick = tick_backups,
     .cluster_problems = report_backup_problems,
 };

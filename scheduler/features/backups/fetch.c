@@ -9,6 +9,7 @@
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
+#include "state/fetch_scope.h"
 #include "state/restore_plan.h"
 
 /* --- downloading ----------------------------------------------------------------------------- */
@@ -100,22 +101,75 @@ static int snapshot_logged(struct operation *op) {
     return err_say(&op->err, -EBUSY, "snapshot %s could not be recorded; retry", x->snap.name);
 }
 
+/* Puts the needed parts of U into the next request. */
+static const Orlop__BackupUpload *request_parts(struct fetch_op *x, Orlop__BackupUpload *u) {
+    struct arena *a = &x->op.base.arena;
+    Orlop__NodeBackupRequest *q = &x->op.request;
+    q->app = x->snap.app;
+    q->single_use = x->single_use;
+    q->upload = x->scope ? arena_copy(a, &u->base) : u;
+    if (!x->scope || !q->upload) return q->upload;
+    q->upload->n_parts = q->upload->n_names = 0;
+    for (size_t i = 0; i < u->n_parts && i < u->n_names; i++) {
+        char *path = fetch_scope_path(a, x->scope, x->op.input, u->parts[i]->place);
+        if (!path) continue;
+        q->upload->parts[q->upload->n_parts++] = u->parts[i];
+        q->upload->names[q->upload->n_names++] = u->names[i];
+        PB_LIST_ADD(a, q, subpaths, path);
+    }
+    return q->upload;
+}
+
+static bool is_saved_per_node(const Orlop__BackupApp *app, const Orlop__SnapPlace *place) {
+    size_t n = 0;
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++) {
+            const Orlop__SnapPlace *other = app->uploads[i]->parts[k]->place;
+            n += str_eq(other->volume, place->volume) && str_eq(other->path, place->path);
+        }
+    return n > 1;
+}
+
+/* A path is downloaded where it will be restored. If the parts are on several nodes by now, those with another
+ * destination are downloaded whole, and sent on. */
+static const struct node *destination_of_path(struct fetch_op *x, const struct node *usual) {
+    const Orlop__NodeBackupRequest *q = &x->op.request;
+    const struct node *chosen = NULL;
+    for (size_t i = 0; i < q->n_subpaths; i++) {
+        const Orlop__SnapPlace *place = q->upload->parts[i]->place;
+        if (!*q->subpaths[i] || is_saved_per_node(x->app, place)) continue;
+        const struct node *n = fetch_scope_node(&x->op.base.sched->state, x->op.input, place);
+        if (!n || !n->up) continue;
+        if (!chosen) chosen = n;
+        if (n != chosen) *q->subpaths[i] = 0;
+    }
+    return chosen ? chosen : usual;
+}
+
+static void report_download(struct fetch_op *x, const char *node) {
+    const Orlop__NodeBackupRequest *q = &x->op.request;
+    char size[BACKUP_SIZE_MAX];
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < q->upload->n_parts; i++) bytes += q->upload->parts[i]->bytes;
+    op_progress(&x->op.base, "%s: downloading %.100s to %s", x->snap.app,
+                q->n_subpaths && *q->subpaths[0] ? q->subpaths[0] : backup_size(bytes, size), node);
+}
+
 static int download_next(struct operation *op) {
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     Orlop__EntrySnapAdd entry;
-    char size[BACKUP_SIZE_MAX];
-    uint64_t bytes = 0;
     if (x->n_downloaded == x->app->n_uploads) {
         int r = make_entry(x, &entry);
         return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, snapshot_logged);
     }
     Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];
-    const struct node *n = destination_of(x, u);
+    const Orlop__BackupUpload *needed = request_parts(x, u);
+    if (!needed || op->arena.exhausted) return -ENOMEM;
+    const struct node *n = destination_of_path(x, destination_of(x, u));
     if (!n)
         return err_say(&op->err, -EHOSTDOWN, "node %.64s is unknown or down",
                        x->node ? x->node : u->node);
     for (size_t i = 0; i < u->n_parts; i++) {
-        bytes += u->parts[i]->bytes;
         if (!restore_plan_add_part(&op->arena, x->app, u->parts[i], n, &x->snap))
             op_progress(op, "%s: skipping a per-node copy of %s, because %s already gets one",
                         x->snap.app, u->node, n->name);
@@ -123,9 +177,8 @@ static int download_next(struct operation *op) {
     int r = make_entry(x, &entry);
     if (!r) r = op_hold(op, n->name, x->snap.app);
     if (r < 0) return r;
-    backup_of(op)->request.app = x->snap.app;
-    backup_of(op)->request.upload = u;
-    op_progress(op, "%s: downloading %s to %s", x->snap.app, backup_size(bytes, size), n->name);
+    if (!needed->n_parts) return op_delay(op, 0, download_next);
+    report_download(x, n->name);
     return op_call(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD), download_next);
 }
 
@@ -190,6 +243,13 @@ static int fetch_images(struct operation *op) {
                        b->info.number, q->app);
     if (x->app->backup != b->info.number)
         op_progress(op, "%s: its data is older, from backup %" PRIu64, q->app, x->app->backup);
+    x->single_use = q->single_use || q->n_services || *q->path;
+    if (q->n_services || *q->path) {
+        int r = spec_copy(x->app->manifest, x->app->snap->revision, &x->scope);
+        if (!r) r = spec_seal(x->scope);
+        if (r < 0) return err_set(&op->err, r, "cannot read the saved app");
+    }
+    if (*q->path) return fetch_requested(op); /* the containers keep their images */
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {
         const Orlop__Service *def = x->app->manifest->services[i];
         request_image(op, def->image_digest);
@@ -206,6 +266,7 @@ static int start_fetch(struct operation *op) {
 
 static void finish_fetch(struct operation *op) {
     const struct fetch_request *x = container_of(op, struct fetch_request, fetch.op.base);
+    spec_unref(x->fetch.scope);
     if (x->done) x->done(x->ctx, &op->err);
 }
 

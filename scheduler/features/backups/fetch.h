@@ -16,6 +16,8 @@ struct fetch_op {
     struct backup_op op;
     const Orlop__BackupApp *app; /* of op.catalog */
     const char *node;            /* the destination; NULL: the original node or its replacement */
+    bool single_use;             /* as in BackupFetchRequest */
+    struct spec *scope;          /* the saved app, if op.input selects services or a path */
     Orlop__Snap snap;
     size_t n_downloaded;
     op_step *next;

@@ -22,6 +22,7 @@
 #include "state/restore_plan.h"
 
 enum { RECOVERY_POLL_MS = 100, RECOVERY_RELEASE_MS = 5000, RECOVERY_RETRY_MS = 600000 };
+enum { RECOVERY_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download the data again */
 
 struct recovery {
     struct fetch_op fetch;
@@ -31,7 +32,9 @@ struct recovery {
     size_t test_app, test_upload; /* the next one to test */
     char *snapshot;               /* of the current app */
     uint64_t swap_id;             /* of its rollback; 0: none was proposed */
-    op_step *proceed;             /* after check_repeated */
+    bool fetched;                 /* by this operation, so no earlier rollback has used it */
+    struct err swap_error;
+    op_step *proceed; /* after check_repeated */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
     struct err failure; /* the first one */
@@ -112,13 +115,26 @@ static int release_app(struct operation *op) {
     return op_change(op, &change, restore_next_app);
 }
 
-static int remove_fetched(struct operation *op, const Orlop__Snap *snap) {
+static int remove_fetched(struct operation *op, const Orlop__Snap *snap, op_step *next) {
     Orlop__SnapRemoveRequest remove = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     struct tenant_id owner = tenant_of(snap->app);
     remove.request = next_request_id(recovery_of(op));
     remove.tenant = owner.name;
     remove.name = snap->name;
-    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &remove, release_app);
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &remove, next);
+}
+
+static int fetch_current_app(struct operation *op) {
+    struct recovery *x = recovery_of(op);
+    x->fetched = x->fetch.single_use = true;
+    x->swap_id = 0;
+    return fetch_app(&x->fetch, x->snapshot, restore_app);
+}
+
+static int rollback_failed(struct operation *op) {
+    if (!recovery_of(op)->fetched) return fetch_current_app(op);
+    op->err = recovery_of(op)->swap_error;
+    return op->err.code;
 }
 
 static int restore_app(struct operation *op) {
@@ -132,13 +148,15 @@ static int restore_app(struct operation *op) {
     if (omits_bind_mounts(w, x->fetch.app))
         return err_say(&op->err, -ENODATA,
                        "its restore omits its bind mounts: undo it, and repeat it with them");
-    if (has_data_in_place(s, app)) return snap ? remove_fetched(op, snap) : release_app(op);
+    if (has_data_in_place(s, app))
+        return snap ? remove_fetched(op, snap, release_app) : release_app(op);
     if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
         return op_delay(op, RECOVERY_POLL_MS, restore_app);
-    if (x->swap_id)
-        return err_say(&op->err, -EIO, "%s",
-                       w && w->id == x->swap_id ? w->text : "its rollback did not start");
-    return snap ? begin_rollback(op, snap) : fetch_app(&x->fetch, x->snapshot, restore_app);
+    if (!x->swap_id) return snap ? begin_rollback(op, snap) : fetch_current_app(op);
+    err_say(&x->swap_error, -EIO, "%s",
+            w && w->id == x->swap_id ? w->text : "its rollback did not start");
+    /* The rollback may have taken some of the snapshot's files. */
+    return snap ? remove_fetched(op, snap, rollback_failed) : rollback_failed(op);
 }
 
 static int app_not_restored(struct operation *op) {
@@ -163,6 +181,7 @@ static int restore_next_app(struct operation *op) {
     x->snapshot = backup_text(&op->arena, "%s-restore-%" PRIu64,
                               tenant_bare(x->fetch.app->status->app), b->info.number);
     x->swap_id = 0;
+    x->fetched = false;
     op->on_error = app_not_restored;
     return op_delay(op, 0, restore_app);
 }
@@ -260,6 +279,7 @@ static int test_next_upload(struct operation *op) {
     int r = node ? op_hold(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
     if (r < 0) return r;
     op_progress(op, "%s: testing its data on %s", app, node);
+    b->request.test_only = true;
     return op_call(op, node, NODE_STEP(DOWNLOAD), test_next_upload);
 }
 
@@ -319,7 +339,7 @@ static int restore_or_resume(struct operation *op) {
     if (m ? !m->n_apps : q->resume) return OP_DONE;
     op->detached = m != NULL;
     return m ? op_read_catalog(op, m->backup, restore_apps)
-             : op_read_catalog(op, q->backup, test_data);
+             : op_reread_catalog(op, q->backup, test_data);
 }
 
 static int start_restore(struct operation *op) {
@@ -329,6 +349,10 @@ static int start_restore(struct operation *op) {
 static void finish_restore(struct operation *op) {
     struct backups_leader *leader = backups_leader(op->sched);
     if (!op->detached) return;
+    if (!leader->restore_error.code || op->client)
+        leader->restore_doublings = 0;
+    else if (leader->restore_doublings < RECOVERY_DOUBLINGS_MAX)
+        leader->restore_doublings++;
     leader->restore_error = op->err;
     leader->restored_ms = clock_mono_ms();
     if (op->err.code) log_warn("backup.restore", "error=\"%s\"", op->err.text);
@@ -353,8 +377,9 @@ void backup_recovery_tick(struct sched *s) {
     const Orlop__BackupRecovery *m = repeated_restore(s, &again);
     const struct backups_leader *leader = backups_leader(s);
     for (size_t i = 0; m && i < m->n_apps; i++) {
-        int64_t delay_ms =
-            has_data_in_place(&s->state, m->apps[i]) ? RECOVERY_RELEASE_MS : RECOVERY_RETRY_MS;
+        int64_t delay_ms = has_data_in_place(&s->state, m->apps[i])
+                               ? RECOVERY_RELEASE_MS
+                               : (int64_t) RECOVERY_RETRY_MS << leader->restore_doublings;
         if (leader->restore_error.code && clock_mono_ms() - leader->restored_ms < delay_ms)
             continue;
         api__backup_restore(s, NULL, &again.base);
@@ -363,6 +388,7 @@ void backup_recovery_tick(struct sched *s) {
 }
 
 static int report_plan(struct operation *op) {
+    op_keep_catalog(op);
     int r = make_plan(op);
     if (r < 0) return r;
     bus_respond_pb(op->client, &recovery_of(op)->plan.plan.base);

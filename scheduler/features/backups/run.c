@@ -14,9 +14,10 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
+#include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 
-enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000 };
+enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000, RUN_CHANGED_TRIES = 4 };
 
 struct backup_run {
     struct backup_op op;
@@ -36,7 +37,7 @@ struct backup_run {
     size_t n_known_notes, n_uploaded;
     struct snap_capture *capture;
     char *digest, *image;
-    unsigned tries;
+    unsigned tries, changed_tries;
 
     /* The removal of stale locks */
     struct strv nodes;
@@ -154,6 +155,8 @@ static int catalog_saved(struct operation *op) {
         m->failures = 1;
     }
     m->foreign_backups = backup_of(op)->response->foreign_backups;
+    restore_room_record(&op->arena, &x->catalog, m);
+    if (x->verified && backup_of(op)->response->nothing_expires) return expiry_done(op);
     return x->verified ? log_record(op, expire_backups) : log_result(op);
 }
 
@@ -220,6 +223,13 @@ static int app_failed(struct operation *op) {
     orlop__backup_app__init(x->app);
     x->app->status = status;
     status->bytes = 0;
+    /* The next capture copies the files that have changed, and restic already has the others. */
+    if (op->err.code == -ETXTBSY && ++x->changed_tries < RUN_CHANGED_TRIES) {
+        op_progress(op, "%s: trying again: %s", status->app, op->err.text);
+        return op_delay(op, RUN_BUSY_MS, capture_app);
+    }
+    if (op->err.code == -ETXTBSY)
+        err_wrap(&op->err, -ENOSPC, "files keep changing; free the disk space for a copy of them");
     if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, capture_app);
     status->error = backup_text(&op->arena, "%s", op->err.text);
     note_failure(x, status->app);
@@ -296,8 +306,11 @@ static int capture_app(struct operation *op) {
     if (!x->choice.n_places) return op_delay(op, 0, save_next);
     x->n_known_notes = x->choice.snap.n_left_out;
     if (!x->tries) op_progress(op, "%s: taking a snapshot", name);
-    for (size_t i = 0; !r && map_next(&x->choice.nodes, &i, &node, NULL);)
+    void *request;
+    for (size_t i = 0; !r && map_next(&x->choice.nodes, &i, &node, &request);) {
+        ((Orlop__CaptureRequest *) request)->for_backup = true;
         r = op_hold(op, node, name);
+    }
     if (!r)
         r = snap_capture_begin(op->sched, &x->choice, UINT64_MAX, on_app_captured, op, &x->capture,
                                &op->err);
@@ -387,7 +400,7 @@ static int save_next(struct operation *op) {
     char *name = visit_next(x, &op->sched->state.apps);
     drop_capture(x);
     op->on_error = backup_failed;
-    x->tries = 0;
+    x->tries = x->changed_tries = 0;
     if (name) {
         x->app = pb_list_new(&op->arena, &orlop__backup_app__descriptor);
         if (!x->app ||

@@ -216,16 +216,6 @@ int rollback__fill_binds(struct rollback *b, struct err *why) {
 
 /* --- one path -------------------------------------------------------------------------------- */
 
-static const Orlop__Mount *innermost_mount(const Orlop__Service *def, const char *path) {
-    const Orlop__Mount *found = NULL;
-    for (size_t i = 0; i < def->n_mounts; i++) {
-        const Orlop__Mount *m = def->mounts[i];
-        if (subpath_of(path, m->target) && (!found || strlen(m->target) > strlen(found->target)))
-            found = m;
-    }
-    return found;
-}
-
 static int fill_volume_path(struct rollback *b, const Orlop__SnapPart *p, const char *subpath,
                             struct err *why) {
     int r = rollback__fill_volume(b, p, why);
@@ -268,7 +258,7 @@ int rollback__fill_path(struct rollback *b, struct err *why) {
     if (!b->app || !spec_find(b->app->spec, def->def->name))
         return err_say(why, -ENOENT, "%s is not deployed; restore it without --path",
                        def->def->name);
-    const Orlop__Mount *m = innermost_mount(def->def, path);
+    const Orlop__Mount *m = subset_innermost_mount(def->def, path);
     bool is_bind = m && binds_is_host_path(def->def, m);
     auto_free char *source =
         m ? join_paths(is_bind ? m->source : m->subpath, subpath_of(path, m->target)) : NULL;

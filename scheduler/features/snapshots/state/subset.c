@@ -29,6 +29,16 @@ bool subset_mounts_volume(const struct spec *p, const struct spec_service *def,
     return false;
 }
 
+const Orlop__Mount *subset_innermost_mount(const Orlop__Service *def, const char *path) {
+    const Orlop__Mount *found = NULL;
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        if (subpath_of(path, m->target) && (!found || strlen(m->target) > strlen(found->target)))
+            found = m;
+    }
+    return found;
+}
+
 bool subset_has_place(const struct spec *p, const struct spec_service *def,
                       const Orlop__SnapPlace *place) {
     if (*place->service) return str_eq(place->service, def->def->name);

@@ -8,6 +8,8 @@
 /* MOUNT of DEF, which is a service of P, mounts VOLUME in some replica. */
 bool subset_mounts_volume(const struct spec *p, const struct spec_service *def,
                           const Orlop__Mount *mount, const char *volume);
+/* The mount of DEF that has PATH, which is a path in its containers, or NULL. */
+const Orlop__Mount *subset_innermost_mount(const Orlop__Service *def, const char *path);
 /* PLACE has a volume, a bind mount or container files of DEF. */
 bool subset_has_place(const struct spec *p, const struct spec_service *def,
                       const Orlop__SnapPlace *place);
