@@ -7,6 +7,7 @@
 
 #include "app_changes.h"
 #include "cli/client/client.h"
+#include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
@@ -89,8 +90,18 @@ static bool begins_with_app(struct cli *cli, struct client *c, const struct args
            !app_is_current_service(cli, c, names->operands[0], a);
 }
 
+static int preview(struct client *c, Orlop__AppApplyRequest q, uint64_t target) {
+    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    q.request = &id;
+    dry.apply = &q;
+    dry_run_print("App", q.app->name, "Rolled back to revision %llu", (unsigned long long) target);
+    return dry_run_preview(c, &dry);
+}
+
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
-                 struct arena *a, uint64_t *ret_revision) {
+                 bool dry_run, struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     for (int i = 0; i < names->n; i++)
         if (!revisions_service(old->app, names->operands[i]))
@@ -101,6 +112,11 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     q.remove_orphans = names->n == 0;
     q.only = names->operands;
     q.n_only = (size_t) names->n;
+    for (size_t i = 0; i < old->n_failed; i++)
+        if (!names->n || up_is_named(names, old->failed[i]))
+            fprintf(stderr, "orlop: warning: service %s failed in revision %llu\n", old->failed[i],
+                    (unsigned long long) old->revision);
+    if (dry_run) return preview(c, q, old->revision);
     void *answer;
     int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q.base,
                               &orlop__app_apply_answer__descriptor, a, &answer);
@@ -110,10 +126,8 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
             (unsigned long long) done->revision, done->changed ? "restores" : "already matches",
             (unsigned long long) old->revision);
-    for (size_t i = 0; i < old->n_failed; i++)
-        if (!names->n || up_is_named(names, old->failed[i]))
-            fprintf(stderr, "orlop: warning: service %s failed in revision %llu\n", old->failed[i],
-                    (unsigned long long) old->revision);
+    for (size_t i = 0; i < done->n_warnings; i++)
+        fprintf(stderr, "orlop: warning: %s\n", done->warnings[i]);
     return 0;
 }
 
@@ -131,7 +145,7 @@ static int follow(struct client *c, char *app, const Orlop__App *old, const stru
                                              .revision = revision});
 }
 
-static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach,
+static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach, bool dry_run,
                        uint32_t timeout_s) {
     uint64_t revision = 0;
     auto_free char *app = NULL;
@@ -147,7 +161,9 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
     const Orlop__App *before = r ? NULL : app_changes_fetch(c, app, 0, &a);
-    if (!r) r = apply(c, old, &services, &a, &revision);
+    if (!r) r = apply(c, old, &services, dry_run, &a, &revision);
+    if (!r && dry_run) app_changes_warn(before, old->app);
+    if (dry_run) return r;
     /* Not against OLD: the scheduler decides what a rollback of single services restores. */
     if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a));
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
@@ -167,7 +183,7 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         {0, "path", "PATH", OPT_TEXT, &how.path, "restore only this file or directory of SERVICE"},
         {0, "binds", NULL, OPT_FLAG, &how.binds, "also overwrite bind-mounted host paths"},
         {0, "dry-run", NULL, OPT_FLAG, &how.dry_run,
-         "only list the data that would be overwritten"},
+         "only list the containers or data that would be replaced"},
         {0, "undo", NULL, OPT_FLAG, &how.undo,
          "if the restored app failed to start: bring back the previous data"},
         {0, "accept", NULL, OPT_FLAG, &how.accept,
@@ -182,10 +198,11 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     int sources = (how.snapshot != NULL) + (how.backup != NULL),
         with_files = sources + how.undo + how.accept;
-    if (!sources && (how.path || how.binds || how.dry_run))
-        return args_error(&rollback_usage,
-                          "--path, --binds and --dry-run need --snapshot or --backup");
-    if (!with_files) return to_revision(cli, args, to, how.detach, how.timeout_s);
+    if (!sources && (how.path || how.binds))
+        return args_error(&rollback_usage, "--path and --binds need --snapshot or --backup");
+    if (how.dry_run && (how.undo || how.accept))
+        return args_error(&rollback_usage, "--undo and --accept have no --dry-run");
+    if (!with_files) return to_revision(cli, args, to, how.detach, how.dry_run, how.timeout_s);
     if (with_files > 1 || to)
         return args_error(&rollback_usage,
                           "--to, --snapshot, --backup, --undo and --accept are mutually exclusive");

@@ -43,6 +43,7 @@ enum {
     RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */
     RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
+    RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
     RULES_NEWEST = 9,
 };
 

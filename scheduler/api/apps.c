@@ -17,11 +17,13 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/app_history.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net_macvlan.h"
+#include "scheduler/state/network_change.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
@@ -72,6 +74,23 @@ static char *gap_of(const struct state *s, const struct service *svc, size_t *st
     return arena_strdup(a, text);
 }
 
+static char *network_downtime(const struct app *app, struct arena *a) {
+    char text[ERR_TEXT_MAX + 200];
+    const char *key = NULL;
+    void *svc;
+    bool canary = false;
+    for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);) {
+        if (!key) key = network_change_of(svc);
+        canary |= canary_is_undecided(svc) && !canary_is_active(svc);
+    }
+    if (!key) return NULL;
+    snprintf(text, sizeof text,
+             "network %s is replaced: connections between old and new containers fail until all "
+             "have been updated%s",
+             key, canary ? ", and the canary gets all requests" : "");
+    return arena_strdup(a, text);
+}
+
 /* What C was answered for the write of APP, with a sentence for each service that is away while it is
  * replaced, or cannot be: `up` says it before anything is stopped. False: there is none to say. */
 static bool answer_with_warnings(const struct state *s, const char *app, const struct client *c,
@@ -89,6 +108,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
         warnings[n] = gap_of(s, value, &steps, &a);
         if (warnings[n]) n++;
     }
+    if (warnings && m->changed && (warnings[n] = network_downtime(of, &a))) n++;
     if (n) {
         m->warnings = warnings;
         m->n_warnings = n;

@@ -14,6 +14,8 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
@@ -249,7 +251,7 @@ static bool is_surplus(const struct task *t) {
 
 /* The next plan ends or replaces it, and a command's answer may come before that plan: its trouble is past. */
 static bool is_given_up(const struct task *t) {
-    return is_surplus(t) || (!rule_current(t) && (!t->node || rule_final(t)));
+    return is_surplus(t) || (!rule_current(t) && !canary_keeps(t) && (!t->node || rule_final(t)));
 }
 
 static bool hopeless(const struct task *t, int64_t now_ms) {
@@ -264,6 +266,10 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
 }
 
 static void count(struct census *c, const struct describe *d, const struct task *t) {
+    if (accepted_repeat_failed(t) && !t->newer && !is_surplus(t)) {
+        c->ended += slots_add(&c->served, t->slot);
+        return;
+    }
     const struct task_status *st = &t->status;
     bool newest = is_newest(d->s, t), loops = task_report_crash_loop(t, d->now_ms);
     bool known = !task_report_of_backup(t), ready = known && !loops && rule_ready(t);
@@ -363,7 +369,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
 static bool fill_notes(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
     char silent[TASK_REPORT_TEXT_MAX];
     out->notes =
-        arena_alloc(&d->arena, (2 * out->n_ports + 1 + SCHED_FEATURES_MAX) * sizeof *out->notes);
+        arena_alloc(&d->arena, (2 * out->n_ports + 2 + SCHED_FEATURES_MAX) * sizeof *out->notes);
     if (!out->notes) return false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -371,6 +377,15 @@ static bool fill_notes(struct describe *d, const struct service *svc, Orlop__Ser
         out->notes[out->n_notes] = arena_strdup(&d->arena, silent);
         if (!out->notes[out->n_notes++]) return false;
         break;
+    }
+    const struct task *first = state_newest(svc, 1);
+    if (first && accepted_repeat_failed(first)) {
+        out->notes[out->n_notes] = describe_printf(
+            d,
+            "it failed when repeated after a rollback, which is ignored because it had "
+            "succeeded before; see `orlop logs %s`",
+            svc->name);
+        if (!out->notes[out->n_notes++]) return false;
     }
     feature_each (f, service_status) {
         if (f->service_status(d, svc, out) < 0) return false;

@@ -6,6 +6,7 @@
 
 #include "app_diff.h"
 #include "handlers.h"
+#include "proto/base/mem.h"
 #include "proto/model/revision.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/update.h"
@@ -43,6 +44,15 @@ static uint64_t rollback_target(const struct app *a, struct arena *arena) {
     return 0;
 }
 
+static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__RevisionInfo *m) {
+    static char causes[][sizeof "rollback"] = {
+        [SPEC_ROLLBACK] = "rollback", [SPEC_RESTORE] = "restore", [SPEC_REVERT] = "revert"};
+    m->cause = causes[p->cause];
+    auto_free char *changes = mem_printf("%s: %s", m->cause, m->changes);
+    m->changes = changes ? arena_strdup(arena, changes) : NULL;
+    return m->changes != NULL;
+}
+
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
@@ -52,6 +62,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
             revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
+        if (p->cause && !mark_cause(p, arena, m)) return false;
         m->user = p->author;
         if (!(m->failed = app_history_failures(a, p, false, arena, &m->n_failed))) return false;
         ret->revisions[ret->n_revisions++] = m;

@@ -7,6 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
@@ -143,7 +145,20 @@ enum standing {
     STANDING_FALLBACK,   /* the last good one, in place of a blocked or failed update */
 };
 
+/* A job's run has the accepted definition, so it does not wait for the candidates of its dependencies. */
+static bool is_run_beside_candidate(const struct service *svc, const Orlop__Service *def) {
+    const Orlop__OneOff *run = jobs_run_of(svc);
+    const struct service *job = run ? map_get(&svc->app->services, run->service) : NULL;
+    if (!job || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
+    for (size_t i = 0; i < def->n_depends_on; i++) {
+        const struct service *d = map_get(&svc->app->services, def->depends_on[i]->service);
+        if (d && accepted_has_candidate(d)) return true;
+    }
+    return accepted_has_candidate(job);
+}
+
 static enum standing standing_of(const struct service *svc, const struct spec_service *def) {
+    if (is_run_beside_candidate(svc, def->def)) return STANDING_FALLBACK;
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted || !spec_is_alike(def, wanted) || update_is_advancing(svc)) return STANDING_NEW;
     if (state_spec_of(svc) != state_newest_spec(svc)) return STANDING_FALLBACK;
@@ -173,6 +188,19 @@ static enum gate across_releases(enum gate g, enum standing standing, const stru
     err_say(why, -EAGAIN, "waits for %s to %s: its update waits for a dependency", d->name,
             dep->condition == ORLOP__DEPENDENCY__CONDITION__HEALTHY ? "be healthy" : "start");
     return GATE_WAITS;
+}
+
+const struct service *gate_failed_dependency(struct gate_memo *m, const struct service *svc,
+                                             const struct spec_service *def) {
+    for (size_t i = 0; i < def->def->n_depends_on; i++) {
+        const Orlop__Dependency *dep = def->def->depends_on[i];
+        const struct service *d = map_get(&svc->app->services, dep->service);
+        const struct spec_service *wanted = d && !dep->optional ? rule_wanted(d) : NULL;
+        if (wanted && is_active(m, d, wanted) &&
+            check_one(m, d->app->state, d, wanted, dep, NULL) == GATE_NEVER)
+            return d;
+    }
+    return NULL;
 }
 
 enum gate gate_check(const struct state *s, const struct service *svc,

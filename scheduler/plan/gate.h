@@ -40,6 +40,10 @@ enum gate gate_check(const struct state *s, const struct service *svc,
 enum gate gate_check_with(struct gate_memo *m, const struct state *s, const struct service *svc,
                           const struct spec_service *def, struct err *why);
 
+/* A required dependency of DEF that cannot meet its condition without user action, or NULL. */
+const struct service *gate_failed_dependency(struct gate_memo *m, const struct service *svc,
+                                             const struct spec_service *def);
+
 /* The wanted definition of SVC is its last good one, or has run before. */
 bool gate_was_passed(const struct service *svc);
 

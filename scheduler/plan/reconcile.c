@@ -16,6 +16,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rollout.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
@@ -100,9 +101,16 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
     return false;
 }
 
+/* A task of the accepted definition is placed during a canary stage, unless the replica that it was to replace stays. */
+static bool is_wanted(const struct task *t, const struct slot *x) {
+    if (rule_current(t)) return !rule_move_cancelled(t);
+    return canary_keeps(t) &&
+           (!x->beside || rule_abandoned(x->beside) || rule_displaced(x->beside));
+}
+
 static void pending(struct work *w, const struct task *t) {
     const struct node *joined; /* each slot waits for its own */
-    if (!rule_current(t) || rule_move_cancelled(t))
+    if (!is_wanted(t, &w->slots[t->slot]))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
              (!w->stuck || t->more->preemption) && rule_joined_node(t, &joined, NULL) == 0)
@@ -131,7 +139,7 @@ static void one_slot(struct work *w, uint32_t slot) {
 
 /* Who is pending has waited longer, and comes first. */
 static void fill_many(struct work *w) {
-    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN ||
+    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN || canary_is_active(w->svc) ||
         !state_version_at_least(w->svc, RULES_MANY_TASKS))
         return;
     auto_free uint32_t *empty = mem_array(w->replicas, sizeof *empty);

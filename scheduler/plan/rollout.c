@@ -17,6 +17,7 @@
 #include "assign.h"
 #include "preempt.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/network_change.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
@@ -54,16 +55,21 @@ static bool set_blocked(struct work *w, bool blocked) {
     return true;
 }
 
-static bool revert_with_release(struct work *w) {
+static bool revert_with(struct work *w, const struct service *failed) {
     Orlop__EntryUpdateStep *e =
         plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, NULL);
-    if (e) e->failed_peer = w->release->failed->name;
+    if (e) e->failed_peer = failed->name;
     return true;
 }
 
 bool plan__update_step(struct work *w) {
     bool follows = release_has_follower(w->release, w->svc);
-    if (follows && w->release->failed) return revert_with_release(w);
+    if (follows && w->release->failed) return revert_with(w, w->release->failed);
+    const struct service *dependency =
+        network_change_reverts(w->svc)
+            ? gate_failed_dependency(&w->p->gates, w->svc, update_target(w->svc))
+            : NULL;
+    if (dependency) return revert_with(w, dependency);
     if (may_resume(w)) return set_blocked(w, false);
     if (!update_is_under_way(w->svc)) return false;
     struct update_count c;
@@ -169,6 +175,8 @@ static uint64_t *away_of(struct work *w) {
 
 /* True: some are to be replaced that serve. */
 static bool look_at_slots(struct work *w) {
+    /* Once the canary runs, accepted replicas that are not ready are left to start or restart. */
+    const bool has_canary = canary_is_active(w->svc) && canary_count(w->svc);
     bool victims = false;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         struct slot *x = &w->slots[slot];
@@ -182,7 +190,8 @@ static bool look_at_slots(struct work *w) {
             plan__create(w->p, w->svc, slot, x->newest);
         } else if (t && rule_ready(t)) {
             x->victim = t;
-        } else if (t && (w->gate == GATE_OPEN || rule_displaced(t))) {
+        } else if (t && (rule_displaced(t) ||
+                         (w->gate == GATE_OPEN && !(has_canary && canary_keeps(t))))) {
             plan__drain(w->p, t);
         }
         victims = victims || x->victim;
@@ -267,6 +276,7 @@ void plan__roll(struct work *w) {
         return;
     }
     uint64_t most = update_budget(w->p->s, w->svc, w->p->now_ms, NULL);
+    const bool canary_complete = canary_is_active(w->svc) && canary_count(w->svc) >= most;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
         if (!t) continue;
@@ -278,7 +288,7 @@ void plan__roll(struct work *w) {
         } else if (moves && update_starts_first(t)) {
             if (w->doubled++ < most) move(w, t, newest);
         } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
-            replace(w, t, newest, most);
+            if (moves || !canary_complete || !canary_keeps(t)) replace(w, t, newest, most);
         } else if (update_starts_first(t)) {
             if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
         } else if (*away_of(w) < most) {

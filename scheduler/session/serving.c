@@ -62,14 +62,25 @@ static bool can_stand_in(const struct task *t, const struct task *o) {
     return true;
 }
 
+/* A canary gets only its share of the routes' requests, also where no accepted replica is left in its own slot. */
+static bool yields_to_accepted(const struct serving *v, const struct task *t, uint32_t network) {
+    if (!canary_is_unproven(t)) return false;
+    list_each (it, &t->service->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        if (could_take(v, o, network) && !canary_is_unproven(o) && can_stand_in(t, o)) return true;
+    }
+    return false;
+}
+
 /* The newer one of a slot has the requests once it is known to answer, and the older one until then:
  * whoever asks never hears two versions by turns. */
 bool serving_takes(const struct serving *v, const struct task *t, uint32_t network) {
-    if (!could_take(v, t, network)) return false;
+    if (!could_take(v, t, network) || yields_to_accepted(v, t, network)) return false;
     for (const struct task *o = t->newer; o; o = o->newer)
         if (could_take(v, o, network) && is_known_to_answer(o) && can_stand_in(t, o)) return false;
     for (const struct task *o = t->older; o && !is_known_to_answer(t); o = o->older)
-        if (could_take(v, o, network) && can_stand_in(o, t)) return false;
+        if (could_take(v, o, network) && can_stand_in(o, t) && !yields_to_accepted(v, o, network))
+            return false;
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "swap_locks.h"
 #include "update.h"
 
 enum { AUDIT_BUDGET_BYTES = 1 << 20 };
@@ -19,7 +20,7 @@ static void set_author(struct spec *p, const char *user) {
 /* DEF is of the revision that A's services were last updated to. */
 static bool is_failing(const struct app *a, const struct spec_service *def) {
     const struct service *svc = map_get(&a->services, def->def->name);
-    if (!svc) return false;
+    if (!svc || svc->acceptance.repeated) return false;
     const struct task *t = def->once || def->awaited ? state_newest(svc, 1) : NULL;
     return update_has_failed(svc) ||
            (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
@@ -38,22 +39,49 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
     return names;
 }
 
-static bool is_abandoned_canary(const struct service *svc, const struct spec_service *def) {
+/* A canary or a migration is replaced before it was accepted. */
+static bool is_abandoned(const struct service *svc, const struct spec_service *def) {
     const struct spec_service *next = spec_find(svc->app->spec, svc->name);
-    return def->def->canary && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
-           !svc->update.promoted && !(next && spec_is_alike(next, def));
+    if (next && spec_is_alike(next, def)) return false;
+    return (def->awaited && svc->acceptance.spec) ||
+           (def->def->canary && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
+            !svc->update.promoted);
 }
 
 /* An update can span several revisions with the same definition, as after `scale`. They fail together. */
-static void record_result(const struct app *a, struct spec_service *def) {
-    const struct service *svc = map_get(&a->services, def->def->name);
-    def->failed = svc && (is_failing(a, def) || is_abandoned_canary(svc, def));
-    for (size_t i = 1; def->failed && svc->update.good && i < a->n_history; i++) {
+static void mark_update_failed(const struct app *a, const struct spec_service *def) {
+    for (size_t i = 0; i < a->n_history; i++) {
         struct spec *p = a->history[i];
-        const struct spec_service *same = spec_find(p, svc->name);
+        const struct spec_service *same = spec_find(p, def->def->name);
         if (!same || !spec_is_alike(same, def)) return;
         p->services[same - p->services].failed = true;
     }
+}
+
+static void record_result(const struct app *a, struct spec_service *def) {
+    const struct service *svc = map_get(&a->services, def->def->name);
+    def->failed = svc && (is_failing(a, def) || is_abandoned(svc, def));
+    if (def->failed && (svc->update.good || svc->acceptance.spec)) mark_update_failed(a, def);
+}
+
+enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
+    if (!r || a->state->rules < RULES_ACCEPTED) return SPEC_DEPLOY;
+    /* Only the swap itself can write a revision in this phase. */
+    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING && w->kind == ORLOP__SWAP__KIND__ROLLBACK)
+        return SPEC_RESTORE;
+    return r->skip_canary ? SPEC_ROLLBACK : SPEC_DEPLOY;
+}
+
+static void set_revert_reason(struct spec *p, const char *reason) {
+    snprintf(p->revert_reason, sizeof p->revert_reason, "%.*s", SPEC_REASON_MAX - 1, reason);
+}
+
+void app_history_record_revert(const struct service *svc, const char *reason) {
+    const struct app *a = svc->app;
+    a->spec->cause = SPEC_REVERT;
+    set_revert_reason(a->spec, reason);
+    mark_update_failed(a, spec_find(a->history[0], svc->name));
 }
 
 int app_history_record_revision(struct app *a) {
@@ -112,13 +140,15 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         size_t n_failed = 0;
         char **failed = i ? app_history_failures(a, p, false, arena, &n_failed) : NULL;
         if (i && !failed) return -ENOMEM;
-        if (!p->created_ms && !n_failed) continue;
+        if (!p->created_ms && !n_failed && !p->cause) continue;
         Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);
         if (!m) return -ENOMEM;
         orlop__snapshot_author__init(m);
         m->revision = p->revision;
         m->time_unix_ms = p->created_ms;
         m->user = p->author;
+        m->cause = p->cause;
+        m->revert_reason = p->revert_reason;
         m->failed = failed;
         m->n_failed = n_failed;
         out->authors[out->n_authors++] = m;
@@ -140,6 +170,8 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             if (m->authors[k]->revision != p->revision) continue;
             p->created_ms = m->authors[k]->time_unix_ms;
             set_author(p, m->authors[k]->user);
+            if (m->authors[k]->cause <= SPEC_REVERT) p->cause = m->authors[k]->cause;
+            set_revert_reason(p, m->authors[k]->revert_reason);
             mark_failed(p, m->authors[k]);
         }
     a->instance = m->instance;

@@ -10,6 +10,10 @@
 must_use int app_history_record_revision(struct app *a);
 /* The same for a new app. Also sets its instance, so that it does not inherit the logs of a removed app of its name. */
 must_use int app_history_begin(struct app *a);
+/* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
+enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
+/* The newest revision has reverted the previous one, because the update of SVC failed. */
+void app_history_record_revert(const struct service *svc, const char *reason);
 must_use int app_history_record_deletion(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
 

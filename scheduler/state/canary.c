@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "canary.h"
 
+#include "network_change.h"
 #include "rules.h"
+#include "rules_move.h"
 
 const Orlop__Canary *canary_config(const struct service *svc) {
     if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;
@@ -13,14 +15,19 @@ static bool awaits_promotion(const struct service *svc) {
     return svc->update.good && !svc->update.promoted && canary_config(svc);
 }
 
-bool canary_is_active(const struct service *svc) {
+bool canary_is_undecided(const struct service *svc) {
     return awaits_promotion(svc) && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
            state_spec_of(svc) == state_newest_spec(svc);
 }
 
+bool canary_is_active(const struct service *svc) {
+    return canary_is_undecided(svc) && !network_change_reverts(svc);
+}
+
 bool canary_is_unproven(const struct task *t) {
     const struct service *svc = t->service;
-    return awaits_promotion(svc) && !spec_is_alike(state_def_in(svc->update.good, svc), t->def);
+    return awaits_promotion(svc) && !spec_is_alike(state_def_in(svc->update.good, svc), t->def) &&
+           !network_change_reverts(svc);
 }
 
 void canary_skip(struct app *a) {
@@ -34,4 +41,33 @@ void canary_skip(struct app *a) {
 
 uint32_t canary_replicas(const struct service *svc) {
     return (uint32_t) (((uint64_t) rule_active(svc) * canary_config(svc)->percent + 99) / 100);
+}
+
+uint32_t canary_count(const struct service *svc) {
+    const struct wish wish = rule_desired(svc);
+    uint32_t n = 0;
+    for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
+        const struct task *t = svc->newest[slot];
+        n += t && rule_lives(t) && (!t->node || t->node->up) && rule_is_as(t, wish.def) &&
+             rule_desires(&wish, slot);
+    }
+    return n;
+}
+
+bool canary_keeps(const struct task *t) {
+    const struct service *svc = t->service;
+    return canary_is_active(svc) && state_version_at_least(svc, RULES_ACCEPTED) && !t->renew &&
+           t->generation >= svc->update.good_from && !canary_is_unproven(t) && !rule_current(t);
+}
+
+bool canary_withholds(const struct service *svc, uint32_t slot) {
+    if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
+    const struct spec_service *accepted = state_def_in(svc->update.good, svc);
+    if (accepted->def->mode != rule_wanted(svc)->def->mode ||
+        (slot > 1 && rule_allows_one_replica(accepted->def)))
+        return false;
+    const struct task *last = state_newest(svc, slot), *live = rule_beside(svc, slot, NULL);
+    if (live) return rule_abandoned(live) || rule_displaced(live);
+    /* The canary takes the place of a replica that was stopped for it, or that has failed. */
+    return !last || rule_went_with_node(last) || canary_count(svc) >= canary_replicas(svc);
 }

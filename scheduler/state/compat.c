@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "accepted.h"
 #include "changes.h"
 #include "data_inventory.h"
 #include "net.h"
@@ -34,6 +35,7 @@ int compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why)
         net_clear_former_owners(s);
     if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
     if (s->rules < RULES_TASK_DATA && e->rules >= RULES_TASK_DATA) data__upgrade(s, e);
+    if (s->rules < RULES_ACCEPTED && e->rules >= RULES_ACCEPTED) accepted__upgrade(s);
     if (e->rules > s->rules) s->rules = e->rules;
     derived_invalidate(s); /* the version defines which nodes are managers */
     return 0;

@@ -7,7 +7,6 @@
 #include "devices.h"
 #include "identities.h"
 #include "node_support.h"
-#include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "proto/model/autoscale.h"
 #include "proto/model/constraint.h"
@@ -50,7 +49,7 @@ static uint32_t replicas_requested(const struct service *svc, const struct spec_
     return back && !spec_is_global(back) ? (uint32_t) map_len(&s->nodes) : s->last_number;
 }
 
-static bool allows_one_replica(const Orlop__Service *def) {
+bool rule_allows_one_replica(const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_networks; i++)
         if (*def->networks[i]->ipv4_address || *def->networks[i]->ipv6_address) return true;
     return *def->container_name;
@@ -62,7 +61,7 @@ static uint32_t replicas_by(const struct service *svc, const struct spec_service
     if (count <= 1 || !svc->update.good || !state_version_at_least(svc, RULES_LAST_GOOD))
         return count;
     const struct spec_service *w = rule_wanted(svc);
-    return w && w != newest && !spec_is_global(w) && allows_one_replica(w->def) ? 1 : count;
+    return w && w != newest && !spec_is_global(w) && rule_allows_one_replica(w->def) ? 1 : count;
 }
 
 uint32_t rule_replicas(const struct service *svc) {
@@ -318,9 +317,4 @@ bool rule_has_ports(const struct service *svc) {
         if (rule_desires(&w, slot) && !(t && rule_over(t))) return true;
     }
     return false;
-}
-
-int64_t rule_backoff_ms(const struct task *t) {
-    if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return 0;
-    return backoff_nth(t->tries, 1000, 60000);
 }

@@ -35,6 +35,8 @@ bool rule_is_oneshot(const struct service *svc);
 bool rule_oneoff_over(const struct service *svc);
 /* For quotas: the definition that a tenant's SVC has reverted to after a failed update; otherwise NULL. */
 const struct spec_service *rule_reverted_def(const struct service *svc);
+/* Whether DEF has a static address or a container_name. */
+bool rule_allows_one_replica(const Orlop__Service *def);
 uint32_t rule_replicas(const struct service *svc); /* the last slot; 0 when removed */
 /* Whether SVC's slots are node numbers. Unused numbers are gaps, which have no tasks and use no quota. */
 bool rule_slots_are_nodes(const struct service *svc);
@@ -98,8 +100,6 @@ must_use int rule_joined_node(const struct task *t, const struct node **ret, str
 struct task *rule_newest(const struct state *s, const struct service *svc, uint32_t slot);
 /* The task that a container name refers to: the slot's newest, or its live predecessor if the newest has ended. */
 const struct task *rule_container(const struct state *s, const struct service *svc, uint32_t slot);
-/* Milliseconds that a replacement of T waits after T's end. */
-int64_t rule_backoff_ms(const struct task *t);
 
 bool rule_meets(const struct node *n, const char *constraint);
 /* Checks DEF's placement constraints against N. */

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 
+#include "canary.h"
 #include "data_inventory.h"
+#include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "rules_move.h"
 #include "slots.h"
@@ -20,6 +22,9 @@ const struct task *rule_stays(const struct task *old, const struct task *newer, 
     if (rule_abandoned(newer) && rule_settled(old)) return old;
     /* OLD wrote its first data after its replacement was planned. */
     if (data_in_anonymous(old) && newer->node && newer->node != old->node) return old;
+    if (canary_keeps(newer) && !rule_abandoned(newer) && !rule_displaced(newer) &&
+        (rule_abandoned(old) || rule_displaced(old)))
+        return rule_ready(newer) || !may_serve(old) ? newer : NULL;
     if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
         return NULL;
     if (rule_settled(newer))
@@ -210,4 +215,9 @@ int rule_may_stop(const struct state *s, const struct task *t, struct err *why) 
         return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_final(t) || !t->node || !t->node->up) return 0;
     return err_say(why, -EBUSY, "task %s is not drained", t->id);
+}
+
+int64_t rule_backoff_ms(const struct task *t) {
+    if (t->want != ORLOP__WANT__WANT_RUN || !(rule_current(t) || canary_keeps(t))) return 0;
+    return backoff_nth(t->tries, 1000, 60000);
 }

@@ -32,5 +32,7 @@ must_use int rule_may_drain(const struct state *s, const struct task *t, bool al
                             struct budget_cache *l, struct err *why);
 void rule_use_budget(struct budget_cache *l); /* after each such entry */
 must_use int rule_may_stop(const struct state *s, const struct task *t, struct err *why);
+/* Milliseconds that a replacement of T waits after T's end. */
+int64_t rule_backoff_ms(const struct task *t);
 
 #endif

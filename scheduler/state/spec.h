@@ -44,6 +44,10 @@ struct spec_template {
     const char *pattern; /* its name for that service, with a line feed for each slot */
 };
 
+/* What created a revision. The numbers are stored. */
+enum spec_cause { SPEC_DEPLOY, SPEC_ROLLBACK, SPEC_RESTORE, SPEC_REVERT };
+enum { SPEC_REASON_MAX = 256 };
+
 struct spec {
     unsigned refs; /* from the state; they affect retention and quotas, so must be deterministic */
     unsigned pins; /* references from outside the state */
@@ -66,6 +70,8 @@ struct spec {
     bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
     bool has_routes;
+    enum spec_cause cause;
+    char revert_reason[SPEC_REASON_MAX]; /* SPEC_REVERT: what failed */
 };
 
 /* Makes a mutable deep copy of APP, with one reference. spec_seal() computes its hashes and indexes, and freezes it.

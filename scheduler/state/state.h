@@ -66,7 +66,7 @@ struct app {
     struct state *state;
     char *origin;          /* the node where it was applied last; NULL: not known */
     char *files;           /* Compose file paths on that node, for display; may be NULL */
-    struct spec *spec;     /* the newest revision */
+    struct spec *spec;     /* the newest revision, which may be rejected: accepted.h */
     struct spec **history; /* older ones, newest first */
     size_t n_history;
     struct credentials logins;                     /* of all revisions */
@@ -96,6 +96,13 @@ struct update {
     bool promoted; /* its canary release is over: canary.h */
 };
 
+/* Which definition of a scheduled job or a migration is accepted: accepted.h. */
+struct acceptance {
+    struct spec *spec; /* counted reference to the revision that has it; NULL: the newest */
+    bool withdrawn;    /* the rest of the candidate's release was rolled back */
+    bool repeated;     /* a rollback has returned to this migration, which had succeeded */
+};
+
 /* The state of a job, or of one of its runs: job_state.h. */
 struct job {
     int64_t last_s; /* last scheduled time handled; 0: not started */
@@ -116,6 +123,7 @@ struct service {
     struct app *app;
     struct spec *oneoff; /* counted reference to a one-off's private revision, or NULL */
     struct update update;
+    struct acceptance acceptance;
     struct job job;
     struct scale scale;
     uint64_t id;

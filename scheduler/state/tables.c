@@ -22,6 +22,7 @@ static void free_service(struct service *svc) {
     list_each_safe (it, &svc->tasks) free_task(list_entry(it, struct task, service_link));
     list_del(&svc->changed);
     update_end(svc);
+    spec_unref(svc->acceptance.spec);
     spec_unref(svc->oneoff);
     derived_forget_mates(svc);
     mem_free(svc->newest);

@@ -309,6 +309,13 @@ static const struct task *judged(const struct task *t, const struct wish *w) {
     return t;
 }
 
+/* T had ended beside its replacement before the rollback began, so its failure is not the rollback's. */
+static bool ended_before_rollback(const struct task *t) {
+    const struct update *u = &t->service->update;
+    return u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK && t->newer && rule_final(t) &&
+           t->ended_ms <= u->since_ms && state_version_at_least(t->service, RULES_ACCEPTED);
+}
+
 static bool has_outdated(const struct task *t, const struct wish *w) {
     while (t && !(rule_lives(t) && !rule_is_as(t, w->def))) t = t->older;
     return t;
@@ -336,6 +343,7 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
         const struct task *newest = svc->newest[slot];
         if (!newest || !rule_desires(&wish, slot)) continue;
         const struct task *t = judged(newest, &wish);
+        if (t && ended_before_rollback(t)) t = NULL;
         bool done = is_away(newest);
         ret->away += done && !spec_is_global(newest->def); /* rule_active has not counted those */
         if (t && update_is_stable(t, now_ms, &ret->wake_ms)) {
@@ -384,7 +392,7 @@ Orlop__UpdatePhase update_next(const struct service *svc, const struct update_co
     uint32_t replicas = rule_active(svc);
     if (c->away && c->away >= replicas) return svc->update.phase; /* nobody is left to judge */
     replicas -= c->away;
-    if (c->failed && canary_is_active(svc)) return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    if (c->failed && canary_is_undecided(svc)) return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     bool back = svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     Orlop__UpdateConfig__Action action = failure_action(svc);
     uint64_t allowed = (uint64_t) update_config(svc)->max_failure_permille * replicas;
@@ -393,6 +401,7 @@ Orlop__UpdatePhase update_next(const struct service *svc, const struct update_co
                    ? ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK
                    : ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
     if (c->left || c->standing + c->failed < replicas) return svc->update.phase;
+    if (replicas && canary_is_undecided(svc) && !canary_is_active(svc)) return svc->update.phase;
     return back ? ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK : ORLOP__UPDATE_PHASE__UPDATE_DONE;
 }
 

@@ -29,5 +29,10 @@ if grep -rnE --include='*.[ch]' '^#include <raft' . | grep -v '^./scheduler/raft
     echo "  ^ only scheduler/raft knows raft"
     bad=1
 fi
+if grep -nE '\b(a|app)->spec\b|state_newest_spec|state_spec_of' scheduler/features/jobs/state/job_app.c \
+    scheduler/features/snapshots/{create,state/clone,state/clone_app}.c; then
+    echo "  ^ job runs, snapshots and clones are made from the accepted release: see scheduler/state/accepted.h"
+    bad=1
+fi
 tests/check/circles agent cli proto runtime scheduler || bad=1
 exit $bad

@@ -13,28 +13,16 @@ class Known:
 
 
 KNOWN = [
-    Known("canary-network", "a canary on a new network gets no requests, and is promoted",
-          ["defect-promoted|outage|false-health route|port network-change deploy-errors"]),
-    Known("abort-network", "a canary on a new network cannot be reverted, and serves after `canary abort`",
-          ["canary-exposed|rejected-release route|port network-change decide|after-rejection"]),
     Known("network-split", "a network change cuts the old web replicas off from the database",
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
-    Known("restore-rejected", "a restore deploys the newest revision at the time of the copy, even if that was never accepted",
-          ["rejected-release|defect-promoted|canary-exposed|outage|false-health|command-fails route|port|job|app restore "
-           "saved:after-rejection|saved:after-bad-migration|saved:after-crash|saved:staged"]),
     Known("restore-cordoned", "a restore stops a working store on a drained or cordoned node, and cannot start it there",
           ["outage db|queue|files restore drained|cordoned", "outage route|port|job restore drained|cordoned web-needs-db"]),
-    Known("job-revision", "a scheduled job runs the newest revision, even if that was rejected or its migration failed",
-          ["rejected-release job after-rejection", "outage job after-bad-migration"]),
     Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
           ["outage route|port data-partition deploy|decide|rollback|drain"]),
     Known("two-writers", "a restore starts a second database while the first is cut off but still serves",
           ["lost-write db db-relocated restore failure"]),
     Known("route-status", "`status` is healthy while a proxy cannot bind its port",
           ["false-health route port-occupied proxy-change"]),
-    Known("canary-scale", "replicas that are added or replaced during a canary stage run the canary",
-          ["canary-exposed port staged scaled|drain|failure", "defect-promoted port deploy-errors scaled replicas",
-           "defect-promoted port deploy-errors overload"]),
     Known("one-link", "a scheduler that cannot reach the leader, but can reach another scheduler, refuses `status`",
           ["no-status status link-partition"]),
     Known("ipv6-small-mtu", "an ipv6_address is unreachable from other nodes over links with an MTU of 1280",

@@ -45,6 +45,30 @@ static void apply_jobs(const char *app) {
     write_line("apply %s", app);
 }
 
+/* Each release has new images, whose tag is its number. */
+static void apply_release(void) {
+    static const char *const how[] = {"", "", " health", " partition=stop"};
+    unsigned n = ++sim.release;
+    write_line("network default");
+    write_line("service migrate net=default image=%s:%u restart=no",
+               n > 1 && !sim_below(5) ? "bad" : "migrate", n);
+    write_line("service api net=default replicas=%u image=%s:%u needs=migrate:completed "
+               "restart=always route=one.test canary=30%s",
+               1 + n % 3, n > 1 && !sim_below(5) ? "bad" : "api", n, how[sim.seed / 20 % 4]);
+    write_line("service report net=default image=report:%u schedule=@every_%us keep=1 restart=no",
+               n, PERIOD_S);
+    write_line("apply one");
+}
+
+static void release_user(void) {
+    if (sim_below(2))
+        apply_release();
+    else if (sim_below(2))
+        write_line("scale one api=%u", 1 + sim_below(5));
+    else
+        write_line("canary one %s", sim_below(2) ? "abort" : "promote");
+}
+
 /* db <- migrate (one-shot) <- api <- web, of changing images, sizes, policies and conditions. */
 static void apply_app(const char *app) {
     static const char *const policies[] = {"always", "always", "on-failure", "on-failure:3", "no"};
@@ -58,7 +82,10 @@ static void apply_app(const char *app) {
                                           " partition=stop"};
     static const char *const forced[] = {"", "", "", "", " force=db", " again=db", " again=api"};
     if (sim.jobs && str_eq(app, "one")) {
-        apply_jobs(app);
+        if (sim.seed % 20 == 19)
+            apply_release();
+        else
+            apply_jobs(app);
         return;
     }
     write_line("network default");
@@ -98,6 +125,10 @@ static void user(void) {
     if (!sim_client_idle()) return;
     if (sim.machines > 1 && sim_below(5) == 0) {
         nodes();
+        return;
+    }
+    if (sim.release && sim_below(3)) {
+        release_user();
         return;
     }
     switch (sim_below(8)) {
@@ -420,7 +451,8 @@ static void leader_dies_in_peace(void) {
     comes_to_rest();
 }
 
-/* Every third seed has several machines, every twelfth three schedulers. Those that end in 9 have a job, and priorities. */
+/* Every third seed has several machines, every twelfth three schedulers. Those that end in 9 have a job, and
+ * either priorities or canary releases. */
 void chaos_run(uint64_t seed, unsigned steps) {
     chaos_begin(seed, true, seed % 12 == 3 ? 3 : 1, seed % 10 == 9);
     apply_app("one");

@@ -84,6 +84,7 @@ extern struct check_world {
 struct check_service {                      /* what ever was, as long as the service has this id */
     bool started, healthy, completed, idle; /* idle: no replica was wanted of it */
     uint64_t went_back;                     /* the generation whose update was rolled back */
+    unsigned accepted; /* the last release that it had without an unfinished or failed update */
     /* Of a job. */
     int64_t ran_for_s, last_s;
     uint64_t runs, told; /* of a run: its containers; runs and skipped moments up to last_s */
@@ -104,6 +105,9 @@ extern struct state check_truth;
 /* check_rollout.c: gates of revisions. */
 void check_rollout_assigned(const struct task *t);
 void check_rollout_draining(const struct task *t); /* T served, and its slot is wanted */
+
+/* releases.c: only an accepted release runs. */
+void check_release(const struct change *c);
 
 /* check_jobs.c: jobs and priorities. */
 void check_job_due(const Orlop__EntryJobDue *e);

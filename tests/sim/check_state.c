@@ -223,6 +223,7 @@ static void tell(const struct change *c) {
 static void on_change(void *ctx, const struct change *c) {
     (void) ctx;
     if (sim.verbose || sim.story) tell(c);
+    if (sim.release) check_release(c);
     switch (c->kind) {
     case CHANGE_TASK_CREATED:
         created(c);
@@ -323,6 +324,8 @@ static const Orlop__RequestId *request_of(const Orlop__Entry *e) {
         return e->app_restart->request;
     case ORLOP__ENTRY__WHAT_APP_LIFE:
         return e->app_life->request;
+    case ORLOP__ENTRY__WHAT_CANARY_DECIDE:
+        return e->canary_decide->request;
     case ORLOP__ENTRY__WHAT_NODE_MODE:
         return e->node_mode->request;
     case ORLOP__ENTRY__WHAT_NODE_REBALANCE:

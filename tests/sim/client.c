@@ -15,6 +15,7 @@
 #include "proto/model/write_outcome.h"
 #include "sim.h"
 #include "tests/lib/manifest_text.h"
+#include "traffic.pb-c.h"
 
 enum { WORDS_MAX = 32 };
 
@@ -237,6 +238,15 @@ static void rebalance(void) {
     send_write(ORLOP__METHOD__NODE_REBALANCE, &r.base);
 }
 
+static void canary(char **w) {
+    Orlop__CanaryDecideRequest r = ORLOP__CANARY_DECIDE_REQUEST__INIT;
+    Orlop__RequestId id = next_id();
+    r.request = &id;
+    r.app = w[1];
+    r.action = w[2];
+    send_write(ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, &r.base);
+}
+
 void sim_client_write(char *line) {
     char *words[WORDS_MAX], *save;
     size_t n = 0;
@@ -251,6 +261,8 @@ void sim_client_write(char *line) {
         restart(words, n);
     else if (life_verb(words[0]))
         life(words, n, life_verb(words[0]));
+    else if (str_eq(words[0], "canary") && n == 3)
+        canary(words);
     else if (str_eq(words[0], "mode"))
         mode(words);
     else if (str_eq(words[0], "rebalance"))

@@ -43,7 +43,8 @@ struct sim {
     unsigned machine, machines;                         /* the present one; how many there are */
     unsigned schedulers;                                /* one, or three */
     struct sim_process processes[1 + 2 * SIM_MACHINES]; /* SIM_PROCESS */
-    bool jobs; /* a leader looks at the clock each second: that costs events */
+    bool jobs;        /* a leader looks at the clock each second: that costs events */
+    unsigned release; /* the number of the last release with a canary stage; 0: this run has none */
     bool verbose;
     struct buf *story; /* golden traces: what is said goes here */
     /* What may happen by itself; all off: every delay is one millisecond, nothing fails. */

@@ -91,6 +91,11 @@ static int check_replicas(const Orlop__AppStatusAnswer *now, const struct deploy
 int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
                           char *const *services, size_t n) {
     if (!revision || now->revision <= revision) return 0;
+    if (*now->revert_reason)
+        return cli_fail(
+            EXIT_DEPLOYMENT,
+            "the update failed and is reverted with its network change, as revision %llu: %s",
+            (unsigned long long) now->revision, now->revert_reason);
     for (size_t i = 0; i < n; i++) /* one that has gone is not in the answer */
         if (!find(now, services[i])) return say_replaced(now, revision, now->revision, services[i]);
     for (size_t i = 0; i < now->n_services; i++) {

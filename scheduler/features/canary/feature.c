@@ -5,11 +5,15 @@
 #include "scheduler/api/why.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
+#include "scheduler/session/serving.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 #include "verdict.h"
+
+/* After a network change, requests may fail until the other services have moved too. */
+enum { MOVE_GRACE_MS = 30000 };
 
 struct canary_cursor {
     size_t next_app, next_service;
@@ -22,7 +26,7 @@ static const struct service *next_canary(const struct state *s, struct canary_cu
         const struct app *a = at->app;
         void *svc;
         while (a && a->spec->has_routes && map_next(&a->services, &at->next_service, NULL, &svc))
-            if (canary_is_active(svc) && rule_wanted(svc)) return svc;
+            if (canary_is_undecided(svc) && rule_wanted(svc)) return svc;
         at->next_service = 0;
     } while (map_next(&s->apps, &at->next_app, NULL, &at->app));
     return NULL;
@@ -33,27 +37,71 @@ static bool canary_serves(const struct task *t) {
     return rule_serving(t) && rule_current(t) && !update_is_silent(t);
 }
 
-/* When the stage ends; 0: no new task serves. A task that restarts begins its time again. */
+/* When the stage ends; 0: it has not begun. It begins when the first new task serves or, if all are replaced, the last.
+ * A task that restarts begins its time again. */
 static int64_t canary_until_ms(const struct service *svc) {
-    int64_t first = INT64_MAX;
+    const bool replaces_all = !canary_is_active(svc);
+    int64_t first = INT64_MAX, last = 0;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->ready_ms < first && canary_serves(t)) first = t->ready_ms;
+        if (replaces_all && rule_serving(t) && !rule_current(t)) return 0;
+        if (!canary_serves(t)) continue;
+        if (t->ready_ms < first) first = t->ready_ms;
+        if (t->ready_ms > last) last = t->ready_ms;
     }
     if (first == INT64_MAX) return 0;
+    if (replaces_all) first = last;
     if (first < svc->update.since_ms) first = svc->update.since_ms;
     return first + (int64_t) canary_config(svc)->duration_ms;
 }
 
 /* --- the decision ---------------------------------------------------------------------------- */
 
+/* The proxies reach a service on one network, which is that of most replicas. */
+static bool is_routable(const struct service *svc) {
+    const uint32_t network = serving_entry_network(svc, NULL);
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        for (size_t i = 0; i < t->n_addresses; i++)
+            if (t->addresses[i].network == network && canary_serves(t)) return true;
+    }
+    return !network;
+}
+
+static bool has_sticky_route(const Orlop__Service *def) {
+    for (size_t i = 0; i < def->n_routes; i++)
+        if (def->routes[i]->options && def->routes[i]->options->sticky) return true;
+    return false;
+}
+
+static enum verdict decide(const struct service *svc, const struct canary_tally *tally,
+                           int64_t now_ms, char reason[static VERDICT_REASON_MAX]) {
+    const Orlop__CanaryCounts *counts = &tally->counts;
+    const int64_t until_ms = canary_until_ms(svc);
+    const bool finished = until_ms && now_ms >= until_ms && !tally->missing;
+    if (!canary_is_active(svc)) {
+        int64_t began_ms = until_ms - (int64_t) canary_config(svc)->duration_ms;
+        bool moved = until_ms && now_ms >= began_ms + MOVE_GRACE_MS;
+        return finished || moved ? verdict_decide_alone(counts, finished, reason) : VERDICT_WAIT;
+    }
+    enum verdict verdict = verdict_decide(counts, finished, reason);
+    if (verdict != VERDICT_PROMOTE) return verdict;
+    if (!is_routable(svc)) {
+        snprintf(reason, VERDICT_REASON_MAX,
+                 "the canary got no requests, because it is not on the old replicas' network");
+        return VERDICT_REVERT;
+    }
+    /* With sticky sessions the share applies to new clients, which the proxies do not count. */
+    bool missed = !has_sticky_route(rule_wanted(svc)->def) &&
+                  verdict_missed_share(counts, canary_config(svc)->percent, reason);
+    return missed ? VERDICT_REVERT : VERDICT_PROMOTE;
+}
+
 static void judge(struct sched *s, const struct service *svc) {
     char reason[VERDICT_REASON_MAX] = "no node serves routes";
     const struct canary_tally tally = canary_reports_sum(feature_data(s, &canary_feature), svc);
-    int64_t until_ms = canary_until_ms(svc);
-    bool finished = until_ms && sched_now_ms(s) >= until_ms && !tally.missing;
     enum verdict verdict = ingress_settings(&s->state)->routing->n_nodes
-                               ? verdict_decide(&tally.counts, finished, reason)
+                               ? decide(svc, &tally, sched_now_ms(s), reason)
                                : VERDICT_PROMOTE;
     if (verdict == VERDICT_WAIT) return;
     Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
@@ -90,7 +138,7 @@ static int view_canary(const struct service *svc, const struct node *node, struc
     (void) node;
     if (!config) return 0;
     m->canary_percent = config->percent;
-    if (!canary_is_active(svc)) return 0;
+    if (!canary_is_undecided(svc)) return 0;
     m->canary_id = canary_id(svc);
     m->canaries = arena_alloc(a, (m->n_addresses + 1) * sizeof *m->canaries);
     if (!m->canaries) return -ENOMEM;
@@ -136,7 +184,7 @@ static char *describe_stage(struct describe *d, const struct service *svc) {
 
 static int add_canary_status(struct describe *d, const struct service *svc,
                              Orlop__ServiceStatus *out) {
-    if (!canary_is_active(svc) || !canary_until_ms(svc)) return 0;
+    if (!canary_is_undecided(svc) || !canary_until_ms(svc)) return 0;
     const char *stage = describe_stage(d, svc);
     out->canary = true;
     out->detail =
@@ -145,7 +193,7 @@ static int add_canary_status(struct describe *d, const struct service *svc,
 }
 
 static void explain_canary(struct why *w, const struct service *svc) {
-    const char *stage = canary_is_active(svc) ? describe_stage(&w->d, svc) : NULL;
+    const char *stage = canary_is_undecided(svc) ? describe_stage(&w->d, svc) : NULL;
     if (stage) why_printf(w, "%s: the canary is %s; see `orlop canary ls`", svc->name, stage);
 }
 

@@ -11,6 +11,11 @@ enum {
     CHANCE_ONE_IN = 10000,
     /* Beyond MIN_ODDS_RATIO each term is less than half of the previous one. */
     TERMS_MAX = 200,
+    /* Getting less than a tenth of at least ten expected requests is rarer than CHANCE_ONE_IN. */
+    MIN_EXPECTED = 10,
+    /* The 5xx rates that are tolerated without a comparison. The counts include the downtime of the move. */
+    ALONE_EARLY_ONE_IN = 2,
+    ALONE_FINAL_ONE_IN = 10,
 };
 #define MIN_RATE_INCREASE 0.01
 
@@ -49,4 +54,25 @@ enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
              c->new_errors, c->new_requests, c->old_errors, c->old_requests);
     if (is_clearly_worse(c)) return VERDICT_REVERT;
     return finished ? VERDICT_PROMOTE : VERDICT_WAIT;
+}
+
+enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
+                                  char reason[static VERDICT_REASON_MAX]) {
+    snprintf(reason, VERDICT_REASON_MAX,
+             "the canary returned 5xx for %" PRIu64 " of %" PRIu64 " requests", c->new_errors,
+             c->new_requests);
+    uint64_t allowed = c->new_requests / (finished ? ALONE_FINAL_ONE_IN : ALONE_EARLY_ONE_IN);
+    if (c->new_errors >= MIN_ERRORS && c->new_errors > allowed) return VERDICT_REVERT;
+    return finished ? VERDICT_PROMOTE : VERDICT_WAIT;
+}
+
+bool verdict_missed_share(const Orlop__CanaryCounts *c, uint32_t percent,
+                          char reason[static VERDICT_REASON_MAX]) {
+    double expected = ((double) c->new_requests + (double) c->old_requests) * percent / 100;
+    if (((double) c->new_requests + 1) * (double) MIN_EXPECTED > expected) return false;
+    snprintf(reason, VERDICT_REASON_MAX,
+             "the canary got %" PRIu64 " requests and the old revision %" PRIu64
+             ", far less than its share of %u%%",
+             c->new_requests, c->old_requests, percent);
+    return true;
 }

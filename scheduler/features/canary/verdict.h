@@ -13,5 +13,11 @@ enum { VERDICT_REASON_MAX = 200 };
 /* FINISHED: the time is over, and C is complete. REASON describes C in any case. */
 enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
                             char reason[static VERDICT_REASON_MAX]);
+/* The same for a canary that has replaced all old replicas, so that only fixed limits apply. */
+enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
+                                  char reason[static VERDICT_REASON_MAX]);
+/* Whether the route had traffic, and the canary got far less than its PERCENT of it. If so, sets REASON. */
+bool verdict_missed_share(const Orlop__CanaryCounts *c, uint32_t percent,
+                          char reason[static VERDICT_REASON_MAX]);
 
 #endif

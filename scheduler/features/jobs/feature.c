@@ -8,6 +8,7 @@
 #include "scheduler/core/tenant_limit.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/rules.h"
 #include "state/cron.h"
@@ -67,6 +68,11 @@ static void explain_job(struct why *w, const struct service *job) {
         if (!ended || !has_ended) explain_run(w, m->runs[i], t);
         has_ended |= ended;
     }
+    if (m && !accepted_job(job))
+        why_printf(w, "%s: does not run until its release is accepted", job->name);
+    else if (m && accepted_has_candidate(job))
+        why_printf(w, "%s: runs revision %llu until a newer release is accepted", job->name,
+                   (unsigned long long) accepted_job_spec(job)->revision);
     if (m && m->skipped)
         why_printf(w, "%s: %s (%llu skipped in all)", job->name, m->skipped_why,
                    (unsigned long long) m->skipped);

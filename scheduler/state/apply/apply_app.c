@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/canary.h"
@@ -164,6 +165,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
     m.revision = a->spec->revision;
     m.changed = changed;
+    accepted__submit(a, r);
     credentials_take(&a->logins, logins);
     apply__note_usage(a);
     if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "apply_internal.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 
@@ -41,7 +42,7 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
     if (e->n_victims > PREEMPTION_VICTIMS_MAX)
         return err_say(why, -EINVAL, "cannot preempt more than %d tasks for one task",
                        PREEMPTION_VICTIMS_MAX);
-    if (!rule_current(t) || !rule_wants(t->service, t->slot))
+    if (!(rule_current(t) || canary_keeps(t)) || !rule_wants(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_belongs(n, t->service, t->def, 0, why);
     if (!r) r = preemption_claimant(t->service, &c);

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
@@ -265,6 +266,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     if (ret->fresh || edited || scaled || a->removing)
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
+    accepted__revise(svc, old);
     ret->changed = take_update(s, svc, old, def, edited, ret->forced);
     svc->removed = false;
     if (edited) renew_stranded(s, svc);
@@ -273,13 +275,14 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     return r < 0 ? r : net_settle_vips(s, svc);
 }
 
-static int drop_services(struct state *s, struct app *a) {
+static int drop_services(struct state *s, struct app *a, struct spec *old) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         if (svc->oneoff || spec_find(a->spec, svc->name)) continue;
         if (!svc->removed) state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
         svc->removed = true;
+        accepted__revise(svc, old);
         update_end(svc);
         state__touch_service(s, svc);
         int r = net_settle_vips(s, svc);
@@ -333,6 +336,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
                      const Orlop__AppApplyRequest *asked, struct err *why) {
     struct spec *old = a->spec == p ? NULL : a->spec;
     void *value;
+    p->cause = app_history_cause(a, asked);
     leftovers_reset(a);
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
@@ -364,7 +368,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; i < p->app->n_services && !r;
          i++) /* those of an app that was being removed */
         r = net_settle_vips(s, map_get(&a->services, p->app->services[i]->name));
-    if (!r) r = drop_services(s, a);
+    if (!r) r = drop_services(s, a, old);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);)
         r = apply__prune_unwanted(s, value);
     state__trim_history(a);

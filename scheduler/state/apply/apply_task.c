@@ -7,11 +7,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_ipv6.h"
+#include "scheduler/state/network_change.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
@@ -125,6 +128,7 @@ static int service_for(const struct state *s, const char *app, const char *name,
 
 /* Else a few moves would have the next reboot wait for the longest pause. */
 static uint32_t tries_after(const struct task *old) {
+    if (old && rule_final(old) && canary_keeps(old)) return old->tries + 1;
     if (!old || !rule_current(old) || !rule_replaceable(old)) return 0;
     bool was_stopped = old->want == ORLOP__WANT__WANT_STOP && !old->lost;
     return was_stopped && state_version_at_least(old->service, RULES_STOP_IS_NO_TRY)
@@ -132,19 +136,24 @@ static uint32_t tries_after(const struct task *old) {
                : old->tries + 1;
 }
 
+static int may_go_back(const struct state *s, struct service *svc, struct update_count *c);
+
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
                   struct err *why) {
     int r = rule_may_create(s, svc, slot, replaces, &s->leeway, why);
     if (r < 0) return r;
     struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = tries_after(old);
-    bool continues = old && rule_continues(old);
+    int accepted = canary_withholds(svc, slot) ? may_go_back(s, svc, &(struct update_count){0}) : 0;
+    if (accepted < 0) return accepted;
+    struct spec *spec = accepted ? accepted_spec_of(svc) : state_spec_of(svc);
+    bool continues = old && !accepted && rule_continues(old);
     r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
     if (!r) r = orphan(s, old);
     if (r < 0) return r;
     char id[STATE_TASK_ID_MAX];
     struct task *t;
-    r = state__add_task(s, svc, nth_id(s, ++s->next_task, id), slot, state_spec_of(svc), &t);
+    r = state__add_task(s, svc, nth_id(s, ++s->next_task, id), slot, spec, &t);
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__PENDING;
     t->want = ORLOP__WANT__WANT_RUN;
@@ -197,7 +206,8 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
     if (!state__mod_is(n->mod, n->mod_before, e->mod, s->applied_idx))
         return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
     /* It would make volumes whose room a change on its way has given to others. */
-    if (s->rules >= RULES_WANTED_IS_PLACED && !(rule_current(t) && rule_wants(t->service, t->slot)))
+    if (s->rules >= RULES_WANTED_IS_PLACED &&
+        !((rule_current(t) || canary_keeps(t)) && rule_wants(t->service, t->slot)))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_has_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
     return r < 0 ? r : assign(s, t, n, e->addresses, e->n_addresses, tally, why);
@@ -264,6 +274,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
         if (r < 0 || !has_networks || !n || n->mod > e->planned_idx) continue;
+        if (state_newest(svc, e->slots[i])->def != def) continue; /* canary_withholds() */
         for (size_t k = 0; k < e->n_networks; k++)
             addresses[k].address = e->addresses[i * e->n_networks + k];
         r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, tally, NULL);
@@ -326,6 +337,10 @@ int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err 
 /* A one-shot is done when all its replicas are: a fact that outlives them. */
 static void look_for_fact(struct state *s, struct task *last) {
     struct service *svc = last->service;
+    if (accepted_repeat_failed(last) && !state__has_fact(svc, last->def->hash)) {
+        state__add_fact(svc, last->def->hash);
+        state__emit(s, CHANGE_FACT, svc->app, svc, last, "it had succeeded before the rollback");
+    }
     if (last->status.state != ORLOP__TASK_STATE__COMPLETE || !rule_current(last)) return;
     if (!last->status.exit_known || last->status.exit_code != 0) return;
     uint32_t done = 0;
@@ -338,6 +353,7 @@ static void look_for_fact(struct state *s, struct task *last) {
     }
     if (done < rule_active(svc) || state__has_fact(svc, last->def->hash)) return;
     state__add_fact(svc, last->def->hash);
+    if (svc->acceptance.spec) accepted__settle(svc->app);
     state__emit(s, CHANGE_FACT, svc->app, svc, last, NULL);
 }
 
@@ -509,6 +525,10 @@ static int set_blocked(struct state *s, struct service *svc, bool blocked, struc
 static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
                                       struct update_count *c) {
     const struct service *failed = map_get(&svc->app->services, peer);
+    if (failed && network_change_reverts(svc)) {
+        snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
+        return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    }
     if (!failed || !update_has_failed(failed)) return svc->update.phase;
     snprintf(c->reason, sizeof c->reason, "the update of %s, in the same release, failed", peer);
     return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -519,7 +539,10 @@ static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phas
     int r = 0;
     if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
+        if (svc->app->spec->has_jobs) accepted__settle(svc->app);
     } else {
+        r = apply__revert_network_change(s, svc, c->reason);
+        if (r) return r < 0 ? r : 0;
         r = enter_phase(s, svc, phase, c);
         if (!r && *c->reason) r = update_set_reason(svc, c->reason);
     }

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
@@ -96,6 +97,7 @@ static int put_service(struct arena *a, const struct service *svc, Orlop__Snapsh
     out->fresh_from = svc->fresh_from;
     out->unreserved = net_unreserved(svc->app->state, svc);
     if (svc->oneoff) out->oneoff = svc->oneoff->app;
+    accepted_encode(svc, out);
     if (jobs_put(a, svc, out) < 0 || scale_put(a, svc, out) < 0) return -ENOMEM;
     if (svc->n_resting && put_resting_slots(a, svc, out) < 0) return -ENOMEM;
     if (svc->update.phase && !(out->update = update(a, &svc->update))) return -ENOMEM;

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/blocks.h"
 #include "scheduler/state/devices.h"
@@ -158,6 +159,7 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
         svc->n_resting += slots_add(&svc->resting, m->resting[i]);
     }
     if (m->update) r = get_update(svc, m->update, err);
+    if (!r) r = accepted_decode(svc, m, err);
     if (!r) r = jobs_get(svc, m->job, err);
     if (!r) r = scale_get(svc, m->scale);
     if (!r) r = get_vips(s, svc, m, err);

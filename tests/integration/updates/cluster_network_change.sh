@@ -1,6 +1,6 @@
 #!/bin/bash
 # Updates that move a service to another network: its published port and its route keep working, also if the update fails,
-# and after a rollback all containers share one network again.
+# and after the revert or a rollback all containers share one network again.
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
 . "$test_root/tests/lib/routes.sh"
@@ -39,14 +39,20 @@ reaches_others() {
     wait_until 60 ask exec -T web timeout 5 wget -qO- db/passwd independent/passwd || fail "web is cut off: $(ask why)"
 }
 
-# fails_and_rolls_back DEFAULT-NETWORK [NETWORKS-OF-WEB]
+# fails_and_rolls_back DEFAULT-NETWORK [NETWORKS-OF-WEB]: a release that replaces the default network is reverted automatically.
 fails_and_rolls_back() {
     local before
     before=$(ask ps -q web)
     release bad "$@"
     expect_code 6 ask up
-    await_serves good
-    expect_code 0 ask app rollback
+    if [ $# = 1 ]; then
+        expect_match "the downtime" "network default is replaced" "$out"
+        expect_match "the result" "reverted with its network change.*shop-web-1" "$out"
+        expect_output 0 "revert: " ask app history
+    else
+        await_serves good
+        expect_code 0 ask app rollback
+    fi
     await_serves good
     reaches_others
     expect "the container that kept serving" "$before" "$(ask ps -q web)"

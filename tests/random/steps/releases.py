@@ -22,6 +22,9 @@ def announce(world: World, release: app.Release) -> None:
     """Records the downtime of a change to this release: a store stops before its replacement starts."""
     if release.network != world.latest.network:
         world.span("network-change", "rollout")
+    if release.network != world.accepted.network and (release.defect or release.stage != app.Release.stage):
+        # The revert of a network change replaces the stores a second time.
+        world.span("network-revert", "rollout", {target for store in world.stores for target in app.targets_of(store, world.features)})
     if release.store_version() != world.latest.store_version():
         world.span("store-change", "stores", {target for store in world.stores for target in app.targets_of(store, world.features)})
     world.latest = release
@@ -32,6 +35,13 @@ async def send(world: World, release: app.Release, line: str = "up") -> Command:
     for node in app.NODES:
         (world.machines.project(node) / "compose.yaml").write_text(app.compose(world.features, release))
     return await world.orlop(line, HOME if "files" in world.features else 0)
+
+
+def begin_canary(world: World, release: app.Release) -> Canary:
+    """`up` announces that a canary on a new network gets all requests."""
+    canary = Canary(world.clock.now(), inf if release.network == world.accepted.network else 0, release.number, bool(release.defect))
+    world.history.canaries.append(canary)
+    return canary
 
 
 def accept(world: World, release: app.Release, command: Command) -> None:
@@ -81,16 +91,18 @@ async def deploy_crash(world: World, change: str) -> None:
 @step("up", needs="canary !staged !stopped !failure", weight=2, share=0.5, overlap="never", change=CHANGES)
 async def deploy_errors(world: World, change: str) -> None:
     release = next_release(world, change, "errors", "45s")
-    world.history.canaries.append(Canary(world.clock.now(), inf, release.number, defective=True))
+    canary = begin_canary(world, release)
     if (await send(world, release)).code != 0:
         reject(world, release)
+    else:
+        canary.end = inf
 
 
 @step("up", needs="canary !staged !stopped !failure", sets="staged", weight=2, share=0.5, overlap="never", change=CHANGES)
 async def stage(world: World, change: str) -> None:
     """Starts a canary stage that lasts until `decide`."""
     release = next_release(world, change, stage="1h")
-    world.history.canaries.append(Canary(world.clock.now(), inf, release.number))
+    begin_canary(world, release)
     world.span("staged", "decision")
     if (await send(world, release, "up -d")).code == 0:
         deadline = world.clock.now() + 60  # a drain or a constraint can keep the canary from starting
@@ -102,7 +114,7 @@ async def stage(world: World, change: str) -> None:
 async def decide(world: World, verdict: str) -> None:
     release = world.latest
     if verdict == "promote":
-        world.history.canaries[-1].end = world.clock.now()
+        world.history.canaries[-1].end = min(world.history.canaries[-1].end, world.clock.now())
     if (await world.orlop(f"canary {verdict}")).code != 0:
         return
     world.happened("decision")

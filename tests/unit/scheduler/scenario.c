@@ -142,6 +142,7 @@ static void do_apply(struct scenario *sc, char **w, size_t n) {
         if (str_starts(w[i], "again=")) force[r.n_force_recreate++] = w[i] + 6;
         r.only_failed |= str_starts(w[i], "again=");
         r.remove_orphans &= !str_eq(w[i], "orphans");
+        r.skip_canary |= str_eq(w[i], "rollback");
         r.in_place |= str_eq(w[i], "in-place");
         r.renew_volumes |= str_eq(w[i], "renew");
         r.has_timeout |= str_eq(w[i], "now");

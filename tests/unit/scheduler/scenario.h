@@ -5,7 +5,7 @@
  * line. What is a tenant's is TENANT@NAME; %N stands for the id of the Nth task, counted round.
  *
  *   service|network|volume ...      parts of the next manifest (manifest_text.h)
- *   apply APP [force=SVC] [only=SVC] [from=NODE] [tenant=NAME] [start|create] [orphans] [in-place] [renew] [now] [until-ended]
+ *   apply APP [force=SVC] [only=SVC] [from=NODE] [tenant=NAME] [start|create] [orphans] [in-place] [renew] [now] [until-ended] [rollback]
  *   foresee APP                     the tasks that an apply would end with; nothing changes
  *   scale APP SVC=N...    restart APP [SVC...]    remove APP [volumes|leave]
  *                                   leave: its networks that others are joined to stay
@@ -32,6 +32,7 @@
  *   tick [twice|lost]               what it does once a second; by two leaders; by one that dies before the log has it
  *   job APP SVC    history APP SVC  a run by hand; those that are kept
  *   canary APP promote|abort
+ *   accepted APP                    the images and replica counts of its accepted release, and the images of its runs
  *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
  *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots

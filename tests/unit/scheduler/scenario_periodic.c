@@ -8,6 +8,7 @@
 #include "scheduler/features/jobs/jobs.h"
 #include "scheduler/features/jobs/state/cron.h"
 #include "scheduler/plan/autoscaler.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/rules.h"
 
 static void set_clock(struct scenario *sc, char **w) {
@@ -104,6 +105,23 @@ static void tell(struct scenario *sc, const struct service *svc) {
     buf_printf(sc->out, "  %s\n", text);
 }
 
+static void show_accepted(struct scenario *sc, const struct app *a) {
+    static const char *const causes[] = {"deployment", "rollback", "restore", "revert"};
+    struct spec *p = accepted_release(a);
+    void *value;
+    ensure(p);
+    buf_printf(sc->out, "  after a %s:", causes[a->spec->cause]);
+    for (size_t i = 0; i < p->app->n_services; i++)
+        buf_printf(sc->out, " %s x%u", p->app->services[i]->image, p->app->services[i]->replicas);
+    buf_printf(sc->out, "\n");
+    spec_unpin(p);
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *run = value;
+        const Orlop__Service *def = run->oneoff ? spec_find(run->oneoff, run->name)->def : NULL;
+        if (def) buf_printf(sc->out, "  %s has %s\n", def->container_name, def->image);
+    }
+}
+
 bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (str_eq(c, "clock"))
@@ -114,6 +132,8 @@ bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
         run_by_hand(sc, w);
     else if (str_eq(c, "canary"))
         decide_canary(sc, w);
+    else if (str_eq(c, "accepted"))
+        show_accepted(sc, state_app(&sc->s, w[1]));
     else if (str_eq(c, "history"))
         history(sc, state_service(&sc->s, w[1], w[2]));
     else if (str_eq(c, "load"))

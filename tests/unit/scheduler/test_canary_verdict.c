@@ -49,6 +49,33 @@ static void test_an_unreachable_canary_is_reverted_at_the_end(void **state) {
     assert_int_equal(verdict_decide(&c, true, reason), VERDICT_PROMOTE);
 }
 
+static bool missed_share(uint64_t new_requests, uint64_t old_requests) {
+    char reason[VERDICT_REASON_MAX];
+    const Orlop__CanaryCounts c = {.new_requests = new_requests, .old_requests = old_requests};
+    return verdict_missed_share(&c, 10, reason);
+}
+
+static void test_a_canary_must_get_its_share(void **state) {
+    (void) state;
+    assert_false(missed_share(0, 0));
+    assert_false(missed_share(0, 99));
+    assert_true(missed_share(0, 100));
+    assert_true(missed_share(50, 10000));
+    assert_false(missed_share(500, 10000));
+}
+
+static void test_limits_without_an_old_revision(void **state) {
+    char reason[VERDICT_REASON_MAX];
+    Orlop__CanaryCounts c = {.new_requests = 100, .new_errors = 10};
+    (void) state;
+    assert_int_equal(verdict_decide_alone(&c, true, reason), VERDICT_PROMOTE);
+    c.new_errors = 11;
+    assert_int_equal(verdict_decide_alone(&c, false, reason), VERDICT_WAIT);
+    assert_int_equal(verdict_decide_alone(&c, true, reason), VERDICT_REVERT);
+    c.new_errors = 51;
+    assert_int_equal(verdict_decide_alone(&c, false, reason), VERDICT_REVERT);
+}
+
 /* How many of 1000 releases are reverted within SECONDS, at ten requests a second and a share of 10%. */
 static unsigned reverted(unsigned new_percent, unsigned old_percent, unsigned seconds) {
     char reason[VERDICT_REASON_MAX];
@@ -81,6 +108,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_thresholds),
         cmocka_unit_test(test_an_unreachable_canary_is_reverted_at_the_end),
+        cmocka_unit_test(test_a_canary_must_get_its_share),
+        cmocka_unit_test(test_limits_without_an_old_revision),
         cmocka_unit_test(test_repeated_looks_rarely_err),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

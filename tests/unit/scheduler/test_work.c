@@ -350,7 +350,7 @@ static void test_a_run_does_not_try_each_name_that_is_taken(void **state) {
         tenancy_run_task_of(f, state_service(&f->state, "acme@shop", services[i].name), 1);
     arena_init(&a, 1 << 20);
     compared = 0;
-    assert_int_equal(job_app_make(state_service(&f->state, "acme@shop", "s0"), 0, &a, &r), 0);
+    assert_int_equal(job_app_make(state_service(&f->state, "acme@shop", "s0"), 0, &a, &r, NULL), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
     assert_true(r.app->services[0]->oneoff->run >= CHAIN);
     arena_fini(&a);

@@ -17,7 +17,7 @@ static int conclude(struct state *s, struct service *svc, bool promote, const ch
 }
 
 static bool is_selected(const struct service *svc, const Orlop__CanaryDecideRequest *r) {
-    return canary_is_active(svc) && rule_wanted(svc) &&
+    return canary_is_undecided(svc) && rule_wanted(svc) &&
            (!*r->service || str_eq(r->service, svc->name));
 }
 
@@ -51,7 +51,7 @@ static int apply_decision(struct state *s, const Orlop__CanaryDecideRequest *r, 
 
 static int apply_verdict(struct state *s, const Orlop__EntryCanaryVerdict *e, struct err *why) {
     struct service *svc = state_service(s, e->app, e->service);
-    if (!svc || !canary_is_active(svc) || !rule_wanted(svc) || canary_id(svc) != e->id)
+    if (!svc || !canary_is_undecided(svc) || !rule_wanted(svc) || canary_id(svc) != e->id)
         return err_say(why, -ECANCELED, "the canary verdict on %.64s is stale", e->service);
     return conclude(s, svc, e->promote, e->reason);
 }

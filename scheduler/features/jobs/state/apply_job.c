@@ -82,7 +82,7 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     struct runs before = jobs_runs_of(&all, job->name);
     arena_init(&arena, SPEC_BUDGET_BYTES);
     int e = jobs_may_run(def, &before, s->now_ms, why);
-    if (!e) e = job_app_make(job, for_s, &arena, &r);
+    if (!e) e = job_app_make(job, for_s, &arena, &r, why);
     if (!e) e = apply__app_run(s, &r, why);
     if (!e) {
         job->job.runs = r.app->services[0]->oneoff->run;
@@ -100,7 +100,7 @@ static int admit_copy(const struct state *s, const struct service *job, struct e
     struct arena arena;
     Orlop__AppRunRequest r;
     arena_init(&arena, SPEC_BUDGET_BYTES);
-    int e = job_app_make(job, 0, &arena, &r);
+    int e = job_app_make(job, 0, &arena, &r, why);
     if (!e) e = apply__admits_oneoff(s, &r, why);
     arena_fini(&arena);
     return e;

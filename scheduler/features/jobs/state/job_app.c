@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/accepted.h"
 
 enum { LAST_STEP = 1 << 14 };
 
@@ -30,7 +31,7 @@ static uint64_t free_names(const struct service *job, char service[static STATE_
 
 static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct arena *a) {
     char service[STATE_NAME_MAX], container[STATE_NAME_MAX];
-    Orlop__Service *s = arena_copy(a, &spec_find(job->app->spec, job->name)->def->base);
+    Orlop__Service *s = arena_copy(a, &accepted_job(job)->def->base);
     Orlop__OneOff *of = arena_alloc(a, sizeof *of);
     if (!s || !of) return NULL;
     orlop__one_off__init(of);
@@ -51,10 +52,10 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
 
 /* Reverts what make_run() has changed, and compares the hashes. */
 int job_app_is_outdated(const struct service *job, const struct service *run) {
-    const struct spec_service *now = spec_find(job->app->spec, job->name);
+    const struct spec_service *now = accepted_job(job);
     Orlop__Service def = *spec_find(run->oneoff, run->name)->def;
     struct spec_service then = {.def = &def};
-    if (def.n_networks != now->def->n_networks) return 1;
+    if (!now || def.n_networks != now->def->n_networks) return 1;
     def.name = now->def->name;
     def.container_name = now->def->container_name;
     def.oneoff = now->def->oneoff;
@@ -109,8 +110,11 @@ static void *room(struct arena *a, size_t n) {
 }
 
 int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
-                 Orlop__AppRunRequest *ret) {
-    const struct spec *p = job->app->spec;
+                 Orlop__AppRunRequest *ret, struct err *why) {
+    if (!accepted_job(job))
+        return err_say(why, -EBUSY, "the release that adds job %s has not been accepted",
+                       job->name);
+    const struct spec *p = accepted_job_spec(job);
     char full[TENANT_FULL_MAX];
     Orlop__App *app = arena_alloc(a, sizeof *app);
     Orlop__Service *run = make_run(job, for_s, a);

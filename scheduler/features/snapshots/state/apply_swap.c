@@ -17,6 +17,7 @@
 #include "proto/model/state_version.h"
 #include "rollback_keep.h"
 #include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
@@ -156,12 +157,13 @@ static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__Ap
 static int write_forward(struct state *s, Orlop__Swap *next, char before[static SNAPS_DIGEST_MAX],
                          struct err *why) {
     const struct app *a = state_app(s, next->app);
-    struct spec *was = a && !a->removing ? spec_ref(a->spec) : NULL;
+    struct spec *was = a && !a->removing ? accepted_release(a) : NULL;
+    if (a && !a->removing && !was) return -ENOMEM;
     int r = write_revision(s, next, snaps_manifest(s, next->manifest), why);
     if (!r && was) r = snaps__keep_manifest(s, was->app, before);
     if (!r && was) next->before = before;
     if (!r) next->revision = state_app(s, next->app)->spec->revision;
-    spec_unref(was);
+    spec_unpin(was);
     return r;
 }
 
@@ -185,6 +187,7 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
         struct service *svc = map_get(&a->services, w->services[i]);
         if (svc && update_is_advancing(svc)) update_end(svc);
     }
+    accepted__settle(a);
     (void) apply__start_again(s, a, &r);
 }
 

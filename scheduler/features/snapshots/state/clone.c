@@ -348,7 +348,7 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     int r = selection_make_with(&choice, app, NULL, 0, 0, q->binds ? SELECT_BINDS : 0, why);
     if (!r) foresee_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
-    if (!r) r = plan_clone_of(&c, app->spec->app, &unused, why);
+    if (!r) r = plan_clone_of(&c, choice.spec->app, &unused, why);
     selection_fini(&choice);
     return r;
 }

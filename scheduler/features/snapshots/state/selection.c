@@ -9,6 +9,7 @@
 #include "pb_list.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
@@ -166,7 +167,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     if (c->flags & SELECT_BACKUP) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!str_eq(t->def->hash, def->hash)) {
-        selection_note(c, "%s of %s, which is still at revision %llu", what, name,
+        selection_note(c, "%s of %s, which is at revision %llu", what, name,
                        (unsigned long long) t->spec->revision);
         return r;
     }
@@ -190,7 +191,8 @@ static int add_service(struct choice *c, const struct service *svc, const struct
     uint32_t replicas = rule_replicas(svc);
     int r = 0;
     if (opts_out(c, svc->name)) selection_note(c, "%s, which has `backup: false`", svc->name);
-    if (svc->update.good && is_chosen(c, svc->name, c->snap.slot ? c->snap.slot : 1))
+    if (svc->update.good && c->spec == svc->app->spec &&
+        is_chosen(c, svc->name, c->snap.slot ? c->snap.slot : 1))
         selection_note(c,
                        "the last good revision of %s (%llu): a restore deploys revision %llu, "
                        "whose update has not succeeded",
@@ -217,7 +219,7 @@ static bool must_stand_still(const struct choice *c, const struct task *t) {
     return swaps_mounts(t->spec, def, t->slot, &c->volumes);
 }
 
-/* Hooks are the newest revision's, as they are nothing of a task. */
+/* Hooks can change without replacing a task, so they come from the saved revision. */
 static int add_still(struct choice *c, const struct task *t) {
     const struct spec_service *def =
         t->service->oneoff ? NULL : spec_find(c->spec, t->service->name);
@@ -251,10 +253,11 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
                         uint32_t slot, unsigned flags, struct err *why) {
     void *svc;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
-    c->spec = spec_pin(a->spec);
+    c->spec = accepted_release(a);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
+    if (!c->spec) return err_set(why, -ENOMEM, "snapshot");
     c->snap.app = arena_strdup(&c->arena, a->name);
-    c->snap.revision = a->spec->revision;
+    c->snap.revision = c->spec->revision;
     c->snap.slot = slot;
     if (a->files && !a->owner.set && a->state->rules >= RULES_PARTIAL_RESTORE)
         c->snap.compose_files = arena_strdup(&c->arena, a->files);
@@ -263,9 +266,9 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
     int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
     for (size_t i = 0; !r && i < c->snap.n_services; i++)
         r = map_set(&c->services, c->snap.services[i], c);
-    for (size_t i = 0; !r && i < a->spec->app->n_services; i++)
-        r = add_service(c, map_get(&a->services, a->spec->services[i].def->name),
-                        &a->spec->services[i], why);
+    for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
+        r = add_service(c, map_get(&a->services, c->spec->services[i].def->name),
+                        &c->spec->services[i], why);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
     if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
     return r;

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "network_change.h"
+
+#include "net.h"
+#include "rules.h"
+
+const char *network_change_of(const struct service *svc) {
+    if (!svc->update.good || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return NULL;
+    const struct state *s = svc->app->state;
+    const struct spec_service *def = spec_find(svc->update.good, svc->name);
+    for (size_t i = 0; def && i < def->def->n_networks; i++) {
+        const char *key = def->def->networks[i]->network;
+        const Orlop__Network *before = spec_network(svc->update.good, key);
+        const struct network *n = state_network_of(s, svc->app->spec, key);
+        if (n && n->app == svc->app && before && !before->external &&
+            !net_is_compatible(s, n, before))
+            return key;
+    }
+    return NULL;
+}
+
+bool network_change_reverts(const struct service *svc) {
+    return state_version_at_least(svc, RULES_ACCEPTED) && svc->app->spec->cause == SPEC_DEPLOY &&
+           network_change_of(svc);
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Releases that replace one of the app's networks. Containers on the old network cannot reach those on the new one, so
+ * such a release does not stay half deployed (apply/apply_revert.c). Pure. */
+#ifndef ORLOP_SCHEDULER_STATE_NETWORK_CHANGE_H
+#define ORLOP_SCHEDULER_STATE_NETWORK_CHANGE_H
+
+#include "state.h"
+
+/* The key of a network that SVC's unfinished update replaces, or NULL. */
+const char *network_change_of(const struct service *svc);
+/* Whether a failure of SVC's update returns the whole app to its previous networks. */
+bool network_change_reverts(const struct service *svc);
+
+#endif

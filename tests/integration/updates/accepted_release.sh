@@ -1,0 +1,73 @@
+#!/bin/bash
+# Jobs, snapshots and clones have the accepted release, and a migration that fails when repeated does not block a rollback.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+node_start
+import busybox
+cd "$test_dir" || exit 1
+cat >compose.yaml <<'YAML'
+name: shop
+x-app: &app
+  image: busybox
+  stop_signal: SIGKILL
+  secrets: [release]
+  depends_on: {migrate: {condition: service_completed_successfully}}
+services:
+  migrate:
+    image: busybox
+    command: [sh, -c, "test $$(cat /db/schema || echo 1) -le ${SCHEMA:-1} && echo ${SCHEMA:-1} >/db/schema"]
+    volumes: ["db:/db"]
+  web:
+    <<: *app
+    command: [sh, -c, "grep -v bad /run/secrets/release && touch /ready && exec sleep 1d"]
+    healthcheck: {test: [CMD, test, -e, /ready], interval: 1h, start_period: 1h, start_interval: 100ms}
+    deploy: {update_config: {monitor: 1ms}}
+  report: {<<: *app, command: [cat, /run/secrets/release], x-orlop: {schedule: "@yearly"}}
+volumes: {db: {}}
+secrets: {release: {file: release}}
+YAML
+# deploy CODE RELEASE [SCHEMA]
+deploy() {
+    echo "release $2" >release
+    SCHEMA=${3:-1} expect_code "$1" orlop up
+}
+web_has() { expect_output 0 "^release $1$" orlop -p "${2:-shop}" exec -T web cat /run/secrets/release </dev/null; }
+job_has() {
+    expect_code 0 orlop job run report
+    eventually "release $1$" orlop -p shop logs "$(grep -om1 'shop-report-run-[0-9]*' <<<"$out")"
+}
+
+case_failed_migration() {
+    deploy 0 one
+    deploy 6 two 0
+    job_has one
+}
+
+case_rejected_release() {
+    deploy 0 one
+    deploy 6 bad
+    job_has one
+    expect_code 0 orlop snapshot create --name nightly
+    expect_code 0 orlop clone shop copy
+    web_has one copy
+    deploy 0 three
+    job_has three
+    expect_code 0 orlop restore shop --from nightly
+    web_has one
+    job_has one
+    expect_output 0 "restore: " orlop app history
+}
+
+case_rollback_past_migration() {
+    deploy 0 one
+    deploy 0 four 2
+    expect_output 0 "shop-web-1 +Recreated" orlop app rollback --dry-run
+    expect_match "the dry run's warning" "earlier value of secret release" "$out"
+    web_has four
+    expect_output 0 "migrate: it failed when repeated" orlop app rollback
+    web_has one
+    job_has one
+    expect_output 0 "rollback: " orlop app history
+    deploy 0 one
+}
+run_cases "$@"

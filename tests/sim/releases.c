@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+/* I38: a rejected release runs nowhere, and an undecided one only in its rollout. The check tells releases apart by the
+ * tags of their images, and does not ask the scheduler which one is accepted. */
+#include <errno.h>
+
+#include "scheduler/core/sched.h" /* before check.h */
+
+#include "check.h"
+#include "scheduler/plan/plan.h"
+#include "scheduler/state/canary.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
+
+static unsigned release_of(const struct spec *p, const struct service *svc) {
+    uint32_t number;
+    const char *tag = strchr(spec_find(p, svc->name)->def->image, ':');
+    ensure(tag && str_to_u32(tag + 1, UINT32_MAX, &number) == 0);
+    return number;
+}
+
+/* T does not take over from a replica that works, or that was stopped for it. */
+static bool adds_capacity(const struct task *t) {
+    const struct task *old = t->older;
+    return !old || (!rule_beside(t->service, t->slot, t) && rule_forgotten(old) &&
+                    old->want == ORLOP__WANT__WANT_RUN);
+}
+
+void check_release(const struct change *c) {
+    if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
+        c->kind != CHANGE_TASK_CREATED)
+        return;
+    const struct service *api = state_service(&check_truth, "one", "api");
+    if (!api || api->app != c->app) return;
+    struct check_service *known = check_service(api->id);
+    if (!api->update.phase) known->accepted = release_of(c->app->spec, api);
+    unsigned release = known->accepted;
+    if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
+    if (c->kind == CHANGE_TASK_CREATED && c->service == api &&
+        (update_has_failed(api) || (canary_is_active(api) && adds_capacity(c->task))))
+        release = release_of(c->task->spec, api);
+    if (release != known->accepted)
+        sim_violated("I38", "%s starts with release %u, but release %u is accepted",
+                     c->service->name, release, known->accepted);
+}
+
+/* --- replaced by the linker ------------------------------------------------------------------ */
+
+/* NOLINTBEGIN(bugprone-reserved-identifier) */
+__typeof__(sched_propose_one) __real_sched_propose_one, __wrap_sched_propose_one;
+__typeof__(compat_upgrade) __real_compat_upgrade, __wrap_compat_upgrade;
+__typeof__(plan_state_version) __real_plan_state_version, __wrap_plan_state_version;
+
+/* No simulated node has a proxy, so the leader would promote at once. This makes a stage last until the faults end. */
+int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body,
+                             sched_cb done, void *ctx) {
+    if (sim.chaos && what == ORLOP__ENTRY__WHAT_CANARY_VERDICT) return -EAGAIN;
+    return __real_sched_propose_one(s, what, body, done, ctx);
+}
+
+static bool stays_at_version_8(void) {
+    return sim.naive && str_eq(sim.naive, "version-8");
+}
+
+int __wrap_compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why) {
+    Orlop__EntryRules limited = *e;
+    if (stays_at_version_8()) limited.rules = 8;
+    return __real_compat_upgrade(s, &limited, why);
+}
+
+void __wrap_plan_state_version(struct plan *p) {
+    if (!stays_at_version_8()) __real_plan_state_version(p);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
