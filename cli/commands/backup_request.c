@@ -71,6 +71,11 @@ int backup_request(struct client *c, uint32_t method, const ProtobufCMessage *re
                    char **ret_snapshot) {
     struct err err = {0};
     int r = client_stream(c, method, request, print_backup_progress, ret_snapshot, &err);
+    if (r == -ECONNRESET)
+        return cli_fail(
+            cli_exit_of(r),
+            "the connection to the leader or a node was lost (%s); run the command again",
+            err.text);
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
