@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable
 from itertools import dropwhile
 
 import app
+import diverged
 from history import Probe, Request, Span, Unmet
 from world import World
 
@@ -72,6 +73,8 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
     silent = {node for failure in world.failures if failure.silences for node in failure.victims}
     if switched_off(world) & app.WEB:
         tolerated += ("route.",)
+    if world.history.divergences:
+        tolerated += (diverged.PROBLEM,)  # the checkpoint resolves it
     for node in set(app.NODES) - silent:
         status = await world.status(node)
         if not status.health:
@@ -91,6 +94,8 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
 
     async def check() -> Complaints:
         if complaints := client_complaints(world, since):
+            return complaints
+        if world.history.divergences and not world.failures and (complaints := await diverged.resolve(world)):
             return complaints
         for probe in [(store, world.witness()) for store in world.stores]:
             if must_work(world, probe):

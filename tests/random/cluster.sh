@@ -24,7 +24,12 @@ signal_daemon() { # MACHINE ROLE SIGNAL
     [ -z "$pid" ] || kill "-$3" "$pid"
 }
 thaw() { signal_daemon "$1" agent CONT && signal_daemon "$1" scheduler CONT; }
-new_repository() { backup_local "$test_dir/repository" && printf '%s\n' "${repository[@]}" --schedule "$never"; }
+new_repository() { backup_local "$test_dir/repository" && printf '%s\n' "${repository[@]}"; }
+distant_schedule() { echo "$never"; }
+# The second cluster has no network, so its copy of the app cannot reach the clients.
+spare_on() { machine_cut "$1" && power_on "$1"; }
+spare_off() { machine_stop "$1" && unmount_project "$1" && machine_is_clean "$1" && machine_off "$1"; }
+spare_erase() { rm -rf "${test_dir:?}/$1" "${projects:?}/$1"; }
 save_logs() { cp -rT "$test_dir/$1/run/logs" "$results/m$1"; }
 
 finish() {

@@ -39,6 +39,14 @@ class Reset(Interval):
 
 
 @dataclass
+class Divergence(Interval):
+    """A restore has warned that a store may still serve on an unreachable node. It ends after the repair."""
+    store: str
+    node: int
+    kept: frozenset[int] = frozenset()  # the rows that were then on that node, if `status` reported a diverged copy there
+
+
+@dataclass
 class Command(Interval):
     line: str
     code: int | None  # None: it did not end
@@ -82,6 +90,7 @@ class History:
     job_runs: list[Request] = field(default_factory=list)
     reads: list[Read] = field(default_factory=list)
     resets: list[Reset] = field(default_factory=list)
+    divergences: list[Divergence] = field(default_factory=list)
     commands: list[Command] = field(default_factory=list)
     statuses: list[Status] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)

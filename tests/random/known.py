@@ -15,8 +15,6 @@ class Known:
 KNOWN = [
     Known("network-split", "a network change cuts the old web replicas off from the database",
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
-    Known("restore-cordoned", "a restore stops a working store on a drained or cordoned node, and cannot start it there",
-          ["outage db|queue|files restore drained|cordoned", "outage route|port|job restore drained|cordoned web-needs-db"]),
     Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
           ["outage route|port data-partition deploy|decide|rollback|drain"]),
     Known("two-writers", "a restore starts a second database while the first is cut off but still serves",

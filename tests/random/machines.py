@@ -46,6 +46,13 @@ class Machines:
         """A machine's project directory, as seen from outside."""
         return self.directory / "projects" / str(node)
 
+    def rows_on_disk(self, node: int, store: str) -> frozenset[int]:
+        """Reads a copy that no container serves."""
+        state = self.directory / str(node) / "state"
+        files = {"db": state.glob(f"volumes/{app.NAME}_data/_data/rows"), "queue": state.glob("*/*/anon*/**/rows"),
+                 "files": self.project(node).glob("files/rows")}[store]
+        return frozenset(int(row) for file in files for row in file.read_text().split())
+
     async def spawn(self, node: int, *words: str) -> Process:
         """Like `on` in tests/lib/cluster.sh, but concurrent. The process dies with the driver."""
         paths = {"ORLOP_RUN_DIR": f"{self.directory}/{node}/run", "ORLOP_STATE_DIR": f"{self.directory}/{node}/state"}

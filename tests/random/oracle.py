@@ -5,7 +5,7 @@ from itertools import groupby
 from math import inf
 
 from app import WEB
-from history import History, Interval, Request, Span
+from history import Divergence, History, Interval, Request, Span
 
 # `status` may take a minute to report something that could still be starting.
 STATUS_GRACE = 75
@@ -26,6 +26,11 @@ class Violation:
         return f"{self.kind} {self.subject}: {self.text} [{' '.join(sorted(self.circumstances))}]"
 
 
+def diverged_rows(history: History, divergence: Divergence) -> set[int]:
+    """The rows that the old container has acknowledged since the restore."""
+    return {r.row for r in history.requests if (r.target, r.host) == (divergence.store, divergence.node) and not r.error and r.overlaps(divergence)}
+
+
 def required_rows(history: History, store: str, time: float) -> set[int]:
     """The rows that a read or a copy must have if it starts at `time`."""
     rows: set[int] = set()
@@ -36,7 +41,11 @@ def required_rows(history: History, store: str, time: float) -> set[int]:
         rows, since = required_rows(history, store, last.saved), last.end
         if not last.succeeded:  # it may or may not have taken effect
             rows &= required_rows(history, store, last.start)
-    return rows | {r.row for r in history.requests if r.target == store and not r.error and since < r.start and r.end < time}
+    rows |= {r.row for r in history.requests if r.target == store and not r.error and since < r.start and r.end < time}
+    for divergence in history.divergences:
+        diverged = diverged_rows(history, divergence)
+        rows -= diverged if time < divergence.end else diverged & divergence.kept
+    return rows
 
 
 def lost_writes(history: History) -> Iterator[Finding]:

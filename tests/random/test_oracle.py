@@ -4,7 +4,7 @@ from math import inf
 
 import app
 import known
-from history import Canary, Command, History, Read, Request, Reset, Span, Status, Unmet
+from history import Canary, Command, Divergence, History, Read, Request, Reset, Span, Status, Unmet
 from oracle import Violation, judge
 
 
@@ -45,6 +45,16 @@ class Writes(unittest.TestCase):
     def test_failed_restore_may_have_either_result(self):
         self.assertEqual(self.needed(Reset(35, inf, "db", saved=15, succeeded=False)), {10})
         self.assertEqual(self.needed(Reset(25, 26, "db"), Reset(35, 45, "db", saved=15, succeeded=False)), {50})
+
+    def test_writes_of_a_second_writer_must_be_in_a_reported_copy(self):
+        def verdict(*divergences):
+            return kinds(requests=[request(20, "db", row=1, host=3)], resets=[Reset(10, 11, "db", saved=5)],
+                         divergences=list(divergences), reads=[Read(60, 61, "db", frozenset())])
+
+        self.assertEqual(verdict(Divergence(10, inf, "db", 3)), [])
+        self.assertEqual(verdict(Divergence(10, 30, "db", 3, frozenset({1}))), [])
+        for wrong in ([], [Divergence(10, 30, "db", 3)], [Divergence(10, 30, "db", 2, frozenset({1}))], [Divergence(10, 15, "db", 3, frozenset({1}))]):
+            self.assertEqual(verdict(*wrong), ["lost-write"])
 
     def test_a_later_loss_has_its_own_circumstances(self):
         history = History(requests=[request(1, "db", row=1), request(11, "db", row=2)], spans=[Span(2, 5, "drain"), Span(12, 15, "move")],

@@ -39,7 +39,7 @@ class Failure:
 @dataclass
 class Copy:
     """A snapshot or a complete backup."""
-    option: str  # selects it in `app rollback`
+    source: str  # for `restore --from`
     start: float
     release: app.Release
     circumstances: set[str]  # the names of the spans that were open
@@ -62,7 +62,8 @@ class World:
         self.rejecting: set[int] = set()  # rejected releases that may still be stopping
         self.snapshots: list[Copy] = []
         self.backups: list[Copy] = []
-        self.repository = ""  # the arguments of `backup setup`
+        self.replaced: tuple[Copy, str] | None = None  # what the last restore has kept, and its scope
+        self.repository = ""  # the arguments that name it
         self.start_command = ""  # undoes the last `stop` step
 
     def span(self, name: str, until: Event = "step", downtime: Iterable[str] = (), victims: Iterable[int] = ()) -> Span:

@@ -149,8 +149,8 @@ case_tenant_at_its_quota() {
     expect_output 1 "quota of tasks" "${acme[@]}" clone notes copy --snapshot good
 }
 
+only_one_is_left() { [ "$(temporary)" = "$in_use" ]; }
 case_temporary_snapshots() {
-    only_one_is_left() { [ "$(temporary)" = "$in_use" ]; }
     wait_until 180 only_one_is_left || fail "temporary snapshots: $(temporary)"
     write nine
     echo y >waiting

@@ -1,13 +1,18 @@
 """Steps that copy, move and restore data."""
 import re
 import shlex
+from dataclasses import replace
 from math import inf
 
 import app
-from history import Command, Reset
+from history import Command, Divergence, Read, Reset, Unmet
 from steps.kind import step
 from steps.releases import announce
 from world import Copy, World
+
+SCOPES = "app app db path"
+KEEP_ONE = "--keep-last 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0"
+SPARE = 4  # the machine of the second cluster
 
 
 async def reset(world: World, line: str, stores: list[str], saved: float = -inf) -> Command:
@@ -21,17 +26,26 @@ async def reset(world: World, line: str, stores: list[str], saved: float = -inf)
     return command
 
 
-async def restore(world: World, copy: Copy, scope: str) -> Command:
+async def restore(world: World, copy: Copy, scope: str, older_form: bool = False) -> Command:
+    before = Copy("", world.clock.now(), world.latest, world.circumstances())
     world.span("restore", "repair")
     for name in copy.circumstances:
         world.span(f"saved:{name}", "rollout")
-    if scope == "app":
-        announce(world, copy.release)
-        return await reset(world, f"app rollback {app.NAME} {copy.option} --binds", world.stores, copy.start)
     latest = world.latest
-    announce(world, copy.release)  # db returns to its old revision until the next deployment
-    world.latest = latest
-    return await reset(world, f"app rollback {app.NAME} db {copy.option}", ["db"], copy.start)
+    if scope != "path":
+        announce(world, copy.release)
+    if scope != "app":
+        world.latest = latest  # db may keep its old revision until the next deployment
+    line = f"app rollback --binds --{'backup' if copy.source.isdigit() else 'snapshot'}" if older_form else "restore --from"
+    selection = {"app": "", "db": "db", "path": "db --path /data/rows"}[scope]
+    command = await reset(world, f"{line} {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
+    for node, store in re.findall(r"node m(\d) is unreachable, but (\w+) may still be serving", command.output):
+        world.history.divergences.append(Divergence(command.start, inf, store, int(node)))
+    kept = re.search(r"to get the replaced data back, .* --from ([\w-]+)", command.output)
+    # The snapshot cannot have the data of a node that is down.
+    if kept and not world.failures and "is unreachable" not in command.output:
+        world.replaced = replace(before, source=kept[1]), scope
+    return command
 
 
 @step("snapshot create, snapshot copy", sets="snapshot", weight=2, share=0.5, overlap="any", copy="none m1 m2 m3")
@@ -39,21 +53,36 @@ async def snapshot(world: World, copy: str) -> None:
     name = f"at-{world.clock.now() * 1000:.0f}"
     command = await world.orlop(f"snapshot create --binds --name {name}")
     if command.code == 0:
-        world.snapshots.append(Copy(f"--snapshot {name}", command.start, world.latest, world.circumstances()))
+        world.snapshots.append(Copy(name, command.start, world.latest, world.circumstances()))
         if copy != "none":
             await world.orlop(f"snapshot copy {name} {copy}")
 
 
-@step("app rollback", needs="snapshot !staged !stopped", weight=3, share=0.8, scope="app app db")
-async def restore_snapshot(world: World, scope: str) -> None:
+@step("restore, app rollback", needs="snapshot !staged !stopped", weight=3, share=0.8, sets="restored", scope=SCOPES, form="new new new old")
+async def restore_snapshot(world: World, scope: str, form: str) -> None:
     if world.snapshots:
-        await restore(world, world.snapshots[-1], scope)
+        await restore(world, world.snapshots[-1], scope, form == "old")
+
+
+@step("restore", needs="snapshot !staged !stopped", sets="restored", scope=SCOPES)
+async def restore_file(world: World, scope: str) -> None:
+    if world.snapshots:
+        copy, file = world.snapshots[-1], world.machines.directory / f"exported-{len(world.history.commands)}"
+        if (await world.orlop(f"snapshot export {copy.source} {file}")).code == 0:
+            await restore(world, Copy(str(file), copy.start, world.latest, world.circumstances()), scope)
+
+
+@step("restore", needs="restored !staged !stopped", weight=2, share=0.6)
+async def restore_replaced(world: World) -> None:
+    """The last restore was a mistake."""
+    if world.replaced:
+        await restore(world, *world.replaced)
 
 
 @step("snapshot rm", needs="snapshot", overlap="any")
 async def remove_snapshot(world: World) -> None:
     if world.snapshots:
-        await world.orlop(f"snapshot rm {world.snapshots.pop(0).option.split()[1]}")
+        await world.orlop(f"snapshot rm {world.snapshots.pop(0).source}")
 
 
 @step("snapshot export, snapshot import", needs="snapshot !staged")
@@ -61,15 +90,15 @@ async def reimport_snapshot(world: World) -> None:
     if world.snapshots:
         copy, name = world.snapshots[-1], f"imported-{len(world.history.commands)}"
         file = world.machines.directory / name
-        if (await world.orlop(f"snapshot export {copy.option.split()[1]} {file}")).code == 0:
+        if (await world.orlop(f"snapshot export {copy.source} {file}")).code == 0:
             if (await world.orlop(f"snapshot import --name {name} {file}")).code == 0:
-                world.snapshots.append(Copy(f"--snapshot {name}", copy.start, world.latest, world.circumstances()))
+                world.snapshots.append(Copy(name, copy.start, world.latest, world.circumstances()))
 
 
 @step("snapshot verify", needs="snapshot", share=0.2)
 async def verify_snapshot(world: World) -> None:
     if world.snapshots:
-        await world.orlop(f"snapshot verify {world.snapshots[-1].option.split()[1]}")
+        await world.orlop(f"snapshot verify {world.snapshots[-1].source}")
 
 
 @step("backup setup, backup run", sets="backup", weight=1.5)
@@ -77,16 +106,48 @@ async def backup(world: World) -> None:
     if not world.repository:
         world.repository = shlex.join((await world.machines.shell("new_repository")).splitlines())
     if not world.backups:
-        await world.orlop(f"backup setup {world.repository}")
+        schedule = await world.machines.shell("distant_schedule")
+        await world.orlop(f"backup setup {world.repository} --schedule '{schedule}'")
     command = await world.orlop("backup run")
     if match := re.search(r"backup (\d+) is complete", command.output):
-        world.backups.append(Copy(f"--backup {match[1]}", command.start, world.latest, world.circumstances()))
+        world.backups.append(Copy(match[1], command.start, world.latest, world.circumstances()))
 
 
-@step("app rollback", needs="backup !staged !stopped", weight=2, share=0.7, scope="app app db")
-async def restore_backup(world: World, scope: str) -> None:
+@step("restore, app rollback", needs="backup !staged !stopped", weight=2, share=0.7, sets="restored", scope=SCOPES, form="new new new old")
+async def restore_backup(world: World, scope: str, form: str) -> None:
     if world.backups:
-        await restore(world, world.backups[-1], scope)
+        await restore(world, world.backups[-1], scope, form == "old")
+
+
+@step("backup prune", needs="backup", weight=1.5, share=0.5)
+async def expire_backups(world: World) -> None:
+    """The last complete backup must survive the shortest retention, even if later ones are incomplete."""
+    if world.backups:
+        await world.orlop(f"backup setup {KEEP_ONE}")
+        await backup(world)
+        await world.orlop("backup prune")
+
+
+@step("restore", needs="backup !failure", share=0.5, overlap="never", takeover="no yes")
+async def second_cluster(world: World, takeover: str) -> None:
+    """A drill restores the last backup onto a spare machine. Even after a takeover, it must not delete that backup."""
+    if not world.backups:
+        return
+    machines, copy = world.machines, world.backups[-1]
+    await machines.shell(f"spare_on {SPARE}")
+    machines.holders[SPARE] = await machines.shell(f"namespace_holder {SPARE}")
+    command = await world.orlop(f"restore --cluster --from {copy.source} {world.repository}", SPARE)
+    if takeover == "yes":
+        await world.orlop(f"backup setup --force {KEEP_ONE}", SPARE)
+        await world.orlop("backup run", SPARE)
+        await world.require_success(lambda: world.orlop("backup setup --force"))
+    del machines.holders[SPARE]
+    await machines.shell(f"spare_off {SPARE}")
+    if command.code == 0:
+        world.history.reads += [Read(copy.start, command.end, store, machines.rows_on_disk(SPARE, store)) for store in world.stores]
+    else:
+        world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "restore", command.output[-300:]))
+    await machines.shell(f"spare_erase {SPARE}")
 
 
 @step("backup verify", needs="backup", share=0.2)
