@@ -107,7 +107,8 @@ static void interpret_line(struct restic_messages *m, char *line) {
     m->skipped_snapshot |= strstr(line, "Ignoring") || strstr(line, "could not load snapshot");
     if (ssh) {
         if (*ssh) keep_message(m->ssh, ssh);
-    } else if (strstr(line, ": xattr.LRemove ")) {
+    } else if (strstr(line, ": xattr.LRemove ") || strstr(line, ": xattr.LSet ") ||
+               strstr(line, ": xattr.Set ")) {
         m->label_errors++;
     } else if (str_starts(line, "unable to remove ") && str_ends(line, " from the repository")) {
         note_final_error(m, -EIO, "cannot delete from the repository",

@@ -22,8 +22,9 @@ struct restic_messages {
 };
 
 void restic_messages_add(struct restic_messages *m, const char *data, size_t len);
-/* Whether a restore failed only to remove extended attributes. Since version 0.17 restic removes those
- * that the snapshot lacks, and the kernel refuses that for the SELinux label of a new file. */
+/* Whether a restore failed only to set or remove extended attributes. Since version 0.17 restic removes those
+ * that the snapshot lacks, and the kernel refuses that for the SELinux label of a new file. It also refuses a saved
+ * label that this node's policy does not know. */
 bool restic_messages_only_labels(const struct restic_messages *m);
 /* Returns one of the errors of restic_run, or one after which the command is worth repeating.
  * -ENOTCONN: restic exited before it had relayed why ssh could not connect.

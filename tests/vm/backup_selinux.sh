@@ -36,7 +36,7 @@ ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_BUILD=$build $root/tests/vm/backup_
 SH
     chmod +x job/main
     mapfile -t files < <(find "$build"/{cli,runtime} -type f -perm -u+x -name 'orlop*' ! -name orlop-sim ! -name orlop-client)
-    files+=("$root"/tests/{lib,vm} "$root/deploy/images/out/busybox.tar" "$restic")
+    files+=("$root"/tests/{check,lib,vm} "$root/deploy/images/out/busybox.tar" "$restic")
     tar -cf job.tar job -C / "${files[@]#/}"
     ORLOP_VM_OPTIONS="security=selinux enforcing=0" "$root/tests/vm/boot" disk job.tar results 3000 || status=$?
     cat results/main.out

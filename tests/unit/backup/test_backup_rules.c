@@ -267,7 +267,8 @@ static void test_errors_carry_the_cause(void **state) {
 static void test_label_errors_hide_no_other_error(void **state) {
 #define LABEL "ignoring error for /f: xattr.LRemove /t/f security.selinux: permission denied\n"
     static const char *const texts[] = {
-        LABEL LABEL "Fatal: There were 2 errors\n",
+        LABEL "ignoring error for /g: xattr.LSet /t/g security.selinux: invalid argument\n"
+              "Fatal: There were 2 errors\n",
         LABEL "ignoring error for /g: no space left on device\nFatal: There were 2 errors\n",
         LABEL};
     (void) state;
