@@ -10,6 +10,8 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 
+enum { SOLE_LEADER_REOPEN_MS = 50 };
+
 static void on_reopen(void *ctx) {
     session__poll(ctx);
 }
@@ -39,12 +41,21 @@ static void on_writable(void *ctx, struct bus_stream *stream) {
     session__flush(((struct link *) ctx)->session);
 }
 
+/* A sole scheduler ends its sessions when it restores a state, and accepts new ones at once. */
+static int64_t reopen_delay_ms(const struct link *l, int code) {
+    size_t n = 0;
+    for (size_t i = 0; i < SESSION_LINKS_MAX; i++) n += l->session->links[i].conn != NULL;
+    return n == 1 && l->session->leader == l && code == -EAGAIN ? SOLE_LEADER_REOPEN_MS
+                                                                : SESSION_REOPEN_MS;
+}
+
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct link *l = ctx;
     struct asession *s = l->session;
     (void) stream;
     l->stream = NULL;
-    l->again_ms = clock_mono_ms() + SESSION_REOPEN_MS;
+    const int64_t delay_ms = reopen_delay_ms(l, err->code);
+    l->again_ms = clock_mono_ms() + delay_ms;
     if (s->leader == l) {
         log_warn("session.closed", "err=\"%s\" next=\"a new session\"", err->text);
         session__lost(s);
@@ -56,7 +67,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     if (s->closing)
         session__unref(s);
     else
-        look_in(s, SESSION_REOPEN_MS);
+        look_in(s, delay_ms);
 }
 
 static const struct bus_stream_ops stream_ops = {

@@ -286,12 +286,11 @@ static int test_next_upload(struct operation *op) {
 /* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
  * lose, and there one damaged app must not hold up the others. */
 static int test_data(struct operation *op) {
-    if (!map_len(&op->sched->state.apps)) return load_images(op);
     int r = make_plan(op);
     if (r < 0) return r;
     backup_of(op)->repository->node_password = recovery_of(op)->plan.repository->node_password;
     backup_of(op)->repository->node_key_id = recovery_of(op)->plan.repository->node_key_id;
-    return test_next_upload(op);
+    return map_len(&op->sched->state.apps) ? test_next_upload(op) : load_images(op);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
