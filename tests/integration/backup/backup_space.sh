@@ -7,19 +7,22 @@
 cd "$test_dir" || exit 1
 restic_intercept "${ORLOP_TEST_RESTIC:-restic}"
 restic version
-test_cleanup() { ! mountpoint -q "$ORLOP_STATE_DIR" || umount "$ORLOP_STATE_DIR"; }
-start_on_new_disk() {
+test_cleanup() { ! mountpoint -q "$ORLOP_STATE_DIR" || umount -R "$ORLOP_STATE_DIR"; }
+mount_new_disk() {
     mkdir -p "$ORLOP_STATE_DIR"
     expect_code 0 mkfs.ext4 -q -F -m 0 -b 4096 -N 8192 "$1" 560M
     expect_code 0 mount -o loop "$1" "$ORLOP_STATE_DIR"
     chmod 0700 "$ORLOP_STATE_DIR"
-    node_start >/dev/null
 }
 data=$ORLOP_STATE_DIR/volumes/notes_data/_data
 describe() { (cd "$data" && find . -type f -printf '%p %M %n %s %T@\n' -exec cksum {} + | sort); }
 saved() { plain_restic dump --no-lock --quiet --tag app=notes latest "/notes/volume-notes_data/data/$1"; }
 
-start_on_new_disk first.img
+mount_new_disk first.img
+# As with a volume that has a quota, downloaded files cannot be linked into place on this disk.
+mkdir "$ORLOP_STATE_DIR/snapshots"
+expect_code 0 mount --bind "$ORLOP_STATE_DIR"/snapshots{,}
+node_start >/dev/null
 backup_local "$test_dir/repository"
 notes_up
 notes_write precious
@@ -69,11 +72,17 @@ case_app_needs_room_for_one_copy() {
 case_empty_node() {
     [ -e expected ] || { expect_code 0 orlop backup run && describe >expected; }
     node_stop >/dev/null
-    umount "$ORLOP_STATE_DIR" && rm -rf first.img "$ORLOP_RUN_DIR"
-    start_on_new_disk second.img
+    umount -R "$ORLOP_STATE_DIR" && rm -rf first.img "$ORLOP_RUN_DIR"
+    mount_new_disk second.img
+    node_start >/dev/null
     expect_code 0 orlop restore --cluster --yes "${repository[@]}"
     expect "the files" "$(cat expected)" "$(describe)"
     expect "the app's data" precious "$(notes_read)"
+}
+
+case_fetch_needs_room_for_one_copy() {
+    rm "$data/large" && sync -f "$data"
+    expect_code 0 orlop backup fetch notes
 }
 
 run_cases "$@"

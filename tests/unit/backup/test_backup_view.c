@@ -8,8 +8,11 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -19,6 +22,7 @@
 #include "proto/base/mem.h"
 #include "runtime/backup/import.h"
 #include "runtime/backup/view.h"
+#include "runtime/snapshot/pack.h"
 #include "tests/unit/snapshot/folders.h"
 
 static char top[] = "/tmp/orlop-backup-view-XXXXXX";
@@ -166,6 +170,27 @@ static void test_loose_files_are_moved_once(void **state) {
     assert_int_equal(restore_tree(id, true, NULL), -EBADMSG);
 }
 
+static void test_loose_files_reach_another_store(void **state) {
+    int ends[2], status;
+    uint64_t bytes;
+    (void) state;
+    empty_source();
+    folders_write("source/file", 0, 70000);
+    const struct snapstore_id id = export_source();
+    assert_int_equal(import_files(id, IMPORT_LOOSE, ""), 0);
+    assert_int_equal(rename(new_store.path, "sender"), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    const pid_t pid = fork();
+    const struct snapstore_pack pack = {
+        .trees = &id, .n_trees = 1, .pipe = snapstore_pipe_of(&ends[pid == 0]), .dialogue = true};
+    fd_close(&ends[pid != 0]);
+    if (pid == 0) _exit(snapstore_send(&(struct snapstore){.path = "sender"}, &pack, NULL) < 0);
+    assert_int_equal(snapstore_receive(&new_store, &pack, &bytes, NULL), 0);
+    fd_close(&ends[0]);
+    assert_true(waitpid(pid, &status, 0) == pid && status == 0);
+    expect_source_restored(id, true);
+}
+
 static void test_import_of_one_path(void **state) {
     (void) state;
     empty_source();
@@ -229,6 +254,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_trees_round_trip),
                                        cmocka_unit_test(test_changed_files_are_detected),
                                        cmocka_unit_test(test_loose_files_are_moved_once),
+                                       cmocka_unit_test(test_loose_files_reach_another_store),
                                        cmocka_unit_test(test_import_of_one_path),
                                        cmocka_unit_test(test_referenced_files_must_not_change)};
     if (!mkdtemp(top) || chdir(top) < 0 || mkdir("source", 0700) < 0) return 1;
