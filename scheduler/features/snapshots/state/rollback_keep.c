@@ -5,6 +5,7 @@
 
 #include "info.h"
 #include "pb_list.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "swaps.h"
@@ -66,7 +67,6 @@ static const struct app *deployed_app(const struct state *s, const Orlop__Swap *
 int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
                 Orlop__EntrySnapAdd *ret) {
     const struct app *a = deployed_app(s, w);
-    const Orlop__App *manifest = a ? a->spec->app : snaps_manifest(s, w->manifest);
     char name[TENANT_FULL_MAX];
     Orlop__App bare = ORLOP__APP__INIT;
     struct tenant_id owner = tenant_of(w->app);
@@ -74,6 +74,8 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
     ret->snap = &c->snap;
+    if (a && !(c->spec = accepted_release(a))) return -ENOMEM;
+    const Orlop__App *manifest = a ? c->spec->app : snaps_manifest(s, w->manifest);
     bare.name = (char *) (uintptr_t) tenant_bare(w->app);
     bare.tenant = owner.name;
     if (!manifest) manifest = &bare; /* only the volumes of an app that is down are restored */
@@ -82,7 +84,7 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
     c->snap.app = arena_strdup(&c->arena, w->app);
     c->snap.id = w->id;
     c->snap.replaced = true;
-    c->snap.revision = a ? a->spec->revision : 1;
+    c->snap.revision = a ? c->spec->revision : 1;
     c->snap.compose_files =
         arena_strdup(&c->arena, a && a->files && !a->owner.set ? a->files : w->compose_files);
     for (size_t i = 0; i < w->n_only; i++)
@@ -99,7 +101,7 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
         if (keep_is_replaced(f) && !*f->place->service) r = keep_place(c, f->node, *f->place, "");
     }
     for (size_t i = 0; !r && a && i < manifest->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
+        const struct spec_service *def = &c->spec->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && snap_covers(&c->snap, svc->name)) r = keep_containers(c, svc, def);
     }
