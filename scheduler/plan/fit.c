@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fit_misses.h"
 #include "fit_query.h"
 #include "proto/base/mem.h"
 #include "scheduler/state/swap_locks.h"
@@ -66,10 +67,12 @@ struct fit {
     uint32_t picked;     /* the row at the top of them; NO_ROW: not known */
     uint32_t *penalties; /* scan_dense(), by column position: what replicas add to a plain key */
     uint32_t *scratch;   /* 3 for each row, and for one more */
+    struct map misses;   /* fit_misses.h */
 };
 #define NO_ROW UINT32_MAX
 
 static void fit_free(struct fit *f) {
+    fit_misses_clear(&f->misses);
     fit_nodes_fini(&f->nodes);
     for (size_t i = 0; i < SPREADS_MAX; i++) mem_free(f->zone_mates[i]);
     mem_free(f->penalties);
@@ -598,6 +601,7 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
     struct loads *l = p->loads;
     if (!l->plan) l->plan = ++s->derived.plans;
     if (f->plan != l->plan || !list_empty(&s->derived.stirred)) {
+        if (map_len(&f->misses) && !list_empty(&s->derived.stirred)) fit_misses_clear(&f->misses);
         fit_nodes_sync(&f->nodes, s);
         f->plan = l->plan;
         f->steps = 0;
@@ -670,6 +674,20 @@ static int prepare(struct state *s, const struct place *p, bool joined) {
     return r;
 }
 
+/* Only P's resources and constraints decide where it fits, and the plan has not changed any node. */
+static bool is_plain_demand(const struct place *p) {
+    const Orlop__Service *def = p->def->def;
+    return !p->loads->n && !p->only && !p->but && !p->claimant && !p->svc->app->owner.set &&
+           !(def->placement && def->placement->max_replicas_per_node) && !has_host_port(def) &&
+           !place__is_joined(p) && !snaps_swap(p->s, p->svc->app->name) && !place__home(p, false);
+}
+
+struct fit_miss *fit_known_miss(const struct place *p) {
+    const struct derived *d = &p->s->derived;
+    if (!d->fit || !map_len(&d->fit->misses) || !list_empty(&d->stirred)) return NULL;
+    return is_plain_demand(p) ? fit_misses_find(&d->fit->misses, p) : NULL;
+}
+
 int fit_pick(const struct place *p, const struct node **ret) {
     struct state *s = p->svc->app->state;
     const struct fit *f = s->derived.fit;
@@ -679,9 +697,13 @@ int fit_pick(const struct place *p, const struct node **ret) {
     *ret = home ? home : p->only;
     if (*ret) return pick_sole(p, *ret, joined);
     if (!map_len(&s->nodes)) return -EAGAIN;
+    if (f && map_len(&f->misses) && fit_known_miss(p)) return -ENOSPC;
     int r = prepare(s, p, joined);
     if (r < 0) return r;
     *ret = best(s->derived.fit, p);
     if (*ret) return 0;
+    /* With fewer nodes, the explanation names a node instead of counting them. */
+    if (s->derived.fit->nodes.n_up > 2 && is_plain_demand(p))
+        fit_misses_add(&s->derived.fit->misses, p);
     return s->derived.fit->nodes.n_up > (p->but && p->but->up) ? -ENOSPC : -EAGAIN;
 }

@@ -53,6 +53,10 @@ static void write_question(const struct place *p, const struct affinities *l, si
     }
 }
 
+void fit_query_requirements(const struct place *p, struct buf *b) {
+    write_question(p, NULL, FIT_ALLOWS, b);
+}
+
 static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t *ret,
                         uint32_t *ret_n) {
     struct map seen = {0};

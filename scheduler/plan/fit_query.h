@@ -5,6 +5,7 @@
 #define ORLOP_SCHEDULER_PLAN_FIT_QUERY_H
 
 #include "fit_nodes.h"
+#include "proto/base/buf.h"
 
 enum fit_query_kind {
     FIT_ALLOWS, /* 1: its constraints hold */
@@ -16,5 +17,7 @@ enum fit_query_kind {
 /* RET has NULL for criteria that the service does not use. -ENOMEM as in fit_nodes_add_query(). */
 must_use int fit_query(struct fit_nodes *x, const struct place *p, const struct affinities *l,
                        const struct fit_results *ret[static FIT_QUERIES]);
+/* Appends the text of the FIT_ALLOWS query, which includes the devices and generic_resources. */
+void fit_query_requirements(const struct place *p, struct buf *b);
 
 #endif

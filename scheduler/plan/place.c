@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fit.h"
+#include "fit_misses.h"
 #include "place_why.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -186,14 +187,18 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
     }
     if (!best && why &&
         asked > (devices_reserves(p->def->def) || p->def->def->n_device_requests ? 1 : 2))
-        place__sum_up(p, &last);
+        place__sum_up(p, NULL, &last);
     if (!best) return place__refuse(p, home, what, &last, why);
     *ret = best;
     return 0;
 }
 
-/* Why there is none, only the search can say. */
 int place_pick(const struct place *p, const struct node **ret, struct err *why) {
     int r = p->loads ? fit_pick(p, ret) : -EAGAIN;
-    return r == 0 || (r == -ENOSPC && !why) ? r : place_search(p, ret, why);
+    if (r == 0 || (r == -ENOSPC && !why)) return r;
+    struct fit_miss *miss = r == -ENOSPC ? fit_known_miss(p) : NULL;
+    if (!miss) return place_search(p, ret, why); /* the index does not know the reason */
+    struct err summary = {.code = -ENOSPC};
+    place__sum_up(p, &miss->tally, &summary);
+    return place__refuse(p, NULL, "", &summary, why);
 }

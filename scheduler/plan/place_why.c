@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/node_support.h"
 #include "scheduler/state/place_policy.h"
@@ -113,7 +114,7 @@ static uint64_t weight_of(const struct place *p, const struct gap *gap) {
     return memory > cpu ? memory : cpu;
 }
 
-struct tally {
+struct place_tally {
     size_t nodes[BARRIERS];
     const struct node *closed, *down, *closest; /* with room, but for that; who lacks least */
     struct gap gap;                             /* of the closest */
@@ -124,7 +125,7 @@ static size_t device_relevance(const struct node *n) {
     return *n->inventory->device_error ? SIZE_MAX : n->inventory->n_devices;
 }
 
-static void count(const struct place *p, const struct node *n, struct tally *t) {
+static void count(const struct place *p, const struct node *n, struct place_tally *t) {
     const struct gap gap = gap_of(p, n);
     enum barrier b = barrier_of(p, n, &gap);
     bool has_room =
@@ -153,7 +154,7 @@ static const char *kind_wanted(const struct place *p, char buf[static 64]) {
     return buf;
 }
 
-static void add_barriers(const struct place *p, const struct tally *t, struct buf *b) {
+static void add_barriers(const struct place *p, const struct place_tally *t, struct buf *b) {
     char kind[64];
     const Orlop__Placement *how = p->def->def->placement;
     bool most = how && how->max_replicas_per_node;
@@ -180,7 +181,7 @@ static void add_barriers(const struct place *p, const struct tally *t, struct bu
     }
 }
 
-static void add_remedy(const struct place *p, const struct tally *t, struct buf *b) {
+static void add_remedy(const struct place *p, const struct place_tally *t, struct buf *b) {
     const Orlop__Placement *how = p->def->def->placement;
     if (t->closed) {
         buf_printf(b, "; `orlop node activate %s` would make room", t->closed->name);
@@ -200,13 +201,15 @@ static void add_remedy(const struct place *p, const struct tally *t, struct buf 
     if (t->down && !t->closed) buf_printf(b, "; %s has room, but is down", t->down->name);
 }
 
-void place__sum_up(const struct place *p, struct err *why) {
-    struct tally t = {0};
+void place__sum_up(const struct place *p, struct place_tally **cache, struct err *why) {
+    const bool cached = cache && *cache;
+    struct place_tally t = cached ? **cache : (struct place_tally){0};
     struct buf b;
     void *value;
     buf_init(&b, 1024);
-    for (size_t i = 0; map_next(&p->s->nodes, &i, NULL, &value);)
+    for (size_t i = 0; !cached && map_next(&p->s->nodes, &i, NULL, &value);)
         if (value != p->but) count(p, value, &t);
+    if (cache && !cached) *cache = mem_dup(&t, sizeof t);
     buf_printf(&b, "cannot place %s on any of %zu nodes", p->def->def->name, map_len(&p->s->nodes));
     add_barriers(p, &t, &b);
     add_remedy(p, &t, &b);
