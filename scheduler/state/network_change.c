@@ -23,3 +23,10 @@ bool network_change_reverts(const struct service *svc) {
     return state_version_at_least(svc, RULES_ACCEPTED) && svc->app->spec->cause == SPEC_DEPLOY &&
            network_change_of(svc);
 }
+
+const Orlop__Network *network_change_follow(const struct app *a, const struct spec *p,
+                                            const char *key) {
+    const struct network *n = p == a->spec ? NULL : state_network_of(a->state, p, key);
+    const Orlop__Network *newest = n && !n->retired ? NULL : spec_network(a->spec, key);
+    return newest ? newest : spec_network(p, key);
+}

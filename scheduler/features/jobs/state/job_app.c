@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/network_change.h"
 
 enum { LAST_STEP = 1 << 14 };
 
@@ -93,9 +94,11 @@ static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool
     }
 }
 
-static void add_definitions(const struct spec *p, const Orlop__Service *s, Orlop__App *to) {
+static void add_definitions(const struct app *a, const struct spec *p, const Orlop__Service *s,
+                            Orlop__App *to) {
     for (size_t i = 0; i < s->n_networks; i++)
-        ADD_ONCE(to->networks, to->n_networks, spec_network(p, s->networks[i]->network));
+        ADD_ONCE(to->networks, to->n_networks,
+                 network_change_follow(a, p, s->networks[i]->network));
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             ADD_ONCE(to->volumes, to->n_volumes, spec_volume(p, s->mounts[i]->source));
@@ -133,7 +136,7 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
     app->services[app->n_services++] = run;
     for (size_t i = 0; i < app->n_services; i++) { /* it grows */
         add_dependencies(p, app->services[i], has, app);
-        add_definitions(p, app->services[i], app);
+        add_definitions(job->app, p, app->services[i], app);
     }
     orlop__app_run_request__init(ret);
     ret->app = app;
