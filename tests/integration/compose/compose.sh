@@ -65,7 +65,7 @@ services:
     command: ["sh", "-c", "sleep 1; touch /ok; exec sleep inf"]
     stop_signal: SIGKILL
     healthcheck: {test: ["CMD", "test", "-e", "/ok"], interval: 1s, retries: 100}
-  fails: {image: busybox, command: ["false"]}
+  fails: {image: busybox, command: ["false"], healthcheck: {test: ["CMD", "false"]}} # never ready, however slowly it exits
   job: {image: busybox, command: ["sh", "-c", "exit 3"]}
 YAML
 awaited() { docker-compose -f wait.yaml "$@" </dev/null; }
