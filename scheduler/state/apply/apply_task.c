@@ -274,7 +274,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
         if (r < 0 || !has_networks || !n || n->mod > e->planned_idx) continue;
-        if (state_newest(svc, e->slots[i])->def != def) continue; /* canary_withholds() */
+        if (svc->newest[e->slots[i]]->def != def) continue; /* canary_withholds() */
         for (size_t k = 0; k < e->n_networks; k++)
             addresses[k].address = e->addresses[i * e->n_networks + k];
         r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, tally, NULL);
