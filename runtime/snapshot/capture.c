@@ -84,6 +84,22 @@ static int estimate(struct snapstore_capture *c, struct err *err) {
     return r < 0 ? r : snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
 }
 
+/* Fails before the files in use would fill the disk. Any stored chunk may be one of theirs. */
+static int check_busy_files_fit(struct snapstore_capture *c, struct err *err) {
+    const int64_t quiet_ms = c->shelf.options.quiet_ms;
+    uint64_t busy = 0, stored = 0;
+    /* A file that was written just before the capture would count as being in use. */
+    (void) TEMP_FAILURE_RETRY(
+        poll(NULL, 0, (quiet_ms > 0 ? (int) quiet_ms : CAPTURE_QUIET_MS) + CLOCK_TICK_MS));
+    int r = run_pass(c, CAPTURE_BEGIN, err);
+    if (r < 0) return r;
+    for (size_t i = 0; i < c->n_sources; i++) busy += c->sources[i].busy_bytes;
+    for (uint32_t i = 0; i < c->chunks->n; i++) stored += c->chunks->all[i].is.len;
+    if (busy > stored) c->room_bytes += busy - stored;
+    r = snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+    return r < 0 && busy ? err_wrap(err, r, "cannot copy the files that are in use") : r;
+}
+
 /* Files that have changed since the last capture are likely to change again, so they are copied if they fit.
  * Without an earlier capture nothing tells them apart, and copying a large directory would mostly be wasted. */
 static int plan_references(struct snapstore_capture *c, struct err *err) {
@@ -95,11 +111,12 @@ static int plan_references(struct snapstore_capture *c, struct err *err) {
         c->room_bytes += s->listed_bytes;
         changed += s->uncached_bytes;
     }
-    c->short_of_room =
+    const bool short_of_room =
         snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes + changed + changed / 4, NULL) < 0;
+    if (short_of_room) r = check_busy_files_fit(c, err);
     for (size_t i = 0; i < c->n_sources; i++)
-        c->sources[i].reference_idle = c->short_of_room || (!before && changed > ALWAYS_COPY_BYTES);
-    return snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+        c->sources[i].reference_idle = short_of_room || (!before && changed > ALWAYS_COPY_BYTES);
+    return r;
 }
 
 int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources, size_t n,
@@ -130,11 +147,7 @@ uint64_t snapstore_estimate(const struct snapstore_capture *c) {
 
 /* What is written during a pass is left for the next, and at last for settle: so again, while passes get shorter. */
 int snapstore_warm(struct snapstore_capture *c, struct err *err) {
-    int64_t before_ms = INT32_MAX, quiet_ms = c->shelf.options.quiet_ms;
-    /* A file that was written just before the capture would count as being in use, and be copied. */
-    if (c->short_of_room && c->step == CAPTURE_BEGIN)
-        (void) TEMP_FAILURE_RETRY(
-            poll(NULL, 0, (quiet_ms > 0 ? (int) quiet_ms : CAPTURE_QUIET_MS) + CLOCK_TICK_MS));
+    int64_t before_ms = INT32_MAX;
     for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
         uint64_t had = c->chunks->new_bytes;
         int64_t began_ms = clock_mono_ms();

@@ -59,6 +59,7 @@ struct source {
     size_t cap_found;
     uint64_t bytes, listed_bytes;      /* of this pass: in the files, and in their listing */
     uint64_t uncached_bytes;           /* of the files that are new or changed at the start */
+    uint64_t busy_bytes;               /* of those among them that must be copied */
     uint64_t names_bytes, extra_bytes; /* memory: for `found`; for the inodes' `extra` */
     uint64_t memory_bytes;             /* as the capture has counted it */
 };
@@ -76,8 +77,7 @@ struct snapstore_capture {
     char reflinks_name[SNAPDIR_NAME_MAX]; /* a directory in work/ */
     int reflinks;
     uint64_t n_reflinks;
-    bool short_of_room; /* with references: the changed files do not fit */
-    bool flushed;       /* this pass has reflinked a file */
+    bool flushed; /* this pass has reflinked a file */
 };
 
 /* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */

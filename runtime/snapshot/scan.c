@@ -49,7 +49,7 @@ struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
 
 static void forget_names(struct source *s) {
     while (s->n_found) mem_free(s->found[--s->n_found].name);
-    s->bytes = s->listed_bytes = s->names_bytes = 0;
+    s->bytes = s->listed_bytes = s->names_bytes = s->uncached_bytes = s->busy_bytes = 0;
 }
 
 void scan_forget(struct source *s) {
@@ -191,6 +191,7 @@ static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st,
     struct snapstore_capture *c = w->capture;
     if (c->step == CAPTURE_BEGIN) {
         w->source->uncached_bytes += bytes_in(st);
+        if (!w->source->honest_times || !is_quiet(w, st)) w->source->busy_bytes += bytes_in(st);
         return 0;
     }
     content_forget(i);
