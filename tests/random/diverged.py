@@ -18,7 +18,7 @@ async def resolve(world: World) -> dict[tuple[str, str], str]:
     for divergence in (record for record in world.history.divergences if record.end == inf):
         store, node = divergence.store, divergence.node
         name = "shop_data" if store == "db" else store
-        if any(problem["node"] == f"m{node}" and re.search(rf"\b{name}\b", problem["remedy"]) for problem in problems):
+        if any(problem["node"] == f"m{node}" and re.search(rf"\b{name}\b", problem["text"]) for problem in problems):
             divergence.kept = world.machines.rows_on_disk(node, store)
         elif diverged_rows(world.history, divergence) and world.clients.hosts[store] != node:
             return {("false-health", store): f"no problem names its diverged copy on m{node}"}

@@ -10,6 +10,7 @@
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
@@ -107,6 +108,7 @@ struct arrival_row {
     const struct app *app;
     const Orlop__SnapFileContent *content;
     Orlop__Snap *row;
+    struct spec *spec; /* the accepted release of the app; NULL: there is no app */
 };
 
 static bool has_same_image(const struct arrival_row *w, const Orlop__Service *def) {
@@ -126,17 +128,17 @@ static void note_left_out(struct arrival_row *w, const char *text, const char *m
 /* 0: it is left out. */
 static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why) {
     char name[TENANT_FULL_MAX];
-    const struct spec_service *def = spec_find(w->app->spec, p->service);
+    const struct spec_service *def = spec_find(w->spec, p->service);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
         p->volume =
             arena_strdup(w->arena, tenant_beside(w->app->name, tenant_bare(p->volume), name));
-        if (volname_in(w->app->spec, name)) return 1;
+        if (volname_in(w->spec, name)) return 1;
         return err_say(why, -ENOENT, "the file has volume %s, which app %s does not define",
                        tenant_bare(name), tenant_bare(w->app->name));
     }
     if (snap_is_bind(p)) {
-        for (size_t i = 0; i < w->app->spec->app->n_services; i++)
-            if (binds_uses(w->app->spec->app->services[i], p->path)) return 1;
+        for (size_t i = 0; i < w->spec->app->n_services; i++)
+            if (binds_uses(w->spec->app->services[i], p->path)) return 1;
         note_left_out(w, snap_place_name(w->app->name, p, name), ", which the app does not mount");
         return 0;
     }
@@ -177,7 +179,7 @@ static int fit_parts(struct arrival_row *w, char **node, struct err *why) {
 static int fit_services(struct arrival_row *w, struct err *why) {
     const Orlop__Snap *from = w->content->snap;
     for (size_t i = 0; i < from->n_services; i++) {
-        const struct spec_service *def = spec_find(w->app->spec, from->services[i]);
+        const struct spec_service *def = spec_find(w->spec, from->services[i]);
         if (!def)
             return err_say(why, -ENOENT, "the file has a service that app %s does not define",
                            tenant_bare(w->app->name));
@@ -190,8 +192,8 @@ static int fit_services(struct arrival_row *w, struct err *why) {
 /* It gets all parts, also of services that constraints keep off it. ASKED: the numbers of those that may not. */
 static bool may_see_all(const struct arrival_row *w, const struct node *n, struct slots *asked) {
     if (!slots_add(asked, n->number)) return false;
-    for (size_t i = 0; i < w->app->spec->app->n_services; i++)
-        if (rule_allows(n, &w->app->spec->services[i], NULL) < 0) return false;
+    for (size_t i = 0; i < w->spec->app->n_services; i++)
+        if (rule_allows(n, &w->spec->services[i], NULL) < 0) return false;
     return true;
 }
 
@@ -215,7 +217,7 @@ static const struct node *node_of_app(const struct arrival_row *w) {
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
-        const char *home = volname_in(w->app->spec, name) ? locality_node(s, name) : NULL;
+        const char *home = volname_in(w->spec, name) ? locality_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
         if (n && n->up && may_see_all(w, n, &asked)) return n;
         is_placed |= n && n->up;
@@ -232,17 +234,16 @@ static const struct node *node_of_app(const struct arrival_row *w) {
     return is_placed ? snap_trusted_node(s) : NULL;
 }
 
-int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImportRequest *q,
-                  const Orlop__SnapFileContent *c, Orlop__EntrySnapAdd *ret, char **ret_node,
-                  struct err *why) {
-    char full[TENANT_FULL_MAX];
-    struct arrival_row w = {a,
-                            state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full)),
-                            c, pb_list_new(a, &orlop__snap__descriptor)};
+/* FULL is the name of the app with its tenant. */
+static int make_arrival_row(struct arrival_row w, const char *full,
+                            const Orlop__SnapImportRequest *q, Orlop__EntrySnapAdd *ret,
+                            char **ret_node, struct err *why) {
+    struct arena *a = w.arena;
+    const Orlop__SnapFileContent *c = w.content;
     if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* it would get to read it */
         return err_say(why, -EPERM, "the file is encrypted, and does not belong to tenant %s",
                        q->tenant);
-    const struct node *n = w.app && !w.app->removing ? node_of_app(&w) : NULL;
+    const struct node *n = w.spec ? node_of_app(&w) : NULL;
     if (!n)
         return err_say(why, -ENOENT,
                        "the file has only the data of app %s; deploy the app with `orlop up` first",
@@ -252,13 +253,26 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
     w.row->name = arena_strdup(a, *q->name ? q->name : c->snap->name);
     w.row->app = arena_strdup(a, full);
     w.row->moment_unix_ms = c->snap->moment_unix_ms;
-    w.row->revision = w.app->spec->revision;
+    w.row->revision = w.spec->revision;
     w.row->slot = c->snap->slot;
     w.row->imported = true;
     ret->snap = w.row;
-    ret->manifest = arena_copy(a, &w.app->spec->app->base);
+    ret->manifest = arena_copy(a, &w.spec->app->base);
     *ret_node = *node;
     int r = fit_services(&w, why);
     if (r == 0) r = fit_parts(&w, node, why);
     return a->exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
+}
+
+int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImportRequest *q,
+                  const Orlop__SnapFileContent *c, Orlop__EntrySnapAdd *ret, char **ret_node,
+                  struct err *why) {
+    char full[TENANT_FULL_MAX];
+    const struct app *app = state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full));
+    struct arrival_row w = {a, app, c, pb_list_new(a, &orlop__snap__descriptor), NULL};
+    if (app && !app->removing && !(w.spec = accepted_release(app)))
+        return err_set(why, -ENOMEM, "snapshot");
+    int r = make_arrival_row(w, full, q, ret, ret_node, why);
+    spec_unpin(w.spec);
+    return r;
 }

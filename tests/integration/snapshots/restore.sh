@@ -86,6 +86,16 @@ case_after_a_failed_start() {
     expect "the data" "four four four" "$(words)"
 }
 
+case_rejected_release_stays_rejected() {
+    expect_code 6 orlop -f compose.yaml -f - up <<<'services: {db: {command: ["false"]}}'
+    expect_code 0 orlop snapshot import --name imported one.file
+    expect_code 0 orlop restore --from one
+    for source in "$(kept)" imported; do
+        expect_code 0 orlop restore --from "$source"
+    done
+    expect "the data" "one one one" "$(words)"
+}
+
 case_cordoned_node() {
     local node
     node=$(orlop node ls -q)

@@ -25,7 +25,8 @@ def announce(world: World, release: app.Release) -> None:
     if release.network != world.accepted.network and (release.defect or release.stage != app.Release.stage):
         # The revert of a network change replaces the stores a second time.
         world.span("network-revert", "rollout", {target for store in world.stores for target in app.targets_of(store, world.features)})
-    if release.store_version() != world.latest.store_version():
+    # After a restore, the stores may run an older release than the last one that was sent.
+    if {world.latest.store_version(), *world.clients.store_versions.values()} != {release.store_version()}:
         world.span("store-change", "stores", {target for store in world.stores for target in app.targets_of(store, world.features)})
     world.latest = release
 

@@ -64,6 +64,20 @@ static const struct app *deployed_app(const struct state *s, const Orlop__Swap *
     return w->n_only && *w->manifest ? NULL : a;
 }
 
+/* The accepted release of A, unless that lacks a service with anonymous volumes to save. Call spec_unpin. */
+static struct spec *release_to_keep(const struct app *a, const Orlop__Swap *w) {
+    struct spec *accepted = accepted_release(a);
+    for (size_t i = 0; accepted && i < w->n_fills; i++) {
+        const Orlop__SnapPlace *p = w->fills[i]->place;
+        if (p->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS || !w->fills[i]->was_here ||
+            spec_find(accepted, p->service))
+            continue;
+        spec_unpin(accepted);
+        return spec_pin(a->spec);
+    }
+    return accepted;
+}
+
 int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
                 Orlop__EntrySnapAdd *ret) {
     const struct app *a = deployed_app(s, w);
@@ -74,7 +88,7 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
     ret->snap = &c->snap;
-    if (a && !(c->spec = accepted_release(a))) return -ENOMEM;
+    if (a && !(c->spec = release_to_keep(a, w))) return -ENOMEM;
     const Orlop__App *manifest = a ? c->spec->app : snaps_manifest(s, w->manifest);
     bare.name = (char *) (uintptr_t) tenant_bare(w->app);
     bare.tenant = owner.name;
