@@ -156,7 +156,8 @@ static int run_undo_or_accept(struct cli *cli, const struct args *args, struct r
 static int run_for_cluster(struct cli *cli, const struct args *args, struct restore_options *o) {
     const char *from = o->from ? o->from : "latest";
     const bool is_file = !names_backup(from);
-    o->cluster.yes = o->yes || !isatty(STDIN_FILENO);
+    /* Nothing keeps what --force replaces, so a script must confirm that with --yes. */
+    o->cluster.yes = o->yes || (!o->cluster.force && !isatty(STDIN_FILENO));
     if (args->n > (is_file ? 0 : 1))
         return args_error(&restore_usage, "--cluster takes one REPOSITORY, or --from FILE");
     int r = is_file ? check_options(cli, o, FORM_STATE, "a state file")

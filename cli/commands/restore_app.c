@@ -13,6 +13,7 @@
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/snapshot_names.h"
+#include "proto/model/zone.h"
 #include "restore.h"
 
 struct app_restore {
@@ -121,7 +122,16 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
     const struct restore_app *how = x->how;
     const char *app = x->request.app;
     FILE *out = how->dry_run ? stdout : stderr;
-    char age[RENDER_AGE_MAX], services[1024];
+    char age[RENDER_AGE_MAX], time[ZONE_TEXT_MAX], services[1024];
+    if (how->confirm)
+        fprintf(out, "%s: the source is %s %s, saved at %s\n", app,
+                how->backup ? "backup"
+                : how->file ? "file"
+                            : "snapshot",
+                how->backup ? how->backup
+                : how->file ? how->file
+                            : how->snapshot,
+                zone_format(&(struct zone){0}, plan->moment_unix_ms / 1000, time));
     fprintf(out, "%s: the data from %s %s:\n", app, render_age(plan->moment_unix_ms, age),
             how->dry_run ? "would overwrite" : "overwrites");
     for (size_t i = 0; i < plan->n_overwrites; i++)
@@ -189,10 +199,10 @@ static void report_kept(const struct app_restore *x, bool restored) {
     int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list.base,
                        &orlop__snap_list_answer__descriptor, x->arena, &answer, &err);
     if (r == 0)
-        render_message("%s: to get the replaced data back, run '%s restore %s%s%s --from %s%s%s'",
+        render_message("%s: to get the replaced data back, run '%s restore %s%s%s --from %s%s%s'%s",
                        q->app, hint_command(), q->app, *q->path ? " " : "",
                        *q->path ? q->services[0] : "", q->keep_as, *q->path ? " --path " : "",
-                       q->path);
+                       q->path, *q->path ? " (if that path existed)" : "");
     else if (r == -ENOENT && restored)
         render_message("%s: %s", q->app,
                        q->keep_optional ? "the replaced data was not kept"

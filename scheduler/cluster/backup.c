@@ -207,8 +207,7 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
     size_t apps = map_len(&s->state.apps);
     if (apps && !q->force) {
         bus_fail(stream, -EEXIST,
-                 "there %s %zu app%s here, which a restore would replace; use 'orlop restore "
-                 "--force' to proceed",
+                 "there %s %zu app%s here, which a restore would replace; use --force to proceed",
                  apps == 1 ? "is" : "are", apps, apps == 1 ? "" : "s");
         return;
     }

@@ -65,8 +65,7 @@ int only_copy_check_restore(const struct state *s, const struct state *backup, s
     struct strv list = {0};
     int r = list_missing(s, backup, &list);
     if (!r && list.n)
-        r = err_say(why, -EBUSY,
-                    "the backup has no record of %s; 'orlop restore --force' gives up that data",
+        r = err_say(why, -EBUSY, "the backup has no record of %s; --force gives up that data",
                     summarize(&list, text));
     strv_fini(&list);
     return r;

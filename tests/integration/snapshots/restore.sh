@@ -51,6 +51,7 @@ case_plan() {
     write two
     expect_code 0 orlop wait seed
     expect_output 0 "run again on the restored data: seed$" orlop restore --from one --dry-run
+    expect_absent "unchanged services" "^  service" echo "$out"
     expect_match "the bind mount" "^  .*$PWD/files on node" "$out"
     expect_output 0 "will not be kept" orlop restore --from one --dry-run --no-snapshot
     expect_output 1 "nothing was changed" on_terminal restore --from one <<<n
@@ -60,6 +61,7 @@ case_plan() {
 case_wrong_arguments() {
     expect_output 2 "an app needs --from" orlop restore shop
     expect_output 2 "path does not apply" orlop restore --cluster --path /data
+    expect_output 2 "use --yes" orlop restore --cluster --force --from compose.yaml
     expect_output 2 "force does not apply" orlop restore --from one --force
     expect_output 5 "no snapshot or file none" orlop restore --from none
     expect_output 1 "data of app shop, not of other" orlop restore other --from ./one.file
@@ -84,6 +86,20 @@ case_after_a_failed_start() {
     expect_output 6 "to get the replaced data back" orlop restore --from bad
     expect_code 0 orlop restore --from "$(kept)"
     expect "the data" "four four four" "$(words)"
+}
+
+has_finished() { ! output_matches "kept until it runs" orlop why; }
+case_changed_services() {
+    expect_code 0 orlop -f compose.yaml -f - up <<<'services: {db: {environment: {A: b}}, extra: {image: busybox, command: ["true"]}}'
+    expect_output 0 "service extra, which is removed" orlop restore --from one
+    expect_match "a changed service" "service db, which returns to its saved" "$out"
+    expect_match "the restarts" "services to restart: db seed$" "$out"
+    # Removing a container at once must not leave the restore unfinished.
+    expect_code 0 orlop down db
+    wait_until 60 has_finished || fail "$(orlop why)"
+    expect_code 0 orlop restore db --from one --no-snapshot
+    expect "the data" "one one one" "$(words)"
+    eventually "no rollback or move to accept" orlop restore --accept
 }
 
 case_rejected_release_stays_rejected() {

@@ -254,13 +254,17 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
 
 /* Ending W deletes the files that it has set aside, and the anonymous volumes that no container has taken yet. */
 static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next) {
-    if (!*next->keep_as || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return false;
+    if ((!*w->keep_as && !*next->keep_as) || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK)
+        return false;
     const bool saved = keep_find(s, w) != NULL;
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (keep_is_replaced(f) && !saved) return false;
-        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && *f->tree && next->n_only)
-            return false;
+        if (f->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS || !*f->tree ||
+            (*next->keep_as && !next->n_only))
+            continue;
+        const struct service *svc = state_service(s, w->app, f->place->service);
+        if (svc && swaps_files_unclaimed(w, svc, f->place->slot)) return false;
     }
     return true;
 }

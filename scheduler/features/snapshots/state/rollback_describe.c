@@ -55,6 +55,17 @@ static bool runs_once(const struct spec_service *def, const struct service *svc)
                           t->status.state == ORLOP__TASK_STATE__COMPLETE));
 }
 
+/* NOW and SAVED may be NULL. */
+static void list_definition(struct arena *a, const struct spec_service *now,
+                            const struct spec_service *saved, Orlop__SnapRollbackPlan *ret) {
+    char text[PLAN_LINE_MAX];
+    if (!now || (saved && str_eq(now->hash, saved->hash))) return;
+    snprintf(text, sizeof text, "service %s, which %s", now->def->name,
+             saved ? "returns to its saved image and settings"
+                   : "is removed: it did not exist then");
+    PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
+}
+
 void rollback_describe(struct arena *a, const struct state *s, const Orlop__SwapBeginRequest *q,
                        Orlop__SnapRollbackPlan *ret) {
     const Orlop__Swap *w = q->swap;
@@ -66,13 +77,14 @@ void rollback_describe(struct arena *a, const struct state *s, const Orlop__Swap
     for (size_t i = 0; !a->exhausted && i < w->n_services; i++) {
         const struct service *svc = app ? map_get(&app->services, w->services[i]) : NULL;
         const struct spec_service *def = restored ? spec_find(restored, w->services[i]) : NULL;
-        if (!def && svc && w->n_only) def = rule_wanted(svc);
+        const struct spec_service *now = svc ? rule_wanted(svc) : NULL;
+        if (!restored || (w->n_only && !pb_list_has(w->only, w->n_only, w->services[i]))) def = now;
+        list_definition(a, now, def, ret);
+        if (def) PB_LIST_ADD(a, ret, restarts, w->services[i]);
         if (runs_once(def, svc)) PB_LIST_ADD(a, ret, reruns, w->services[i]);
         if (svc) warn_of_second_writer(a, svc, ret);
     }
     spec_unref(restored);
-    ret->restarts = w->services;
-    ret->n_restarts = w->n_services;
     ret->notes = w->notes;
     ret->n_notes = w->n_notes;
 }

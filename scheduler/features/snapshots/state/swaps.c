@@ -97,6 +97,13 @@ static int check_volumes_are_left(const struct state *s, const Orlop__Swap *w,
     return r;
 }
 
+bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+    const struct task *t = rule_container(svc->app->state, svc, slot);
+    if (!t || t->forget) return !slots_has(&svc->resting, slot); /* a user has removed it */
+    while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
+    return !t;
+}
+
 /* The way back is over once each container has its files again, whatever it makes of them. */
 static bool has_arrived(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
     if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
@@ -112,6 +119,10 @@ static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_
     for (uint32_t slot = 1; slot <= replicas; slot++) {
         const struct task *t = rule_container(svc->app->state, svc, slot);
         if (!rule_desires(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
+        /* If a snapshot has the previous data, a replica that a user has stopped need not run first. */
+        if (*w->keep_as && !w->keep_optional && !w->back && slots_has(&svc->resting, slot) &&
+            !swaps_files_unclaimed(w, svc, slot))
+            continue;
         if (!t || !has_arrived(w, t, now_ms))
             return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
     }

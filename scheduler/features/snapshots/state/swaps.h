@@ -18,6 +18,8 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
 const struct task *swaps_placed(const struct service *svc, uint32_t slot);
 /* The node that has the bind mounts of SLOT; NULL: unknown. */
 const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
+/* No container of SLOT has started on the files that W has prepared, and one still may. */
+bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot);
 /* W has put the data of a cluster restore in place. An undo would leave the app without any. */
 bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w);
 
