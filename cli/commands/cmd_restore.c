@@ -66,6 +66,7 @@ static int check_options(const struct cli *cli, const struct restore_options *o,
         {"foreign", o->app.import.foreign, FORM_EXPORT},
         {"keys", o->app.import.keys != NULL, FORM_EXPORT},
         {"node", o->cluster.nodes.n != 0, FORM_BACKUP | FORM_CLUSTER},
+        {"again", o->cluster.again, FORM_CLUSTER},
         {"force", o->cluster.force, FORMS_CLUSTER},
         {"passphrase-file", o->cluster.repository.passphrase_file != NULL, FORMS_CLUSTER},
         {"credentials-file", o->cluster.repository.credentials_file != NULL, FORM_CLUSTER},
@@ -158,6 +159,8 @@ static int run_for_cluster(struct cli *cli, const struct args *args, struct rest
     const bool is_file = !names_backup(from);
     /* Nothing keeps what --force replaces, so a script must confirm that with --yes. */
     o->cluster.yes = o->yes || (!o->cluster.force && !isatty(STDIN_FILENO));
+    if (o->cluster.again && !o->cluster.force)
+        return args_error(&restore_usage, "--again needs --force");
     if (args->n > (is_file ? 0 : 1))
         return args_error(&restore_usage, "--cluster takes one REPOSITORY, or --from FILE");
     int r = is_file ? check_options(cli, o, FORM_STATE, "a state file")
@@ -216,6 +219,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
         {0, "cluster", NULL, OPT_FLAG, &o.whole_cluster, "restore the whole cluster"},
         {'f', "force", NULL, OPT_FLAG, &o.cluster.force,
          "replace existing apps, and give up data that the backup does not record"},
+        {0, "again", NULL, OPT_FLAG, &o.cluster.again,
+         "with --force: repeat a cluster restore that has finished"},
         REPOSITORY_OPTIONS(&o.cluster.repository),
         {0, "identity", "FILE", OPT_TEXT, &o.cluster.identity,
          "decrypt a state file with the age private key in FILE"},

@@ -35,6 +35,7 @@ struct restore_cluster {
     struct strv nodes;    /* OLD=NEW */
     uint64_t backup;      /* 0: the newest */
     bool force, yes;
+    bool again; /* with `force`: repeat a restore that has finished */
 };
 
 /* URL NULL: the cluster's repository. */

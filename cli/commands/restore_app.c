@@ -100,7 +100,10 @@ static int open_source(struct app_restore *x) {
 /* --- the plan -------------------------------------------------------------------------------- */
 
 static bool asks_user(const struct restore_app *how, const Orlop__SnapRollbackPlan *plan) {
-    return !how->dry_run && !how->yes && (how->confirm || plan->n_warnings) && isatty(STDIN_FILENO);
+    if (how->dry_run || how->yes) return false;
+    /* Without a terminal, the prompt fails and names --yes. */
+    if (how->keep && !plan->replaces_nothing && (!*plan->keep_as || *plan->keep_risk)) return true;
+    return (how->confirm || plan->n_warnings) && isatty(STDIN_FILENO);
 }
 
 static void print_keep(FILE *out, const struct app_restore *x,
@@ -147,6 +150,8 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
     for (size_t i = 0; (how->dry_run || how->detach || asks_user(how, plan)) && i < plan->n_notes;
          i++)
         fprintf(out, "%s: %s\n", app, render_printable(plan->notes[i]));
+    if (how->dry_run && how->path && !how->backup)
+        fprintf(out, "%s: a dry run does not check that the source has this path\n", app);
     print_keep(out, x, plan);
     for (size_t i = 0; i < plan->n_warnings; i++)
         fprintf(out, "%s: warning: %s\n", app, render_printable(plan->warnings[i]));
@@ -257,5 +262,7 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     q->accept = how->accept;
     if (!how->undo && !how->accept) return restore_from_source(&x);
     r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q->base);
+    if (!r && how->accept && how->confirm)
+        render_message("%s: accepted; it can no longer be undone", q->app);
     return r || how->detach || how->accept ? r : swap_follow(c, q->app, true, how->timeout_s);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `orlop restore --cluster` and `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -40,11 +41,30 @@ static void print_plan(const Orlop__BackupPlan *m) {
     fflush(stdout);
 }
 
-static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, bool yes,
-                            struct arena *a) {
+/* A restore finishes without its client. Repeating an interrupted command must not overwrite the newer data. */
+static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, struct arena *a) {
+    struct err err = {0};
+    void *answer;
+    q.force = false;
+    int r = client_try(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q.base,
+                       &orlop__backup_plan__descriptor, a, &answer, &err);
+    if (r == -EEXIST || r == -EBUSY) return 0; /* a new restore, which needs --force */
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    const Orlop__BackupPlan *plan = answer;
+    if (!plan->resumes || plan->n_steps) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "the restore of backup %" PRIu64
+                    " has already finished, so nothing was changed; "
+                    "--again repeats it, and discards all writes since",
+                    plan->backup);
+}
+
+static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
+                            const struct restore_cluster *how, struct arena *a) {
     auto_client struct client *c = NULL;
     void *answer;
     int r = client_open(cli, &c);
+    if (!r && how->force && !how->again) r = check_not_finished(c, *q, a);
     if (!r)
         r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q->base,
                         &orlop__backup_plan__descriptor, a, &answer);
@@ -52,7 +72,7 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q, boo
     const Orlop__BackupPlan *plan = answer;
     print_plan(plan);
     if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
-    if (!yes && !plan->resumes && (r = prompt_confirm(NULL, NULL, 0))) return r;
+    if (!how->yes && !plan->resumes && (r = prompt_confirm(NULL, NULL, 0))) return r;
     q->backup = plan->backup;
     q->resume = plan->resumes;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
@@ -73,11 +93,11 @@ int restore_cluster(struct cli *cli, const struct usage *u, char *url,
     for (size_t i = 0; i < q.n_nodes; i++)
         if (!*q.nodes[i]->key || !*q.nodes[i]->value) return args_error(u, "--node needs OLD=NEW");
     int r = backup_read_repository(u, &how->repository, url, &a, &q.repository);
-    return r ? r : plan_and_restore(cli, &q, how->yes, &a);
+    return r ? r : plan_and_restore(cli, &q, how, &a);
 }
 
 int backup_restore(struct cli *cli, int argc, char **argv) {
-    struct restore_cluster how = {0};
+    struct restore_cluster how = {.again = true};
     uint32_t number = 0;
     const struct opt opts[] = {
         REPOSITORY_OPTIONS(&how.repository),

@@ -63,7 +63,7 @@ expect_code 0 orlop backup run
 
 case_one_path() {
     notes_write changed
-    expect_code 0 orlop restore notes db --from latest --path /data/word
+    expect_code 0 orlop restore --yes notes db --from latest --path /data/word
     expect "the restored data" precious "$(notes_read)"
 }
 

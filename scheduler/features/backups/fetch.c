@@ -236,6 +236,8 @@ static int fetch_images(struct operation *op) {
     else if (*b->info.owner && !str_eq(b->info.owner, b->cluster_id))
         op_progress(op, "backup %" PRIu64 " is from another cluster, %s", b->info.number,
                     b->info.owner);
+    else if (!q->backup)
+        op_progress(op, "using backup %" PRIu64, b->info.number);
     x->app = backup_catalog_app(b->catalog, q->app);
     x->node = *q->node ? q->node : NULL;
     if (!x->app || !x->app->n_uploads)

@@ -31,6 +31,10 @@ case_second_cluster() {
 case_spare_machine() {
     expect_output 1 "restored from backup 1, .* --from 2 --force" drill orlop backup restore --yes "${repository[@]}"
     expect_code 0 drill orlop backup restore --yes --from 2 --force "${repository[@]}"
+    drill notes_write newer
+    expect_output 1 "already finished.*--again" drill orlop restore --cluster --yes --force "${repository[@]}"
+    expect "the newer data" newer "$(drill notes_read)"
+    expect_code 0 drill orlop restore --cluster --yes --force --again "${repository[@]}"
     expect "the drill's data" production "$(drill notes_read)"
 }
 

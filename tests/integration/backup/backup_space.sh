@@ -49,15 +49,15 @@ case_files_in_use_are_copied() {
 
 case_status_warns() {
     eventually "too little disk space to restore notes" orlop status
-    expect_output 1 "too full" orlop restore notes --from latest
+    expect_output 1 "too full" orlop restore --yes notes --from latest
     expect "the data" 4 "$(cat "$data/debit")"
 }
 
 case_one_path() {
     rm -r "${data:?}/$odd"
-    expect_code 0 orlop restore notes db --from latest --path "/data/$odd"
+    expect_code 0 orlop restore --yes notes db --from latest --path "/data/$odd"
     expect "the files" "linked 4" "$(cat "$data/$odd/link" "$data/debit" | xargs)"
-    expect_output 5 'does not have "typo"' orlop restore notes db --from latest --path /data/typo
+    expect_output 5 'does not have "typo"' orlop restore --yes notes db --from latest --path /data/typo
 }
 
 case_app_needs_room_for_one_copy() {
@@ -65,7 +65,7 @@ case_app_needs_room_for_one_copy() {
     describe >expected
     rm "$data/large" && sync -f "$data"
     wait_until 60 lacks_problem "too little disk space" || fail "the warning stays: $(orlop status)"
-    expect_code 0 orlop restore notes --from latest
+    expect_code 0 orlop restore --yes notes --from latest
     expect "the files" "$(cat expected)" "$(describe)"
 }
 

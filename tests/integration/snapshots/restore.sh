@@ -132,7 +132,7 @@ case_backup() {
     expect_code 0 orlop restore shop db --from 1 --path /data/word
     snapshot=$(kept)
     expect "one path" "six seven seven" "$(words)"
-    expect_code 0 orlop restore --from latest
+    expect_output 0 "using backup 1$" orlop restore --from latest
     expect "the app" "six six six" "$(words)"
     expect_code 0 orlop restore db --from "$snapshot" --path /data/word
     expect "the replaced data" "seven six six" "$(words)"
@@ -146,7 +146,8 @@ case_no_room() {
     expect "the plan promised a snapshot" "large large large" "$(words)"
     disk_leave "$ORLOP_STATE_DIR" 200000
     eventually "will not be kept unless it fits" orlop restore --from one --dry-run
-    expect_output 0 "the replaced data was not kept" orlop restore --from one
+    expect_output 2 "use --yes" orlop restore --from one
+    expect_output 0 "the replaced data was not kept" orlop restore --from one --yes
     expect "the plan warned" "one one one" "$(words)"
     rm "$ORLOP_STATE_DIR/filler"
     eventually "no rollback or move to accept" orlop restore --accept

@@ -278,8 +278,9 @@ static int may_follow(const struct state *s, const Orlop__Swap *w, const Orlop__
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
-        "`orlop %s` restores it with --undo, or deletes it with --accept",
-        snaps_swap_word(w), tenant_bare(w->app), swaps_command(s));
+        "`orlop %s` restores it with --undo%s, or deletes it with --accept",
+        snaps_swap_word(w), tenant_bare(w->app), swaps_command(s),
+        s->rules >= RULES_KEEP_REPLACED ? ", discarding all writes since" : "");
 }
 
 /* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */

@@ -17,8 +17,8 @@ static void list_overwrites(struct arena *a, const Orlop__Swap *w, Orlop__SnapRo
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (f->if_missing || (!f->was_here && !snaps_is_volume_data(f->place))) continue;
-        snprintf(text, sizeof text, "%s%s%s on node %s", f->subpath, *f->subpath ? " in " : "",
-                 snap_place_name(w->app, f->place, name), f->node);
+        snprintf(text, sizeof text, "%s%s%s%s on node %s", *f->subpath ? "path " : "", f->subpath,
+                 *f->subpath ? " in " : "", snap_place_name(w->app, f->place, name), f->node);
         str_make_printable(text, "");
         PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
     }
