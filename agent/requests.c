@@ -27,12 +27,14 @@
 #include "agent/task/stopped_root.h"
 #include "agent/traffic/traffic.h"
 #include "agent/usage/counters.h"
+#include "agent/usage/data_sizes.h"
 #include "agent/usage/fs_diff.h"
 #include "agent/usage/history.h"
 #include "agent/usage/usage.h"
 #include "api.pb-c.h"
 #include "build.pb-c.h"
 #include "bus.pb-c.h"
+#include "data.pb-c.h"
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
@@ -516,6 +518,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__BACKUP_METHOD__NODE_BACKUP:
         backup_jobs_open(&a->backup_jobs, &a->core, a->images, s, body, len);
+        return;
+    case ORLOP__DATA_METHOD__NODE_DATA_SIZES:
+        data_sizes_serve(&a->core, s, body, len);
         return;
     case ORLOP__METHOD__COPY:
         copy_open(a->execs, s, body, len);

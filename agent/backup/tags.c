@@ -11,7 +11,7 @@
 #include "proto/model/backup.h"
 #include "proto/model/zone.h"
 
-enum { TAGS_MAX_BYTES = 100 << 10 }; /* they are one argument */
+enum { TAGS_MAX_BYTES = 100 << 10, TAGS_APPS_MAX = 500 }; /* they are one argument */
 
 char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
     if (app) return mem_printf(BACKUP_TAG ",backup=%" PRIu64 ",app=%s", info->number, app);
@@ -21,6 +21,8 @@ char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
                info->number, info->time_unix_ms, info->bytes, info->complete ? "" : ",incomplete");
     for (size_t i = 0; i < info->n_uses; i++) buf_printf(&b, ",uses=%" PRIu64, info->uses[i]);
     if (!str_empty(info->owner)) buf_printf(&b, ",owner=%s", info->owner);
+    for (size_t i = 0; info->n_apps <= TAGS_APPS_MAX && i < info->n_apps; i++)
+        buf_printf(&b, ",has=%s", info->apps[i]);
     char *text = buf_take(&b);
     buf_fini(&b);
     return text;
@@ -47,7 +49,8 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
     m->complete = true;
     m->restic_id = arena_strdup(a, id);
     m->uses = arena_alloc(a, (json_array_size(tags) + 1) * sizeof *m->uses);
-    for (size_t i = 0; m->uses && i < json_array_size(tags); i++) {
+    m->apps = arena_alloc(a, (json_array_size(tags) + 1) * sizeof *m->apps);
+    for (size_t i = 0; m->uses && m->apps && i < json_array_size(tags); i++) {
         const char *tag = json_string_value(json_array_get(tags, i));
         uint64_t n;
         if (!tag) continue;
@@ -59,6 +62,8 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
             m->owner = claim.owner = arena_strdup(a, tag + strlen("owner="));
         if (parse_number_tag(tag, "claim=", INT64_MAX, &n)) claim.generation = n;
         if (parse_number_tag(tag, "adopts=", UINT32_MAX, &n)) claim.adopts = n;
+        if ((str_starts(tag, "has=") || str_starts(tag, "app=")) && str_is_utf8(tag, strlen(tag)))
+            m->apps[m->n_apps++] = arena_strdup(a, strchr(tag, '=') + 1);
         m->complete &= !str_eq(tag, "incomplete");
         if (parse_number_tag(tag, "backup=", UINT32_MAX, &n)) m->number = n;
         if (parse_number_tag(tag, "uses=", UINT32_MAX, &n)) m->uses[m->n_uses++] = n;
@@ -94,6 +99,20 @@ static void apply_adoptions(struct backup_index *index) {
     }
 }
 
+/* For a catalog that does not name its apps. Uploads of one app are listed once. */
+static void add_uploaded_apps(struct arena *a, const struct backup_index *index,
+                              Orlop__BackupInfo *catalog) {
+    size_t n = 1;
+    for (size_t i = 0; i < index->n_data; i++) n += index->data[i]->number == catalog->number;
+    catalog->apps = arena_alloc(a, n * sizeof *catalog->apps);
+    for (size_t i = 0; catalog->apps && i < index->n_data; i++) {
+        const Orlop__BackupInfo *data = index->data[i];
+        const struct strv known = {.v = catalog->apps, .n = catalog->n_apps};
+        if (data->number == catalog->number && data->n_apps && !strv_has(&known, data->apps[0]))
+            catalog->apps[catalog->n_apps++] = data->apps[0];
+    }
+}
+
 int backup_index_parse(struct arena *a, const char *json, struct backup_index *ret,
                        struct err *err) {
     json_auto_t *list = json_loads(json, JSON_DECODE_ANY, NULL);
@@ -105,6 +124,8 @@ int backup_index_parse(struct arena *a, const char *json, struct backup_index *r
                                  .claims = arena_alloc(a, (n + 1) * sizeof *ret->claims),
                                  .keyrings = arena_alloc(a, (n + 1) * sizeof *ret->keyrings)};
     for (size_t i = 0; !a->exhausted && i < n; i++) index_snapshot(a, json_array_get(list, i), ret);
+    for (size_t i = 0; !a->exhausted && i < ret->n_catalogs; i++)
+        if (!ret->catalogs[i]->n_apps) add_uploaded_apps(a, ret, ret->catalogs[i]);
     if (a->exhausted) return err_set(err, -ENOMEM, "cannot list the backups");
     qsort(ret->catalogs, ret->n_catalogs, sizeof(Orlop__BackupInfo *), by_backup_number);
     qsort(ret->data, ret->n_data, sizeof(Orlop__BackupInfo *), by_backup_number);

@@ -2,7 +2,7 @@
 /* The tags by which restic's snapshots form backups. The functions are pure.
  *
  *   an app's data  orlop, backup=N, app=NAME
- *   a catalog      orlop, backup=N, catalog, time=UNIX_MS, bytes=N, [incomplete], [uses=N]..., owner=ID
+ *   a catalog      orlop, backup=N, catalog, time=UNIX_MS, bytes=N, [incomplete], [uses=N]..., owner=ID, [has=APP]...
  *   a claim        orlop, claim=GENERATION, owner=ID, adopts=N, [adopts-untagged]
  *   a keyring      orlop, keyring
  *

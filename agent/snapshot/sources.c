@@ -113,6 +113,8 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     }
     if (!realpath(path, real) || stat(real, &st) < 0) {
         if (errno != ENOENT) return err_set(err, -errno, "cannot open %s", path);
+        if (s->request->places[i]->place->project_file && str_eq(strrchr(path, '/'), "/.env"))
+            return 0; /* it is optional */
         snprintf(result->omission, BIND_OMISSION_MAX, "it does not exist");
         return 0;
     }

@@ -29,8 +29,9 @@ static const struct usage status_usage = {
     .line = "backup status [OPTIONS]",
     .summary = "Show the backup settings, the last result, and the data that is not covered."};
 static const struct usage ls_usage = {
-    .line = "backup ls [OPTIONS] [REPOSITORY]",
-    .summary = "List the backups in REPOSITORY or in the cluster's repository, the oldest first.",
+    .line = "backup ls [OPTIONS] [APP|REPOSITORY]",
+    .summary = "List the backups in REPOSITORY or in the cluster's repository, the oldest first.\n"
+               "With APP, list only those that have its data.",
     .max = 1};
 static const struct usage fetch_usage = {
     .line = "backup fetch [OPTIONS] APP",
@@ -254,6 +255,15 @@ static int backup_prune(struct cli *cli, int argc, char **argv) {
     return r ? args_exit(r) : backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_PRUNE, &q.base, NULL);
 }
 
+static void keep_backups_of(const char *app, Orlop__BackupList *list) {
+    size_t n = 0;
+    for (size_t i = 0; i < list->n_backups; i++) {
+        Orlop__BackupInfo *m = list->backups[i];
+        if (strv_has(&(struct strv){.v = m->apps, .n = m->n_apps}, app)) list->backups[n++] = m;
+    }
+    list->n_backups = n;
+}
+
 static int backup_ls(struct cli *cli, int argc, char **argv) {
     static const struct field fields[] = {{"Number", "number", NULL, COLUMN, NULL},
                                           {"CreatedAt", "time_unix_ms", rows_time, COLUMN, NULL},
@@ -275,12 +285,15 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (!r) r = rows_check(&ls_usage, rows.format);
-    if (!r) r = backup_read_repository(&ls_usage, &repository, args.operands[0], &a, &q.repository);
+    char *url = r ? NULL : args.operands[0];
+    const char *app = url && !strpbrk(url, ":/") ? steal_ptr(&url) : NULL;
+    if (!r) r = backup_read_repository(&ls_usage, &repository, url, &a, &q.repository);
     if (!r) r = client_open(cli, &c);
     if (!r)
         r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q.base,
                         &orlop__backup_list__descriptor, &a, &answer);
     if (r) return args_exit(r);
+    if (app) keep_backups_of(app, answer);
     const Orlop__BackupList *list = answer;
     rows.only = quiet ? "Number" : NULL;
     return rows_print(&rows,

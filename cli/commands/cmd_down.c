@@ -12,6 +12,7 @@
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
 #include "cli/output/render.h"
+#include "data.pb-c.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
@@ -76,6 +77,26 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
     return EXIT_OK;
 }
 
+/* Ends their backups; the files stay. An older scheduler lacks the method, and has no such records. */
+static int forget_left_binds(struct client *c, const char *app, struct arena *a) {
+    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
+    struct err err = {0};
+    void *response;
+    q.app = need(arena_strdup(a, app));
+    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
+                       &response, &err);
+    if (r < 0) return r == -ENOSYS || r == -EPERM ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+    const Orlop__DataList *list = response;
+    for (size_t i = 0; !r && i < list->n_entries; i++) {
+        Orlop__DataRemoveRequest remove = ORLOP__DATA_REMOVE_REQUEST__INIT;
+        remove.name = list->entries[i]->name;
+        remove.node = list->entries[i]->node;
+        if (str_eq(list->entries[i]->kind, "bind"))
+            r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &remove.base);
+    }
+    return r;
+}
+
 /* There is no such app (any more): its volumes may be there, of a `down` without -v. */
 static int remove_left_volumes(struct client *c, const char *app, struct arena *a, size_t *ret_n) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
@@ -90,7 +111,7 @@ static int remove_left_volumes(struct client *c, const char *app, struct arena *
         r = remove_volume(c, list->volumes[i], &told, a);
         (*ret_n)++;
     }
-    return r;
+    return r ? r : forget_left_binds(c, app, a);
 }
 
 /* --rmi: what the app runs, or (local) only what was built and has no name but the one made up for it. */

@@ -2,6 +2,31 @@
 #include "node_data.h"
 
 #include "cli/output/render.h"
+#include "data.pb-c.h"
+
+/* An older scheduler lacks the method, and lists this data among the only copies. */
+static bool report_backed_up(struct client *c, char *node, struct arena *a) {
+    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
+    char age[RENDER_AGE_MAX];
+    struct err err = {0};
+    void *response;
+    bool any = false;
+    q.node = node;
+    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
+                   &response, &err) < 0)
+        return false;
+    const Orlop__DataList *list = response;
+    for (size_t i = 0; i < list->n_entries; i++) {
+        const Orlop__DataInfo *e = list->entries[i];
+        if (!e->backup) continue;
+        if (!any)
+            render_message("%s has data that is also in a backup, without later changes:", node);
+        render_message("  %s %s (saved %s): '%s'", e->kind, e->name,
+                       render_age(e->backup_unix_ms, age), e->restore);
+        any = true;
+    }
+    return any;
+}
 
 int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
@@ -18,6 +43,7 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
         render_message("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
                        "'orlop snapshot copy' for snapshots while %s is up.",
                        node);
-    if (ret_any) *ret_any = n > 0;
+    bool backed_up = !r && report_backed_up(c, node, &a);
+    if (ret_any) *ret_any = n > 0 || backed_up;
     return r;
 }

@@ -141,7 +141,8 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
         fprintf(out, "  %s\n", render_printable(plan->overwrites[i]));
     if (!plan->n_overwrites) fputs("  nothing\n", out);
     str_join(plan->restarts, plan->n_restarts, services, sizeof services);
-    fprintf(out, "%s: services to restart: %s\n", app, render_printable(services));
+    if (plan->n_restarts)
+        fprintf(out, "%s: services to restart: %s\n", app, render_printable(services));
     str_join(plan->reruns, plan->n_reruns, services, sizeof services);
     if (plan->n_reruns)
         fprintf(out, "%s: one-shot services that run again on the restored data: %s\n", app,

@@ -61,6 +61,7 @@ const struct cli_command cli_commands[] = {
 
     {"volume", "create, list and remove volumes", cmd_volume},
     {"volumes", "list the volumes of an app", cmd_volumes},
+    {"data", "list all data, with its copies and backups", cmd_data},
     {"network", "create, list and remove shared networks", cmd_network},
     {"secret", "create, list and remove external secrets and configs", cmd_secret},
 

@@ -67,6 +67,7 @@ int cmd_completion(struct cli *cli, int argc, char **argv);
 int cmd_compose(struct cli *cli, int argc, char **argv);
 int cmd_config(struct cli *cli, int argc, char **argv);
 int cmd_context(struct cli *cli, int argc, char **argv);
+int cmd_data(struct cli *cli, int argc, char **argv);
 int cmd_dev(struct cli *cli, int argc, char **argv);
 int cmd_dashboard(struct cli *cli, int argc, char **argv);
 int cmd_doctor(struct cli *cli, int argc, char **argv);

@@ -7,6 +7,7 @@
 #include "backup.pb-c.h"
 #include "build.pb-c.h"
 #include "bus.pb-c.h"
+#include "data.pb-c.h"
 #include "flow.h"
 #include "history.pb-c.h"
 #include "http.pb-c.h"

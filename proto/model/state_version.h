@@ -38,6 +38,7 @@ enum {
 
     /* Not released yet. */
     RULES_TASK_DATA = 9,        /* anonymous volumes and suspended micro-VMs pin their replica */
+    RULES_DATA_RECORDS = 9,     /* data outlives its app in the inventory and in backups */
     RULES_RESTORE_MISSING = 9,  /* missing host paths are restored; no undo of a cluster restore */
     RULES_BACKUP_KEYRINGS = 9,  /* catalogs from before a change of the passphrase stay readable */
     RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */

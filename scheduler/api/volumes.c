@@ -9,6 +9,7 @@
 #include "redact.h"
 #include "scheduler/core/events.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
@@ -185,7 +186,9 @@ static void removed(struct sched *s, const ProtobufCMessage *req, const Protobuf
     char copy[LOCALITY_COPY_MAX];
     tell_volume(s, "volume.removed", r->name);
     if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
-    if (locality_node(&s->state, locality_copy_key(r->name, node, copy))) note_home(s, copy, "");
+    if (locality_node(&s->state, locality_copy_key(r->name, node, copy)) ||
+        data_records_has_volume(&s->state, r->name, node))
+        note_home(s, copy, "");
 }
 
 /* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
@@ -194,6 +197,8 @@ static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, c
     const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
     const char *home = locality_node(&s->state, name);
     char copy[LOCALITY_COPY_MAX];
+    if (!(home && str_eq(home, node)) && data_records_has_volume(&s->state, name, node))
+        return true;
     if (locality_is_lost(&s->state, name) || volname_user(&s->state, name, NULL)) return false;
     return (home && str_eq(home, node)) ||
            locality_node(&s->state, locality_copy_key(name, node, copy));

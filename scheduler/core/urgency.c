@@ -50,6 +50,7 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
     case ORLOP__ENTRY__WHAT_RUN_REMOVE:
     case ORLOP__ENTRY__WHAT_JOB_STOP:
     case ORLOP__ENTRY__WHAT_SNAP_REMOVE:
+    case ORLOP__ENTRY__WHAT_DATA_REMOVE:
     case ORLOP__ENTRY__WHAT_CONTENT_REMOVE:
     case ORLOP__ENTRY__WHAT_NETWORK_REMOVE:
     case ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE:

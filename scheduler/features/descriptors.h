@@ -8,6 +8,7 @@
 
 extern const struct feature backups_feature;
 extern const struct feature canary_feature;
+extern const struct feature data_feature;
 extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;

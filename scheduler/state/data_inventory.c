@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "data_records.h"
 #include "proto/base/str.h"
 #include "rules.h"
-#include "volname.h"
 
 /* --- the data of a task ---------------------------------------------------------------------- */
 
@@ -31,8 +31,9 @@ static bool passes_root_to(const struct task *t, const struct spec_service *def)
 }
 
 /* It also counts while the VM is awake. Otherwise one packet would let a pending drain discard it. */
-static bool has_vm_disk(const struct task *t) {
+bool data_in_vm_disk(const struct task *t) {
     if (!t->def->def->suspend_after_ms || !rule_started(t) || !keeps_files(t)) return false;
+    if (t->superseded) return !t->anonymous_released;
     if (rule_lives(t)) return true;
     for (const struct task *next = t->newer; next; next = next->newer)
         if (next->more->orders.swap ||
@@ -42,7 +43,7 @@ static bool has_vm_disk(const struct task *t) {
 }
 
 bool data_in_task(const struct task *t) {
-    return data_in_anonymous(t) || has_vm_disk(t);
+    return data_in_anonymous(t) || data_in_vm_disk(t);
 }
 
 /* --- placement ------------------------------------------------------------------------------- */
@@ -51,10 +52,17 @@ bool data_in_task(const struct task *t) {
 static const struct task *anonymous_holder(const struct service *svc, uint32_t slot) {
     const struct task *holder = NULL;
     for (const struct task *t = state_newest(svc, slot); t; t = t->older)
-        if (t->status.anonymous &&
+        if (t->status.anonymous && !t->superseded &&
             (!holder || rule_lives(t) || used_until_ms(t) > used_until_ms(holder)))
             holder = t;
     return holder;
+}
+
+bool data_has_diverged(const struct task *t) {
+    if (t->superseded) return data_in_task(t);
+    if (!rule_final(t) || !data_in_anonymous(t) || rule_is_oneshot(t->service)) return false;
+    const struct task *holder = anonymous_holder(t->service, t->slot);
+    return holder && holder->node != t->node;
 }
 
 /* The node whose tasks have data that a container of DEF in SLOT uses. A one-shot service can run again anywhere. */
@@ -67,7 +75,7 @@ static const struct node *task_data_node(const struct service *svc, const struct
     }
     if (!def->def->suspend_after_ms || spec_is_global(def)) return NULL;
     for (t = state_newest(svc, slot); t; t = t->older) {
-        if (!has_vm_disk(t) || !passes_root_to(t, def)) continue;
+        if (t->superseded || !data_in_vm_disk(t) || !passes_root_to(t, def)) continue;
         snprintf(what, LOCALITY_TEXT_MAX, "its micro-VM's disk");
         return t->node;
     }
@@ -88,97 +96,6 @@ const struct node *data_home(const struct state *s, const struct service *svc,
     return n ? n : task_data_node(svc, def, slot, what);
 }
 
-/* --- the entries of a node ------------------------------------------------------------------- */
-
-struct data_entry data_entry_of_key(const char *key) {
-    struct data_entry e = {.kind = locality_is_bind_key(key) ? DATA_BINDS : DATA_VOLUME};
-    if (e.kind == DATA_BINDS)
-        snprintf(e.name, sizeof e.name, "%s", key + 1);
-    else
-        snprintf(e.name, sizeof e.name, "%.*s", (int) strcspn(key, "/"), key);
-    return e;
-}
-
-const char *data_describe(const struct data_entry *e, char buf[static DATA_TEXT_MAX]) {
-    static const char *const kinds[] = {[DATA_VOLUME] = "volume",
-                                        [DATA_BINDS] = "the bind mounts of",
-                                        [DATA_ANONYMOUS] = "anonymous volumes of",
-                                        [DATA_VM_DISK] = "the disk of micro-VM"};
-    snprintf(buf, DATA_TEXT_MAX, "%s %s", kinds[e->kind], e->name);
-    return buf;
-}
-
-static int visit_key(const char *key, data_entry_fn *fn, void *ctx) {
-    const struct data_entry e = data_entry_of_key(key);
-    return fn(&e, ctx);
-}
-
-static int visit_container(const struct task *t, enum data_kind kind, data_entry_fn *fn,
-                           void *ctx) {
-    char name[STATE_NAME_MAX], full[TENANT_FULL_MAX];
-    struct data_entry e = {.kind = kind};
-    snprintf(e.name, sizeof e.name, "%s",
-             tenant_full(t->service->app->owner.name, state_task_name(t, name), full));
-    return fn(&e, ctx);
-}
-
-static bool lists_anonymous(const struct task *t) {
-    if (state_version_at_least(t->service, RULES_TASK_DATA)) return data_in_anonymous(t);
-    return t->status.anonymous && !t->lost && !t->forget && !t->service->app->removing &&
-           !(t->newer && t->newer->more->orders.swap);
-}
-
-static bool has_bind_data(const struct task *t) {
-    for (const struct task *next = t->newer; next; next = next->newer)
-        if (next->node) return false;
-    for (size_t i = 0; i < t->def->def->n_mounts; i++) {
-        const Orlop__Mount *m = t->def->def->mounts[i];
-        if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->read_only && !locality_is_everywhere(m))
-            return keeps_files(t) && !spec_is_global(t->def) && !t->service->oneoff;
-    }
-    return false;
-}
-
-static int visit_task(const struct task *t, data_entry_fn *fn, void *ctx) {
-    char key[LOCALITY_COPY_MAX];
-    int r = lists_anonymous(t) ? visit_container(t, DATA_ANONYMOUS, fn, ctx) : 0;
-    if (!r && has_vm_disk(t)) r = visit_container(t, DATA_VM_DISK, fn, ctx);
-    if (r || !has_bind_data(t)) return r;
-    locality_bind_key(t->service->app->name, t->service->name, key);
-    return locality_node(t->node->state, key) ? 0 : visit_key(key, fn, ctx);
-}
-
-/* A global service has separate volumes on each node. state.homes records them only for tenants. */
-static int visit_global_volumes(const struct node *n, const struct service *svc, data_entry_fn *fn,
-                                void *ctx) {
-    const struct spec_service *def = rule_wanted(svc);
-    int r = 0;
-    if (!def || !spec_is_global(def) || svc->app->owner.set || rule_allows(n, def, NULL) < 0)
-        return 0;
-    for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
-        char name[TEMPLATE_VOLUME_MAX];
-        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->def->mounts[i]);
-        if (v && !locality_is_remote(v))
-            r = visit_key(volname_of(v, def->def, n->number, name), fn, ctx);
-    }
-    return r;
-}
-
-int data_each_on(const struct node *n, data_entry_fn *fn, void *ctx) {
-    const char *key;
-    void *value;
-    int r = 0;
-    for (size_t i = 0; !r && map_next(&n->state->homes, &i, &key, &value);) {
-        const struct home *h = value;
-        if (!h->lost && str_eq(h->node, n->name)) r = visit_key(key, fn, ctx);
-    }
-    list_each (it, &n->tasks)
-        if (!r) r = visit_task(list_entry(it, struct task, node_link), fn, ctx);
-    list_each (it, &n->state->services_changed)
-        if (!r) r = visit_global_volumes(n, list_entry(it, struct service, changed), fn, ctx);
-    return r;
-}
-
 /* --- swaps ----------------------------------------------------------------------------------- */
 
 /* The newest task of the replica whose anonymous volumes F replaces, or NULL. */
@@ -196,21 +113,43 @@ int data_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why
             if (data_in_anonymous(t) && str_eq(t->node->name, f->node))
                 return err_say(
                     why, -EBUSY,
-                    "this would overwrite older anonymous volumes of %.40s on node %.40s: "
-                    "first move tasks/%s/anon out of that node's state directory",
+                    "this would overwrite older anonymous volumes of %.40s on node %.40s; see "
+                    "`orlop status`, and delete them with `orlop data rm %s`",
                     t->service->name, f->node, t->id);
     }
-    return 0;
+    return data_records_check_swap(s, w, why);
 }
 
-/* A restore also replaces the volumes on a node that is down, which has no fill. */
-void data__swapped(struct state *s, const Orlop__Swap *w) {
-    for (size_t i = 0; s->rules >= RULES_TASK_DATA && i < w->n_fills; i++) {
+static bool swap_fills_node(const Orlop__Swap *w, const struct node *n) {
+    for (size_t i = 0; n && i < w->n_fills; i++)
+        if (str_eq(w->fills[i]->node, n->name)) return true;
+    return false;
+}
+
+/* A node that is down has no fill, so it still has the data that the restore W replaces. */
+static void supersede_unreachable(const struct state *s, const Orlop__Swap *w,
+                                  const Orlop__SnapPlace *place) {
+    const struct service *svc = state_service(s, w->app, place->service);
+    for (struct task *t = svc ? state_newest(svc, place->slot) : NULL; t; t = t->older)
+        if (t->node && !t->node->up && !swap_fills_node(w, t->node) &&
+            (place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ? data_in_anonymous(t)
+                                                               : data_in_vm_disk(t)))
+            t->superseded = true;
+}
+
+int data__swapped(struct state *s, const Orlop__Swap *w) {
+    if (s->rules < RULES_TASK_DATA) return 0;
+    for (size_t i = 0; !w->back && i < w->n_fills; i++)
+        supersede_unreachable(s, w, w->fills[i]->place);
+    for (size_t i = 0; i < w->n_fills; i++) {
         struct task *t = replica_of_fill(s, w, w->fills[i]);
         const struct task *holder = t ? anonymous_holder(t->service, t->slot) : NULL;
         for (; t; t = t->older)
-            if (w->back ? t->more->orders.swap == w->id : t == holder) t->anonymous_released = true;
+            if (w->back ? t->more->orders.swap == w->id
+                        : t == holder && swap_fills_node(w, t->node))
+                t->anonymous_released = true;
     }
+    return data_records_swapped(s, w);
 }
 
 /* --- reports --------------------------------------------------------------------------------- */
@@ -222,7 +161,14 @@ static void release_inherited(const struct task *t) {
             old->anonymous_released = true;
 }
 
+/* If no start was reported, it is unknown whether T has anonymous volumes. */
+void data__orphaned(struct task *t) {
+    if (keeps_files(t) && !rule_is_oneshot(t->service) && (t->status.anonymous || !rule_started(t)))
+        t->superseded = true;
+}
+
 void data__reported(struct task *t, const Orlop__TaskStatus *st) {
+    if (t->superseded && st->anonymous) t->status.anonymous = true;
     /* The node's last scan can finish after the task has ended. */
     if (st->anonymous && rule_final(t)) t->status.anonymous_unchanged = st->anonymous_unchanged;
     if (!state_version_at_least(t->service, RULES_TASK_DATA) || !t->status.anonymous) return;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "changes.h"
+#include "data_records.h"
 #include "devices.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -180,6 +181,7 @@ bool locality_is_on(const struct state *s, const char *volume, const char *node)
 void locality_forget_everywhere(struct state *s, const char *volume) {
     char key[LOCALITY_COPY_MAX];
     const char *node;
+    data_records_forget_volume(s, volume, NULL);
     locality_forget(s, volume);
     for (size_t i = 0; tenant_of(volume).set && map_next(&s->nodes, &i, &node, NULL);)
         locality_forget(s, locality_copy_key(volume, node, key));
@@ -293,6 +295,8 @@ int locality_record_task(struct state *s, const struct task *t) {
             r = settle_counted(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
             r = locality_remember(s, volume, t->node->name, size_of(s, t->spec, key));
+        else if (volume)
+            r = data_records_add_global(s, volume, t->node);
     }
     return r;
 }

@@ -61,7 +61,7 @@ bool rule_is_fenced(const struct task *t);
 /* Whether T was lost, or replaced while its node was down. It is left out of the node's task set, so the node
  * deletes it. */
 static inline bool rule_forgotten(const struct task *t) {
-    return t->lost || t->status.state == ORLOP__TASK_STATE__ORPHANED;
+    return t->lost || (t->status.state == ORLOP__TASK_STATE__ORPHANED && !t->superseded);
 }
 /* Whether T has ended, or was told to stop on a node that is down. A returning node is excepted: it will report the
  * exit, which it could not do for a task that was orphaned first. */

@@ -74,6 +74,8 @@ struct state_feature {
     /* Add a line to LIST for each item that only N has, or that BACKUP lacks (only_copy.h). */
     int (*list_only_on)(const struct node *n, struct strv *list);
     int (*list_not_in)(const struct state *s, const struct state *backup, struct strv *list);
+    /* Returns 1 if a backup has E, with the command that restores it in COMMAND (ERR_TEXT_MAX bytes). */
+    int (*find_backup)(const struct state *s, const Orlop__DataEntry *e, char *command);
 
     /* --- tenants --- */
 

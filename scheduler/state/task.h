@@ -77,7 +77,7 @@ struct task {
     bool holds : 1;  /* addresses and resources are accounted to it */
     bool mate : 1;   /* included in its service's per-node replica count */
     bool has_head : 1;
-    bool anonymous_released : 1; /* see data_inventory.h */
+    bool anonymous_released : 1, superseded : 1; /* see data_inventory.h */
     struct task_status status;
     const struct task_more *more;                 /* never NULL */
     int64_t ready_ms;                             /* since when rule_healthy() holds, or 0 */

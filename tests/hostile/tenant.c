@@ -14,6 +14,7 @@
 #include "backup.pb-c.h"
 #include "cli/client/client.h"
 #include "cli/client/context.h"
+#include "data.pb-c.h"
 #include "history.pb-c.h"
 #include "http.pb-c.h"
 #include "images.pb-c.h"
@@ -261,6 +262,9 @@ static const struct row {
     ROW_OF(IMAGES_METHOD, IMAGE_SOURCE, image_wanted),
     ROW_OF(IMAGES_METHOD, IMAGE_OFFER, image_offer),
     ROW_OF(IMAGES_METHOD, IMAGE_TAKE, image_take),
+    ROW_OF(DATA_METHOD, DATA_LIST, data_list_request),
+    ROW_OF(DATA_METHOD, DATA_REMOVE, data_remove_request),
+    ROW_OF(DATA_METHOD, NODE_DATA_SIZES, data_sizes_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_CREATE, snap_create_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_LIST, snap_list_request),
     ROW_OF(SNAPSHOT_METHOD, SNAPSHOT_REMOVE, snap_remove_request),
@@ -358,6 +362,7 @@ int main(int argc, char **argv) {
            try_all(&orlop__traffic_method__descriptor, argc, argv) ||
            try_all(&orlop__problems_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
+           try_all(&orlop__data_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv) ||
            try_all(&orlop__backup_method__descriptor, argc, argv);
 }

@@ -2,7 +2,7 @@
 
 READ_ONLY = """
 app diff, app history, app ls, audit, backup ls, backup state, backup status, ca ls, canary ls, completion, config, context ls, context show,
-doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
+data ls, doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
 network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
 volume inspect, volume ls, volumes, wait, webhook ls, why
@@ -25,6 +25,7 @@ NOT_STEPS = {
     "backup passphrase": "it changes no data, and deriving the keys costs several CPU seconds",
     "image load, image tag, image rm": "they change image names, and a deployed app refers to its image by digest",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
+    "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",

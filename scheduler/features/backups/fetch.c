@@ -252,6 +252,12 @@ static int fetch_images(struct operation *op) {
         if (r < 0) return err_set(&op->err, r, "cannot read the saved app");
     }
     if (*q->path) return fetch_requested(op); /* the containers keep their images */
+    for (size_t i = 0; i < x->app->n_uploads; i++) {
+        const Orlop__BackupUpload *u = x->app->uploads[i];
+        for (size_t k = 0; u->backup && u->backup != x->app->backup && k < u->n_names; k++)
+            op_progress(op, "%s: %s is older, from backup %" PRIu64, q->app, u->names[k],
+                        u->backup);
+    }
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {
         const Orlop__Service *def = x->app->manifest->services[i];
         request_image(op, def->image_digest);

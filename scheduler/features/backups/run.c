@@ -4,9 +4,9 @@
  *   log the attempt -> [remove stale locks] -> check the owner -> for each app: capture, upload
  *     -> collect images -> verify -> upload the catalog -> log the success -> expire -> log the end
  *
- * If an app or image fails, the others are still saved, and the backup is marked incomplete. The
- * catalog then refers to that app's data in the previous backup. A failed verification also makes it
- * incomplete, and nothing expires then. */
+ * If an app, node or image fails, the rest is still saved, and the backup is marked incomplete. The
+ * catalog then refers to the missing data in the previous backup (state/contents.h). A failed
+ * verification also makes it incomplete, and nothing expires then. */
 #include <inttypes.h>
 
 #include "api.h"
@@ -14,8 +14,10 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
+#include "proto/model/state_version.h"
 #include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
+#include "state/contents.h"
 
 enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000, RUN_CHANGED_TRIES = 4 };
 
@@ -26,6 +28,7 @@ struct backup_run {
     Orlop__BackupInfo info;
     Orlop__BackupRecord found; /* only its notes */
     struct map visited;        /* names of apps, and digests of images */
+    struct data_list data;     /* the inventory, once the deployed apps are saved */
     struct err failure;        /* the first one */
     uint64_t added_bytes;
     bool needs_previous, has_previous, verify_started, verified;
@@ -144,6 +147,7 @@ static int catalog_saved(struct operation *op) {
     x->added_bytes += backup_of(op)->response->bytes;
     m->notes = x->found.notes;
     m->n_notes = x->found.n_notes;
+    m->contents = x->catalog.contents;
     m->n_apps = 0;
     for (size_t i = 0; i < x->catalog.n_apps; i++)
         PB_LIST_ADD(&op->arena, m, apps, x->catalog.apps[i]->status);
@@ -160,33 +164,25 @@ static int catalog_saved(struct operation *op) {
     return x->verified ? log_record(op, expire_backups) : log_result(op);
 }
 
-static void reuse_previous_data(struct backup_run *x, Orlop__BackupApp *app) {
-    const Orlop__BackupApp *old =
-        x->op.catalog ? backup_catalog_app(x->op.catalog, app->status->app) : NULL;
-    if (!old || !old->n_uploads) return;
-    old->status->error = app->status->error;
-    *app = *old;
-    for (size_t i = 0; i < x->info.n_uses; i++)
-        if (x->info.uses[i] == app->backup) return;
-    x->info.uses[x->info.n_uses++] = app->backup;
-}
-
 static int save_catalog(struct operation *op) {
     struct backup_run *x = run_of(op);
     Orlop__BackupCatalog *c = &x->catalog;
     Orlop__BackupStatus omitted = ORLOP__BACKUP_STATUS__INIT;
-    size_t kept = 0;
+    struct contents contents = {.arena = &op->arena,
+                                .state = &op->sched->state,
+                                .data = &x->data,
+                                .previous = x->op.catalog,
+                                .catalog = c,
+                                .found = &x->found};
+    const size_t n_notes = x->found.n_notes;
+    contents_complete(&contents);
+    if (op->arena.exhausted) return -ENOMEM;
+    for (size_t i = n_notes; i < x->found.n_notes; i++)
+        op_progress(op, "not saved: %s", x->found.notes[i]);
+    if (contents.missing.code && !x->failure.code)
+        err_say(&x->failure, -EIO, "backup %" PRIu64 " is incomplete: %s", x->info.number,
+                contents.missing.text);
     x->info.complete = !x->failure.code;
-    x->info.uses = arena_alloc(&op->arena, (c->n_apps + 1) * sizeof *x->info.uses);
-    if (!x->info.uses) return -ENOMEM;
-    for (size_t i = 0; i < c->n_apps; i++) {
-        const struct app *a = state_app(&op->sched->state, c->apps[i]->status->app);
-        if (!a || a->removing) continue;
-        if (!c->apps[i]->n_uploads) reuse_previous_data(x, c->apps[i]);
-        x->info.bytes += c->apps[i]->status->bytes;
-        c->apps[kept++] = c->apps[i];
-    }
-    c->n_apps = kept;
     coverage_list_omitted(&op->arena, &op->sched->state, &x->found, &omitted);
     c->not_covered = omitted.not_covered;
     c->n_not_covered = omitted.n_not_covered;
@@ -238,6 +234,20 @@ static int app_failed(struct operation *op) {
     return op_delay(op, 0, save_next);
 }
 
+static int app_saved(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    x->app->status->time_unix_ms = x->app->n_uploads ? x->choice.snap.moment_unix_ms : 0;
+    if (x->choice.unavailable.code) {
+        op->err = x->choice.unavailable;
+        x->app->status->error = backup_text(&op->arena, "%s", op->err.text);
+        note_failure(x, x->app->status->app);
+        x->needs_previous = true;
+    }
+    if (x->app->n_uploads || x->choice.unavailable.code)
+        PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
+    return op_delay(op, 0, save_next);
+}
+
 static int upload_next(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct backup_run *x = run_of(op);
@@ -247,11 +257,7 @@ static int upload_next(struct operation *op) {
         x->app->uploads[x->n_uploaded - 1]->restic_id = b->response->restic_id;
         x->added_bytes += b->response->bytes;
     }
-    if (x->n_uploaded == x->app->n_uploads) {
-        x->app->status->time_unix_ms = x->choice.snap.moment_unix_ms;
-        if (x->app->n_uploads) PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
-        return op_delay(op, 0, save_next);
-    }
+    if (x->n_uploaded == x->app->n_uploads) return app_saved(op);
     const Orlop__BackupUpload *u = b->request.upload = x->app->uploads[x->n_uploaded++];
     for (size_t i = 0; i < u->n_parts; i++) bytes += u->parts[i]->bytes;
     x->app->status->bytes += bytes;
@@ -295,15 +301,18 @@ static void on_app_captured(void *ctx, const struct err *err) {
 static int capture_app(struct operation *op) {
     struct backup_run *x = run_of(op);
     const char *name = x->app->status->app, *node;
-    const struct app *a = state_app(&op->sched->state, name);
-    if (!a || !coverage_has_app(a)) return op_delay(op, 0, save_next);
+    const struct state *s = &op->sched->state;
+    const struct app *a = data_deployed_app(s, name);
+    if (a ? !coverage_has_app(a) : s->rules < RULES_DATA_RECORDS) return op_delay(op, 0, save_next);
     op->on_error = app_failed;
-    if (backups_is_restoring(a->state, name))
+    if (backups_is_restoring(s, name))
         return err_say(&op->err, -ENODATA, "its data has not been restored yet");
     x->chosen = true;
-    int r = selection_make_for_backup(&x->choice, a, &op->err);
+    int r = contents_select(&x->choice, s, name, &x->catalog, &op->err);
     if (r < 0) return r;
-    if (!x->choice.n_places) return op_delay(op, 0, save_next);
+    if (x->choice.unavailable.code && s->rules < RULES_DATA_RECORDS)
+        return err_say(&op->err, x->choice.unavailable.code, "%s", x->choice.unavailable.text);
+    if (!x->choice.n_places) return app_saved(op);
     x->n_known_notes = x->choice.snap.n_left_out;
     if (!x->tries) op_progress(op, "%s: taking a snapshot", name);
     void *request;
@@ -344,6 +353,28 @@ static char *visit_next(struct backup_run *x, const struct map *candidates) {
         return arena_strdup(&x->op.base.arena, key);
     }
     return NULL;
+}
+
+/* Deployed apps come first, then whatever else has data that is not saved yet. */
+static char *visit_next_app(struct backup_run *x) {
+    const struct state *s = &x->op.base.sched->state;
+    char buf[TENANT_FULL_MAX];
+    struct map apps = {0};
+    const char *key;
+    int r = 0;
+    for (size_t i = 0; !r && !map_len(&apps) && map_next(&s->apps, &i, &key, NULL);)
+        if (data_deployed_app(s, key) && !map_get(&x->visited, key)) r = map_set(&apps, key, x);
+    data_list_fini(&x->data);
+    if (!r && !map_len(&apps))
+        r = data_list(s, (struct data_filter){.project_files = true}, &x->data);
+    for (size_t i = 0; !r && i < x->data.n; i++)
+        if (contents_lack(&x->catalog, x->data.v[i]))
+            r = map_set(&apps, contents_app_of(x->data.v[i], buf), x);
+    char *name = visit_next(x, &apps);
+    x->needs_previous |= !name && map_len(&apps);
+    x->op.base.arena.exhausted |= r < 0;
+    map_fini(&apps);
+    return name;
 }
 
 static bool select_next_image(struct backup_run *x) {
@@ -397,7 +428,7 @@ static int verify_repository(struct operation *op) {
 /* Reads the live state each time, so that the saved state has no app or image that was not visited. */
 static int save_next(struct operation *op) {
     struct backup_run *x = run_of(op);
-    char *name = visit_next(x, &op->sched->state.apps);
+    char *name = visit_next_app(x);
     drop_capture(x);
     op->on_error = backup_failed;
     x->tries = x->changed_tries = 0;
@@ -461,6 +492,7 @@ static void finish_run(struct operation *op) {
     else
         log_info("backup.done", "backup=%" PRIu64 " bytes=%" PRIu64, x->info.number, x->info.bytes);
     drop_capture(x);
+    data_list_fini(&x->data);
     map_fini(&x->visited);
     strv_fini(&x->nodes);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scheduler/state/apply.h"
+#include "scheduler/state/data_records.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +50,9 @@ static bool is_client_write(const Orlop__Entry *e, const Orlop__RequestId **ret_
 }
 
 static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
-    int e = apply__app_remove(s, r, why);
+    int e = apply__may_remove(s, r, why);
+    if (!e) e = data_records_app_removing(s, state_app(s, r->app), r->volumes);
+    if (!e) e = apply__app_remove(s, r, why);
     return e < 0 ? e : STATE_FEATURES_CALL(app_removing, s, r->app, r->volumes);
 }
 

@@ -11,6 +11,7 @@
 #include "proto/identity/role.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/state_feature.h"
@@ -84,6 +85,10 @@ static int forget_volume(struct state *s, const char *key) {
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
     if (snaps_swap_of_volume(s, volume)) return 0; /* that has begun during the removal */
     int r = n ? holders(n, &tasks, &n_tasks) : 0;
+    data_records_forget_volume(s, volume,
+                               strchr(key, '/') ? strchr(key, '/') + 1
+                               : home           ? home
+                                                : "");
     locality_forget(s, key);
     for (size_t i = 0; !r && i < n_tasks; i++) {
         const struct task *t = tasks[i];

@@ -70,6 +70,8 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
         return err_say(why, -EBUSY,
                        "node %s is up: drain it and stop it first, or remove it with --force",
                        n->name);
+    int r = only_copy_check_backed_up(n, why);
+    if (r < 0) return r;
     const struct task *t = tied_to(n, what);
     const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? locality_named_on(s, n) : NULL;
     if (volume) /* of what is stopped, or waits */

@@ -46,7 +46,8 @@ static void wanted_changed(struct state *s, struct task *t) {
 static int orphan(struct state *s, struct task *t) {
     if (!t || rule_final(t)) return 0;
     if (t->want == ORLOP__WANT__WANT_RUN && !rule_abandoned(t)) return 0; /* it stays beside */
-    if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t)) return 0;    /* nodes delete orphans */
+    if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t) && !t->superseded) return 0;
+    data__orphaned(t);
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
     state__touch_task(s, t);
@@ -295,7 +296,8 @@ int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct er
     if (r < 0) return r;
     state__place(t, n, false);
     state__touch_task(s, t);
-    return 0;
+    /* The copy creates its volumes. */
+    return s->rules >= RULES_DATA_RECORDS ? locality_record_task(s, t) : 0;
 }
 
 void apply__drain_task(struct state *s, struct task *t) {

@@ -132,6 +132,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->renew = t->renew;
     out->forget = t->forget;
     out->anonymous_released = t->anonymous_released;
+    out->superseded = t->superseded;
     out->move = t->move;
     if (preemption_claim(t)) out->claim = t->more->preemption->node->name;
     if (preemption_left_for(t)) out->preempted_for = t->more->preemption->left_for;

@@ -272,6 +272,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     t->renew = m->renew;
     t->forget = m->forget;
     t->anonymous_released = m->anonymous_released;
+    t->superseded = m->superseded;
     t->move = m->move;
     t->created_ms = m->created_unix_ms;
     t->assigned_idx = m->assigned_idx;

@@ -18,6 +18,7 @@ interface Methods {
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
   "backup-status": [M.Empty, M.BackupStatus];
+  "data-list": [M.DataListRequest, M.DataList];
   "canary-decide": [M.CanaryDecideRequest, M.WriteAnswer];
   "canary-list": [M.CanaryListRequest, M.CanaryList];
   "content-list": [M.ContentListRequest, M.ContentListAnswer];
@@ -31,7 +32,6 @@ interface Methods {
   "task-inspect": [M.TaskInspectRequest, M.TaskInspectAnswer];
   "tenant-list": [M.TenantListRequest, M.TenantListAnswer];
   "usage-history": [M.UsageHistoryRequest, M.UsageHistoryAnswer];
-  "volume-list": [M.VolumeListRequest, M.VolumeListAnswer];
 }
 
 export type Method = keyof Methods;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Images, volumes, and the names of secrets and configs. These lists are polled.
+// Images, the inventory of data, and the names of secrets and configs. These lists are polled.
 
-import type { ContentInfo, ImageInfo, VolumeInfo } from "../link/messages";
+import type { ContentInfo, DataInfo, ImageInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
-import { seesNodes } from "../link/session";
 import { ago, bytes } from "../model/format";
 import { Failure, Head, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
@@ -41,24 +40,38 @@ const IMAGES: Column<ImageInfo>[] = [
   SIZE,
   CREATED,
 ];
-const VOLUMES: Column<VolumeInfo>[] = [
-  { name: "Volume", text: (v) => v.name },
-  USE,
-  { name: "App", look: "wide", text: (v) => v.app },
-  { name: "Node", look: "wider", text: (v) => v.node || "this node" },
-  CREATED,
-];
-type SizedVolume = VolumeInfo & { measured?: number };
-const SIZED_VOLUMES: Column<SizedVolume>[] = [
-  ...VOLUMES.slice(0, -1),
+
+function describeBackup(d: DataInfo): string {
+  if (d.backup) return `${d.backup}, ${ago(d.backup_unix_ms)}`;
+  if (d.excluded) return "excluded";
+  return d.backup_known ? "none" : "unknown";
+}
+
+function toneOfData({ state }: DataInfo): "good" | "idle" | "warn" {
+  if (state === "in use") return "good";
+  return state === "unused" ? "idle" : "warn";
+}
+
+const DATA: Column<DataInfo>[] = [
+  { name: "Name", text: (d) => d.name },
+  {
+    name: "Status",
+    width: 7.5,
+    text: (d) => d.state,
+    cell: (d) => <State of={{ tone: toneOfData(d), word: d.state }} />,
+  },
+  { name: "Kind", width: 7, look: "wider", text: (d) => d.kind },
+  { name: "App", look: "wide", text: (d) => d.app },
+  { name: "Node", look: "wider", text: (d) => d.node },
   {
     name: "Size",
     width: 7,
     look: "right",
-    text: (v) => (v.measured === undefined ? "unknown" : bytes(v.measured)),
-    order: (v) => v.measured ?? -1,
+    text: (d) => (d.size_known ? bytes(d.size_bytes) : "unknown"),
+    order: (d) => (d.size_known ? d.size_bytes : -1),
   },
-  CREATED,
+  { name: "Copies", look: "wider", text: (d) => d.copies.join(", ") || "none" },
+  { name: "Backup", width: 10, look: "wide", text: describeBackup, order: (d) => -d.backup_unix_ms },
 ];
 const SECRETS: Column<ContentInfo>[] = [
   { name: "Name", text: (c) => c.name },
@@ -92,23 +105,22 @@ export function Images() {
   return <Store title="Images" error={error} rows={answer?.images} columns={IMAGES} keyOf={(i) => i.digest} />;
 }
 
-const volumeKey = (v: VolumeInfo) => `${v.node}/${v.name}`;
+const dataKey = (d: DataInfo) => [d.kind, d.node, d.app, d.task, d.name].join(" ");
 
-/** Nodes measure neither a tenant's volumes nor those with driver options, which have no path. */
+/** Only the less frequent request has sizes, missing files and the mounts below bind mounts. */
 export function Volumes() {
-  const { answer, error } = useAnswer("volume-list", {}, EVERY_MS);
-  const sized = useAnswer("volume-list", { sizes: seesNodes() }, SIZES_EVERY_MS).answer;
-  const sizes = new Map(sized?.volumes.filter((v) => v.path).map((v) => [volumeKey(v), v.size_bytes]));
-  const rows = answer?.volumes.map((v): SizedVolume => ({ ...v, measured: sizes.get(volumeKey(v)) }));
-  return (
-    <Store
-      title="Volumes"
-      error={error}
-      rows={rows}
-      columns={seesNodes() ? SIZED_VOLUMES : VOLUMES}
-      keyOf={volumeKey}
-    />
-  );
+  const { answer, error } = useAnswer("data-list", {}, EVERY_MS);
+  const measured = useAnswer("data-list", { sizes: true }, SIZES_EVERY_MS).answer?.entries ?? [];
+  const byKey = new Map(measured.map((d) => [dataKey(d), d]));
+  const withSize = (d: DataInfo): DataInfo => {
+    const { size_known, size_bytes, state } = byKey.get(dataKey(d)) ?? d;
+    return { ...d, size_known, size_bytes, state: state === "missing" ? state : d.state };
+  };
+  const rows = answer?.entries.map(withSize).concat(measured.filter((d) => d.kind === "mount"));
+  const note = answer?.omitted
+    ? `${answer.omitted} more entries are not shown.`
+    : "Volumes, bind mounts and micro-VM disks.";
+  return <Store title="Volumes" note={note} error={error} rows={rows} columns={DATA} keyOf={dataKey} />;
 }
 
 export function Secrets() {

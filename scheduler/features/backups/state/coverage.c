@@ -6,11 +6,11 @@
 
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/volname.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
 
@@ -37,9 +37,13 @@ const char *backup_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
 
 char *backup_part_name(struct arena *a, const Orlop__BackupUpload *u,
                        const Orlop__SnapPlace *place) {
-    char *name = *place->volume ? backup_text(a, "volume-%.200s", tenant_bare(place->volume))
-                 : *place->path ? backup_text(a, "bind%.200s", place->path)
-                                : backup_text(a, "anonymous-%s-%u", place->service, place->slot);
+    char *name =
+        *place->volume ? backup_text(a, "volume-%.200s", tenant_bare(place->volume))
+        : *place->path
+            ? backup_text(a, "bind%.200s", place->path)
+            : backup_text(a, "%s-%s-%u",
+                          place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? "disk" : "anonymous",
+                          place->service, place->slot);
     for (char *c = name; c && *c; c++)
         if (*c == '/' || *c == '~') *c = '-';
     bool taken = name && pb_list_has(u->names, u->n_names, name);
@@ -61,18 +65,27 @@ static void list_omitted_of(struct arena *a, const struct app *app, Orlop__Backu
     selection_fini(&c);
 }
 
+/* The notes of its app already name what a deployed service mounts. */
+static void list_if_excluded(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
+                             Orlop__BackupStatus *out) {
+    char what[DATA_TEXT_MAX];
+    const struct app *app = data_deployed_app(s, e->app);
+    const char *reason = !app && s->rules < RULES_DATA_RECORDS ? "no app uses it" : e->excluded;
+    if (!*reason || (app && !e->diverged && spec_find(app->spec, e->service))) return;
+    PB_LIST_ADD(a, out, not_covered,
+                backup_text(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));
+}
+
 void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out) {
-    const char *volume;
+    auto_data_list struct data_list data = {0};
     void *app;
     for (size_t i = 0;
          out->n_not_covered < COVERAGE_LINES_MAX && map_next(&s->apps, &i, NULL, &app);)
         if (coverage_has_app(app)) list_omitted_of(a, app, out);
-    for (size_t i = 0;
-         out->n_not_covered < COVERAGE_LINES_MAX && map_next(&s->homes, &i, &volume, NULL);)
-        if (!strchr(volume, '/') && !volname_user(s, volume, NULL))
-            PB_LIST_ADD(a, out, not_covered,
-                        backup_text(a, "volume %s, which no app uses", volume));
+    if (data_list(s, (struct data_filter){0}, &data) < 0) a->exhausted = true;
+    for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < data.n; i++)
+        list_if_excluded(a, s, data.v[i], out);
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
         PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");

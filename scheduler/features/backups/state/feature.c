@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "backups.h"
+#include "contents.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -132,5 +133,6 @@ const struct state_feature backups_state = {
     .clamp_times = clamp_backup_times,
     .backup_restored = pause_backups,
     .app_removing = stop_restoring,
+    .find_backup = contents_find_backup,
     .check_task_data = check_data_is_restored,
 };

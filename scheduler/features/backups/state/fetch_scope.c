@@ -26,6 +26,8 @@ char *fetch_scope_path(struct arena *a, const struct spec *spec, const Orlop__Ba
                        const Orlop__SnapPlace *place) {
     for (size_t i = 0; i < q->n_services; i++) {
         const struct spec_service *def = spec_find(spec, q->services[i]);
+        if (!spec->app->n_services && str_eq(tenant_bare(place->volume), q->services[i]))
+            return arena_strdup(a, ""); /* the app was down, so volumes are selected by name */
         if (def && subset_has_place(spec, def, place))
             return *q->path ? path_in_place(a, spec, def, q->path, place) : arena_strdup(a, "");
     }

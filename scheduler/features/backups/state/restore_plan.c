@@ -175,7 +175,7 @@ bool restore_plan_add_part(struct arena *a, const Orlop__BackupApp *app,
         const Orlop__SnapPlace *other = snap->parts[i]->place;
         if (str_eq(snap->parts[i]->node, node->name) && str_eq(other->volume, place->volume) &&
             str_eq(other->path, place->path) && str_eq(other->service, place->service) &&
-            other->slot == place->slot)
+            other->slot == place->slot && other->kind == place->kind)
             return false;
     }
     PB_LIST_ADD(a, snap, parts, copy);
@@ -188,9 +188,10 @@ static void plan_upload(struct restore_plan *p, const Orlop__BackupApp *app,
     const struct node *node = state_node(p->present, new_node_name(p, u->node));
     for (size_t i = 0; node && i < u->n_parts; i++) {
         const Orlop__SnapPlace *place = u->parts[i]->place;
-        const char *kind = *place->volume ? "volume"
-                           : *place->path ? "host path"
-                                          : "anonymous volumes of";
+        const char *kind = *place->volume                                 ? "volume"
+                           : *place->path                                 ? "host path"
+                           : place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? "the disk of"
+                                                                          : "anonymous volumes of";
         const char *name = *place->volume ? tenant_bare(place->volume)
                            : *place->path ? place->path
                                           : place->service;
@@ -313,6 +314,12 @@ static void rewrite_locations(struct restore_plan *p) {
         if (home->lost || locality_is_bind_key(home->volume)) m->homes[kept++] = home;
     }
     m->n_homes = kept;
+    kept = 0;
+    for (size_t i = 0; i < m->n_data; i++) {
+        m->data[i]->node = new_node_name(p, m->data[i]->node);
+        if (!m->data[i]->diverged) m->data[kept++] = m->data[i];
+    }
+    m->n_data = kept;
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->node = arena_strdup(p->arena, p->image_node);
     if (!routing) return;
@@ -346,6 +353,7 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     const Orlop__BackupState *present = backups_get(p->present);
     m->record->paused_cluster_id = present ? backups_cluster_id(present) : NULL;
     m->record->failures = 0;
+    m->record->contents = c->contents;
     m->record->n_apps = 0;
     if (c->info->complete) m->record->success = c->info->number;
     if (c->info->complete) m->record->success_unix_ms = c->info->time_unix_ms;

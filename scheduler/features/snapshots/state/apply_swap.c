@@ -12,6 +12,7 @@
 
 #include "apply_snap.h"
 #include "binds.h"
+#include "data_only.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
@@ -210,7 +211,7 @@ static int swapped(struct state *s, Orlop__Swap next) {
         if (r < 0) return r;
     }
     if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
-    data__swapped(s, &next);
+    if (data__swapped(s, &next) < 0) return -ENOMEM;
     start_services(s, &next);
     return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
@@ -308,7 +309,8 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
                        tenant_bare(w->app));
     if (r->undo || r->accept) return may_end(w, r, why);
     int e = snaps_check_swap(r->swap, why);
-    if (!e && (r->manifest || !a)) e = apply__check_manifest(r->manifest, r->swap->app, why);
+    if (!e && (r->manifest || (!a && !data_only_swap(s, r->swap))))
+        e = apply__check_manifest(r->manifest, r->swap->app, why);
     if (!e && a && a->removing)
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)

@@ -4,33 +4,8 @@
 #include <errno.h>
 
 #include "pb_list.h"
-#include "proto/model/docker_socket.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/locality.h"
-
-bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
-    return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
-}
-
-bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m) {
-    for (size_t i = 0; def->snapshot && i < def->snapshot->n_binds; i++)
-        if (subpath_of(m->source, def->snapshot->binds[i])) return true;
-    return false;
-}
-
-bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
-    const char *dir = def->snapshot ? def->snapshot->project_directory : "";
-    size_t len = strlen(dir);
-    if (!len && a->files) {
-        const char *next_file = strstr(a->files, ",/");
-        dir = a->files;
-        len = next_file ? (size_t) (next_file - dir) : strlen(dir);
-        while (len && dir[len] != '/') len--;
-    }
-    /* A project in "/" would include the whole host. */
-    return len > 1 && strncmp(m->source, dir, len) == 0 &&
-           (!m->source[len] || m->source[len] == '/');
-}
 
 bool binds_uses(const Orlop__Service *def, const char *path) {
     for (size_t i = 0; i < def->n_mounts; i++)
@@ -45,20 +20,6 @@ bool binds_reaches(const Orlop__Service *def, const char *path) {
         if (binds_is_host_path(def, m) && !m->read_only && subpath_of(path, m->source)) return true;
     }
     return binds_uses(def, path);
-}
-
-bool binds_is_data(const Orlop__Service *def, const Orlop__Mount *m) {
-    return binds_is_host_path(def, m) && (!m->read_only || binds_is_listed(def, m));
-}
-
-bool binds_contain_data(const Orlop__App *app, const char *path) {
-    for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *def = app->services[i];
-        for (size_t k = 0; k < def->n_mounts; k++)
-            if (binds_is_data(def, def->mounts[k]) && subpath_of(def->mounts[k]->source, path))
-                return true;
-    }
-    return false;
 }
 
 bool binds_can_restore_missing(const struct node *n) {

@@ -1,29 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Decides which bind mounts belong to an app's data, and records the node that has them. No I/O. */
+/* Bind mounts in snapshots and swaps: their users, and the node that has them. No I/O. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_BINDS_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_BINDS_H
 
+#include "proto/base/str.h"
 #include "proto/base/subpath.h"
-#include "scheduler/state/state.h"
+#include "scheduler/state/bind_mounts.h"
 
 static inline bool snap_is_bind(const Orlop__SnapPlace *p) {
     return p->kind == ORLOP__SNAP_PLACE__KIND__BIND;
 }
 
-/* M mounts a host path other than a container engine's socket. */
-bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m);
-/* x-orlop.snapshot.binds includes M. */
-bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m);
-/* M is at or below A's project directory. */
-bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m);
 /* DEF mounts the host path PATH, or something below it. */
 bool binds_uses(const Orlop__Service *def, const char *path);
 /* The same, or DEF can write to PATH through a directory above it. */
 bool binds_reaches(const Orlop__Service *def, const char *path);
-/* M is writable or listed. Other host paths are project files, which a restore never overwrites. */
-bool binds_is_data(const Orlop__Service *def, const Orlop__Mount *m);
-/* APP has such a mount at or below PATH. */
-bool binds_contain_data(const Orlop__App *app, const char *path);
 /* N is up, and it and the schedulers support SwapFill.if_missing and CapturePlace.max_bytes. */
 bool binds_can_restore_missing(const struct node *n);
 /* The first part of SNAP that has the host path PATH, or NULL. */

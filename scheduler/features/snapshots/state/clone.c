@@ -5,6 +5,7 @@
 
 #include "binds.h"
 #include "clone_app.h"
+#include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/microvm.h"
@@ -283,6 +284,11 @@ static int check_selection(const struct cloning *c, struct err *why) {
 static int plan_clone_of(struct cloning *c, const Orlop__App *original,
                          Orlop__SwapBeginRequest *ret, struct err *why) {
     char key[TENANT_FULL_MAX];
+    if (is_data_only(original))
+        return err_say(why, -EINVAL,
+                       "app %s was down when this was saved, so there are no services to start; "
+                       "use an earlier backup",
+                       tenant_bare(c->snap->app));
     c->swap = ret->swap = pb_list_new(c->arena, &orlop__swap__descriptor);
     ret->manifest = arena_copy(c->arena, &original->base);
     if (!c->swap || !ret->manifest) return err_set(why, -ENOMEM, "clone");

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "binds.h"
+#include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/microvm.h"
@@ -250,6 +251,7 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
             str_eq(other->node, t->node->name))
             f = other;
     }
+    if (!f && pb_list_has(b->snap->unreachable, b->snap->n_unreachable, place.service)) return 0;
     if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
         (!swaps_has_anonymous(t) || may_be_excluded(b, place.service)))
         return 0;
@@ -260,9 +262,13 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
 
 /* --- services -------------------------------------------------------------------------------- */
 
+static bool restores_only_files(const struct rollback *b) {
+    return !str_empty(b->options->path) || is_data_only(b->spec->app);
+}
+
 /* SERVICE gets the snapshot's revision and container files. */
 static bool is_of_snapshot(const struct rollback *b, const char *service) {
-    return str_empty(b->options->path) && snap_covers(b->snap, service);
+    return !restores_only_files(b) && snap_covers(b->snap, service);
 }
 
 static bool shares_files(const struct rollback *b, const struct service *svc) {
@@ -349,6 +355,7 @@ static int plan_fills(struct rollback *b, struct err *why) {
         if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
             r = rollback__fill_volume(b, m->parts[i], why);
     if (!r) r = rollback__fill_binds(b, why);
+    if (!r) r = data_only_fill_project_files(b);
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (*m->parts[i]->place->service && !snap_is_memory(m->parts[i]->place))
             r = fill_container(b, m->parts[i], why);
@@ -387,10 +394,10 @@ static int plan_services(struct rollback *b, struct err *why) {
     return r;
 }
 
-static int plan_path(struct rollback *b, struct err *why) {
+static int plan_files(struct rollback *b, struct err *why) {
     void *svc;
-    int r = rollback__fill_path(b, why);
-    for (size_t i = 0; !r && map_next(&b->app->services, &i, NULL, &svc);)
+    int r = is_data_only(b->spec->app) ? data_only_fill(b, why) : rollback__fill_path(b, why);
+    for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
         r = hold_service(b, svc, why);
     b->swap->only = b->swap->services;
     b->swap->n_only = b->swap->n_services;
@@ -420,10 +427,10 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     int r = tenants_isolate(s, ret->manifest, why);
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
-    if (!r && o->n_services)
+    if (!r && o->n_services && !is_data_only(b.spec->app))
         r = subset_make(a, b.spec, m, o->services, o->n_services, &selected, why);
-    if (!r) r = str_empty(o->path) ? plan_services(&b, why) : plan_path(&b, why);
-    if (!str_empty(o->path)) ret->manifest = NULL;
+    if (!r) r = restores_only_files(&b) ? plan_files(&b, why) : plan_services(&b, why);
+    if (!r && restores_only_files(&b)) ret->manifest = NULL;
     spec_unref(b.spec);
     map_fini(&b.volumes);
     map_fini(&b.bind_nodes);

@@ -6,11 +6,13 @@
 #include <stdio.h>
 
 #include "binds.h"
+#include "data_only.h"
 #include "pb_list.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
@@ -57,12 +59,34 @@ static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace wh
     return 0;
 }
 
-static int refuse_down(const struct node *n, const char *what, const char *name, struct err *why) {
-    return err_say(why, -EHOSTDOWN, "node %s is down, and has %s %s; start the node first", n->name,
-                   what, name);
+/* A snapshot fails for data that is unavailable. A backup saves the rest. */
+static int skip_unavailable(struct choice *c, const struct err *cause, struct err *why) {
+    if (!(c->flags & SELECT_BACKUP)) return err_say(why, cause->code, "%s", cause->text);
+    if (!c->unavailable.code) c->unavailable = *cause;
+    return 0;
+}
+
+static int skip_down(struct choice *c, const struct node *n, const char *what, const char *name,
+                     struct err *why) {
+    struct err cause = {0};
+    err_say(&cause, -EHOSTDOWN, "node %s is down, and has %s %s; start the node first", n->name,
+            what, name);
+    return skip_unavailable(c, &cause, why);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
+
+static int add_volume_place(struct choice *c, const struct node *n, const char *name,
+                            struct err *why) {
+    struct err lost = {0};
+    if (!n->up) return skip_down(c, n, "volume", tenant_bare(name), why);
+    if (locality_check_volume(n->state, name, &lost) < 0 && locality_is_on(n->state, name, n->name))
+        return skip_unavailable(c, &lost, why);
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = (char *) (uintptr_t) name;
+    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
+}
 
 static int add_volume(struct choice *c, const struct service *svc, const struct spec_service *def,
                       const Orlop__Volume *v, uint32_t slot, struct err *why) {
@@ -80,23 +104,32 @@ static int add_volume(struct choice *c, const struct service *svc, const struct 
     if (other)
         selection_note(c, "volume %s, which app %s also uses", tenant_bare(name),
                        tenant_bare(other->name));
-    if (other) return 0;
-    if (!n->up) return refuse_down(n, "volume", tenant_bare(name), why);
-    if (home && locality_is_lost(s, name)) return locality_check_volume(s, name, why);
-    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
-    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
-    place.volume = (char *) (uintptr_t) name;
-    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
+    return other ? 0 : add_volume_place(c, n, name, why);
 }
 
 static bool wants_bind(const struct choice *c, const struct service *svc, const Orlop__Service *def,
                        const Orlop__Mount *m) {
-    if (svc->app->owner.set || !subpath_is_clean_absolute(m->source)) return false;
-    if (binds_is_listed(def, m)) return true;
-    if (!(c->flags & SELECT_BINDS) || !binds_is_in_project(svc->app, def, m)) return false;
-    /* A node captures nested paths with the outermost one, whose size limit must not apply to data. */
-    return !m->read_only ||
-           (c->flags & SELECT_BACKUP && !binds_contain_data(c->spec->app, m->source));
+    if (!binds_is_backed_up(svc->app, def, m)) return false;
+    return binds_is_listed(def, m) || c->flags & (m->read_only ? SELECT_BACKUP : SELECT_BINDS);
+}
+
+static int add_bind_place(struct choice *c, const struct node *n, char *path, bool is_data,
+                          struct err *why) {
+    if (!n->up) return skip_down(c, n, "host path", path, why);
+    const Orlop__CaptureRequest *q = request_to(c, n);
+    if (!q) return -ENOMEM;
+    for (size_t i = 0; i < q->n_places; i++)
+        if (str_eq(q->places[i]->place->path, path)) return 0;
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
+    place.path = path;
+    place.project_file = !is_data;
+    int r = binds_check_release(n, why);
+    if (!r && is_data && !strv_has(&c->binds, path)) r = strv_add(&c->binds, path);
+    if (!r) r = add_place(c, n, place, "");
+    if (!r && !is_data && !c->arena.exhausted)
+        q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
+    return r;
 }
 
 static int add_bind(struct choice *c, const struct service *svc, const Orlop__Service *def,
@@ -109,20 +142,7 @@ static int add_bind(struct choice *c, const struct service *svc, const Orlop__Se
                            m->source);
         return 0;
     }
-    if (!n->up) return refuse_down(n, "host path", m->source, why);
-    const Orlop__CaptureRequest *q = request_to(c, n);
-    if (!q) return -ENOMEM;
-    for (size_t i = 0; i < q->n_places; i++)
-        if (str_eq(q->places[i]->place->path, m->source)) return 0;
-    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
-    place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
-    place.path = m->source;
-    int r = binds_check_release(n, why);
-    if (!r && is_data && !strv_has(&c->binds, m->source)) r = strv_add(&c->binds, m->source);
-    if (!r) r = add_place(c, n, place, "");
-    if (!r && !is_data && !c->arena.exhausted)
-        q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
-    return r;
+    return add_bind_place(c, n, m->source, is_data, why);
 }
 
 static int add_mounts(struct choice *c, const struct service *svc, const struct spec_service *def,
@@ -147,16 +167,28 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
 
 /* --- containers ------------------------------------------------------------------------------ */
 
+/* T, or a predecessor whose data T has not inherited yet; NULL: neither has data. */
+static const struct task *data_holder_on_node(const struct task *t) {
+    for (const struct task *holder = t; holder; holder = holder->older)
+        if (holder->node == t->node && data_in_task(holder)) return holder;
+    return NULL;
+}
+
 static int add_files(struct choice *c, const struct task *t, const struct spec_service *def,
                      struct err *why) {
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     bool memory = c->flags & SELECT_MEMORY;
     const char *what = memory ? "the memory and the writable layer" : "the writable layer";
-    if (c->flags & SELECT_BACKUP && !swaps_has_anonymous(t)) return 0;
+    const struct task *holder = data_holder_on_node(t);
+    const bool has_disk = holder && def->def->suspend_after_ms;
+    if (c->flags & SELECT_BACKUP && !swaps_has_anonymous(t) && !has_disk) return 0;
     state_task_name(t, name);
-    if (!t->node->up && swaps_has_anonymous(t))
-        return refuse_down(t->node, "anonymous volumes of", name, why);
+    if (!t->node->up && c->flags & SELECT_BACKUP && t->node->state->rules >= RULES_DATA_RECORDS)
+        PB_LIST_ADD_WORD(&c->arena, &c->snap, unreachable, t->service->name);
+    if (!t->node->up &&
+        (t->node->state->rules >= RULES_TASK_DATA ? holder != NULL : swaps_has_anonymous(t)))
+        return skip_down(c, t->node, has_disk ? "the disk of" : "anonymous volumes of", name, why);
     if (!t->node->up)
         selection_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
     if (!t->node->up) return 0;
@@ -164,7 +196,7 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     int r = add_place(c, t->node, place, t->id);
-    if (c->flags & SELECT_BACKUP) return r;
+    if (c->flags & SELECT_BACKUP && !has_disk) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!str_eq(t->def->hash, def->hash)) {
         selection_note(c, "%s of %s, which is at revision %llu", what, name,
@@ -283,6 +315,53 @@ int selection_make_for_backup(struct choice *c, const struct app *a, struct err 
     return selection_make_with(c, a, NULL, 0, 0, SELECT_BINDS | SELECT_BACKUP, why);
 }
 
+static int check_app_is_down(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (leftovers_visible_app(s, app))
+        return err_say(why, -EBUSY, "app %s is being deployed or removed", tenant_bare(app));
+    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
+}
+
+int selection_make_data_only(struct choice *c, const struct state *s, const char *app,
+                             struct err *why) {
+    struct spec *spec = NULL;
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_BINDS | SELECT_BACKUP};
+    arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
+    c->snap.app = arena_strdup(&c->arena, app);
+    const Orlop__App *manifest = data_only_manifest(&c->arena, app);
+    if (c->arena.exhausted || spec_copy(manifest, 0, &spec) < 0)
+        return err_set(why, -ENOMEM, "backup");
+    c->spec = spec_pin(spec);
+    spec_unref(spec);
+    return check_app_is_down(s, app, why);
+}
+
+/* A container that C does not freeze, such as a one-off of another app, could write during the capture. */
+static bool has_unfrozen_user(const struct choice *c, const struct node *n, const char *volume) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (n->up && t->holds && !map_get(&c->tasks, t->id) && volname_of_task(t, volume))
+            return true;
+    }
+    return false;
+}
+
+int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
+                        struct err *why) {
+    char key[LOCALITY_COPY_MAX];
+    const struct node *n = state_node(s, e->node);
+    int r = 0;
+    if (!n || c->n_places >= SNAPS_PARTS_MAX) return 0;
+    if (e->kind == DATA_KIND(VOLUME)) {
+        if (!e->lost && !map_get(&c->volumes, locality_copy_key(e->name, e->node, key)) &&
+            !has_unfrozen_user(c, n, e->name))
+            r = add_volume_place(c, n, e->name, why);
+    } else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n)) {
+        r = add_bind_place(c, n, e->name, e->kind == DATA_KIND(BIND), why);
+    }
+    return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "backup") : r;
+}
+
 void selection_fini(struct choice *c) {
     strv_fini(&c->binds);
     map_fini(&c->services);
@@ -297,6 +376,7 @@ int selection_check(const struct choice *c, const struct state *s, struct err *w
     if (c->unfrozen) return 0; /* its app need not exist */
     char name[STATE_NAME_MAX];
     void *svc;
+    if (c->spec && is_data_only(c->spec->app)) return check_app_is_down(s, c->snap.app, why);
     int r = check_app_is_quiet(s, c->snap.app, why);
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {

@@ -5,7 +5,7 @@
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
 
 #include "proto/base/str.h"
-#include "scheduler/state/state.h"
+#include "scheduler/state/data_list.h"
 #include "snapshot_api.pb-c.h"
 
 enum {
@@ -33,6 +33,8 @@ struct choice {
     bool unfrozen;       /* capture without freezing */
     struct strv binds;   /* host paths */
     unsigned flags;      /* SELECT_* */
+    struct err
+        unavailable; /* SELECT_BACKUP: the first data that was skipped because it is lost or its node is down */
 };
 
 /* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call selection_fini even after a failure. */
@@ -42,6 +44,12 @@ must_use int selection_make_with(struct choice *c, const struct app *a, char *co
                                  size_t n, uint32_t slot, unsigned flags, struct err *why);
 /* Selects the volumes and bind mounts of A. The notes list only data that is not covered. */
 must_use int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why);
+/* Starts an empty selection for the backup of APP, which is not deployed (data_only.h). */
+must_use int selection_make_data_only(struct choice *c, const struct state *s, const char *app,
+                                      struct err *why);
+/* Adds the volume or host path E to a backup's selection, unless that has it already. */
+must_use int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
+                                 struct err *why);
 void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
 void selection_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);

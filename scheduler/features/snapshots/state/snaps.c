@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "data_only.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
@@ -343,7 +344,8 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
     int r = make_tables(s);
     for (size_t i = 0; !r && i < m->n_manifests; i++) {
         const Orlop__SnapManifest *one = m->manifests[i];
-        r = one->app && snaps_is_tree(one->digest) ? check_app_stored(one->app, why) : -EINVAL;
+        r = one->app && snaps_is_tree(one->digest) ? 0 : -EINVAL;
+        if (!r && !is_data_only(one->app)) r = check_app_stored(one->app, why);
         if (!r) r = put_manifest(s, one->digest, one->app);
     }
     for (size_t i = 0; !r && i < m->n_snaps; i++) {

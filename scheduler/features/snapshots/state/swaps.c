@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "binds.h"
+#include "data_only.h"
 #include "proto/base/str.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
@@ -143,6 +144,7 @@ int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_m
     struct map filled = {0}; /* volumes */
     void *value;
     int r = 0;
+    if (starts && data_only_swap(s, w)) return 0;
     if (starts && (!a || a->removing))
         return w->back ? 0 : err_say(why, -EAGAIN, "the app was removed before it ran");
     for (size_t i = 0; !starts && !r && i < w->n_fills; i++)

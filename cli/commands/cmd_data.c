@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/client/open.h"
+#include "cli/output/render.h"
+#include "data.pb-c.h"
+#include "subcommand.h"
+
+static const struct usage ls_usage = {
+    .line = "data ls [OPTIONS] [APP]",
+    .summary = "List all volumes, writable bind mounts and micro-VM disks, also of apps that are\n"
+               "down, with their node, size, copies and newest backup.",
+    .examples = "orlop data ls shop",
+    .max = 1};
+static const struct usage rm_usage = {
+    .line = "data rm [OPTIONS] NAME...",
+    .summary = "Delete a diverged copy of a container's data, or stop tracking a host path that\n"
+               "no app uses; its files stay. For named volumes, use 'volume rm'.",
+    .examples = "orlop data rm --node node2 shop-db-1",
+    .min = 1,
+    .max = -1};
+
+static json_t *show_size(json_t *value, const struct field_of *of) {
+    return json_is_true(json_object_get(of->row, "size_known")) ? rows_bytes(value, of)
+                                                                : need(json_string("unknown"));
+}
+
+static json_t *show_copies(json_t *value, const struct field_of *of) {
+    return json_array_size(value) ? rows_first(value, of) : need(json_string("none"));
+}
+
+static json_t *show_backup(json_t *value, const struct field_of *of) {
+    if (!json_integer_value(value)) {
+        bool known = json_is_true(json_object_get(of->row, "backup_known"));
+        bool excluded = json_string_length(json_object_get(of->row, "excluded"));
+        return need(json_string(excluded ? "excluded" : known ? "none" : "unknown"));
+    }
+    json_auto_t *age = rows_age(json_object_get(of->row, "backup_unix_ms"), of);
+    return need(
+        json_sprintf("%lld (%s)", (long long) json_integer_value(value), json_string_value(age)));
+}
+
+static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},
+                                      {"Kind", "kind", NULL, COLUMN, NULL},
+                                      {"App", "app", NULL, COLUMN, NULL},
+                                      {"Node", "node", NULL, COLUMN, NULL},
+                                      {"State", "state", NULL, COLUMN, NULL},
+                                      {"Size", "size_bytes", show_size, COLUMN, NULL},
+                                      {"Snapshots", "snapshots", NULL, COLUMN, NULL},
+                                      {"Copies", "copies", show_copies, COLUMN, NULL},
+                                      {"Backup", "backup", show_backup, COLUMN, NULL},
+                                      {"Excluded", "excluded", NULL, COLUMN_NONE, NULL},
+                                      {"Restore", "restore", NULL, COLUMN_NONE, NULL},
+                                      {0}};
+
+static int data_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
+    struct rows rows = {.usage = &ls_usage, .fields = fields};
+    const char *node = "";
+    bool quiet = false;
+    const struct opt opts[] = {
+        {0, "node", "NODE", OPT_TEXT, &node, "list only the data on this node"},
+        ROWS_FORMAT(&rows.format),
+        {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only the names"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    void *response;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
+    if (!r) r = rows_check(&ls_usage, rows.format);
+    if (!r) r = client_open(cli, &c);
+    if (r) return args_exit(r);
+    if (args.n) q.app = args.operands[0];
+    q.node = need(arena_strdup(&a, node));
+    q.sizes = true;
+    r = client_call(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
+                    &response);
+    if (r) return r;
+    const Orlop__DataList *list = response;
+    rows.only = quiet ? "Name" : NULL;
+    r = rows_print(&rows,
+                   render_json_list(list->n_entries, (ProtobufCMessage *const *) list->entries));
+    if (r || !list->omitted) return r;
+    return cli_fail(EXIT_FAILED, "%u more entries are not shown; select an app or a node",
+                    list->omitted);
+}
+
+static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+    Orlop__DataRemoveRequest q = ORLOP__DATA_REMOVE_REQUEST__INIT;
+    q.name = name;
+    q.node = need(arena_strdup(a, *(const char **) ctx));
+    int r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &q.base);
+    if (!r) puts(name);
+    return r;
+}
+
+static int data_rm(struct cli *cli, int argc, char **argv) {
+    const char *node = "";
+    const struct opt opts[] = {
+        {0, "node", "NODE", OPT_TEXT, &node, "remove only from this node (default: all nodes)"},
+        {0}};
+    return each_run(cli, &rm_usage, opts, remove_one, &node, argc, argv);
+}
+
+int cmd_data(struct cli *cli, int argc, char **argv) {
+    static const struct cli_command verbs[] = {
+        {"ls", "list all data, with its copies and backups", data_ls},
+        {"rm", "give up a diverged copy or an unused host path", data_rm},
+        {0}};
+    return cli_group(cli, argc, argv, verbs);
+}

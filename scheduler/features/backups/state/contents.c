@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "contents.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "coverage.h"
+#include "proto/model/state_version.h"
+#include "proto/model/zone.h"
+#include "scheduler/features/snapshots/state/data_only.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+
+enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
+
+/* --- finding entries in catalogs --- */
+
+struct saved_part {
+    Orlop__BackupApp *app; /* NULL: not found */
+    Orlop__BackupUpload *upload;
+    size_t index;
+};
+
+static struct saved_part find_saved(const Orlop__BackupCatalog *c, const Orlop__DataEntry *e) {
+    for (size_t i = 0; c && i < c->n_apps; i++) {
+        Orlop__BackupApp *app = c->apps[i];
+        for (size_t k = 0; k < app->n_uploads; k++) {
+            Orlop__BackupUpload *u = app->uploads[k];
+            for (size_t p = 0; p < u->n_parts && p < u->n_names; p++)
+                if (data_is_in_part(e, app->snap, u->parts[p]))
+                    return (struct saved_part){app, u, p};
+        }
+    }
+    return (struct saved_part){0};
+}
+
+static uint64_t upload_number(const Orlop__BackupApp *app, const Orlop__BackupUpload *u) {
+    return u->backup ? u->backup : app->backup;
+}
+
+static int64_t saved_time_ms(struct saved_part p) {
+    return p.upload->backup ? p.upload->time_unix_ms : p.app->snap->moment_unix_ms;
+}
+
+bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e) {
+    return e->kind != DATA_KIND(PROJECT_FILE) && !*e->excluded && !find_saved(catalog, e).app;
+}
+
+const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]) {
+    return *e->app ? e->app : tenant_beside(e->name, DATA_NO_APP, buf);
+}
+
+/* --- selecting --- */
+
+int contents_select(struct choice *c, const struct state *s, const char *app,
+                    const Orlop__BackupCatalog *catalog, struct err *why) {
+    auto_data_list struct data_list data = {0};
+    const struct app *a = data_deployed_app(s, app);
+    int r = a ? selection_make_for_backup(c, a, why) : selection_make_data_only(c, s, app, why);
+    if (r < 0 || s->rules < RULES_DATA_RECORDS) return r;
+    if (data_list(s, (struct data_filter){.app = app, .project_files = true}, &data) < 0)
+        return err_set(why, -ENOMEM, "backup");
+    /* Project files sort last. For an app without data, the cluster state is enough. */
+    for (size_t i = 0; !r && i < data.n; i++) {
+        const Orlop__DataEntry *e = data.v[i];
+        bool wanted = e->kind == DATA_KIND(PROJECT_FILE) ? c->n_places > 0
+                                                         : !*e->task && contents_lack(catalog, e);
+        if (wanted) r = selection_add_entry(c, s, e, why);
+    }
+    return r;
+}
+
+/* --- keeping earlier copies --- */
+
+/* The app of the new catalog that gets data of OLD. Without newer data, it keeps OLD's definition. */
+static Orlop__BackupApp *app_for_kept(struct contents *c, const Orlop__BackupApp *old) {
+    Orlop__BackupApp *app = backup_catalog_app(c->catalog, old->status->app);
+    if (!app) {
+        app = pb_list_new(c->arena, &orlop__backup_app__descriptor);
+        if (!app || !(app->status = pb_list_new(c->arena, &orlop__backup_app_status__descriptor)))
+            return NULL;
+        app->status->app = old->status->app;
+        PB_LIST_ADD(c->arena, c->catalog, apps, app);
+    }
+    if (app->n_uploads) return app;
+    app->backup = old->backup;
+    app->snap = old->snap;
+    app->manifest = old->manifest;
+    app->status->time_unix_ms = old->status->time_unix_ms;
+    return app;
+}
+
+static void keep_part(struct contents *c, struct saved_part old) {
+    Orlop__BackupApp *app = app_for_kept(c, old.app);
+    Orlop__BackupUpload *u = NULL;
+    if (!app) return;
+    for (size_t i = 0; i < app->n_uploads; i++)
+        if (str_eq(app->uploads[i]->restic_id, old.upload->restic_id)) u = app->uploads[i];
+    if (!u) {
+        if (!(u = arena_copy(c->arena, &old.upload->base))) return;
+        u->n_parts = u->n_names = 0;
+        u->backup = upload_number(old.app, old.upload);
+        u->time_unix_ms = saved_time_ms(old);
+        PB_LIST_ADD(c->arena, app, uploads, u);
+    }
+    if (pb_list_has(u->names, u->n_names, old.upload->names[old.index])) return;
+    PB_LIST_ADD(c->arena, u, names, old.upload->names[old.index]);
+    PB_LIST_ADD(c->arena, u, parts, old.upload->parts[old.index]);
+    app->status->bytes += old.upload->parts[old.index]->bytes;
+}
+
+/* The previous copy of a nested host path is of no use if this backup has the outer one. */
+static struct saved_part find_previous(const struct contents *c, const Orlop__DataEntry *e) {
+    const struct saved_part old = find_saved(c->previous, e);
+    Orlop__DataEntry outer = *e;
+    if (!old.app || *e->task || e->kind == DATA_KIND(VOLUME)) return old;
+    outer.name = old.upload->parts[old.index]->place->path;
+    return find_saved(c->catalog, &outer).app ? (struct saved_part){0} : old;
+}
+
+static void keep_or_name(struct contents *c, const Orlop__DataEntry *e) {
+    char what[DATA_TEXT_MAX], time[ZONE_TEXT_MAX], name[TENANT_FULL_MAX];
+    const struct saved_part old = find_previous(c, e);
+    const char *app = contents_app_of(e, name);
+    data_describe(e, what);
+    if (old.app) keep_part(c, old);
+    if (old.app && !c->missing.code)
+        err_say(&c->missing, -ENODATA, "%.100s is missing on node %s; restore it%s", what, e->node,
+                data_deployed_app(c->state, app) ? ""
+                : e->kind == DATA_KIND(VOLUME)   ? ", or give it up with `orlop volume rm`"
+                                                 : ", or give it up with `orlop data rm`");
+    if (c->found->n_notes >= CONTENTS_NOTES_MAX) return;
+    const char *note =
+        old.app ? backup_text(c->arena, "%s: changes to %s on node %s since %s", app, what, e->node,
+                              zone_format(&(struct zone){0}, saved_time_ms(old) / 1000, time))
+                : backup_text(c->arena, "%s: %s on node %s, which could not be saved", app, what,
+                              e->node);
+    PB_LIST_ADD(c->arena, c->found, notes, note);
+}
+
+/* A project file that is absent from a node that was backed up has been deleted. */
+static void keep_project_file(struct contents *c, const Orlop__DataEntry *e) {
+    const Orlop__BackupApp *app = backup_catalog_app(c->catalog, e->app);
+    const struct node *n = state_node(c->state, e->node);
+    if (!app || (n && n->up && app->backup == c->catalog->info->number)) return;
+    const struct saved_part old = find_previous(c, e);
+    if (old.app) keep_part(c, old);
+}
+
+/* An app that could not be saved at all keeps everything, also what the inventory does not know yet. */
+static void keep_failed_app(struct contents *c, const Orlop__BackupApp *app) {
+    Orlop__BackupApp *old = c->previous ? backup_catalog_app(c->previous, app->status->app) : NULL;
+    if (!old || app->n_uploads || !data_deployed_app(c->state, app->status->app)) return;
+    for (size_t i = 0; i < old->n_uploads; i++)
+        for (size_t k = 0; k < old->uploads[i]->n_parts && k < old->uploads[i]->n_names; k++)
+            keep_part(c, (struct saved_part){old, old->uploads[i], k});
+}
+
+/* --- completing a catalog --- */
+
+/* Names E whichever node it moves to. */
+static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) {
+    static char any[] = "*";
+    if (!e.per_node) e.node = any;
+    return data_key(&e, buf);
+}
+
+static void add_entry_record(struct contents *c, const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    const struct saved_part saved = find_saved(c->catalog, e);
+    Orlop__BackupContents *all = c->catalog->contents;
+    if (!saved.app || e->kind == DATA_KIND(PROJECT_FILE)) return;
+    all->truncated = all->n_entries == CONTENTS_ENTRIES_MAX;
+    Orlop__BackupEntry *m =
+        all->truncated ? NULL : pb_list_new(c->arena, &orlop__backup_entry__descriptor);
+    if (!m) return;
+    m->key = arena_strdup(c->arena, entry_key(*e, key));
+    m->app = saved.app->status->app;
+    m->backup = c->catalog->info->number;
+    m->time_unix_ms = saved_time_ms(saved);
+    m->data_only = is_data_only(saved.app->manifest);
+    PB_LIST_ADD(c->arena, all, entries, m);
+}
+
+static bool has_entry_of(const struct contents *c, const Orlop__BackupApp *app) {
+    Orlop__BackupApp *apps[] = {(Orlop__BackupApp *) (uintptr_t) app};
+    const Orlop__BackupCatalog only = {.n_apps = 1, .apps = apps};
+    for (size_t i = 0; i < c->data->n; i++)
+        if (find_saved(&only, c->data->v[i]).app) return true;
+    return false;
+}
+
+/* The saved state lacks an app that is down, even if it was up when its data was captured. */
+static void settle_removed_apps(struct contents *c) {
+    Orlop__BackupCatalog *m = c->catalog;
+    size_t kept = 0;
+    for (size_t i = 0; i < m->n_apps; i++) {
+        Orlop__BackupApp *app = m->apps[i];
+        if (!data_deployed_app(c->state, app->status->app)) {
+            if (c->state->rules < RULES_DATA_RECORDS || !has_entry_of(c, app)) continue;
+            app->manifest = data_only_manifest(c->arena, app->status->app);
+        }
+        m->apps[kept++] = app;
+    }
+    m->n_apps = kept;
+}
+
+static void add_use(Orlop__BackupInfo *info, uint64_t number) {
+    for (size_t i = 0; i < info->n_uses; i++)
+        if (info->uses[i] == number) return;
+    if (number != info->number) info->uses[info->n_uses++] = number;
+}
+
+static void summarize_catalog(struct contents *c) {
+    const Orlop__BackupCatalog *m = c->catalog;
+    size_t n_uploads = 1;
+    for (size_t i = 0; i < m->n_apps; i++) n_uploads += m->apps[i]->n_uploads;
+    m->info->uses = arena_alloc(c->arena, n_uploads * sizeof *m->info->uses);
+    for (size_t i = 0; m->info->uses && i < m->n_apps; i++) {
+        const Orlop__BackupApp *app = m->apps[i];
+        m->info->bytes += app->status->bytes;
+        if (app->n_uploads) PB_LIST_ADD(c->arena, m->info, apps, app->status->app);
+        for (size_t k = 0; k < app->n_uploads; k++)
+            add_use(m->info, upload_number(app, app->uploads[k]));
+    }
+}
+
+void contents_complete(struct contents *c) {
+    const bool has_records = c->state->rules >= RULES_DATA_RECORDS;
+    for (size_t i = 0; i < c->catalog->n_apps; i++) keep_failed_app(c, c->catalog->apps[i]);
+    for (size_t i = 0; has_records && i < c->data->n; i++) {
+        const Orlop__DataEntry *e = c->data->v[i];
+        if (contents_lack(c->catalog, e)) keep_or_name(c, e);
+        if (e->kind == DATA_KIND(PROJECT_FILE)) keep_project_file(c, e);
+    }
+    settle_removed_apps(c);
+    summarize_catalog(c);
+    if (has_records)
+        c->catalog->contents = pb_list_new(c->arena, &orlop__backup_contents__descriptor);
+    for (size_t i = 0; c->catalog->contents && i < c->data->n; i++)
+        add_entry_record(c, c->data->v[i]);
+}
+
+/* --- the last backup --- */
+
+const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    const Orlop__BackupState *m = backups_get(s);
+    const Orlop__BackupContents *all = m && !e->diverged ? m->record->contents : NULL;
+    entry_key(*e, key);
+    for (size_t i = 0; all && i < all->n_entries; i++)
+        if (str_eq(all->entries[i]->key, key)) return all->entries[i];
+    return NULL;
+}
+
+bool contents_are_known(const struct state *s) {
+    const Orlop__BackupState *m = backups_get(s);
+    return !m || (m->record->contents ? !m->record->contents->truncated : !m->record->attempt);
+}
+
+/* The command replaces as little other data as possible. */
+int contents_find_backup(const struct state *s, const Orlop__DataEntry *e, char *command) {
+    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+    if (!m) return 0;
+    const struct tenant_id owner = tenant_of(m->app);
+    const char *part = m->data_only ? (e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "")
+                       : str_eq(m->app, e->app) && data_deployed_app(s, e->app) ? e->service
+                                                                                : "";
+    snprintf(command, ERR_TEXT_MAX, "orlop%s%s restore %s%s%s --from %" PRIu64,
+             owner.set ? " --tenant " : "", owner.name, tenant_bare(m->app), *part ? " " : "", part,
+             m->backup);
+    return 1;
+}

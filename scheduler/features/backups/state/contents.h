@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Matches a backup's catalog against the inventory, so that each entry is saved, kept from the previous backup, or
+ * named. No I/O. Results are allocated in the arena, whose `exhausted` flag reports a failure. */
+#ifndef ORLOP_SCHEDULER_FEATURES_BACKUPS_STATE_CONTENTS_H
+#define ORLOP_SCHEDULER_FEATURES_BACKUPS_STATE_CONTENTS_H
+
+#include "backups.h"
+#include "scheduler/features/snapshots/state/selection.h"
+
+/* The app under which E is backed up. */
+const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]);
+/* Selects the data of APP, deployed or not, except volumes that CATALOG has. Call selection_fini even after a failure. */
+must_use int contents_select(struct choice *c, const struct state *s, const char *app,
+                             const Orlop__BackupCatalog *catalog, struct err *why);
+/* Whether CATALOG lacks E, although backups do not exclude it. */
+bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e);
+
+struct contents {
+    struct arena *arena;
+    const struct state *state;
+    const struct data_list *data;         /* with project files */
+    const Orlop__BackupCatalog *previous; /* may be NULL */
+    Orlop__BackupCatalog *catalog;
+    Orlop__BackupRecord *found; /* gets a note for each entry that was not saved */
+    struct err missing;         /* the first such entry that the previous backup has */
+};
+
+/* Adds the previous copy of each entry that the catalog lacks, and fills in its `contents` and `info`. */
+void contents_complete(struct contents *c);
+
+/* E in the last backup, or NULL. */
+const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e);
+/* False: the last backup may have entries that contents_find_entry does not find. */
+bool contents_are_known(const struct state *s);
+/* As state_feature.find_backup. */
+int contents_find_backup(const struct state *s, const Orlop__DataEntry *e, char *command);
+
+#endif

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The inventory of data for clients: its methods, and the problem of diverged copies. */
+#include <stdio.h>
+
+#include "list.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/problems/derive.h"
+#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_list.h"
+#include "scheduler/state/rows.h"
+
+/* A restarted agent reports anonymous volumes as changed until it has scanned them. */
+enum { DIVERGED_SCAN_MS = 3000 };
+
+static void report_diverged_task(const struct problem_sink *to, const struct task *t) {
+    char name[STATE_NAME_MAX], remedy[DATA_TEXT_MAX];
+    snprintf(remedy, sizeof remedy,
+             "copy what you need from tasks/%s in the state directory of %s, then run `orlop data "
+             "rm %s`",
+             t->id, t->node->name, t->id);
+    const struct finding f = {.kind = PROBLEM_DATA_DIVERGED,
+                              .node = t->node->name,
+                              .service = t->service,
+                              .delay_ms = DIVERGED_SCAN_MS,
+                              .remedy = remedy};
+    problem_report(
+        to, f, "node %s has a diverged copy of the %s of %s, which has continued without that data",
+        t->node->name, data_in_anonymous(t) ? "anonymous volumes" : "disk",
+        state_task_name(t, name));
+}
+
+/* While its node is down, that is the problem, and no remedy would work. */
+static void report_diverged_record(const struct problem_sink *to, const struct state *s,
+                                   const Orlop__DataEntry *e, const struct service *svc) {
+    char remedy[DATA_TEXT_MAX];
+    const struct node *n = state_node(s, e->node);
+    const bool is_volume = e->kind == DATA_KIND(VOLUME);
+    const char *name = is_volume && svc ? tenant_bare(e->name) : e->name;
+    if (!n || !n->up) return;
+    if (is_volume)
+        snprintf(remedy, sizeof remedy,
+                 "copy what you need from volumes/%s in the state directory of %s, then run `orlop "
+                 "volume rm --node %s %s`",
+                 e->name, e->node, e->node, name);
+    else
+        snprintf(remedy, sizeof remedy,
+                 "copy what you need from that path, then run `orlop data rm --node %s '%s'`",
+                 e->node, name);
+    const struct finding f = {
+        .kind = PROBLEM_DATA_DIVERGED, .node = e->node, .service = svc, .remedy = remedy};
+    problem_report(to, f,
+                   "node %s has a diverged copy of %s %s, which was restored elsewhere while that "
+                   "node was down",
+                   e->node, is_volume ? "volume" : "host path", name);
+}
+
+static const struct service *service_of_record(const struct state *s, const Orlop__DataEntry *e) {
+    return data_deployed_app(s, e->app) ? state_service(s, e->app, e->service) : NULL;
+}
+
+static int report_app_data(const struct problem_sink *to, const struct app *a,
+                           const struct app_facts *facts) {
+    const Orlop__DataEntry *e;
+    void *value;
+    (void) facts;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);)
+        list_each (it, &((const struct service *) value)->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (data_has_diverged(t) && t->node->up) report_diverged_task(to, t);
+        }
+    for (size_t i = 0; (e = rows_next(&a->state->data_diverged, &i));) {
+        const struct service *svc = str_eq(e->app, a->name) ? service_of_record(a->state, e) : NULL;
+        if (svc) report_diverged_record(to, a->state, e, svc);
+    }
+    return 0;
+}
+
+static void report_unused_data(struct sched *s, const struct problem_sink *to) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->state.data_diverged, &i));)
+        if (!service_of_record(&s->state, e)) report_diverged_record(to, &s->state, e, NULL);
+}
+
+static const struct method_binding data_methods[] = {
+    {ORLOP__DATA_METHOD__DATA_LIST, .handler = api__data_list},
+    {ORLOP__DATA_METHOD__DATA_REMOVE, .entry = ORLOP__ENTRY__WHAT_DATA_REMOVE},
+    {0},
+};
+
+const struct feature data_feature = {
+    .methods = data_methods,
+    .data_size = sizeof(struct data_leader),
+    .app_problems = report_app_data,
+    .cluster_problems = report_unused_data,
+};

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "list.h"
+
+#include "proto/base/clock.h"
+#include "scheduler/fanout/operation.h"
+#include "scheduler/features/backups/state/contents.h"
+#include "scheduler/features/backups/state/coverage.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+
+enum {
+    LIST_ENTRIES_MAX = 2000,
+    LIST_MOUNTS_MAX = 500,
+    MEASURE_NODES = 16,
+    MEASURE_MS = 10000,
+    MEASURE_REQUESTS_MAX = 16, /* tenants get half; beyond that, sizes are unknown */
+    MEASURE_RESPONSE_BYTES = 4 << 20,
+};
+
+struct data_listing {
+    struct operation op;
+    Orlop__DataListRequest *request;
+    struct data_list data;
+    Orlop__DataList response; /* starts with the entries of `data`, in their order */
+    struct map requests;      /* node -> DataSizesRequest */
+    size_t next_request;
+    int64_t deadline_ms; /* 0: no node is asked */
+    struct node_call *calls[MEASURE_NODES];
+};
+
+/* --- what the state says --- */
+
+static const char *entry_state(const struct state *s, const Orlop__DataEntry *e) {
+    const struct node *n = state_node(s, e->node);
+    if (e->lost) return "lost";
+    if (e->diverged) return "diverged";
+    if (!n || !n->up) return "node down";
+    return data_deployed_app(s, e->app) && *e->service ? "in use" : "unused";
+}
+
+static void count_snapshot(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
+                           const Orlop__Snap *snap, Orlop__DataInfo *m) {
+    const Orlop__SnapPart *p = NULL;
+    bool exists = snap->n_copies;
+    for (size_t i = 0; !p && i < snap->n_parts; i++)
+        if (data_is_in_part(e, snap, snap->parts[i])) p = snap->parts[i];
+    if (!p) return;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        if (!state_node(s, p->nodes[i])) continue;
+        exists = true;
+        if (!str_eq(p->nodes[i], e->node)) PB_LIST_ADD_WORD(a, m, copies, p->nodes[i]);
+    }
+    for (size_t i = 0; i < snap->n_copies; i++) PB_LIST_ADD_WORD(a, m, copies, snap->copies[i]);
+    m->snapshots += exists;
+}
+
+static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__DataEntry *e) {
+    static char kinds[][12] = {[DATA_KIND(VOLUME)] = "volume",
+                               [DATA_KIND(BIND)] = "bind",
+                               [DATA_KIND(ANONYMOUS)] = "anonymous",
+                               [DATA_KIND(VM_DISK)] = "vm-disk"};
+    const struct state *s = &x->op.sched->state;
+    const bool for_tenant = tenant_of(x->request->app).set;
+    const Orlop__Snap *snap;
+    char command[ERR_TEXT_MAX];
+    struct arena *a = &x->op.arena;
+    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    if (!m) return NULL;
+    m->name =
+        arena_strdup(a, for_tenant && e->kind != DATA_KIND(BIND) ? tenant_bare(e->name) : e->name);
+    m->app = arena_strdup(a, for_tenant ? tenant_bare(e->app) : e->app);
+    m->kind = kinds[e->kind];
+    m->node = e->node;
+    m->task = e->task;
+    m->excluded = e->excluded;
+    m->state = arena_strdup(a, entry_state(s, e));
+    for (size_t i = 0; (snap = snaps_next(s, &i));)
+        if (*e->app ? str_eq(snap->app, e->app) : tenant_same(snap->app, e->name))
+            count_snapshot(a, s, e, snap, m);
+    const Orlop__BackupEntry *saved = contents_find_entry(s, e);
+    m->backup_known = saved || *e->excluded || contents_are_known(s);
+    if (saved) m->backup = saved->backup;
+    if (saved) m->backup_unix_ms = saved->time_unix_ms;
+    if (contents_find_backup(s, e, command)) m->restore = arena_strdup(a, command);
+    return m;
+}
+
+/* --- what the nodes say --- */
+
+static Orlop__DataInfo *add_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
+                                        const char *path) {
+    static char kind[] = "mount", reason[] = "it is another file system below a bind mount";
+    struct arena *a = &x->op.arena;
+    if (x->response.n_entries >= x->data.n + LIST_MOUNTS_MAX) {
+        x->response.omitted++;
+        return NULL;
+    }
+    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    if (!m) return NULL;
+    m->name = backup_text(a, "%s/%s", bind->name, path);
+    m->kind = kind;
+    m->app = bind->app;
+    m->node = bind->node;
+    m->state = bind->state;
+    m->excluded = reason;
+    m->backup_known = true;
+    PB_LIST_ADD(a, &x->response, entries, m);
+    return m;
+}
+
+/* The node lists the sizes in the order of the request. */
+static void on_sizes(void *ctx, struct node_call *call, const void *message) {
+    static char missing[] = "missing";
+    struct data_listing *x = ctx;
+    const Orlop__DataSizes *sizes = message;
+    for (size_t i = 0, entry = 0, k = 0; sizes && i < x->data.n; i++) {
+        const Orlop__DataEntry *e = x->data.v[i];
+        if (!str_eq(e->node, call->node)) continue;
+        for (; k < sizes->n_sizes && sizes->sizes[k]->entry == entry; k++) {
+            const Orlop__DataSize *size = sizes->sizes[k];
+            Orlop__DataInfo *m = x->response.entries[i];
+            if (*size->mount)
+                m = e->kind == DATA_KIND(BIND) ? add_mount_entry(x, m, size->mount) : NULL;
+            if (!m) continue;
+            m->size_known = size->known;
+            m->size_bytes = size->bytes;
+            if (size->missing && !e->lost && !e->diverged && !*e->excluded) m->state = missing;
+        }
+        entry++;
+    }
+}
+
+static node_calls_next measure_next_node;
+
+static void on_measured(void *ctx, const struct node_call *call, const struct err *err) {
+    struct data_listing *x = ctx;
+    (void) call;
+    (void) err; /* its sizes stay unknown */
+    if (!node_calls_fill(x->calls, MEASURE_NODES, measure_next_node, x))
+        op_resume(&x->op, &(struct err){0});
+}
+
+static bool measure_next_node(void *ctx, struct node_call **handle) {
+    static const struct node_call_ops ops = {.type = &orlop__data_sizes__descriptor,
+                                             .decode_bytes = MEASURE_RESPONSE_BYTES,
+                                             .response = on_sizes,
+                                             .done = on_measured};
+    struct data_listing *x = ctx;
+    const int64_t left_ms = x->deadline_ms - clock_mono_ms();
+    const char *node;
+    void *request;
+    if (left_ms <= 0 || !map_next(&x->requests, &x->next_request, &node, &request)) return false;
+    if (node_call_start(x->op.sched, node, ORLOP__DATA_METHOD__NODE_DATA_SIZES, request, &ops, x,
+                        handle) == 0)
+        node_call_set_timeout(x->op.sched, *handle, left_ms);
+    return true;
+}
+
+static int add_to_request(struct data_listing *x, const Orlop__DataEntry *e) {
+    char owner[TENANT_FULL_MAX];
+    Orlop__DataSizesRequest *q = map_get(&x->requests, e->node);
+    if (!q && !(q = pb_list_new(&x->op.arena, &orlop__data_sizes_request__descriptor)))
+        return -ENOMEM;
+    if (!q->n_entries)
+        q->owner = arena_strdup(&x->op.arena, tenant_beside(x->request->app, "", owner));
+    PB_LIST_ADD(&x->op.arena, q, entries, e);
+    return map_set(&x->requests, e->node, q);
+}
+
+/* --- the request --- */
+
+static int send_listing(struct operation *op) {
+    bus_respond_pb(op->client, &container_of(op, struct data_listing, op)->response.base);
+    return OP_DONE;
+}
+
+static int start_listing(struct operation *op) {
+    struct data_listing *x = container_of(op, struct data_listing, op);
+    struct data_leader *leader = feature_data(op->sched, &data_feature);
+    const Orlop__DataListRequest *q = x->request;
+    if (!q) return err_say(&op->err, -ENOMEM, "out of memory");
+    int r = data_list(&op->sched->state, (struct data_filter){.app = q->app, .node = q->node},
+                      &x->data);
+    orlop__data_list__init(&x->response);
+    if (x->data.n > LIST_ENTRIES_MAX)
+        x->response.omitted = (uint32_t) (x->data.n - LIST_ENTRIES_MAX);
+    x->data.n -= x->response.omitted;
+    for (size_t i = 0; !r && i < x->data.n; i++) {
+        PB_LIST_ADD(&op->arena, &x->response, entries, describe_entry(x, x->data.v[i]));
+        r = add_to_request(x, x->data.v[i]);
+    }
+    if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");
+    size_t limit = tenant_of(q->app).set ? MEASURE_REQUESTS_MAX / 2 : MEASURE_REQUESTS_MAX;
+    if (!q->sizes || leader->n_measuring >= limit) return send_listing(op);
+    leader->n_measuring++;
+    x->deadline_ms = clock_mono_ms() + MEASURE_MS;
+    return node_calls_fill(x->calls, MEASURE_NODES, measure_next_node, x)
+               ? op_await(op, send_listing)
+               : send_listing(op);
+}
+
+static void finish_listing(struct operation *op) {
+    struct data_listing *x = container_of(op, struct data_listing, op);
+    struct data_leader *leader = feature_data(op->sched, &data_feature);
+    if (x->deadline_ms) leader->n_measuring--;
+    node_calls_cancel(x->calls, MEASURE_NODES);
+    map_fini(&x->requests);
+    data_list_fini(&x->data);
+}
+
+void api__data_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct op_kind kind = {.size = sizeof(struct data_listing),
+                                        .arena_bytes = PB_LIST_BUDGET_BYTES,
+                                        .finish = finish_listing};
+    struct data_listing *x = op_new(s, &kind, stream);
+    x->request = arena_copy(&x->op.arena, req);
+    op_run(&x->op, start_listing);
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Stores the records of the inventory, and applies `orlop data rm`. */
+#include <stdlib.h>
+
+#include "scheduler/state/apply/apply_internal.h"
+#include "scheduler/state/data_records.h"
+#include "scheduler/state/rows.h"
+#include "scheduler/state/state_feature.h"
+
+/* --- removal --- */
+
+static bool is_requested(const Orlop__DataEntry *e, const Orlop__DataRemoveRequest *r) {
+    char full[TENANT_FULL_MAX];
+    return str_eq(e->name, *r->tenant ? tenant_full(r->tenant, r->name, full) : r->name) ||
+           (*e->task && str_eq(e->task, r->name));
+}
+
+static int check_removable(const struct state *s, const Orlop__DataEntry *e, struct err *why) {
+    if (e->kind == DATA_KIND(VOLUME))
+        return err_say(why, -EINVAL, "%s is a named volume; use `orlop volume rm`",
+                       tenant_bare(e->name));
+    if (e->diverged || !data_deployed_app(s, e->app)) return 0;
+    return err_say(why, -EBUSY,
+                   "app %s uses this data; only a diverged copy, or a bind mount of an app that is "
+                   "down, can be removed",
+                   tenant_bare(e->app));
+}
+
+/* Leaves in LIST the entries that R removes. */
+static int select_removed(const struct state *s, const Orlop__DataRemoveRequest *r,
+                          struct data_list *list, struct err *why) {
+    char owner[TENANT_FULL_MAX];
+    struct err refusal = {0};
+    size_t n = 0;
+    if (s->rules < RULES_DATA_RECORDS)
+        return err_say(why, -ENOTSUP, "this needs the same version of Orlop on all schedulers");
+    if (data_list(s,
+                  (struct data_filter){.app = tenant_full(r->tenant, "", owner), .node = r->node},
+                  list) < 0)
+        return err_set(why, -ENOMEM, "cannot list the data");
+    err_say(&refusal, -ENOENT, "no such data: %.120s; see `orlop data ls`", r->name);
+    for (size_t i = 0; i < list->n; i++)
+        if (is_requested(list->v[i], r) && check_removable(s, list->v[i], &refusal) == 0)
+            list->v[n++] = list->v[i];
+    list->n = n;
+    return n ? 0 : err_say(why, refusal.code, "%s", refusal.text);
+}
+
+static bool is_same_entry(const Orlop__DataEntry *e, const void *other) {
+    return data_compare(&e, &other) == 0;
+}
+
+static int remove_entry(struct state *s, const Orlop__DataEntry *e) {
+    struct task *t = state_task(s, e->task);
+    char key[LOCALITY_COPY_MAX];
+    if (!e->diverged) locality_forget(s, locality_bind_key(e->app, e->service, key));
+    data_records_remove(s, is_same_entry, e);
+    if (!t) return 0;
+    t->forget = true;
+    return apply__settle_ended(s, t->service, t->slot);
+}
+
+static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                            struct err *why) {
+    (void) response;
+    if (e->what_case != ORLOP__ENTRY__WHAT_DATA_REMOVE) return ENTRY_NOT_HANDLED;
+    auto_data_list struct data_list list = {0};
+    int r = select_removed(s, e->data_remove, &list, why);
+    for (size_t i = 0; !r && i < list.n; i++) r = remove_entry(s, list.v[i]);
+    return r;
+}
+
+static int admit_data_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
+                            struct err *why) {
+    auto_data_list struct data_list list = {0};
+    return what == ORLOP__ENTRY__WHAT_DATA_REMOVE ? select_removed(s, request, &list, why) : 0;
+}
+
+static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
+    (void) app;
+    if (e->what_case == ORLOP__ENTRY__WHAT_DATA_REMOVE) *tenant = e->data_remove->tenant;
+}
+
+/* --- tables --- */
+
+static int save_data(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    Orlop__DataEntry *e;
+    out->data = arena_alloc(a, (map_len(&s->data_records) + map_len(&s->data_diverged) + 1) *
+                                   sizeof *out->data);
+    if (!out->data) return -ENOMEM;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));) out->data[out->n_data++] = e;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));) out->data[out->n_data++] = e;
+    qsort(out->data, out->n_data, sizeof(Orlop__DataEntry *), data_compare);
+    return 0;
+}
+
+static bool is_valid_record(const Orlop__DataEntry *e) {
+    return !*e->task && protobuf_c_message_get_packed_size(&e->base) < (size_t) 2 * DATA_KEY_MAX &&
+           (e->kind == DATA_KIND(VOLUME) || e->kind == DATA_KIND(BIND) ||
+            e->kind == DATA_KIND(PROJECT_FILE));
+}
+
+static int load_data(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_data; i++)
+        r = is_valid_record(m->data[i]) ? data_records_put(s, m->data[i]) : -EINVAL;
+    return state_load_result(r, "a data record", why);
+}
+
+static void free_data(struct state *s) {
+    rows_fini(&s->data_records, row_free);
+    rows_fini(&s->data_diverged, row_free);
+}
+
+static bool is_on_node(const Orlop__DataEntry *e, const void *node) {
+    return str_eq(e->node, node);
+}
+
+static int forget_node_data(struct state *s, const struct node *n) {
+    data_records_remove(s, is_on_node, n->name);
+    return 0;
+}
+
+static bool is_of_tenant(const Orlop__DataEntry *e, const void *tenant) {
+    return str_eq(tenant_of(*e->app ? e->app : e->name).name, tenant);
+}
+
+static void forget_tenant_data(struct state *s, const char *tenant) {
+    data_records_remove(s, is_of_tenant, tenant);
+}
+
+const struct state_feature data_state = {
+    .apply = apply_data_entry,
+    .admit = admit_data_write,
+    .entry_owner = data_entry_owner,
+    .save = save_data,
+    .load = load_data,
+    .fini = free_data,
+    .disk_lost = forget_node_data,
+    .tenant_removed = forget_tenant_data,
+};

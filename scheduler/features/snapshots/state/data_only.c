@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "data_only.h"
+
+#include <errno.h>
+
+#include "binds.h"
+#include "info.h"
+#include "pb_list.h"
+#include "proto/model/state_version.h"
+#include "rollback_internal.h"
+#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_list.h"
+
+Orlop__App *data_only_manifest(struct arena *a, const char *app) {
+    Orlop__App *m = pb_list_new(a, &orlop__app__descriptor);
+    if (!m) return NULL;
+    m->name = arena_strdup(a, tenant_bare(app));
+    m->tenant = arena_strdup(a, tenant_of(app).name);
+    return m;
+}
+
+bool data_only_swap(const struct state *s, const Orlop__Swap *w) {
+    return s->rules >= RULES_DATA_RECORDS && w->kind == ORLOP__SWAP__KIND__ROLLBACK &&
+           !w->n_services && !*w->manifest;
+}
+
+static bool is_mounted_by_any(const Orlop__App *app, const char *path) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (binds_uses(app->services[i], path)) return true;
+    return false;
+}
+
+int data_only_fill_project_files(struct rollback *b) {
+    for (size_t i = 0; !b->options->n_services && i < b->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = b->snap->parts[i];
+        const struct node *n = state_node(b->s, p->node);
+        if (!p->place->project_file || is_mounted_by_any(b->spec->app, p->place->path) ||
+            !binds_can_restore_missing(n) || !snap_holder(b->s, p, NULL))
+            continue;
+        Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+        if (!f) return -ENOMEM;
+        f->if_missing = true;
+    }
+    return 0;
+}
+
+/* A host path returns to the node that has it now, or else stays where it was downloaded. */
+static int fill_unmounted_path(struct rollback *b, const struct data_list *present,
+                               const Orlop__SnapPart *p, struct err *why) {
+    const struct node *n = snap_holder(b->s, p, state_node(b->s, p->node));
+    bool relocates = false;
+    if (!n) return rollback__refuse_away(b, p, why);
+    for (size_t i = 0; i < present->n; i++) {
+        const Orlop__DataEntry *e = present->v[i];
+        const struct node *home = state_node(b->s, e->node);
+        if (!home || !data_is_in_part(e, b->snap, p)) continue;
+        if (home->up) n = home;
+        relocates |= !home->up;
+        if (!home->up && *e->service) binds_plan_home(b->arena, b->swap, e->service, n);
+    }
+    int r = binds_check_unshared(n, b->snap->app, p->place->path, why);
+    if (r < 0) return r;
+    if (!binds_can_restore_missing(n))
+        return err_say(why, -ENOTSUP, "upgrade node %s first", n->name);
+    Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+    if (!f) return -ENOMEM;
+    f->overwrite = b->options->binds == ROLLBACK_BINDS_OVERWRITE;
+    f->if_missing = b->options->binds == ROLLBACK_BINDS_LEAVE && !relocates;
+    if (f->if_missing)
+        rollback__note(b, "host path %.200s is left unchanged, unless it is missing or empty",
+                       p->place->path);
+    return strv_add(&b->host_paths, p->place->path);
+}
+
+static int check_selection(const struct rollback *b, struct err *why) {
+    if (!str_empty(b->options->path))
+        return err_say(
+            why, -EINVAL,
+            "the app was down when this was saved, so it has no container paths; omit --path");
+    for (size_t i = 0; i < b->options->n_services; i++) {
+        bool found = false;
+        for (size_t k = 0; k < b->snap->n_parts; k++)
+            found |= str_eq(tenant_bare(b->snap->parts[k]->place->volume), b->options->services[i]);
+        if (!found)
+            return err_say(why, -ENOENT,
+                           "no volume %.100s was saved; the app was down, so name a volume instead "
+                           "of a service",
+                           b->options->services[i]);
+    }
+    return 0;
+}
+
+int data_only_fill(struct rollback *b, struct err *why) {
+    const struct rollback_options *o = b->options;
+    auto_data_list struct data_list present = {0};
+    int r = check_selection(b, why);
+    if (!r) r = data_list(b->s, (struct data_filter){.app = b->snap->app}, &present);
+    for (size_t i = 0; !r && i < b->snap->n_parts; i++) {
+        const Orlop__SnapPart *p = b->snap->parts[i];
+        if (o->n_services &&
+            !pb_list_has(o->services, o->n_services, tenant_bare(p->place->volume)))
+            continue;
+        if (*p->place->volume)
+            r = rollback__fill_volume(b, p, why);
+        else if (snap_is_bind(p->place) && !p->place->project_file)
+            r = fill_unmounted_path(b, &present, p, why);
+    }
+    if (!b->app && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
+        rollback__note(b,
+                       "only its data is restored, because the app was down; `orlop up` starts it");
+    if (!r) r = data_only_fill_project_files(b);
+    return r < 0 ? r : data_check_swap(b->s, b->swap, why);
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The stored part of the inventory (data_inventory.h): entries that no task or volume location implies. Event loop only.
+ *
+ *   state.data_records    the volumes and host paths of removed apps, and each node's volumes of global services
+ *   state.data_diverged   volumes and host paths that a restore has replaced while their node was down
+ *
+ * Rows are DataEntry messages, by data_key(). A full table takes no more; tenants can fill half of it. */
+#ifndef ORLOP_SCHEDULER_STATE_DATA_RECORDS_H
+#define ORLOP_SCHEDULER_STATE_DATA_RECORDS_H
+
+#include "data_list.h"
+
+bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
+/* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */
+must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
+
+/* For apply. Only -ENOMEM is returned. */
+
+must_use int data_records_put(struct state *s, const Orlop__DataEntry *e);
+must_use int data_records_add_global(struct state *s, const char *volume, const struct node *n);
+/* Call before A loses its tasks. VOLUMES: the user gives up its data. */
+must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
+must_use int data_records_swapped(struct state *s, const Orlop__Swap *w);
+
+/* Removes the rows of both tables for which MATCHES is true, and project files that no data needs any more. */
+void data_records_remove(struct state *s,
+                         bool (*matches)(const Orlop__DataEntry *e, const void *ctx),
+                         const void *ctx);
+void data_records_forget_volume(struct state *s, const char *volume,
+                                const char *node); /* NULL: all nodes */
+
+#endif

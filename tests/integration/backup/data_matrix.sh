@@ -1,0 +1,140 @@
+#!/bin/bash
+# Each kind of data against each command that moves, saves or removes it, with the app up and down.
+# A case is generated from each row of the table. ORLOP_DATA_KINDS selects the columns; vm-disk needs micro-VMs.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
+# shellcheck source=tests/lib/data.sh
+. "$test_root/tests/lib/data.sh"
+read -ra kinds <<<"${ORLOP_DATA_KINDS:-volume anonymous bind mount}"
+
+# The rows run in order. A cell names a check_* function.
+table='
+command          volume    anonymous bind      mount     vm-disk
+write            listed    listed    listed    listed    listed
+drain            intact    intact    intact    intact    intact
+restart          intact    intact    intact    intact    intact
+snapshot         snapshot  snapshot  snapshot  named     snapshot
+restore_snapshot intact    intact    intact    intact    intact
+backup           saved     saved     saved     named     saved
+restore_backup   intact    intact    intact    intact    intact
+move             moved     moved     moved     intact    moved
+prune            intact    intact    intact    intact    intact
+update           intact    intact    intact    intact    empty
+down             listed    unlisted  listed    listed    unlisted
+backup_down      saved     unlisted  saved     named     unlisted
+restore_down     intact    empty     intact    intact    empty
+restore_cluster  intact    empty     intact    intact    empty
+down_volumes     unlisted  unlisted  unlisted  unlisted  unlisted'
+
+check_listed() { eventually '^true$' entry "$1" '.size_known and .size_bytes > 0'; }
+check_unlisted() { expect_empty "$1 in the inventory" entry "$1" .name; }
+check_intact() { expect "the word of $1" precious "$(read_word "$1")"; }
+check_empty() { expect "the word of $1" nothing "$(read_word "$1")"; }
+check_moved() { check_intact "$1" && eventually '^m2$' entry "$1" .node; }
+check_snapshot() { expect "snapshots of $1" 1 "$(entry "$1" .snapshots)"; }
+check_saved() { expect "the backup of $1" "$backups" "$(entry "$1" .backup)"; }
+check_named() { expect_match "the omission of $1" 'file system mounted at disk' "$report"; }
+
+mapfile -t saved_kinds < <(printf '%s\n' "${kinds[@]}" | grep -vx mount)
+await_suspension() { [[ ${kinds[*]} != *vm-disk* ]] || eventually '[Ss]uspended' o ps vm-disk; }
+restore_from() {
+    for kind in "${saved_kinds[@]}"; do write_word "$kind" damaged; done
+    expect_code 0 o restore shop "${saved_kinds[@]}" --from "$1"
+}
+do_write() { for kind in "${kinds[@]}"; do write_word "$kind" precious; done; }
+do_drain() {
+    await_suspension
+    expect_output 1 'has the only copy of' o node drain --timeout 1 m1
+    expect_code 0 o node activate m1
+}
+do_restart() { expect_code 0 o restart; }
+do_snapshot() {
+    await_suspension
+    expect_code 0 o snapshot create --binds --name first shop
+    report=$out
+}
+do_restore_snapshot() { restore_from first; }
+do_backup() {
+    expect_code 0 o backup run
+    backups=$(o backup ls -q shop) report=$(o backup status)
+    expect_empty "backups of another app" o backup ls -q other
+}
+do_restore_backup() { restore_from latest; }
+do_move() {
+    await_suspension
+    for kind in "${kinds[@]}"; do
+        if [ "$kind" = mount ]; then expect_output 1 'mounted at disk' o move --binds mount m2; else expect_code 0 o move --binds "$kind" m2; fi
+    done
+}
+do_prune() {
+    expect_empty "pruned volumes" o volume prune -af
+    expect_output 1 'app shop uses this data' o data rm "$project/files"
+}
+do_update() { V=2 expect_code 0 up; }
+do_down() {
+    o restore shop --accept >/dev/null 2>&1 # the last move may be over already
+    expect_code 0 o down
+}
+do_backup_down() {
+    expect_code 0 o volume create spare
+    echo precious >"$test_dir/1/state/volumes/spare/_data/word"
+    do_backup
+    expect_code 0 o volume rm spare
+    expect_code 0 o restore orlop-volumes spare --from latest
+    expect "a volume of no app" precious "$(cat "$test_dir/1/state/volumes/spare/_data/word")"
+    expect_code 0 o volume rm spare
+}
+lose_files() {
+    expect_code 0 o volume rm shop_data
+    expect_code 0 rm -r "$test_dir/home2/shop/files" "$test_dir/home1/shop/"{compose.yaml,.env}
+}
+do_restore_down() {
+    lose_files
+    expect_code 0 o restore shop --from latest --no-binds
+    expect ".env" UNUSED=1 "$(cat "$test_dir/home1/shop/.env")"
+    expect_code 0 up
+}
+# A host path that has vanished keeps its last copy, although retention keeps one backup.
+do_restore_cluster() {
+    do_down
+    [[ ${kinds[*]} != *mount* ]] || expect_code 0 o data rm "$project/media"
+    expect_code 0 rm -r "$test_dir/home2/shop/files"
+    expect_output 1 'files is missing on node m2' o backup run
+    expect_code 0 o volume rm shop_data
+    expect_code 0 on 1 orlop restore --cluster --force --yes --from 3
+    expect_code 0 up
+}
+do_down_volumes() { do_down && expect_code 0 o down -v; }
+
+case_tenant() {
+    tenant() { on 1 orlop --tenant acme "$@"; }
+    expect_code 0 o tenant create acme --isolation container
+    expect_code 0 tenant -p notes -f - up <<<'{volumes: {data: {}},
+        services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["data:/data"]}}}'
+    expect_code 0 tenant -p notes down
+    expect "its entries" "notes_data notes unused 0 B" "$(tenant data ls --format '{{.Name}} {{.App}} {{.State}} {{.Size}}')"
+    expect_output 0 '^acme@notes_data$' o data ls -q
+    expect_output 5 'no such data' tenant data rm "$project/files"
+    expect_code 0 tenant -p notes down -v
+}
+
+# run_row COMMAND CELL...
+run_row() {
+    local row=("$@") i
+    "do_$1"
+    for ((i = 1; i < $#; i++)); do
+        [[ " ${kinds[*]} " != *" ${columns[i]} "* ]] || "check_${row[i]}" "${columns[i]}"
+    done
+}
+rows=()
+{
+    read -r _ && read -ra columns
+    while read -r name cells; do
+        eval "case_$name() { run_row $name $cells; }"
+        rows+=("$name")
+    done
+} <<<"$table"
+data_cluster "${kinds[@]}"
+run_cases tenant "${rows[@]}"
