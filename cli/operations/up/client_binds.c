@@ -18,8 +18,14 @@
 #include "proto/platform/os.h"
 #include "runtime/fs/tar.h"
 #include "runtime/fs/tree.h"
+#include "tar_digest.h"
 
 static char subpath[] = "files";
+
+struct bind_digests {
+    char layer[FILES_HEX];
+    char files[FILES_HEX]; /* see tar_digest.h; images from 0.4.0 lack it */
+};
 
 /* The source as the file gives it; NULL if M is not a bind mount of the client's files. */
 static const char *client_source(const struct app_images *how, const Orlop__Service *s,
@@ -91,16 +97,17 @@ static int put_member(int tar, const char *name, const char *text) {
 
 /* Completes TAR, which has a layer after its first block, to a `docker save` archive. The config names no architecture,
  * so that every node accepts the image. */
-static int finish_archive(int tar, uint8_t ret_hash[static FILE_TREE_HASH]) {
+static int finish_archive(int tar, struct bind_digests *ret) {
     uint8_t header[TAR_BLOCK], end[2 * TAR_BLOCK] = {0};
-    char hex[FILES_HEX];
+    uint8_t hash[FILE_TREE_HASH] = {0};
     off_t size = lseek(tar, 0, SEEK_END);
-    int r =
-        size < 0 || lseek(tar, TAR_BLOCK, SEEK_SET) < 0 ? -errno : file_tree_hash_fd(tar, ret_hash);
+    int r = size < 0 || lseek(tar, TAR_BLOCK, SEEK_SET) < 0 ? -errno : file_tree_hash_fd(tar, hash);
+    if (r >= 0) r = tar_digest(tar, TAR_BLOCK, (size_t) size, ret->files);
     if (r < 0) return r;
     auto_free char *config =
-        need(mem_printf("{\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]}}",
-                        file_tree_hex(ret_hash, hex)));
+        need(mem_printf("{\"config\":{\"Labels\":{\"orlop.files\":\"%s\"}},"
+                        "\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]}}",
+                        ret->files, file_tree_hex(hash, ret->layer)));
     tar_file_header(header, "layer.tar", (uint64_t) size - TAR_BLOCK);
     r = fd_pwrite_all(tar, header, sizeof header, 0);
     if (r == 0) r = put_member(tar, "config.json", config);
@@ -111,8 +118,8 @@ static int finish_archive(int tar, uint8_t ret_hash[static FILE_TREE_HASH]) {
     return r == 0 && lseek(tar, 0, SEEK_SET) < 0 ? -errno : r;
 }
 
-/* Returns an image archive in an unnamed file, positioned at its start. RET_HASH is that of its layer. */
-static int pack(const char *path, uint8_t ret_hash[static FILE_TREE_HASH], struct err *err) {
+/* Returns an image archive in an unnamed file, positioned at its start. */
+static int pack(const char *path, struct bind_digests *ret, struct err *err) {
     const char *tmp = getenv("TMPDIR");
     size_t skipped = 0;
     auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC);
@@ -124,15 +131,14 @@ static int pack(const char *path, uint8_t ret_hash[static FILE_TREE_HASH], struc
     int r = tree_pack(&(struct tree_pack){.top = top, .name = subpath, .out = tar}, &skipped, err);
     if (r < 0) return r;
     tree_warn_skipped(skipped, STDERR_FILENO);
-    r = finish_archive(tar, ret_hash);
+    r = finish_archive(tar, ret);
     return r < 0 ? err_set(err, r, "cannot write a temporary file") : steal_fd(&tar);
 }
 
-/* Sets M's digest if its image already consists of the layer HASH. */
-static int find_uploaded(struct client *c, Orlop__Mount *m, const uint8_t *hash, struct arena *a,
-                         struct err *err) {
+/* Sets M's digest if its image already has the same files. */
+static int find_uploaded(struct client *c, Orlop__Mount *m, const struct bind_digests *digests,
+                         struct arena *a, struct err *err) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    char hex[FILES_HEX];
     void *response;
     q.name = m->source;
     int r = client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
@@ -143,7 +149,8 @@ static int find_uploaded(struct client *c, Orlop__Mount *m, const uint8_t *hash,
                        "in the image");
     if (r < 0) return r == -ENOENT ? 0 : r;
     const Orlop__ImageInfo *image = response;
-    if (strstr(image->config_json, file_tree_hex(hash, hex))) m->image_digest = image->digest;
+    if (strstr(image->config_json, digests->files) || strstr(image->config_json, digests->layer))
+        m->image_digest = image->digest;
     return 0;
 }
 
@@ -164,11 +171,11 @@ static void make_image_mount(const Orlop__App *app, Orlop__Mount *m, const char 
 
 static int send_one(const struct app_images *how, const Orlop__App *app, Orlop__Mount *m,
                     const char *source, struct arena *a) {
-    uint8_t hash[FILE_TREE_HASH] = {0};
+    struct bind_digests digests = {0};
     struct err err = {0};
-    auto_fd int tar = pack(m->source, hash, &err);
+    auto_fd int tar = pack(m->source, &digests, &err);
     make_image_mount(app, m, source, a);
-    int r = tar < 0 ? tar : find_uploaded(how->client, m, hash, a, &err);
+    int r = tar < 0 ? tar : find_uploaded(how->client, m, &digests, a, &err);
     if (r < 0)
         return cli_fail(tar < 0 ? EXIT_FAILED : cli_exit_of(r), "cannot send the bind mount %s: %s",
                         source, err.text);

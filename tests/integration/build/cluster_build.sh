@@ -54,6 +54,7 @@ expect "the container" "link sub one more it's first single $(sha256sum <token)"
     "$(inside 'ls -A /context; cat /context/link /more /word /conf/setting /single /sum' | paste -sd ' ')"
 expect_code 0 on 2 orlop image inspect extra
 expect "copies of the secret" "" "$(grep -rlsF -D skip -f token "$test_dir"/1/{state,run/logs} || true)"
+touch -d 2001-01-01 conf conf/setting single # as in a new checkout
 expect_code 0 laptop orlop up
 [[ $out != *sending* ]] || fail "unchanged files were sent again: $out"
 echo second >conf/setting
