@@ -6,8 +6,7 @@
 
 #include "bus.pb-c.h"
 #include "cli/compose/compose.h"
-#include "cli/compose/pre_start.h"
-#include "cli/operations/up/route_ports.h"
+#include "cli/operations/up/pipeline.h"
 #include "cli/operations/up/up.h"
 #include "cli/output/render.h"
 #include "handlers.h"
@@ -33,11 +32,7 @@ struct deploying {
     json_t *issues;
     struct strv pulls;
 
-    size_t service, place; /* the image at hand: the service's own (0), or that of a mount */
-    char path[256], *image, **digest;
-    size_t inspected; /* services whose route ports are resolved */
-    struct compose_pull policy;
-    const Orlop__ImageInfo *found;
+    struct pipeline pipeline;
     struct err why;
 
     const Orlop__AppStatusAnswer *before;
@@ -212,133 +207,86 @@ static void look_at_app(struct call *c) {
 
 /* --- images ------------------------------------------------------------------------------------ */
 
-/* False: there is none left. */
-static bool choose_next_image(struct deploying *d) {
-    for (; d->service < d->app->n_services; d->service++, d->place = 0) {
-        Orlop__Service *s = d->app->services[d->service];
-        d->policy = pre_start_pull_of(d->project, d->app, s);
-        if (d->policy.built || d->policy.when == COMPOSE_PULL_BUILD)
-            d->policy.when = COMPOSE_PULL_NEVER;
-        while (d->place <= s->n_mounts) {
-            Orlop__Mount *m = d->place++ ? s->mounts[d->place - 2] : NULL;
-            if (m && m->kind != ORLOP__MOUNT__KIND__IMAGE) continue;
-            if (m)
-                snprintf(d->path, sizeof d->path, "services.%s.volumes[%zu].source", s->name,
-                         d->place - 2);
-            else
-                snprintf(d->path, sizeof d->path, "services.%s.%s", s->name,
-                         d->policy.built ? "build" : "image");
-            d->image = m ? m->source : s->image;
-            d->digest = m ? &m->image_digest : &s->image_digest;
-            return true;
-        }
-    }
-    return false;
-}
-
 static Orlop__RegistryLogin *login_for(const struct deploying *d) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    if (image_name_parse(d->image, &full, hex, NULL) < 0) return NULL; /* said elsewhere */
+    if (image_name_parse(d->pipeline.image, &full, hex, NULL) < 0) return NULL; /* said elsewhere */
     full[strcspn(full, "/")] = 0;
     for (size_t i = 0; i < d->wish->n_logins; i++)
         if (str_eq(d->wish->logins[i]->registry, full)) return d->wish->logins[i];
     return NULL;
 }
 
-static void resolve_image(struct call *c, Orlop__ImageRef__Ask ask, void (*next)(struct call *c)) {
-    struct deploying *d = c->data;
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    q.name = d->image;
-    q.ask = ask;
-    q.known = true;
-    q.stale_ms = d->policy.stale_ms;
-    q.platform = lent(d->policy.platform);
-    if (ask != ORLOP__IMAGE_REF__ASK__NEVER) q.login = login_for(d);
-    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->found, &d->why);
-    call_then(c, next);
-}
-
-static void resolve_route_ports(struct call *c);
-
-static void on_image_inspected(struct call *c) {
-    struct deploying *d = c->data;
-    Orlop__Service *s = d->app->services[d->inspected++];
-    snprintf(d->path, sizeof d->path, "services.%s", s->name);
-    if (!d->why.code)
-        route_ports_set(s, d->found);
-    else
-        add_issue_at(c, d->path, ROUTE_PORTS_UNKNOWN, true);
-    resolve_route_ports(c);
-}
-
-static void resolve_route_ports(struct call *c) {
-    struct deploying *d = c->data;
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    for (; d->inspected < d->app->n_services; d->inspected++) {
-        if (!route_ports_need_image(d->app->services[d->inspected])) continue;
-        q.name = d->app->services[d->inspected]->image_digest;
-        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &d->found, &d->why);
-        call_then(c, on_image_inspected);
-        return;
-    }
-    look_at_app(c);
-}
-
 static void pin_images(struct call *c);
 
 static void note_pull(struct deploying *d) {
-    if (!strv_has(&d->pulls, d->image)) ensure(strv_add(&d->pulls, d->image) == 0);
+    if (!strv_has(&d->pulls, d->pipeline.image))
+        ensure(strv_add(&d->pulls, d->pipeline.image) == 0);
 }
 
-static void note_missing(struct call *c, const char *why) {
+static void note_missing(struct call *c) {
     const struct deploying *d = c->data;
-    auto_free char *text = need(mem_printf("image '%s' not found on any node: %s", d->image, why));
-    add_issue_at(c, d->path, text, false);
+    const struct pipeline *p = &d->pipeline;
+    const char *why = p->policy.built ? "the API does not build images; run 'orlop build'"
+                                      : "its `pull_policy` does not allow a pull";
+    auto_free char *text = need(mem_printf("image '%s' not found on any node: %s", p->image, why));
+    if (p->policy.built || !p->pull_failed) add_issue_at(c, p->path, text, false);
+    if (p->pull_failed) add_issue_at(c, p->path, d->why.text, false);
 }
 
-static void on_registry_answered(struct call *c) {
+static void on_registry_response(struct call *c) {
     struct deploying *d = c->data;
-    if (d->found) *d->digest = d->found->digest;
-    if (d->found && d->found->remote) note_pull(d);
-    if (!d->found) add_issue_at(c, d->path, d->why.text, false);
+    const Orlop__ImageInfo *m = d->pipeline.response;
+    if (m && m->remote) note_pull(d);
     pin_images(c);
 }
 
-/* By its digest a registry gives what a node that is away had, whatever the tag means now. */
-static void on_nodes_answered(struct call *c) {
+static void query_registry(struct call *c) {
     struct deploying *d = c->data;
-    const Orlop__ImageInfo *m = d->found;
-    bool never = d->policy.when == COMPOSE_PULL_NEVER;
-    if (d->why.code && d->why.code != -ENOENT) {
-        call_fail(c, &d->why);
-        return;
-    }
-    if (m && (!m->remote ||
-              (*m->lost_on && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && !never))) {
-        *d->digest = m->digest;
-    } else if (never) {
-        note_missing(c, d->policy.built ? "the API does not build images; run 'orlop build'"
-                                        : "its `pull_policy` does not allow a pull");
-    } else if (d->wish->dry_run) {
-        note_pull(d);
-    } else {
-        resolve_image(c, ORLOP__IMAGE_REF__ASK__MISSING, on_registry_answered);
-        return;
-    }
-    pin_images(c);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = d->pipeline.image;
+    q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
+    q.platform = lent(d->pipeline.policy.platform);
+    q.login = login_for(d);
+    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
+    call_then(c, on_registry_response);
 }
 
 static void pin_images(struct call *c) {
     struct deploying *d = c->data;
-    if (json_array_size(d->issues) >= DEPLOY_ISSUES_MAX || !choose_next_image(d))
-        resolve_route_ports(c);
-    else if (d->policy.when == COMPOSE_PULL_ALWAYS && !d->wish->dry_run)
-        resolve_image(c, ORLOP__IMAGE_REF__ASK__ALWAYS, on_registry_answered);
-    else if (d->policy.when == COMPOSE_PULL_STALE && !d->wish->dry_run)
-        resolve_image(c, ORLOP__IMAGE_REF__ASK__STALE, on_registry_answered);
-    else
-        resolve_image(c, ORLOP__IMAGE_REF__ASK__NEVER, on_nodes_answered);
+    struct pipeline *p = &d->pipeline;
+    for (;;) {
+        bool full = json_array_size(d->issues) >= DEPLOY_ISSUES_MAX;
+        if (full && refuse_if_wrong(c)) return;
+        switch (pipeline_next(p)) {
+        case PIPELINE_DONE:
+            look_at_app(c);
+            return;
+        case PIPELINE_REQUEST:
+            if (p->ref.ask) p->ref.login = login_for(d);
+            call_try(c, p->method, p->request, &p->response, &p->error);
+            call_then(c, pin_images);
+            return;
+        case PIPELINE_PULL:
+            query_registry(c);
+            return;
+        case PIPELINE_WOULD_PULL:
+            note_pull(d);
+            break;
+        case PIPELINE_BUILD: /* excluded by no_build */
+        case PIPELINE_WOULD_BUILD:
+        case PIPELINE_MISSING:
+            note_missing(c);
+            break;
+        case PIPELINE_WARNING:
+        case PIPELINE_VOLUMES_UNKNOWN:
+            if (!full) add_issue_at(c, p->path, p->error.text, true);
+            break;
+        case PIPELINE_FAILED:
+            call_fail(c, &p->error);
+            return;
+        }
+    }
 }
 
 /* --- the files --------------------------------------------------------------------------------- */
@@ -397,6 +345,12 @@ static void read_files(struct call *c) {
     }
     d->app->logins = d->wish->logins;
     d->app->n_logins = d->wish->n_logins;
+    d->pipeline = (struct pipeline){.project = d->project,
+                                    .app = d->app,
+                                    .arena = &d->arena,
+                                    .flags.no_build = true,
+                                    .dry_run = d->wish->dry_run,
+                                    .offline = d->wish->dry_run};
     pin_images(c);
 }
 

@@ -2,6 +2,7 @@
 #include "build_service.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -81,6 +82,44 @@ static int build_needed(struct cli *cli, struct client *c, struct compose_projec
     return r;
 }
 
+static void add_to_key(json_t *key, const char *text) {
+    ensure(json_array_append_new(key, text ? json_string_nocheck(text) : json_null()) == 0);
+}
+
+/* Adds B to DONE. False: another service had the same image name and build definition. */
+static bool record_build(const struct compose_build *b, struct strv *done) {
+    const char *const texts[] = {
+        b->image, b->context, b->arch, b->dockerfile, b->dockerfile_inline, b->target, b->network};
+    char **const lists[] = {b->constraints, b->args,    b->labels, b->contexts,
+                            b->ssh,         b->ulimits, b->hosts,  b->tags};
+    json_auto_t *key =
+        need(json_pack("[Ibbb]", (json_int_t) b->shm_bytes, b->no_cache, b->pull, b->privileged));
+    for (size_t i = 0; i < array_len(texts); i++) add_to_key(key, texts[i]);
+    for (size_t i = 0; i < array_len(lists); i++) {
+        for (char **item = lists[i]; item && *item; item++) add_to_key(key, *item);
+        add_to_key(key, NULL);
+    }
+    for (size_t i = 0; i < b->n_secrets; i++) add_to_key(key, b->secrets[i].id);
+    size_t size = json_dumpb(key, NULL, 0, 0);
+    if (!size) return true; /* a value is not UTF-8 */
+    auto_free char *text = need(mem_zalloc(size + 1));
+    (void) json_dumpb(key, text, size, 0);
+    if (strv_has(done, text)) return false;
+    ensure(strv_add(done, text) == 0);
+    return true;
+}
+
+static int build_for_app(struct cli *cli, struct client *c, const char *app,
+                         const struct compose_build *b, const struct build_options *o) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct compose_build labelled = *b;
+    auto_free char *label = need(mem_printf(BUILD_APP_LABEL "%s", app));
+    bool qualified = strchr(b->image, '/') != NULL;
+    for (char **tag = b->tags; tag && *tag; tag++) qualified |= strchr(*tag, '/') != NULL;
+    if (qualified) labelled.labels = merge_args(b->labels, &(struct strv){.v = &label, .n = 1}, &a);
+    return build_one(cli, c, &labelled, o, false);
+}
+
 int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,
                   const struct build_options *o) {
     const struct compose_build *b;
@@ -91,8 +130,8 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
     compose_print_issues(p, stderr);
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
     r = build_needed(cli, c, p, b, o);
-    if (r) return r;
-    return build_one(cli, c, b, o, false);
+    if (r || !record_build(b, o->done)) return r;
+    return build_for_app(cli, c, compose_name(p), b, o);
 }
 
 int build_with(struct cli *cli, struct client *c, const struct compose_build *b,

@@ -7,11 +7,14 @@
 #include "cli/client/client.h"
 #include "cli/compose/compose.h"
 
+/* Precedes the app's name, in the labels of a built image whose name may also be in a registry. */
+#define BUILD_APP_LABEL "orlop.built-for="
+
 struct build_options {
     bool quiet;
     bool no_cache, pull;     /* as the Compose keys */
     const struct strv *args; /* "NAME=VALUE", or an environment variable's name; may be NULL */
-    struct strv *done;       /* services already built, which are skipped */
+    struct strv *done;       /* finished services and builds, which are skipped */
 };
 
 /* Builds the image of SERVICE. Returns 0, or an exit code after printing the error. */

@@ -6,14 +6,13 @@
 #include <string.h>
 
 #include "cli/client/dry_run.h"
-#include "cli/compose/pre_start.h"
 #include "cli/images/image_pull.h"
 #include "cli/operations/build/build_service.h"
+#include "cli/output/render.h"
 #include "client_binds.h"
-#include "image_volumes.h"
+#include "pipeline.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
-#include "route_ports.h"
 
 struct provider {
     const struct app_images *how;
@@ -75,135 +74,65 @@ static void add_login(struct provider *p, const char *image) {
     app->logins = all;
 }
 
-/* ---- one image ---- */
+/* ---- the pipeline's steps ---- */
 
-static struct compose_pull policy_of(const struct provider *p, const Orlop__Service *s) {
-    struct compose_pull pull = pre_start_pull_of(p->how->project, p->app, s);
-    const char *all = p->how->pull;
-    if (all && str_eq(all, "always")) pull.when = COMPOSE_PULL_ALWAYS;
-    if (all && str_eq(all, "never")) pull.when = COMPOSE_PULL_NEVER;
-    if (all && str_eq(all, "missing")) pull.when = COMPOSE_PULL_MISSING;
-    return pull;
+static void send_request(struct provider *p, struct pipeline *line) {
+    void *response;
+    if (line->ref.ask) line->ref.login = image_login(&p->auths, line->image, p->arena);
+    line->error.code = client_try(p->how->client, line->method, line->request, line->response_type,
+                                  p->arena, &response, &line->error);
+    if (line->error.code >= 0) line->response = response;
 }
 
-struct found {
-    char *digest;        /* NULL: it has to be pulled */
-    const char *lost_on; /* the machine that had it, and is away; "": none had */
-};
-
-/* What the name means here, or, when that is too old, in its registry. */
-static int resolve(struct provider *p, const char *image, const struct compose_pull *pull,
-                   struct found *ret, struct err *err) {
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *answer;
-    q.name = need(arena_strdup(p->arena, image));
-    q.known = true;
-    if (pull->when == COMPOSE_PULL_STALE) {
-        q.ask = ORLOP__IMAGE_REF__ASK__STALE;
-        q.stale_ms = pull->stale_ms;
-        q.login = image_login(&p->auths, image, p->arena);
-    }
-    int r = client_try(p->how->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                       &orlop__image_info__descriptor, p->arena, &answer, err);
-    const Orlop__ImageInfo *m = answer;
-    if (r < 0) return r;
-    /* By this digest its registry gives it to the nodes that need it, whatever the tag means now. */
-    bool is_given = *m->lost_on && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY &&
-                    pull->when != COMPOSE_PULL_NEVER;
-    if (!m->remote || is_given) ret->digest = m->digest;
-    ret->lost_on = m->lost_on;
-    return 0;
-}
-
-static int pull(struct provider *p, const char *path, char *image, const char *platform,
-                const char *lost_on, char **ret_digest) {
-    const struct image_pull what = {.name = image, .platform = platform, .quiet = p->how->quiet};
+static int pull(struct provider *p, struct pipeline *line) {
+    const struct image_pull what = {
+        .name = line->image, .platform = line->policy.platform, .quiet = p->how->quiet};
     const Orlop__ImageInfo *m;
     bool fresh;
     int r = image_pull_run(p->how->client, &what, p->arena, &m, &fresh);
-    if (!r) {
-        *ret_digest = m->digest;
-        return 0;
-    }
-    if (r == EXIT_NOT_RUNNING || r == EXIT_INTERRUPTED) return r;
-    p->missing = say_missing(p, path, image, lost_on);
-    return 0;
+    if (!r) line->response = m;
+    return r == EXIT_NOT_RUNNING || r == EXIT_INTERRUPTED ? r : 0;
 }
 
-static int pin(struct provider *p, const char *path, char *image, const struct compose_pull *policy,
-               char **ret_digest) {
-    struct err err = {0};
-    struct found found = {.lost_on = ""};
-    add_login(p, image);
-    bool ask = policy->when != COMPOSE_PULL_ALWAYS || p->how->dry_run;
-    int r = ask ? resolve(p, image, policy, &found, &err) : 0;
-    if (r < 0 && r != -ENOENT) return cli_fail(cli_exit_of(r), "image '%s': %s", image, err.text);
-    if (found.digest) {
-        *ret_digest = found.digest;
-        return 0;
-    }
-    if (p->how->dry_run) {
-        dry_run_print("Image", image, policy->built ? "Built" : "Pulled");
-        return 0;
-    }
-    if (policy->when != COMPOSE_PULL_NEVER && policy->when != COMPOSE_PULL_BUILD)
-        return pull(p, path, image, policy->platform, found.lost_on, ret_digest);
-    p->missing = say_missing(p, path, image, found.lost_on);
-    return 0;
-}
-
-/* ---- services ---- */
-
-static bool is_there(struct provider *p, const char *image) {
-    const struct compose_pull here = {.when = COMPOSE_PULL_NEVER};
-    struct found found = {0};
-    struct err err = {0};
-    return resolve(p, image, &here, &found, &err) == 0 && found.digest;
-}
-
-static int build(struct provider *p, const Orlop__Service *s, const struct compose_pull *policy) {
+static int build(struct provider *p, const struct pipeline *line) {
     const struct app_images *how = p->how;
     const struct build_options o = {.quiet = how->quiet, .done = &p->built};
-    if (!policy->built || how->no_build || how->dry_run) return 0;
-    if (!how->build && policy->when != COMPOSE_PULL_BUILD && is_there(p, s->image)) return 0;
-    return build_service(how->cli, how->client, how->project, s->name, &o);
+    if (line->pull_failed) render_message("%s: not pulled; building it instead", line->image);
+    return build_service(how->cli, how->client, how->project, line->service->name, &o);
 }
 
-/* What the image of S is, when a service before it has the same and is as content with what is here. */
-static char *digest_before(const struct provider *p, const Orlop__Service *s,
-                           const struct compose_pull *policy) {
-    for (size_t i = 0; i < p->app->n_services && p->app->services[i] != s; i++) {
-        const Orlop__Service *o = p->app->services[i];
-        struct compose_pull other = policy_of(p, o);
-        if (!str_empty(o->image_digest) && str_eq(o->image, s->image) && !policy->built &&
-            !other.built && other.when == policy->when && str_eq(other.platform, policy->platform))
-            return o->image_digest;
+static int perform(struct provider *p, struct pipeline *line, enum pipeline_step step) {
+    const struct err *err = &line->error;
+    if (line->image) add_login(p, line->image);
+    switch (step) {
+    case PIPELINE_DONE:
+        break;
+    case PIPELINE_REQUEST:
+        send_request(p, line);
+        break;
+    case PIPELINE_PULL:
+        return pull(p, line);
+    case PIPELINE_BUILD:
+        return build(p, line);
+    case PIPELINE_WOULD_PULL:
+        dry_run_print("Image", line->image, "Pulled");
+        break;
+    case PIPELINE_WOULD_BUILD:
+        dry_run_print("Image", line->image, "Built");
+        break;
+    case PIPELINE_MISSING:
+        p->missing = say_missing(p, line->path, line->image, line->lost_on);
+        break;
+    case PIPELINE_WARNING:
+        render_message("orlop: %s: %s", line->service->name, err->text);
+        break;
+    case PIPELINE_VOLUMES_UNKNOWN:
+        return cli_fail(cli_exit_of(err->code), "%s", err->text);
+    case PIPELINE_FAILED:
+        if (!line->image) return cli_fail(EXIT_MANIFEST, "%s", err->text);
+        return cli_fail(cli_exit_of(err->code), "image '%s': %s", line->image, err->text);
     }
-    return NULL;
-}
-
-/* Mounts are in the order of `volumes`; behind them are those of other services. */
-static int provide_service(struct provider *p, Orlop__Service *s) {
-    char path[256];
-    const Orlop__Service *owner = pre_start_image_owner(p->app, s);
-    struct compose_pull policy = policy_of(p, s);
-    int r = owner ? 0 : build(p, s, &policy);
-    if (r) return r;
-    if (policy.built) policy.when = COMPOSE_PULL_NEVER; /* no registry has it */
-    snprintf(path, sizeof path, "services.%s.%s", s->name, policy.built ? "build" : "image");
-    char *known = owner ? owner->image_digest : digest_before(p, s, &policy);
-    if (known)
-        s->image_digest = known;
-    else
-        r = pin(p, path, s->image, &policy, &s->image_digest);
-    if (!r) route_ports_resolve(p->how->client, s, p->arena);
-    for (size_t i = 0; !r && i < s->n_mounts; i++) {
-        Orlop__Mount *m = s->mounts[i];
-        snprintf(path, sizeof path, "services.%s.volumes[%zu].source", s->name, i);
-        if (m->kind == ORLOP__MOUNT__KIND__IMAGE)
-            r = pin(p, path, m->source, &policy, &m->image_digest);
-    }
-    return r;
+    return 0;
 }
 
 int app_images_provide(const struct app_images *how, Orlop__App *app, struct arena *a) {
@@ -211,13 +140,18 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
     struct err err = {0};
     int r = 0;
     if (registry_auths_open(&p.auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    for (size_t i = 0; !r && i < app->n_services; i++)
-        if (!how->only->n || strv_has(how->only, app->services[i]->name))
-            r = provide_service(&p, app->services[i]);
+    struct pipeline line = {
+        .project = how->project,
+        .app = app,
+        .arena = a,
+        .only = how->only,
+        .flags = {.pull = how->pull, .build = how->build, .no_build = how->no_build},
+        .dry_run = how->dry_run};
+    for (enum pipeline_step step; !r && (step = pipeline_next(&line)) != PIPELINE_DONE;)
+        r = perform(&p, &line, step);
     registry_auths_close(&p.auths);
     strv_fini(&p.built);
     strv_fini(&p.asked);
     if (!r) r = p.missing;
-    if (!r) r = image_volumes_share(how, app, a);
     return r ? r : client_binds_send(how, app, a);
 }

@@ -11,7 +11,9 @@
 #include "up.h"
 
 struct borrower {
-    const struct app_images *how;
+    struct compose_project *project;
+    const struct volume_lender *lenders;
+    struct err *err;
     const Orlop__App *app;
     struct arena *arena;
     Orlop__Service *service;
@@ -29,39 +31,56 @@ static bool has_target(const Orlop__Service *s, const char *target) {
     return false;
 }
 
-static void add_mount(Orlop__Service *s, const Orlop__Mount *mount, struct arena *a) {
-    if (has_target(s, mount->target)) return;
-    Orlop__Mount **all = need(arena_alloc(a, (s->n_mounts + 1) * sizeof *all));
+/* False: A is full. */
+static bool add_mount(Orlop__Service *s, const Orlop__Mount *mount, struct arena *a) {
+    if (has_target(s, mount->target)) return true;
+    Orlop__Mount **all = arena_alloc(a, (s->n_mounts + 1) * sizeof *all);
+    Orlop__Mount *copy = arena_alloc(a, sizeof *copy);
+    if (!all || !copy) return false;
     for (size_t i = 0; i < s->n_mounts; i++) all[i] = s->mounts[i];
-    all[s->n_mounts] = need(arena_alloc(a, sizeof *mount));
-    *all[s->n_mounts++] = *mount;
+    *copy = *mount;
+    all[s->n_mounts++] = copy;
     s->mounts = all;
+    return true;
+}
+
+static size_t index_of(const Orlop__App *app, const Orlop__Service *s) {
+    size_t i = 0;
+    while (app->services[i] != s) i++;
+    return i;
+}
+
+void image_volumes_find_lenders(struct compose_project *p, const Orlop__App *app,
+                                struct volume_lender *ret) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        const char *item;
+        for (size_t k = 0; !microvm_wanted(s) && (item = compose_volumes_from(p, s->name, k));
+             k++) {
+            const Orlop__Service *owner = up_find_service(app, item, strcspn(item, ":"));
+            if (owner && !microvm_wanted(owner)) ret[index_of(app, owner)].lends = true;
+        }
+    }
 }
 
 static int borrow_declared(struct borrower *b, const Orlop__Service *owner, bool read_only) {
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    struct err err = {0};
-    void *response;
-    q.name = *owner->image_digest ? owner->image_digest : owner->image;
-    int r = client_try(b->how->client, ORLOP__METHOD__IMAGE_INSPECT, &q.base,
-                       &orlop__image_info__descriptor, b->arena, &response, &err);
-    if (r == -ENOENT && !*owner->image_digest) return 0; /* not pulled: --dry-run or --no-deps */
-    if (r < 0)
-        return cli_fail(cli_exit_of(r), "volumes_from %s: image '%s': %s", owner->name,
-                        owner->image, err.text);
-    json_auto_t *image = json_loads(((const Orlop__ImageInfo *) response)->config_json, 0, NULL);
+    const char *config = b->lenders[index_of(b->app, owner)].config_json;
+    if (!config) return 0;
+    json_auto_t *image = json_loads(config, 0, NULL);
     json_t *volumes = json_object_get(json_object_get(image, "config"), "Volumes"), *value;
     const char *path;
     if (json_object_size(volumes) > LIMIT_MOUNTS)
-        return cli_fail(EXIT_MANIFEST, "image '%s' declares more than %d volumes", owner->image,
-                        LIMIT_MOUNTS);
+        return err_say(b->err, -E2BIG, "image '%s' declares more than %d volumes", owner->image,
+                       LIMIT_MOUNTS);
     json_object_foreach(volumes, path, value) {
         Orlop__Mount mount = ORLOP__MOUNT__INIT;
         mount.kind = ORLOP__MOUNT__KIND__VOLUME;
-        mount.target = need(arena_strdup(b->arena, path));
+        mount.target = arena_strdup(b->arena, path);
         mount.of_service = owner->name;
         mount.read_only = read_only;
-        if (*path == '/' && !has_target(owner, path)) add_mount(b->service, &mount, b->arena);
+        if (*path != '/' || has_target(owner, path)) continue;
+        if (!mount.target || !add_mount(b->service, &mount, b->arena))
+            return err_say(b->err, -E2BIG, "service %s has too many volumes", b->service->name);
     }
     return 0;
 }
@@ -69,7 +88,7 @@ static int borrow_declared(struct borrower *b, const Orlop__Service *owner, bool
 static int follow(struct borrower *b, const char *service, bool read_only) {
     const char *item;
     int r = 0;
-    for (size_t i = 0; !r && (item = compose_volumes_from(b->how->project, service, i)); i++) {
+    for (size_t i = 0; !r && (item = compose_volumes_from(b->project, service, i)); i++) {
         const Orlop__Service *owner = up_find_service(b->app, item, strcspn(item, ":"));
         if (!owner || microvm_wanted(owner) || strv_has(&b->visited, owner->name)) continue;
         ensure(strv_add(&b->visited, owner->name) == 0);
@@ -81,11 +100,16 @@ static int follow(struct borrower *b, const char *service, bool read_only) {
     return r;
 }
 
-int image_volumes_share(const struct app_images *how, Orlop__App *app, struct arena *a) {
+int image_volumes_share(struct compose_project *p, Orlop__App *app,
+                        const struct volume_lender *lenders, struct arena *a, struct err *err) {
+    bool any = false;
+    for (size_t i = 0; i < app->n_services; i++) any |= lenders[i].config_json != NULL;
+    if (!any) return 0;
     int r = 0;
     for (size_t i = 0; !r && i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
-        struct borrower b = {.how = how, .app = app, .arena = a, .service = s};
+        struct borrower b = {
+            .project = p, .lenders = lenders, .err = err, .app = app, .arena = a, .service = s};
         if (!microvm_wanted(s)) r = follow(&b, *s->pre_start_of ? s->pre_start_of : s->name, false);
         strv_fini(&b.visited);
     }
@@ -94,5 +118,5 @@ int image_volumes_share(const struct app_images *how, Orlop__App *app, struct ar
 
 void image_volumes_copy(const Orlop__Service *from, Orlop__Service *to, struct arena *a) {
     for (size_t i = 0; i < from->n_mounts; i++)
-        if (*from->mounts[i]->of_service) add_mount(to, from->mounts[i], a);
+        if (*from->mounts[i]->of_service) ensure(add_mount(to, from->mounts[i], a));
 }

@@ -3,10 +3,21 @@
 #ifndef ORLOP_CLI_OPERATIONS_UP_IMAGE_VOLUMES_H
 #define ORLOP_CLI_OPERATIONS_UP_IMAGE_VOLUMES_H
 
-#include "app_images.h"
+#include "cli/client/client.h"
+#include "cli/compose/compose.h"
 
-/* Call after pinning APP's images. Returns 0, or an exit code after printing the error. */
-must_use int image_volumes_share(const struct app_images *how, Orlop__App *app, struct arena *a);
+/* One for each service, in the app's order. */
+struct volume_lender {
+    bool lends;              /* another service names it in `volumes_from` */
+    const char *config_json; /* of its image; NULL: unknown */
+};
+
+void image_volumes_find_lenders(struct compose_project *p, const Orlop__App *app,
+                                struct volume_lender *ret);
+/* Adds the mounts. -E2BIG: there are too many. */
+must_use int image_volumes_share(struct compose_project *p, Orlop__App *app,
+                                 const struct volume_lender *lenders, struct arena *a,
+                                 struct err *err);
 /* Gives TO the volumes that FROM borrows from other services. TO then refers to FROM's strings. */
 void image_volumes_copy(const Orlop__Service *from, Orlop__Service *to, struct arena *a);
 

@@ -34,15 +34,3 @@ void route_ports_set(Orlop__Service *s, const Orlop__ImageInfo *image) {
     for (size_t i = 0; i < s->n_routes; i++)
         if (s->routes[i]->default_port) s->routes[i]->port = port;
 }
-
-void route_ports_resolve(struct client *c, Orlop__Service *s, struct arena *a) {
-    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *answer;
-    if (!route_ports_need_image(s)) return;
-    q.name = s->image_digest;
-    if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                   &answer, NULL) == 0)
-        route_ports_set(s, answer);
-    else
-        fprintf(stderr, "orlop: %s: " ROUTE_PORTS_UNKNOWN "\n", s->name);
-}

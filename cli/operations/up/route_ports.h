@@ -13,7 +13,5 @@
 bool route_ports_need_image(const Orlop__Service *s);
 /* Sets the port of those routes. IMAGE is the response to IMAGE_INSPECT. */
 void route_ports_set(Orlop__Service *s, const Orlop__ImageInfo *image);
-/* Does both, and prints a warning if the image cannot be inspected. */
-void route_ports_resolve(struct client *c, Orlop__Service *s, struct arena *a);
 
 #endif

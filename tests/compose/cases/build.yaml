@@ -37,6 +37,38 @@ build network:
   each: [default, host]
   main: {pull_policy: build, build: {network: VALUE, entitlements: [network.host], dockerfile_inline: "FROM probe\nRUN readlink /proc/self/ns/net >/VALUE"}}
   after: can "network of the host" [ "$(inside main cat /VALUE)" = "$(readlink /proc/self/ns/net)" ]
+pull or build:
+  needs: command -v docker-registry && { command -v buildah || test $ENGINE = docker; }
+  builds: true
+  up: false
+  inside: false
+  varies: events
+  main: {image: "127.0.0.1:5077/app:${TAG:-1}", pull_policy: "${POLICY:-missing}", stop_signal: SIGKILL, build: {args: {SOURCE: "${SOURCE:-built}"}}}
+  files:
+    Dockerfile: "FROM probe\nARG SOURCE\nLABEL source=$SOURCE\n"
+    registry.yml: '{version: 0.1, storage: {inmemory: {}}, http: {addr: "127.0.0.1:5077"}}'
+  after: |
+    docker-registry serve registry.yml >/dev/null 2>&1 &
+    registry=$!
+    trap 'kill $registry; wait $registry || true' EXIT
+    app=127.0.0.1:5077/app
+    await curl -fsS --noproxy '*' http://127.0.0.1:5077/v2/
+    { SOURCE=pulled TAG=pushed compose build && engine push $app:pushed && SOURCE=present TAG=old compose build; } >&2
+    try() { # TAG absent|present POLICY [OPTION...]
+      engine image rm $app:$1 >&2
+      [ $2 = absent ] || engine image tag $app:old $app:$1 >&2
+      if TAG=$1 POLICY=$3 compose create "${@:4}" >&2; then fact "$*" jq -r .Config.Labels.source <(api /images/$app:$1/json); else echo "$*: fails"; fi
+      compose down >&2
+    }
+    for policy in missing always never build; do try pushed absent $policy; try pushed present $policy; done
+    try pushed present always --build
+    try pushed present build --pull always
+    try pushed present always --pull missing
+    try pushed present build --no-build
+    try pushed absent missing --no-build
+    try pushed absent missing --pull never --no-build
+    try unknown absent missing
+    try unknown present always
 watch:
   each: [sync, sync+restart, sync+exec, restart]
   files: {Dockerfile: FROM probe}

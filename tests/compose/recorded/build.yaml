@@ -12,6 +12,26 @@ build network=host:
   case: d5576664
   changes:
     network of the host: 'yes'
+pull or build:
+  case: 4d2aa164
+  facts:
+    pushed absent always: pulled
+    pushed absent build: built
+    pushed absent missing: pulled
+    pushed absent missing --no-build: pulled
+    pushed absent missing --pull never --no-build: fails
+    pushed absent never: built
+    pushed present always: pulled
+    pushed present always --build: built
+    pushed present always --pull missing: present
+    pushed present build: built
+    pushed present build --no-build: present
+    pushed present build --pull always: pulled
+    pushed present missing: present
+    pushed present never: present
+    unknown absent missing: built
+    unknown present always: present
+    up: succeeds
 watch=restart:
   case: 6ce88014
   changes:

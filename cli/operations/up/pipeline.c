@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "pipeline.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/compose/pre_start.h"
+#include "cli/operations/build/build_service.h"
+#include "image_volumes.h"
+#include "proto/base/mem.h"
+#include "route_ports.h"
+#include "up.h"
+
+/* The image of a service or of one of its mounts. */
+struct image_use {
+    Orlop__Service *service;
+    bool is_mount;
+    size_t mount;
+    char *image, **digest;
+    struct compose_pull policy;
+    unsigned sources;
+};
+
+typedef bool stage_fn(struct pipeline *p);
+static stage_fn start_image, try_next_source, inspect_next_service;
+
+static bool go_to(struct pipeline *p, stage_fn *next) {
+    p->resume = next;
+    return false;
+}
+
+static bool emit(struct pipeline *p, enum pipeline_step step, stage_fn *next) {
+    p->step = step;
+    p->resume = next;
+    p->response = NULL;
+    return true;
+}
+
+static bool finish(struct pipeline *p) {
+    return emit(p, PIPELINE_DONE, finish);
+}
+
+static bool fail_too_large(struct pipeline *p) {
+    (void) err_say(&p->error, -E2BIG, "the app is too large");
+    return emit(p, PIPELINE_FAILED, finish);
+}
+
+static bool request_image(struct pipeline *p, uint32_t method, char *name, stage_fn *next) {
+    orlop__image_ref__init(&p->ref);
+    p->ref.name = name;
+    p->ref.known = method == ORLOP__METHOD__IMAGE_RESOLVE;
+    p->method = method;
+    p->request = &p->ref.base;
+    p->response_type = &orlop__image_info__descriptor;
+    p->error = (struct err){0};
+    return emit(p, PIPELINE_REQUEST, next);
+}
+
+static bool request_failed(const struct pipeline *p) {
+    return !p->response && p->error.code != -ENOENT;
+}
+
+/* ---- ports and volumes ---- */
+
+static bool on_inspected(struct pipeline *p) {
+    const Orlop__ImageInfo *image = p->response;
+    const struct err why = p->error;
+    Orlop__Service *s = p->service;
+    if (image) {
+        p->lenders[p->inspected - 1].config_json = image->config_json;
+        if (route_ports_need_image(s)) route_ports_set(s, image);
+    }
+    /* A dry run or --no-deps leaves images that are not pulled. */
+    if (image || (why.code == -ENOENT && !*s->image_digest)) return go_to(p, inspect_next_service);
+    p->error = (struct err){0};
+    if (p->lenders[p->inspected - 1].lends) {
+        (void) err_say(&p->error, why.code,
+                       "volumes_from %s: cannot read the volumes of image '%s': %s", s->name,
+                       s->image, why.text);
+        return emit(p, PIPELINE_VOLUMES_UNKNOWN, inspect_next_service);
+    }
+    (void) err_say(&p->error, why.code, ROUTE_PORTS_UNKNOWN);
+    return emit(p, PIPELINE_WARNING, inspect_next_service);
+}
+
+static bool inspect_next_service(struct pipeline *p) {
+    while (p->inspected < p->app->n_services) {
+        Orlop__Service *s = p->service = p->app->services[p->inspected++];
+        if (!route_ports_need_image(s) && !p->lenders[p->inspected - 1].lends) continue;
+        snprintf(p->path, sizeof p->path, "services.%s", s->name);
+        return request_image(p, ORLOP__METHOD__IMAGE_INSPECT,
+                             *s->image_digest ? s->image_digest : s->image, on_inspected);
+    }
+    p->image = NULL;
+    p->error = (struct err){0};
+    if (image_volumes_share(p->project, p->app, p->lenders, p->arena, &p->error) < 0)
+        return emit(p, PIPELINE_FAILED, finish);
+    return finish(p);
+}
+
+/* ---- one image ---- */
+
+static bool next_image(struct pipeline *p) {
+    p->use++;
+    return go_to(p, start_image);
+}
+
+static bool pin(struct pipeline *p, char *digest) {
+    *p->uses[p->use].digest = digest;
+    return next_image(p);
+}
+
+static const char *digest_in_service(const Orlop__Service *s, const char *image) {
+    if (str_eq(s->image, image)) return s->image_digest;
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE && str_eq(s->mounts[i]->source, image))
+            return s->mounts[i]->image_digest;
+    return "";
+}
+
+static bool on_deployed_image(struct pipeline *p) {
+    const Orlop__ImageInfo *m = p->response;
+    if (m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY) return pin(p, m->digest);
+    return go_to(p, try_next_source);
+}
+
+/* A tenant's pull sets no tag, and another app's build takes the tag away. In both cases only the
+ * deployed revision records which image the app pulled. */
+static bool find_deployed_image(struct pipeline *p) {
+    const Orlop__App *app = p->deployed;
+    if (!app || (!*app->tenant && !p->foreign)) return go_to(p, try_next_source);
+    const Orlop__Service *own = up_find_service(app, p->service->name, strlen(p->service->name));
+    const char *digest = own ? digest_in_service(own, p->image) : "";
+    for (size_t i = 0; !*digest && i < app->n_services; i++)
+        digest = digest_in_service(app->services[i], p->image);
+    if (p->foreign && str_eq(p->foreign, digest)) return pin(p, p->foreign);
+    if (!*digest || strchr(p->image, '@')) return go_to(p, try_next_source);
+    auto_free char *name = need(mem_printf("%s@%s", p->image, digest));
+    char *copy = arena_strdup(p->arena, name);
+    if (!copy) return fail_too_large(p);
+    return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, copy, on_deployed_image);
+}
+
+static bool on_deployed_app(struct pipeline *p) {
+    const Orlop__AppSpecAnswer *m = p->response;
+    /* If the app is not permitted, the write fails with a better message. */
+    if (request_failed(p) && p->error.code != -EPERM) return emit(p, PIPELINE_FAILED, finish);
+    if (m) p->deployed = m->app;
+    return go_to(p, find_deployed_image);
+}
+
+static bool read_deployed_app(struct pipeline *p) {
+    if (p->spec.app) return go_to(p, find_deployed_image);
+    orlop__app_spec_request__init(&p->spec);
+    p->spec.app = p->app->name;
+    p->method = ORLOP__METHOD__APP_SPEC;
+    p->request = &p->spec.base;
+    p->response_type = &orlop__app_spec_answer__descriptor;
+    p->error = (struct err){0};
+    return emit(p, PIPELINE_REQUEST, on_deployed_app);
+}
+
+static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
+    for (size_t i = 0; m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && i < m->n_labels; i++)
+        if (str_starts(m->labels[i], BUILD_APP_LABEL))
+            return strchr(p->image, '/') &&
+                   !str_eq(m->labels[i] + strlen(BUILD_APP_LABEL), p->app->name);
+    return false;
+}
+
+static bool on_resolved(struct pipeline *p) {
+    const Orlop__ImageInfo *m = p->response;
+    bool may_pull = p->sources & SOURCE_PULL;
+    bool asked_registry = p->ref.ask != ORLOP__IMAGE_REF__ASK__NEVER;
+    if (request_failed(p) && !asked_registry) return emit(p, PIPELINE_FAILED, finish);
+    if (m) p->lost_on = m->lost_on;
+    if (m && may_pull && is_built_for_another_app(p, m)) {
+        p->foreign = m->digest;
+        p->sources |= SOURCE_FALLBACK;
+    } else if (m && !m->remote && p->foreign) {
+        *p->uses[p->use].digest = m->digest;
+        (void) err_say(&p->error, -ENOENT,
+                       "cannot pull '%s'; using the image that was built for another app",
+                       p->image);
+        return emit(p, PIPELINE_WARNING, next_image);
+    } else if (m && (!m->remote || (may_pull && *m->lost_on &&
+                                    m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY))) {
+        return pin(p, m->digest); /* nodes pull a lost image by digest, even if its tag has moved */
+    }
+    return go_to(p, asked_registry || p->pull_failed ? try_next_source : read_deployed_app);
+}
+
+static bool resolve(struct pipeline *p) {
+    return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->image, on_resolved);
+}
+
+static bool on_pulled(struct pipeline *p) {
+    const Orlop__ImageInfo *m = p->response;
+    p->pull_failed = !m;
+    return m ? pin(p, m->digest) : go_to(p, try_next_source);
+}
+
+static bool take_source(struct pipeline *p, unsigned source) {
+    bool had = p->sources & source;
+    p->sources &= ~source;
+    return had;
+}
+
+static bool try_next_source(struct pipeline *p) {
+    if (take_source(p, SOURCE_FRESH)) {
+        (void) resolve(p);
+        if (!p->offline) p->ref.ask = ORLOP__IMAGE_REF__ASK__STALE;
+        p->ref.stale_ms = p->policy.stale_ms;
+        p->ref.platform = (char *) (uintptr_t) p->policy.platform;
+        return true;
+    }
+    if (take_source(p, SOURCE_PRESENT)) return resolve(p);
+    if (take_source(p, SOURCE_PULL))
+        return p->dry_run ? emit(p, PIPELINE_WOULD_PULL, next_image)
+                          : emit(p, PIPELINE_PULL, on_pulled);
+    if (take_source(p, SOURCE_FALLBACK)) return resolve(p);
+    if (take_source(p, SOURCE_BUILD))
+        return p->dry_run ? emit(p, PIPELINE_WOULD_BUILD, next_image)
+                          : emit(p, PIPELINE_BUILD, resolve);
+    p->incomplete = true;
+    return emit(p, PIPELINE_MISSING, next_image);
+}
+
+/* An earlier use whose result also holds for U, or NULL. */
+static const struct image_use *find_shared(const struct pipeline *p, const struct image_use *u) {
+    const Orlop__Service *owner = u->is_mount ? NULL : pre_start_image_owner(p->app, u->service);
+    for (const struct image_use *o = p->uses; o < u; o++) {
+        if (!str_eq(o->image, u->image) || (owner && o->service != owner)) continue;
+        if (owner || (o->policy.built && !u->policy.built)) return o;
+        if (**o->digest && o->sources == u->sources && u->sources != SOURCE_BUILD &&
+            str_eq(o->policy.platform, u->policy.platform))
+            return o;
+    }
+    return NULL;
+}
+
+static bool start_image(struct pipeline *p) {
+    if (p->use == p->n_uses) return go_to(p, p->incomplete ? finish : inspect_next_service);
+    const struct image_use *u = &p->uses[p->use], *shared = find_shared(p, u);
+    if (shared) return pin(p, *shared->digest);
+    p->service = u->service;
+    p->image = u->image;
+    p->policy = u->policy;
+    p->sources = u->sources;
+    if (p->dry_run && !(u->sources & SOURCE_FRESH)) p->sources |= SOURCE_PRESENT;
+    p->lost_on = "";
+    p->foreign = NULL;
+    p->pull_failed = false;
+    if (u->is_mount)
+        snprintf(p->path, sizeof p->path, "services.%s.volumes[%zu].source", u->service->name,
+                 u->mount);
+    else
+        snprintf(p->path, sizeof p->path, "services.%s.%s", u->service->name,
+                 u->policy.built ? "build" : "image");
+    return go_to(p, try_next_source);
+}
+
+/* ---- the list of images ---- */
+
+/* The loader names the image of a service without `image` after the app and the service. */
+static bool has_default_name(const Orlop__App *app, const Orlop__Service *s) {
+    size_t n = strlen(app->name);
+    return str_starts(s->image, app->name) && s->image[n] == '-' &&
+           str_eq(s->image + n + 1, s->name);
+}
+
+static void add_use(struct pipeline *p, struct image_use u) {
+    bool named = !u.policy.built || !has_default_name(p->app, u.service);
+    u.sources = pull_policy_sources(&u.policy, named, &p->flags);
+    p->uses[p->n_uses++] = u;
+}
+
+static void add_mounts(struct pipeline *p, struct image_use u) {
+    u.is_mount = true;
+    u.policy.built = false;
+    if (u.policy.when == COMPOSE_PULL_BUILD) u.policy.when = COMPOSE_PULL_MISSING;
+    for (; u.mount < u.service->n_mounts; u.mount++) {
+        Orlop__Mount *m = u.service->mounts[u.mount];
+        u.image = m->source;
+        u.digest = &m->image_digest;
+        if (m->kind == ORLOP__MOUNT__KIND__IMAGE) add_use(p, u);
+    }
+}
+
+static void add_services(struct pipeline *p, bool built) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        Orlop__Service *s = p->app->services[i];
+        if (p->only && p->only->n && !strv_has(p->only, s->name)) continue;
+        const struct image_use u = {.service = s,
+                                    .image = s->image,
+                                    .digest = &s->image_digest,
+                                    .policy = pre_start_pull_of(p->project, p->app, s)};
+        if (u.policy.built == built) add_use(p, u);
+        if (!built) add_mounts(p, u);
+    }
+}
+
+static bool list_images(struct pipeline *p) {
+    size_t n = p->app->n_services + 1;
+    p->lenders = arena_alloc(p->arena, n * sizeof *p->lenders);
+    for (size_t i = 0; i < p->app->n_services; i++) n += p->app->services[i]->n_mounts;
+    p->uses = arena_alloc(p->arena, n * sizeof *p->uses);
+    if (!p->uses || !p->lenders) return fail_too_large(p);
+    image_volumes_find_lenders(p->project, p->app, p->lenders);
+    add_services(p, true); /* first, because other services may use their images */
+    add_services(p, false);
+    return go_to(p, start_image);
+}
+
+enum pipeline_step pipeline_next(struct pipeline *p) {
+    if (!p->resume) p->resume = list_images;
+    while (!p->resume(p)) continue;
+    return p->step;
+}

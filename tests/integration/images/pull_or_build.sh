@@ -1,0 +1,78 @@
+#!/bin/bash
+# Whether a deployment keeps, pulls or builds an image: for administrators and tenants, with `up` and the HTTP API.
+. "$(dirname "$0")/../../lib/node.sh"
+. "$test_root/tests/lib/registry.sh"
+command -v buildah >/dev/null || { echo "SKIP: buildah is not installed"; exit 77; }
+registry=localhost:5000
+test_cleanup() { registry_stop_all; }
+export ORLOP_REGISTRIES=$test_dir/registries.json
+unset {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
+echo "{\"insecure-registries\": [\"$registry\"]}" >"$ORLOP_REGISTRIES"
+registry_start registry 5000
+node_start
+import busybox
+mkdir "$test_dir/app" && cd "$test_dir/app" || fail "no directory"
+printf 'FROM busybox\nENV VERSION=uncommitted\nVOLUME /data\n' >Dockerfile
+expect_code 0 orlop tenant create shop --isolation any
+token=$(orlop token create --api --role admin 2>/dev/null) || fail "no token"
+idle='command: [sleep, 1d], stop_signal: SIGKILL'
+
+publish() { # NAME VERSION: in the registry only
+    mkdir -p release && sed "s/uncommitted/$2/" Dockerfile >release/Dockerfile
+    expect_code 0 orlop build -t "$registry/$1" release
+    expect_code 0 orlop push "$registry/$1"
+    expect_code 0 orlop image rm "$registry/$1"
+}
+write_web() { echo "services: {web: {$idle, $1}}" >compose.yaml; }
+up_runs() { # VERSION APP [OPTION...]
+    expect_code 0 orlop -p "$2" up "${@:3}"
+    expect_output 0 "^VERSION=$1\$" orlop -p "$2" exec -T web env </dev/null
+}
+http_changes_nothing() { # APP
+    expect_output 0 '"changed":false' curl -sS --retry 5 --retry-connrefused -H "Authorization: Bearer $token" \
+        http://127.0.0.1:738/api/v1/deploy -d "$(jq -Rs --arg app "$1" '{name: $app, files: {"compose.yaml": .}}' compose.yaml)"
+}
+
+case_build_does_not_shadow_the_registry() {
+    publish shop:9 released
+    write_web "image: '$registry/shop:9', build: ."
+    up_runs released production
+    up_runs uncommitted staging --build --pull always
+    up_runs uncommitted staging
+    http_changes_nothing production
+    up_runs released production
+    ORLOP_TENANT=shop up_runs released site
+    up_runs released new
+}
+
+case_local_image_is_built_once_and_shared() {
+    local image="image: '$registry/local:1'"
+    echo "services: {a: {$idle, $image}, b: &b {$idle, $image, build: .}, web: *b}" >compose.yaml
+    expect_output 3 "no such image" orlop -p maker up --no-build
+    up_runs uncommitted maker
+    expect_code 0 orlop -p maker up --build
+    expect "builds" 1 "$(grep -c ': built$' <<<"$out")"
+    expect_code 0 orlop -p maker up --pull always
+    expect "builds after a failed pull" 0 "$(grep -c ': built$' <<<"$out")"
+    write_web "$image"
+    up_runs uncommitted user
+}
+
+case_tenant_keeps_its_image_when_the_tag_moves() {
+    publish postgres:15 15.1
+    write_web "image: '$registry/postgres:15'"
+    ORLOP_TENANT=shop up_runs 15.1 db
+    publish postgres:15 15.2
+    ORLOP_TENANT=shop up_runs 15.1 db
+    ORLOP_TENANT=shop up_runs 15.2 db --pull always
+}
+
+case_http_shares_the_volumes_of_an_image() {
+    echo "services: {db: {$idle, build: .}, sidecar: {$idle, image: busybox, volumes_from: [db]}}" >compose.yaml
+    expect_code 0 orlop -p store up
+    expect_code 0 orlop -p store exec -T db touch /data/table </dev/null
+    http_changes_nothing store
+    expect_code 0 orlop -p store exec -T sidecar ls /data/table </dev/null
+}
+
+run_cases "$@"
