@@ -35,6 +35,8 @@ class Engine:
         load = ["docker", "load"] if name == "docker" else ["orlop", "image", "import", "-"]
         for archive in images.archives(options.busybox):
             subprocess.run(load, input=archive, check=True, stdout=subprocess.DEVNULL)
+        if name == "orlop":
+            self.token = subprocess.run(["orlop", "token", "create", "--api", "--role", "admin"], check=True, capture_output=True, text=True).stdout.strip()
 
     def get(self, path, **query):
         connection = http.client.HTTPConnection("engine")
@@ -84,6 +86,20 @@ class Run:
             time.sleep(0.05)
         return False
 
+    def check_http_deploy(self):
+        """Adds a fact, which no recording has, if the HTTP API would replace a container that `up` has created."""
+        if self.engine.name != "orlop" or self.case.keys() & {"up", "env", "before"}:
+            return
+        files = {name: (self.directory / name).read_text() for name in ("compose.yaml", *self.case.get("files", {}))}
+        result = self.command("curl", "-sS", "--noproxy", "*", "--retry", "8", "--retry-connrefused", "-H", f"Authorization: Bearer {self.engine.token}",
+                              "-o", f"../{self.project}.json", "http://127.0.0.1:738/api/v1/deploy",
+                              "-d", json.dumps({"name": self.project, "files": files, "dry_run": True}))
+        result.check_returncode()
+        response = json.loads(self.directory.with_suffix(".json").read_text())
+        if "error" in response and "uploaded files cannot be mounted" not in response["error"]["message"]:
+            self.lines.append(f"HTTP deploy: {response}")
+        self.lines += [f"HTTP deploy: {c}" for c in response.get("changes", []) if c["text"].endswith(" changed")]
+
     def await_serving(self, container):
         """A stop signal is lost until serve.sh has set its traps."""
         if self.engine.name == "docker":
@@ -131,6 +147,7 @@ class Run:
                 probe = self.compose("exec", "-T", "-e", f"PATIENCE={PATIENCE}", "main", "/probe", self.case.get("inside", ""))
                 self.lines += probe.stdout.splitlines()
             if started:
+                self.check_http_deploy()
                 self.script("after")
                 self.describe()
         finally:
