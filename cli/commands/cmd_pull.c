@@ -14,9 +14,10 @@ static const struct opt others[] = {
     {0}};
 
 static const struct usage usage = {
-    .line = "pull [OPTIONS] IMAGE...",
+    .line = "pull [OPTIONS] [IMAGE...]",
     .summary = "Pull images from their registries, even if already present. 'up' pulls missing\n"
-               "images automatically. For a private registry, run 'orlop login' first.",
+               "images automatically. For a private registry, run 'orlop login' first.\n"
+               "Without arguments or options, pull the images of the Compose file.",
     .min = 1,
     .max = -1,
     .others = others};
@@ -35,7 +36,8 @@ static int pull_one(void *ctx, struct client *c, char *name, struct arena *a) {
 }
 
 int cmd_pull(struct cli *cli, int argc, char **argv) {
-    if (mode_of(cli)->service_images) return service_images_pull(cli, argc, argv);
+    if (mode_of(cli)->service_images || (argc == 1 && !cli->reader))
+        return service_images_pull(cli, argc, argv);
     struct image_pull p = {0};
     const struct opt opts[] = {
         {0, "all-platforms", NULL, OPT_FLAG, &p.all_platforms,

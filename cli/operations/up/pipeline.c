@@ -125,7 +125,7 @@ static bool on_deployed_image(struct pipeline *p) {
     return go_to(p, try_next_source);
 }
 
-/* A tenant's pull sets no tag, and another app's build takes the tag away. In both cases only the
+/* A new leader has no tenant's tags, and another app's build takes a tag away. In both cases only the
  * deployed revision records which image the app pulled. */
 static bool find_deployed_image(struct pipeline *p) {
     const Orlop__App *app = p->deployed;

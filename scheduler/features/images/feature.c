@@ -65,6 +65,7 @@ static void tick(struct sched *s, bool may_plan) {
 
 static void stop(struct sched *s) {
     image_copies_clear(&images_leader(s)->copies);
+    image_access_clear_tags(s);
     distribute_close(s);
 }
 

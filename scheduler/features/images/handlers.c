@@ -218,6 +218,9 @@ static void handle_image_pull(struct sched *s, struct bus_stream *stream,
 static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
+    const char *pulled = image_names_pulled_by_tenant(s, &r);
+    if (pulled && r.known && r.ask == ORLOP__IMAGE_REF__ASK__NEVER)
+        r.name = (char *) (uintptr_t) pulled;
     const char *at = strchr(r.name, '@');
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
     r.imported = *r.tenant && !(at && image_access_has(s, r.tenant, at + 1));

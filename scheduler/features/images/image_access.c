@@ -2,6 +2,7 @@
 #include "image_access.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "leader.h"
 #include "proto/base/mem.h"
@@ -12,12 +13,14 @@
 
 struct given {
     int64_t since_ms; /* the tenant is of then: another one had its name before */
+    struct strv tags; /* "NAME:TAG@DIGEST" */
     struct strv digests;
     size_t next; /* once there are IMAGE_ACCESS_MAX: whose place is taken */
 };
 
 static void forget(struct given *g) {
     strv_fini(&g->digests);
+    strv_fini(&g->tags);
     g->next = 0;
 }
 
@@ -70,6 +73,41 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     mem_free(g->digests.v[g->next]);
     g->digests.v[g->next] = one;
     g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
+}
+
+static char **find_tag(const struct given *g, const char *full) {
+    for (size_t i = 0; g && i < g->tags.n; i++)
+        if (str_starts(g->tags.v[i], full) && g->tags.v[i][strlen(full)] == '@')
+            return &g->tags.v[i];
+    return NULL;
+}
+
+void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
+                          const char *digest) {
+    const Orlop__Tenant *t = state_tenant(&s->state, tenant);
+    struct given *g = t ? find(s, t) : NULL;
+    if (!g || !strv_has(&g->digests, digest)) return;
+    auto_free char *pinned = mem_printf("%s@%s", full, digest);
+    if (!pinned || g->tags.n == IMAGE_ACCESS_MAX) strv_fini(&g->tags);
+    char **old = find_tag(g, full);
+    if (old) {
+        mem_free(*old);
+        *old = steal_ptr(&pinned);
+    } else if (pinned) {
+        (void) !strv_add(&g->tags, pinned); /* without the tag, an app keeps its image */
+    }
+}
+
+const char *image_access_tag(const struct sched *s, const char *tenant, const char *full) {
+    const Orlop__Tenant *t = state_tenant(&s->state, tenant);
+    char **tag = t ? find_tag(find(s, t), full) : NULL;
+    return tag ? *tag : NULL;
+}
+
+void image_access_clear_tags(struct sched *s) {
+    void *value;
+    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);)
+        strv_fini(&((struct given *) value)->tags);
 }
 
 /* --- what it may run ------------------------------------------------------------------------- */

@@ -13,6 +13,14 @@ enum { IMAGE_ACCESS_MAX = 1000 };
 
 /* Records that a registry gave TENANT access to DIGEST. */
 void image_access_grant(struct sched *s, const char *tenant, const char *digest);
+/* A tenant's pulls set no tags on the nodes, so the leader remembers them for a following `up`.
+ * FULL is a fully qualified tag. Call after image_access_grant. */
+void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
+                          const char *digest);
+/* "FULL@DIGEST", or NULL. */
+const char *image_access_tag(const struct sched *s, const char *tenant, const char *full);
+/* Call when leadership ends, because the tenant may pull a newer image through the next leader. */
+void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */
 bool image_access_has(const struct sched *s, const char *tenant, const char *digest);
 /* Call after tenants_pin, with the same ONLY. -EPERM: APP's tenant lacks access to one of the images. */

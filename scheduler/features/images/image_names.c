@@ -75,6 +75,8 @@ static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, con
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
     if (*w->tenant) {
         note_given(w->sched, w->tenant, m->digest, node);
+        if (w->full && forward_is_trusted(w->sched, node))
+            image_access_set_tag(w->sched, w->tenant, w->full, m->digest);
         return;
     }
     tell(w->sched, file ? "image.imported" : "image.pulled",
@@ -142,7 +144,7 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
 void image_names_query_registry(struct sched *s, struct bus_stream *stream,
                                 const Orlop__ImageRef *r) {
     if (*r->tenant)
-        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, "", r->tenant);
+        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, r->name, r->tenant);
     else
         forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }
@@ -416,6 +418,11 @@ static const Orlop__ImageName *known_to(const struct sched *s, const Orlop__Imag
     const Orlop__ImageName *m = images_find(&s->state, full);
     bool is_others = m && *r->tenant && m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
     return m && *m->digest && !is_others ? m : NULL;
+}
+
+const char *image_names_pulled_by_tenant(const struct sched *s, const Orlop__ImageRef *r) {
+    auto_free char *full = *r->tenant ? full_name(r->name) : NULL;
+    return full && !known_to(s, r, full) ? image_access_tag(s, r->tenant, full) : NULL;
 }
 
 static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
