@@ -82,6 +82,16 @@ static const void *find_item(const Orlop__App *app, const struct kind *k, const 
     return NULL;
 }
 
+bool revisions_resource_changed(const Orlop__App *a, const Orlop__App *b, const char *noun,
+                                const char *name) {
+    for (const struct kind *k = kinds; k < kinds + array_len(kinds); k++) {
+        if (!str_eq(k->noun, noun)) continue;
+        const ProtobufCMessage *x = find_item(a, k, name, 0), *y = find_item(b, k, name, 0);
+        return x && y && !revisions_equal(x, y);
+    }
+    return false;
+}
+
 static void add_change(struct buf *out, const struct kind *k, const ProtobufCMessage *item,
                        const char *change) {
     buf_printf(out, "%s%s %s %s", out->len ? ", " : "", k->noun, name_of(item, k), change);

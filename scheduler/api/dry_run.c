@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* DRY_RUN: each container as it is and as it would be. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "describe.h"
 #include "handlers.h"
@@ -9,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
+#include "proto/model/service_diff.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
@@ -26,6 +28,8 @@ struct dry {
     const struct app *before, *after;
     Orlop__DryRunAnswer m;
     size_t room;
+    const struct spec_service *compared[2]; /* the definitions that `difference` describes */
+    char *difference;
 };
 
 static bool runs(const struct task *t) {
@@ -41,6 +45,18 @@ static Orlop__DryRunChange__What compare(const struct task *was, const struct ta
     if (str_eq(was->id, is->id)) return ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
     bool goes_on = !runs(was) && str_eq(task_root(was), task_root(is)); /* with its files */
     return goes_on ? ORLOP__DRY_RUN_CHANGE__WHAT__STARTED : ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
+}
+
+/* Replicas of a service share the text. NULL: out of memory. */
+static char *describe_difference(struct dry *y, const struct task *was, const struct task *is) {
+    char list[SERVICE_DIFF_MAX], text[SERVICE_DIFF_MAX + sizeof " changed"] = "";
+    if (y->compared[0] == was->def && y->compared[1] == is->def) return y->difference;
+    if (service_diff(was->spec->app, is->spec->app, is->service->name, list))
+        snprintf(text, sizeof text, "%s changed", list);
+    y->compared[0] = was->def;
+    y->compared[1] = is->def;
+    y->difference = arena_strdup(&y->d.arena, text);
+    return y->difference;
 }
 
 static int add(struct dry *y, const struct task *was, const struct task *is) {
@@ -59,6 +75,8 @@ static int add(struct dry *y, const struct task *was, const struct task *is) {
         describe_trouble(&y->d, is, &why);
         c->text = arena_strdup(&y->d.arena, why.text);
     }
+    if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED)
+        c->text = describe_difference(y, was, is);
     if (!c->name || !c->service || !c->node || !c->text) return -ENOMEM;
     y->m.changes[y->m.n_changes++] = c;
     return 0;

@@ -14,6 +14,7 @@
 #include "deploy.h"
 #include "orphans.h"
 #include "proto/base/mem.h"
+#include "proto/model/service_diff.h"
 
 Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t len) {
     for (size_t i = 0; i < app->n_services; i++)
@@ -83,6 +84,28 @@ static void say_written(const char *app, const Orlop__AppApplyAnswer *done) {
         fprintf(stderr, "; %u container%s started again", done->started,
                 done->started == 1 ? "" : "s");
     fputc('\n', stderr);
+}
+
+static const Orlop__App *read_revision(struct client *c, char *app, uint64_t revision,
+                                       struct arena *a) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    void *response;
+    q.app = app;
+    q.revision = revision;
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
+                       &response, NULL);
+    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) response)->app;
+}
+
+/* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. */
+static void print_changes(struct client *c, char *app, uint64_t from, uint64_t to) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    char list[SERVICE_DIFF_MAX];
+    const Orlop__App *before = read_revision(c, app, from, &a);
+    const Orlop__App *after = before ? read_revision(c, app, to, &a) : NULL;
+    for (size_t i = 0; after && i < after->n_services; i++)
+        if (service_diff(before, after, after->services[i]->name, list))
+            render_message("  %s: %s changed", after->services[i]->name, list);
 }
 
 /* What the scheduler alone can refuse, as what a tenant must not have, gets its place in the file like all else. */
@@ -199,6 +222,8 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     for (size_t i = 0; i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
     say_written(app->name, done);
+    if (done->changed && up->before && up->before->exists)
+        print_changes(c, app->name, up->before->revision, done->revision);
     up->revision = done->revision;
     return 0;
 }

@@ -98,7 +98,7 @@ docker logs -f web >followed </dev/null &
 followed=$!
 wait_until 20 grep -q begins followed || fail "logs -f shows nothing"
 echo A=2 >env
-expect "dry run of a change" " DRY-RUN MODE -  Container ci-web-1  Recreated on $on
+expect "dry run of a change" " DRY-RUN MODE -  Container ci-web-1  Recreated on $on: environment changed
  DRY-RUN MODE -  Container ci-db-1  Unchanged on $on" "$(orlop up --dry-run 2>&1)"
 expect_match "restart" "has changed for web: run" "$(orlop restart web 2>&1)"
 orlop scale web=2 2>/dev/null || fail "scale"

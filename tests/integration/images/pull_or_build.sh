@@ -64,7 +64,11 @@ case_tenant_keeps_its_image_when_the_tag_moves() {
     ORLOP_TENANT=shop up_runs 15.1 db
     publish postgres:15 15.2
     ORLOP_TENANT=shop up_runs 15.1 db
-    ORLOP_TENANT=shop up_runs 15.2 db --pull always
+    expect_code 0 orlop dev --stop --keep
+    node_start
+    ORLOP_TENANT=shop up_runs 15.1 db
+    expect_code 0 orlop --tenant shop pull
+    ORLOP_TENANT=shop up_runs 15.2 db
 }
 
 case_http_shares_the_volumes_of_an_image() {
@@ -73,6 +77,15 @@ case_http_shares_the_volumes_of_an_image() {
     expect_code 0 orlop -p store exec -T db touch /data/table </dev/null
     http_changes_nothing store
     expect_code 0 orlop -p store exec -T sidecar ls /data/table </dev/null
+}
+
+case_up_names_the_change() {
+    write_version() { echo "{services: {web: {$idle, image: busybox, environment: [V=$1], configs: [site]}}, configs: {site: {content: v$1}}}" >compose.yaml; }
+    write_version 1
+    expect_code 0 orlop -p named up
+    write_version 2
+    expect_output 0 "Recreated on .*: environment, config site changed$" orlop -p named up --dry-run
+    expect_output 0 "^  web: environment, config site changed$" orlop -p named up -d
 }
 
 run_cases "$@"

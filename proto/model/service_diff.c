@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "service_diff.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/str.h"
+
+static void append(char *list, const char *kind, const char *name) {
+    size_t n = strlen(list);
+    snprintf(list + n, SERVICE_DIFF_MAX - n, "%s%s%s", n ? ", " : "", kind, name);
+}
+
+/* Compares shallow copies whose descriptor has only FIELD. */
+static bool same_field(const Orlop__Service *a, const Orlop__Service *b,
+                       const ProtobufCFieldDescriptor *field) {
+    ProtobufCMessageDescriptor one = orlop__service__descriptor;
+    one.fields = field;
+    one.n_fields = 1;
+    Orlop__Service x = *a, y = *b;
+    x.base = y.base = (ProtobufCMessage){.descriptor = &one};
+    return revisions_equal(&x.base, &y.base);
+}
+
+/* Adjacent fields of one setting get the same name. */
+static const char *setting_of(const char *field) {
+    if (str_starts(field, "has_")) field += strlen("has_");
+    if (str_eq(field, "image_digest")) return "image";
+    if (str_starts(field, "stop_grace")) return "stop_grace_period";
+    return str_eq(field, "mounts") ? "volumes" : field;
+}
+
+static void diff_fields(const Orlop__Service *a, const Orlop__Service *b, char *list) {
+    const char *last = "";
+    for (unsigned i = 0; i < orlop__service__descriptor.n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &orlop__service__descriptor.fields[i];
+        const char *name = setting_of(field->name);
+        if (str_eq(name, "replicas") || str_eq(name, last) || same_field(a, b, field)) continue;
+        append(list, "", name);
+        last = name;
+    }
+}
+
+bool service_diff(const Orlop__App *before, const Orlop__App *after, const char *service,
+                  char ret[static SERVICE_DIFF_MAX]) {
+    const Orlop__Service *old = revisions_service(before, service),
+                         *s = revisions_service(after, service);
+    *ret = 0;
+    if (!old || !s) return false;
+    if (!revisions_equal(&old->base, &s->base)) diff_fields(old, s, ret);
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (revisions_resource_changed(before, after, "network", s->networks[i]->network))
+            append(ret, "network ", s->networks[i]->network);
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (revisions_resource_changed(before, after, "volume", s->mounts[i]->source))
+            append(ret, "volume ", s->mounts[i]->source);
+    for (size_t i = 0; i < s->n_secrets; i++)
+        if (revisions_resource_changed(before, after, "secret", s->secrets[i]->source))
+            append(ret, "secret ", s->secrets[i]->source);
+    for (size_t i = 0; i < s->n_configs; i++)
+        if (revisions_resource_changed(before, after, "config", s->configs[i]->source))
+            append(ret, "config ", s->configs[i]->source);
+    return *ret != 0;
+}
