@@ -15,7 +15,6 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
-#include "runtime/backup/device_number.h"
 
 enum { VIEW_REPLY_MAX = 1 << 20, VIEW_CACHE_S = 86400, VIEW_PROTOCOL_MINOR = 28 };
 
@@ -48,11 +47,7 @@ int view_mount_init(struct view_mount *m, struct tree_view *view, struct err *er
     m->device = open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (m->device < 0)
         return err_set(err, -errno, "backups need the kernel's fuse module: cannot open /dev/fuse");
-    struct device_reservation lower = {0};
-    if (view) device_numbers_reserve(&lower);
     int r = m->reply ? mount_detached(m->device) : -ENOMEM;
-    device_numbers_release(&lower);
-    if (r == -EMFILE) r = mount_detached(m->device);
     if (r < 0) return err_set(err, r, "cannot mount a FUSE file system");
     m->root = r;
     return 0;
