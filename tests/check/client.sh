@@ -23,7 +23,7 @@ forbid() {
     [ $? = 1 ] || fail "portable code uses $1"
 }
 forbid "node code" '^#include "(agent/|scheduler/|runtime/(?!fs/(tar|tree|walk)\.h)|cli/(build|gateway|linux|node)/)'
-forbid "a Linux header" '^#include <(linux/|asm/|malloc|mntent|sched|sys/(?!(file|ioctl|mman|resource|socket|stat|statvfs|time|types|uio|un|utsname|wait)\.h))'
+forbid "a Linux header" '^#include <(linux/|asm/|malloc|mntent|sched|sys/(?!(file|ioctl|mman|resource|select|socket|stat|statvfs|time|types|uio|un|utsname|wait)\.h))'
 forbid "a Linux function" '\b(close_range|copy_file_range|fallocate|gettid|memfd_create|renameat2|splice|statx|syncfs|syscall|\w+_np)\((?!2\))'
 forbid "a Linux constant or path" '\b(AT_EMPTY_PATH|CLOCK_BOOTTIME|O_PATH|O_TMPFILE|POLLRDHUP|SO_PEERCRED)\b|"[^"]*/proc/'
 ! grep -rn '^#include "runtime/' proto || fail "proto/ includes runtime/"
