@@ -257,6 +257,7 @@ static int translate(struct reader *r, struct instruction *in, struct err *err) 
     const char *k = in->keyword;
     int e = dockerfile__expand(r, in, err);
     if (e < 0) return e;
+    dockerfile__put_cache_key(r, in);
     dockerfile__learn(r, in);
     if (!leaves_folder(k)) make_folder(r);
     if (str_eq(k, "RUN")) return run(r, in, err);

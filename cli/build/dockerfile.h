@@ -18,6 +18,8 @@
  * - `${V%.*}`, `${V/a/b}` and variables in COPY heredocs are expanded from ARG and ENV (before 1.33).
  * - ADD sources are expanded from ARG and ENV, since Buildah prefers the image's variables (since 1.33).
  * - Variables in `--mount` and `--from` are expanded or rejected: a comma would let an image inject options.
+ * - A step other than RUN that uses an ARG follows an ENV without effect, whose text has a hash of the values.
+ * Buildah's cache compares the unexpanded text of such steps.
  * - `--link` is dropped: it affects how layers are stored, not their content.
  * - Stage names are lower-cased, since Docker ignores their case. */
 #ifndef ORLOP_CLI_BUILD_DOCKERFILE_H

@@ -114,6 +114,8 @@ must_use int dockerfile__expand_heredoc(struct reader *r, const struct instructi
 char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text);
 /* The same for an option value, which must not inject options. SEEN: also use the image's ENV. */
 char *dockerfile__option_value(const struct reader *r, const char *text, bool seen);
+/* Writes a step that makes the cache miss if an argument that IN uses has another value. */
+void dockerfile__put_cache_key(struct reader *r, const struct instruction *in);
 void dockerfile__learn(struct reader *r, const struct instruction *in); /* records ARG and ENV */
 void dockerfile__begin_variables(struct reader *r);
 void dockerfile__keep_variables(struct reader *r); /* at the end of a stage */

@@ -223,6 +223,48 @@ void dockerfile__learn(struct reader *r, const struct instruction *in) {
     for (char *word; (word = next_word(r, &s)) != NULL; mem_free(word)) learn_argument(r, word);
 }
 
+/* ---- the cache ---- */
+
+static bool mentions_variable(const char *text, const char *name, size_t n) {
+    while ((text = strchr(text, '$')) != NULL) {
+        text += 1 + (text[1] == '{');
+        if (strncmp(text, name, n) == 0 && !isalnum((unsigned char) text[n]) && text[n] != '_')
+            return true;
+    }
+    return false;
+}
+
+static uint64_t hash_more(uint64_t hash, const char *text) {
+    return hash * 31 + str_hash(text, strlen(text));
+}
+
+/* A value that also depends on the base image is not known here, so everything else that can affect it counts. */
+static uint64_t hash_all_arguments(const struct reader *r, uint64_t hash) {
+    for (char *const *a = r->asks->arguments; a && *a; a++) hash = hash_more(hash, *a);
+    for (size_t i = 0; i < r->global.all.n; i++) hash = hash_more(hash, r->global.all.v[i]);
+    for (size_t i = 0; i < r->arguments.n; i++) hash = hash_more(hash, r->arguments.v[i]);
+    return hash;
+}
+
+void dockerfile__put_cache_key(struct reader *r, const struct instruction *in) {
+    uint64_t hash = 0;
+    bool unknown = false;
+    if (!has_variables(in->keyword) || str_eq(in->keyword, "ARG") || str_eq(in->keyword, "FROM") ||
+        !strchr(in->rest, '$'))
+        return;
+    for (size_t i = 0; i < r->arguments.n; i++) {
+        const char *name = r->arguments.v[i];
+        size_t n = strcspn(name, "=");
+        if (!mentions_variable(in->rest, name, n)) continue;
+        const char *entry = variables_find(&r->own, name, n);
+        hash = hash_more(hash, entry ? entry : name);
+        unknown |= entry && !entry[n];
+    }
+    if (unknown) hash = hash_all_arguments(r, hash);
+    if (hash)
+        dockerfile__put(r, "ENV PATH=\"$PATH$ORLOP_ARGS_%016llx\"\n", (unsigned long long) hash);
+}
+
 /* ---- stages ---- */
 
 void dockerfile__keep_variables(struct reader *r) {

@@ -88,6 +88,15 @@ static const struct dockerfile_ops asks = {.architecture = "amd64",
                                            .is_dir = is_dir,
                                            .show = show};
 
+/* integration/build/build_arguments tests the effect of those lines. */
+static const char *without_cache_keys(struct dockerfile *d) {
+    for (char *line; (line = strstr(d->text.data, "ENV PATH=\"$PATH$ORLOP_ARGS_"));) {
+        const char *next = line + strcspn(line, "\n") + 1;
+        memmove(line, next, strlen(next) + 1);
+    }
+    return d->text.data;
+}
+
 static void test_dockerfile_is_translated(void **state) {
     static const struct {
         const char *name, *from, *to;
@@ -200,7 +209,7 @@ static void test_dockerfile_is_translated(void **state) {
         struct err err = {0};
         if (dockerfile_translate(cases[i].from, &asks, &d, &err) < 0)
             fail_msg("%s: %s", cases[i].name, err.text);
-        if (!str_eq(buf_str(&d.text), cases[i].to))
+        if (!str_eq(without_cache_keys(&d), cases[i].to))
             fail_msg("%s:\n%s\nnot\n%s", cases[i].name, buf_str(&d.text), cases[i].to);
         dockerfile_fini(&d);
     }
@@ -457,7 +466,7 @@ static void test_the_file_alone_chooses_a_repository(void **state) {
         with.heredocs = true;
         with.open_source = &open;
         assert_int_equal(dockerfile_translate(from, &with, &d, NULL), 0);
-        assert_string_equal(buf_str(&d.text), to);
+        assert_string_equal(without_cache_keys(&d), to);
         assert_int_equal(open, !cases[i].to);
         dockerfile_fini(&d);
     }
