@@ -17,8 +17,6 @@ KNOWN = [
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
     Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
           ["outage route|port data-partition deploy|decide|rollback|drain"]),
-    Known("two-writers", "a restore starts a second database while the first is cut off but still serves",
-          ["lost-write db db-relocated restore failure"]),
     Known("route-status", "`status` is healthy while a proxy cannot bind its port",
           ["false-health route port-occupied proxy-change"]),
     Known("one-link", "a scheduler that cannot reach the leader, but can reach another scheduler, refuses `status`",
