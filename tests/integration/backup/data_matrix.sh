@@ -7,7 +7,7 @@
 . "$test_root/tests/lib/backup.sh"
 # shellcheck source=tests/lib/data.sh
 . "$test_root/tests/lib/data.sh"
-read -ra kinds <<<"${ORLOP_DATA_KINDS:-volume anonymous bind mount}"
+IFS=, read -ra kinds <<<"${ORLOP_DATA_KINDS:-volume,anonymous,bind,mount}"
 
 # The rows run in order. A cell names a check_* function.
 table='
