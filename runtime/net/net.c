@@ -359,7 +359,7 @@ static void settle_overlay(struct net *n, const struct net__state *want, struct 
     bool known = same && !n->whole && !n->dirty.overlay && !n->new_key;
     int r = known ? overlay_change(&n->devices.rt, &n->wireguard, n->loaded, want, &err)
                   : overlay_ensure(&n->devices.rt, &n->wireguard, want, log, &err);
-    int r6 = want->dual_stack ? ipv6_routes_ensure(&n->devices.rt, want, overlay_encrypted_mtu(),
+    int r6 = want->dual_stack ? ipv6_routes_ensure(&n->devices.rt, want, overlay_encrypted_mtu6(),
                                                    r ? NULL : &err)
                               : 0;
     if (r == 0) r = r6;

@@ -23,6 +23,7 @@
 enum {
     STRAYS_MAX = 256, /* at a time */
     ETHERNET_MTU = 1500,
+    MIN_MTU6 = 1280,
 };
 
 static void note(struct buf *log, const char *what) {
@@ -70,6 +71,19 @@ static int underlay_mtu(const struct host_ip *address, struct err *err) {
     return r;
 }
 
+/* The kernel removes IPv6 from a device with less than MIN_MTU6. If that exceeds what the underlay carries, it
+ * fragments the outer packets instead (RFC 8200, section 5). */
+static uint32_t device_mtu(const struct net__state *s, int underlay) {
+    uint32_t mtu = (uint32_t) underlay - headers(&s->own);
+    return s->dual_stack && mtu < MIN_MTU6 ? MIN_MTU6 : mtu;
+}
+
+/* The largest packet that crosses the underlay unfragmented, given the MTU of the overlay DEVICE. */
+static int unfragmented_mtu(const struct net__state *s, int device) {
+    int underlay = s->dual_stack && device == MIN_MTU6 ? underlay_mtu(&s->host, NULL) : -1;
+    return underlay > 0 ? underlay - (int) headers(&s->own) : device;
+}
+
 static bool fits(const struct overlay__device *d, const struct net_own *own) {
     uint8_t mac[6];
     bool same = host_is_v6(&own->address)
@@ -84,7 +98,7 @@ static int ensure_device(struct netlink *rt, const struct net__state *want, int 
                          struct buf *log, struct err *err) {
     const struct net_own *own = &want->own;
     struct overlay__device d;
-    uint32_t wanted = (uint32_t) mtu - headers(own);
+    uint32_t wanted = device_mtu(want, mtu);
     int r = overlay__query(rt, &d);
     if (r == 0 && d.index && !fits(&d, own)) {
         r = link_delete(rt, d.index);
@@ -133,6 +147,7 @@ struct change {
     struct netlink *rt;
     uint32_t link, source;
     uint32_t sealed_link, sealed_mtu; /* by WireGuard */
+    uint32_t plain_mtu;               /* of the other IPv4 routes; 0: the device's */
     size_t n_made;
     bool dual_stack;
 };
@@ -140,7 +155,7 @@ struct change {
 static struct overlay__route back_to(const struct change *c, const struct net__peer *p) {
     return (struct overlay__route){.table = OVERLAY_TABLE + p->number,
                                    .via = p->hop,
-                                   .mtu = net__is_encrypted(p) ? c->sealed_mtu : 0};
+                                   .mtu = net__is_encrypted(p) ? c->sealed_mtu : c->plain_mtu};
 }
 
 static struct overlay__route route_of(const struct change *c, const struct net__remote *p) {
@@ -148,21 +163,23 @@ static struct overlay__route route_of(const struct change *c, const struct net__
                                    .subnet = p->subnet,
                                    .prefix_len = p->prefix_len,
                                    .via = p->peer,
-                                   .mtu = p->sealed ? c->sealed_mtu : 0};
+                                   .mtu = p->sealed ? c->sealed_mtu : c->plain_mtu};
 }
 
-uint32_t overlay_encrypted_mtu(void) {
-    int mtu = mtu_of(OVERLAY_DEVICE);
-    return mtu > 0 ? (uint32_t) mtu - WIREGUARD_HEADERS : 0;
+uint32_t overlay_encrypted_mtu6(void) {
+    int mtu = mtu_of(OVERLAY_DEVICE) - WIREGUARD_HEADERS;
+    return mtu > MIN_MTU6 ? (uint32_t) mtu : MIN_MTU6;
 }
 
 /* The devices are there. */
 static struct change begin(struct netlink *rt, const struct net__state *want) {
+    int device = mtu_of(OVERLAY_DEVICE), mtu = unfragmented_mtu(want, device);
     return (struct change){.rt = rt,
                            .link = ifname_index(OVERLAY_DEVICE),
                            .source = net__hop(want->own.number, &want->own.address),
                            .sealed_link = ifname_index(WIREGUARD_DEVICE),
-                           .sealed_mtu = overlay_encrypted_mtu(),
+                           .sealed_mtu = mtu > 0 ? (uint32_t) mtu - WIREGUARD_HEADERS : 0,
+                           .plain_mtu = mtu < device ? (uint32_t) mtu : 0,
                            .dual_stack = want->dual_stack};
 }
 
@@ -280,7 +297,7 @@ int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
 
 struct strays {
     const struct net__state *want;
-    uint32_t sealed_mtu;
+    uint32_t sealed_mtu, plain_mtu;
     struct overlay__route routes[STRAYS_MAX];
     struct overlay__rule rules[STRAYS_MAX];
     size_t n_routes, n_rules;
@@ -296,16 +313,16 @@ static int find_route(const struct nlmsghdr *h, void *arg) {
     struct strays *s = arg;
     struct overlay__route r;
     if (overlay__parse_route(h, &r) < 0) return 0;
-    bool wanted;
+    bool wanted, sealed = r.mtu != s->plain_mtu;
     if (r.table == RT_TABLE_MAIN) {
         struct net__remote p = {
-            .subnet = r.subnet, .prefix_len = r.prefix_len, .peer = r.via, .sealed = r.mtu != 0};
+            .subnet = r.subnet, .prefix_len = r.prefix_len, .peer = r.via, .sealed = sealed};
         wanted = has_remote(s->want, &p);
     } else {
         const struct net__peer *p = peer_numbered(s->want, r.table - OVERLAY_TABLE);
-        wanted = p && p->hop == r.via && net__is_encrypted(p) == (r.mtu != 0);
+        wanted = p && p->hop == r.via && net__is_encrypted(p) == sealed;
     }
-    if (r.mtu && r.mtu != s->sealed_mtu) wanted = false;
+    if (sealed && r.mtu != s->sealed_mtu) wanted = false;
     if (!wanted && s->n_routes < STRAYS_MAX) s->routes[s->n_routes++] = r;
     return 0;
 }
@@ -326,7 +343,9 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
     if (!s) return -ENOMEM;
     uint32_t link = ifname_index(OVERLAY_DEVICE);
     int r;
-    s->sealed_mtu = link ? begin(rt, want).sealed_mtu : 0;
+    const struct change c = link ? begin(rt, want) : (struct change){0};
+    s->sealed_mtu = c.sealed_mtu;
+    s->plain_mtu = c.plain_mtu;
     do {
         s->want = want;
         s->n_routes = s->n_rules = 0;
@@ -364,7 +383,10 @@ static int put_all(struct change *c, const struct net__state *want) {
 
 bool overlay_mtu_is_stale(const struct net__state *s) {
     int mtu = s->own.number ? underlay_mtu(&s->host, NULL) : -1;
-    return mtu > 0 && mtu_of(OVERLAY_DEVICE) != mtu - (int) headers(&s->own);
+    if (mtu <= 0) return false;
+    int wanted = (int) device_mtu(s, mtu);
+    /* At the minimum, the device does not show for which MTU the routes were made. */
+    return mtu_of(OVERLAY_DEVICE) != wanted || (s->dual_stack && wanted == MIN_MTU6);
 }
 
 int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct net__state *want,

@@ -23,10 +23,10 @@ must_use int overlay_change(struct netlink *rt, struct wireguard *wireguard,
 /* Adds the entries of P, a peer in the loaded state S, again. */
 must_use int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
                                   const struct net__peer *p);
-/* True if the MTU of the host's interface has changed, so that overlay_ensure is needed. */
+/* True if the MTU of the host's interface may have changed, so that overlay_ensure is needed. */
 bool overlay_mtu_is_stale(const struct net__state *s);
-/* The MTU of routes to peers with WireGuard; 0 without an overlay. */
-uint32_t overlay_encrypted_mtu(void);
+/* The MTU of IPv6 routes to peers with WireGuard. */
+uint32_t overlay_encrypted_mtu6(void);
 must_use int overlay_remove(struct netlink *rt, struct err *err);
 
 #endif

@@ -100,6 +100,8 @@ int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uin
     if (!link) return -ENODEV;
     int r = set_switches(name, v6);
     if (r == 0) r = set_up(rt, link, group, mtu);
+    /* A device whose MTU was too small for IPv6 has only now got its IPv6 settings. */
+    if (r == 0 && v6) r = set_switches(name, v6);
     return r == 0 ? overlay__add_address(rt, name, ADDRESS) : r;
 }
 
