@@ -240,6 +240,11 @@ static bool is_answered_here(const struct sched *s, const struct method *m) {
                                 map_len(&s->state.nodes) && cluster_lacks_leader(s->cluster));
 }
 
+/* Requests that diagnose the cluster also work while the link to the leader is down. */
+static bool may_relay(const struct method *m, const struct scope *q) {
+    return m->by == BY_LEADER_OR_THIS && !*q->task;
+}
+
 /* ASKED: as it came from PEER. Q: as it was let in here. */
 static void pass_on(struct sched *s, struct bus_stream *stream, const struct method *m,
                     const struct bus_peer *peer, struct scope *asked, struct scope *q,
@@ -250,11 +255,14 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
         return;
     }
     bool names_asker = is_member && cluster_leader_checks_callers(s->cluster);
+    bool any_path = may_relay(m, q);
     if (names_asker) q = asked;
     if (!names_asker && q->looks && redact_encoded_request(a, m->request, q) < 0)
         bus_fail(stream, -EBADMSG, "malformed request");
     else if ((names_asker ? caller_wrap(a, peer, q) : caller_wrap_local(s, a, q)) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
+    else if (any_path)
+        cluster_forward_any_path(s->cluster, stream, q->method, q->body, q->len);
     else
         cluster_forward(s->cluster, stream, q->method, q->body, q->len);
 }
@@ -327,6 +335,9 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     else if ((r = admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s",
                  why.text); /* by a follower, too: all share its way to the leader */
+    else if (!s->ready && may_relay(m, q) && (asker.bears || peer.role == ROLE_SCHEDULER))
+        /* Unchanged, so that the leader authorizes the original caller. */
+        cluster_forward_any_path(s->cluster, stream, came.method, came.body, came.len);
     else if (!s->ready && asker.bears)
         pass_on_borne(s, stream, &came);
     else if (!s->ready)

@@ -22,6 +22,10 @@ bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), 
 /* Forwards the request to the leader, or fails it with the reason why there is none. */
 void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
                      const uint8_t *body, size_t len);
+/* The same, but through another scheduler if the leader is unreachable. The leader then does not see the node of
+ * origin, so the request must not depend on it. */
+void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                              const uint8_t *body, size_t len);
 /* There is no leader, and no quorum to elect one. */
 bool cluster_lacks_leader(const struct cluster *c);
 /* Whether the leader's release supports FOR_MEMBER. */

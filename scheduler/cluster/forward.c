@@ -9,8 +9,19 @@
 #include "proto/base/clock.h"
 #include "proto/model/state_version.h"
 
+/* The node of a voter that is unreachable, and so may lead without our knowledge; NULL: none. */
+static const char *unreachable_voter(const struct cluster *c, const struct store_view *v) {
+    for (size_t i = 0; i < v->n; i++) {
+        if (v->members[i].role != STORE_VOTER || v->members[i].heard) continue;
+        for (size_t k = 0; k < c->n_book; k++)
+            if (c->book[k].id == v->members[i].id) return c->book[k].node;
+    }
+    return NULL;
+}
+
 static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
                              const struct store_view *v) {
+    const char *unreachable = unreachable_voter(c, v);
     unsigned voters = 0, heard = 0;
     for (size_t i = 0; i < v->n; i++) {
         voters += v->members[i].role == STORE_VOTER;
@@ -22,6 +33,11 @@ static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
             "this node is no longer a scheduler of its cluster; rejoin with 'orlop join --again'");
     else if (voters < 2 || !c->identity)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
+    else if (!cluster_lacks_quorum(v) && unreachable)
+        bus_fail(stream, -EAGAIN,
+                 "this scheduler cannot reach the scheduler on %s, which may be the leader; "
+                 "see 'orlop status', or use another scheduler",
+                 unreachable);
     else if (!cluster_lacks_quorum(v))
         bus_fail(stream, -EAGAIN,
                  "the cluster has no leader yet: %u of %u schedulers are electing one", heard,
@@ -70,18 +86,31 @@ static bool has_room(const struct bus_conn *leader, const struct bus_conn *from)
     return bus_conn_peer(from).role != ROLE_VIEWER || bus_conn_queued(leader) < VIEWERS_QUEUE;
 }
 
-void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len) {
+static bool is_from_scheduler(struct bus_stream *stream) {
+    return bus_conn_peer(bus_stream_conn(stream)).role == ROLE_SCHEDULER;
+}
+
+/* A scheduler that may still reach the leader. The choice varies, so that retries try the others. */
+static struct bus_conn *find_relay(const struct cluster *c, const struct store_view *v) {
+    if (c->removed || v->leader == v->self || cluster_lacks_quorum(v) || !unreachable_voter(c, v))
+        return NULL;
+    size_t first = (size_t) clock_mono_ms();
+    for (size_t i = 0; i < v->n; i++) {
+        const struct store_member *m = &v->members[(first + i) % v->n];
+        struct bus_conn *conn = m->heard && m->id != v->self ? peers_conn(c, m->id) : NULL;
+        if (conn) return conn;
+    }
+    return NULL;
+}
+
+static void forward_request(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                            const uint8_t *body, size_t len, bool may_relay) {
     static const struct bus_stream_ops nobody = {0};
     struct store_view v = {0};
     struct bus_stream *out;
     if (c->sched->store) store_get_view(c->sched->store, &v);
-    /* It would be the second time: who asked us took us for the leader. */
-    if (bus_conn_peer(bus_stream_conn(stream)).role == ROLE_SCHEDULER) {
-        bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
-        return;
-    }
     struct bus_conn *leader = v.leader && v.leader != v.self ? peers_conn(c, v.leader) : NULL;
+    if (!leader && may_relay) leader = find_relay(c, &v);
     if (!leader) {
         say_nobody_leads(c, stream, &v);
         return;
@@ -94,6 +123,20 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     }
     bus_stream_accept(stream, &nobody, NULL);
     bus_relay(stream, out);
+}
+
+void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                     const uint8_t *body, size_t len) {
+    if (is_from_scheduler(stream)) /* the sender took us for the leader */
+        bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
+    else
+        forward_request(c, stream, method, body, len, false);
+}
+
+/* Only the first scheduler chooses a relay. Each later hop leads to the leader of a newer term, so there is no loop. */
+void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                              const uint8_t *body, size_t len) {
+    forward_request(c, stream, method, body, len, !is_from_scheduler(stream));
 }
 
 void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx) {

@@ -20,6 +20,11 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     bus_fail(stream, -EAGAIN, "this scheduler does not lead");
 }
 
+void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                              const uint8_t *body, size_t len) {
+    cluster_forward(c, stream, method, body, len);
+}
+
 bool cluster_lacks_leader(const struct cluster *c) {
     (void) c;
     return false;
