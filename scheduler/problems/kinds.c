@@ -5,6 +5,8 @@ static const char free_disk[] =
     "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
 static const char retake_snapshot[] = "fix the cause, and check with `orlop snapshot create APP`; "
                                       "the next scheduled snapshot clears this";
+static const char fix_proxy[] =
+    "fix the cause on NODE, or select other nodes with `orlop route set --node NAME`";
 static const char check_network[] = "check the network between the nodes";
 static const char check_replicas[] = "fix the cause, then run `orlop up`";
 
@@ -52,6 +54,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_ROLLOUT_FAILED] =
         {"rollout.failed", PROBLEM_WARNING,
          "deploy a fix with `orlop up`, or revert with `orlop app rollback APP`"},
+    [PROBLEM_PROXY_DOWN] = {"route.proxy_down", PROBLEM_CRITICAL, fix_proxy},
+    [PROBLEM_PROXY_DEGRADED] = {"route.proxy_degraded", PROBLEM_WARNING, fix_proxy},
     [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,
                                    "check the proxies and certificates with `orlop route ls`"},
     [PROBLEM_ROUTE_CERTIFICATE] = {"route.certificate_expiring", PROBLEM_WARNING,

@@ -17,12 +17,6 @@ KNOWN = [
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
     Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
           ["outage route|port data-partition deploy|decide|rollback|drain"]),
-    Known("route-status", "`status` is healthy while a proxy cannot bind its port",
-          ["false-health route port-occupied proxy-change"]),
-    Known("one-link", "a scheduler that cannot reach the leader, but can reach another scheduler, refuses `status`",
-          ["no-status status link-partition"]),
-    Known("ipv6-small-mtu", "an ipv6_address is unreachable from other nodes over links with an MTU of 1280",
-          ["outage|false-health|failed-request route|port mtu-1280 static-ipv6 web-needs-db"]),
 ]
 
 

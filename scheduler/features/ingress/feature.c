@@ -6,11 +6,14 @@
 #include "scheduler/api/why.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "state/acme_settings.h"
 #include "state/ingress_config.h"
 #include "state/routes.h"
 #include "view_routes.h"
+
+enum { PROXY_FAULT_CONFIRM_MS = 5000 }; /* the agent retries every second */
 
 static void tick(struct sched *s, bool may_plan) {
     (void) may_plan;
@@ -90,6 +93,36 @@ static int derive_problems(const struct problem_sink *to, const struct app *a,
     return r;
 }
 
+static bool is_in_use(void *ctx, struct service *svc, const Orlop__Route *r) {
+    (void) ctx;
+    (void) r;
+    return problems_is_monitored(svc) && rule_active(svc);
+}
+
+/* A proxy serves every route, so its failure is one problem of its node. */
+static void check_proxy(const struct problem_sink *to, struct describe *d, const char *node) {
+    const struct node *n = state_node(d->s, node);
+    if (n && !n->up) return; /* reported as node.down */
+    const char *trouble = describe_proxy_trouble(d, node);
+    if (!trouble || !routes_each(d->s, is_in_use, NULL)) return;
+    const struct agents_proxy *p = agents_proxy_of(d->agents, node);
+    const struct finding f = {
+        .kind = n && !(p && p->idx) ? PROBLEM_PROXY_DOWN : PROBLEM_PROXY_DEGRADED,
+        .node = node,
+        .delay_ms = p && *p->fault ? PROXY_FAULT_CONFIRM_MS : PROBLEM_STARTUP_MS,
+    };
+    problem_report(to, f, "the proxy on node %s: %s", node, trouble);
+}
+
+static void check_proxies(struct sched *s, const struct problem_sink *to) {
+    const Orlop__Routing *r = ingress_settings(&s->state)->routing;
+    struct describe d;
+    if (!r->n_nodes) return;
+    describe_init(&d, s);
+    for (size_t i = 0; i < r->n_nodes; i++) check_proxy(to, &d, r->nodes[i]);
+    arena_fini(&d.arena);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__METHOD__ROUTE_SET, .handler = api__route_set},
     {ORLOP__METHOD__ROUTE_LIST, .handler = api__route_list},
@@ -103,6 +136,7 @@ const struct feature ingress_feature = {
     .tick = tick,
     .service_progress = add_progress,
     .app_problems = derive_problems,
+    .cluster_problems = check_proxies,
     .why_service = explain_routes,
     .view_version = ingress_view_ver,
     .view_node = view_proxy,

@@ -14,14 +14,14 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/session/path_faults.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 
 /* --- proxies --------------------------------------------------------------------------------- */
 
-/* NULL: it serves as it is told. */
-static const char *proxy_trouble(struct describe *d, const char *node) {
+const char *describe_proxy_trouble(struct describe *d, const char *node) {
     const struct node *n = state_node(d->s, node);
     const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
     if (!n) return "the node was removed";
@@ -70,6 +70,32 @@ static char *port_trouble(struct describe *d, const struct service *svc, uint32_
             return describe_printf(d, "%s", text);
     }
     return NULL;
+}
+
+/* Whether SVC has serving replicas, and the network separates all of them from PROXY. */
+static bool is_cut_off(const struct describe *d, const struct service *svc,
+                       const struct node *proxy) {
+    const struct serving v = serving_of(svc, NULL);
+    bool any = false;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!gets_requests(&v, t)) continue;
+        if (!path_faults_separate(d->agents, proxy, t->node)) return false;
+        any = true;
+    }
+    return any;
+}
+
+/* Why requests do not reach the replicas that are ready; NULL: no obstacle is known. */
+static char *backend_trouble(struct describe *d, const struct service *svc, uint32_t port) {
+    const Orlop__Routing *r = ingress_settings(d->s)->routing;
+    for (size_t i = 0; d->agents && i < r->n_nodes; i++) {
+        const struct node *n = state_node(d->s, r->nodes[i]);
+        if (n && is_cut_off(d, svc, n))
+            return describe_printf(d, "the proxy on node %s cannot reach the node of any replica",
+                                   n->name);
+    }
+    return port_trouble(d, svc, port);
 }
 
 /* A network of another app may be internal without this one's file saying so. */
@@ -161,8 +187,10 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
     m->url = url_of(d, r);
     char *tls = certificate_status(d, svc, m);
     char *trouble = route_trouble(d, svc, r);
-    if (trouble || tls || (!serving && needs_containers(r)))
-        m->trouble = trouble ? trouble : tls ? tls : nobody;
+    if (!trouble) trouble = tls;
+    if (!trouble && needs_containers(r))
+        trouble = serving ? backend_trouble(d, svc, r->port) : nobody;
+    if (trouble) m->trouble = trouble;
     return d->arena.exhausted ? NULL : m;
 }
 
@@ -171,7 +199,7 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
 static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_tenant) {
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
     for (size_t i = 0; i < r->n_nodes; i++) {
-        const char *trouble = proxy_trouble(d, r->nodes[i]);
+        const char *trouble = describe_proxy_trouble(d, r->nodes[i]);
         if (!trouble) continue;
         l->trouble = true;
         l->v[l->n++] = describe_printf(d, "the proxy on node %s: %s", r->nodes[i],
@@ -226,9 +254,6 @@ static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct route_listing *l = ctx;
     if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;
     Orlop__RouteInfo *m = describe_route(&l->d, svc, r, count_serving(svc));
-    char *deaf =
-        m && !*m->trouble && needs_containers(r) ? port_trouble(&l->d, svc, r->port) : NULL;
-    if (deaf) m->trouble = deaf; /* `why` has it among the notes of the service */
     l->m.routes[l->m.n_routes++] = m;
     return l->d.arena.exhausted || !m;
 }
@@ -238,7 +263,7 @@ static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {
     m->proxies = arena_alloc(&d->arena, (m->routing->n_nodes + 1) * sizeof *m->proxies);
     for (size_t i = 0; m->proxies && i < m->routing->n_nodes; i++) {
         Orlop__ProxyInfo *p = m->proxies[m->n_proxies++] = arena_alloc(&d->arena, sizeof *p);
-        const char *trouble = proxy_trouble(d, m->routing->nodes[i]);
+        const char *trouble = describe_proxy_trouble(d, m->routing->nodes[i]);
         if (!p) return false;
         orlop__proxy_info__init(p);
         p->node = m->routing->nodes[i];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Status of ingress routes, for `orlop route`, `up` and `why`. Loop thread only. */
+/* Status of ingress routes, for `orlop route`, `up`, `why` and the list of problems. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
 
@@ -12,6 +12,8 @@ struct route_lines {
     bool trouble; /* at least one line reports a problem */
 };
 
+/* What is wrong with the proxy of a route node, or NULL. */
+const char *describe_proxy_trouble(struct describe *d, const char *node);
 /* SERVING is the number of replicas that receive requests. NULL: out of memory. */
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving);
