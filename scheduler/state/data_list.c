@@ -310,3 +310,7 @@ void data_list_fini(struct data_list *list) {
     arena_fini(&list->arena);
     *list = (struct data_list){0};
 }
+
+bool data_is_shared(const Orlop__DataEntry *e) {
+    return str_eq(e->excluded, shared_volume);
+}

@@ -370,6 +370,8 @@ static char *visit_next_app(struct backup_run *x) {
     for (size_t i = 0; !r && i < x->data.n; i++)
         if (contents_lack(&x->catalog, x->data.v[i]))
             r = map_set(&apps, contents_app_of(x->data.v[i], buf), x);
+    for (size_t i = 0; !r && i < x->data.n; i++)
+        x->needs_previous |= contents_became_shared(s, &x->catalog, x->data.v[i]);
     char *name = visit_next(x, &apps);
     x->needs_previous |= !name && map_len(&apps);
     x->op.base.arena.exhausted |= r < 0;

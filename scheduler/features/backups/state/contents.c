@@ -46,6 +46,11 @@ bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *
     return e->kind != DATA_KIND(PROJECT_FILE) && !*e->excluded && !find_saved(catalog, e).app;
 }
 
+bool contents_became_shared(const struct state *s, const Orlop__BackupCatalog *catalog,
+                            const Orlop__DataEntry *e) {
+    return data_is_shared(e) && contents_find_entry(s, e) && !find_saved(catalog, e).app;
+}
+
 const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]) {
     return *e->app ? e->app : tenant_beside(e->name, DATA_NO_APP, buf);
 }
@@ -124,6 +129,11 @@ static void keep_or_name(struct contents *c, const Orlop__DataEntry *e) {
     const char *app = contents_app_of(e, name);
     data_describe(e, what);
     if (old.app) keep_part(c, old);
+    if (old.app && !c->missing.code && data_is_shared(e))
+        err_say(&c->missing, -ENODATA,
+                "%.100s is no longer saved, because several apps use it; use it in one app, or "
+                "give its services `x-orlop: {backup: false}`",
+                what);
     if (old.app && !c->missing.code)
         err_say(&c->missing, -ENODATA, "%.100s is missing on node %s; restore it%s", what, e->node,
                 data_deployed_app(c->state, app) ? ""
@@ -230,7 +240,8 @@ void contents_complete(struct contents *c) {
     for (size_t i = 0; i < c->catalog->n_apps; i++) keep_failed_app(c, c->catalog->apps[i]);
     for (size_t i = 0; has_records && i < c->data->n; i++) {
         const Orlop__DataEntry *e = c->data->v[i];
-        if (contents_lack(c->catalog, e)) keep_or_name(c, e);
+        if (contents_lack(c->catalog, e) || contents_became_shared(c->state, c->catalog, e))
+            keep_or_name(c, e);
         if (e->kind == DATA_KIND(PROJECT_FILE)) keep_project_file(c, e);
     }
     settle_removed_apps(c);

@@ -12,6 +12,9 @@ const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FU
 /* Selects the data of APP, deployed or not, except volumes that CATALOG has. Call selection_fini even after a failure. */
 must_use int contents_select(struct choice *c, const struct state *s, const char *app,
                              const Orlop__BackupCatalog *catalog, struct err *why);
+/* Whether the last backup has E, and CATALOG lacks it because another app has begun to use it. */
+bool contents_became_shared(const struct state *s, const Orlop__BackupCatalog *catalog,
+                            const Orlop__DataEntry *e);
 /* Whether CATALOG lacks E, although backups do not exclude it. */
 bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e);
 
