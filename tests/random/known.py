@@ -15,6 +15,8 @@ class Known:
 KNOWN = [
     Known("network-split", "a network change cuts the old web replicas off from the database",
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
+    Known("canary-alone", "an accepted replica that is lost beside its canary is not replaced, so the canary serves the published port",
+          ["canary-exposed port staged failure"]),
     Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
           ["outage route|port data-partition deploy|decide|rollback|drain"]),
 ]
