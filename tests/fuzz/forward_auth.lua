@@ -12,7 +12,8 @@ local SEEDS = {
 }
 local WORDS = {"", "\r", "\n", "\r\n", "\r\n\r\n", ":", " ", "\0", "HTTP/1.1 200 ", ("a: b\r\n"):rep(60)}
 
-local actions, response, result = {}, nil, nil
+local actions = {}
+local response, result
 local function returns(value)
     return function() return value end
 end
