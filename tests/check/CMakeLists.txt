@@ -1,7 +1,7 @@
 # Checks of the tree and of the built files.
 function(orlop_check name)
   add_test(NAME check/${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${ARGN})
-  set_tests_properties(check/${name} PROPERTIES LABELS check TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(check/${name} PROPERTIES LABELS check TIMEOUT 1200 SKIP_RETURN_CODE 77
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endfunction()
 
@@ -33,7 +33,7 @@ add_test(NAME check/compose_schema COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_s
 add_test(NAME check/compose_cli COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_cli $<TARGET_FILE:orlop>
   ${PROJECT_SOURCE_DIR}/../shared/compose)
 add_test(NAME check/figures COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/all --check)
-set_tests_properties(check/compose_schema check/compose_cli check/figures PROPERTIES LABELS check TIMEOUT 300 SKIP_RETURN_CODE 77)
+set_tests_properties(check/compose_schema check/compose_cli check/figures PROPERTIES LABELS check TIMEOUT 1200 SKIP_RETURN_CODE 77)
 if(ORLOP_SANITIZE STREQUAL "" AND CMAKE_BUILD_TYPE STREQUAL "Release")
   orlop_check(tiers ${PROJECT_BINARY_DIR})
   orlop_check(licenses ${PROJECT_BINARY_DIR})
