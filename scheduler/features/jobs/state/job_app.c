@@ -108,6 +108,20 @@ static void add_definitions(const struct app *a, const struct spec *p, const Orl
         ADD_ONCE(to->configs, to->n_configs, spec_config(p, s->configs[i]->source));
 }
 
+/* A dependency is only awaited, and its static addresses in P may lie outside a network that the candidate has replaced. */
+static Orlop__Service *without_stale_addresses(const struct app *app, const struct spec *p,
+                                               Orlop__Service *s, struct arena *a) {
+    static char none[] = "";
+    for (size_t i = 0; i < s->n_networks; i++) {
+        const Orlop__ServiceNetwork *n = s->networks[i];
+        if (!*n->ipv4_address && !*n->ipv6_address) continue;
+        if (network_change_follow(app, p, n->network) == spec_network(p, n->network)) continue;
+        if (!(s = arena_copy(a, &s->base))) return NULL;
+        s->networks[i]->ipv4_address = s->networks[i]->ipv6_address = none;
+    }
+    return s;
+}
+
 static void *room(struct arena *a, size_t n) {
     return arena_alloc(a, (n + 1) * sizeof(void *));
 }
@@ -137,6 +151,8 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
     for (size_t i = 0; i < app->n_services; i++) { /* it grows */
         add_dependencies(p, app->services[i], has, app);
         add_definitions(job->app, p, app->services[i], app);
+        if (i) app->services[i] = without_stale_addresses(job->app, p, app->services[i], a);
+        if (!app->services[i]) return -ENOMEM;
     }
     orlop__app_run_request__init(ret);
     ret->app = app;
