@@ -140,8 +140,7 @@ static int decrypt_with_passphrase(const char *file, const char *passphrase_file
     return code;
 }
 
-/* U's data as the schedulers know it. One that is not encrypted proves nothing of who wrote it: whoever has a passphrase
- * for it is not given another file in its place. */
+/* Decrypts U's data for the schedulers. With a passphrase, an unencrypted file is refused: anyone could have written it. */
 static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
     enum age_lock lock = age_detect((const uint8_t *) *data, u->len);
     uint8_t *plain = NULL;
