@@ -15,6 +15,8 @@ enum {
     REQUEST_REVISIONS = 16, /* counted separately for each route */
     REQUEST_STEPS = 120,
     REQUEST_STEP_MS = 30000,
+    ERROR_RATE_STEPS = 30, /* of a RouteErrorRate */
+    ERROR_RATE_STEP_MS = 10000,
     REQUEST_TAIL_DEFAULT = 100,
     REQUEST_TAIL_MAX = 10000,
     REQUEST_TAIL_BYTES = 3 << 20, /* of the encoded records in one response */

@@ -374,6 +374,7 @@ struct state {
     struct placing placing;
     struct routing *routing; /* ingress_config.h; NULL: never configured */
     struct backups *backups; /* backups.h; NULL: not configured */
+    struct links *links;     /* reach.h; NULL: no link is blocked */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

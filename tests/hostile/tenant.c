@@ -242,6 +242,7 @@ static const struct row {
     ROW_OF(TRAFFIC_METHOD, CANARY_LIST, canary_list_request),
     ROW_OF(TRAFFIC_METHOD, CANARY_DECIDE, canary_decide_request),
     ROW_OF(TRAFFIC_METHOD, NODE_CANARIES, empty),
+    ROW_OF(TRAFFIC_METHOD, NODE_ERROR_RATES, empty),
     ROW(APP_OUTLINE, app_spec_request),
     ROW_OF(HISTORY_METHOD, APP_HISTORY, app_history_request),
     ROW_OF(HISTORY_METHOD, APP_DIFF, app_diff_request),
