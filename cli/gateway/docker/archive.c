@@ -17,9 +17,9 @@ enum { PASSED_MAX = 64 << 20, NOTES_MAX = 4096 };
 struct archive {
     const Orlop__TaskInspectAnswer *found;
     Orlop__CopyRequest request;
-    struct tree_filter *sieve; /* Docker unpacks whatever comes; NULL: it is written */
-    struct buf passed;         /* and not sent yet */
-    struct buf notes;          /* what went wrong, in words */
+    struct tree_filter *sieve; /* Docker's client extracts without checks; NULL for uploads */
+    struct buf passed;         /* filtered data that is not sent yet */
+    struct buf notes;          /* the copy's standard error */
     const char *name;          /* the last part of the path */
     bool only_look, ended;
     int code;
@@ -32,8 +32,8 @@ static void fini(struct call *c) {
     buf_fini(&x->notes);
 }
 
-/* NEXT goes on when the container is found. NULL: it is answered. */
-static struct archive *begin(struct call *c, const char *path, void (*next)(struct call *c)) {
+/* Looks up the container, then calls NEXT. Returns NULL after sending an error response. */
+static struct archive *start_copy(struct call *c, const char *path, void (*next)(struct call *c)) {
     struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     buf_init(&x->passed, PASSED_MAX);
@@ -46,7 +46,7 @@ static struct archive *begin(struct call *c, const char *path, void (*next)(stru
     orlop__copy_request__init(&x->request);
     x->request.path = call_text(c, whole);
     for (size_t n = strlen(whole); n > 1 && whole[n - 1] == '/';) whole[--n] = '\0';
-    str_make_printable(whole, ""); /* JSON has UTF-8 alone */
+    str_make_printable(whole, ""); /* JSON requires valid UTF-8 */
     x->name = call_text(c, whole[1] ? strrchr(whole, '/') + 1 : whole);
     docker_find_container(c, &x->found);
     call_then(c, next);
@@ -62,7 +62,7 @@ static const ProtobufCMessage *request_of(struct call *c) {
 
 /* --- reading ----------------------------------------------------------------------------------- */
 
-static void set_stat(struct call *c, const struct docker_tar_entry *m) {
+static void set_stat_header(struct call *c, const struct docker_tar_entry *m) {
     const struct archive *x = c->data;
     json_auto_t *j = docker_tar_stat(m, x->name);
     auto_free char *text = need(json_dumps(j, JSON_COMPACT));
@@ -72,7 +72,7 @@ static void set_stat(struct call *c, const struct docker_tar_entry *m) {
     http_set_header(c->http, "X-Docker-Container-Path-Stat", coded);
 }
 
-static void take_output(struct call *c, const ProtobufCBinaryData *b) {
+static void forward_archive_data(struct call *c, const ProtobufCBinaryData *b) {
     struct archive *x = c->data;
     struct docker_tar_entry m;
     struct err err = {0};
@@ -80,25 +80,25 @@ static void take_output(struct call *c, const ProtobufCBinaryData *b) {
     buf_reset(&x->passed);
     int r = tree_filter_add(x->sieve, b->data, b->len, &x->passed, &err);
     if (r >= 0 && !x->passed.len) return;
-    bool begins = !http_has_responded(c->http);
-    if (r >= 0 && begins &&
+    bool first_chunk = !http_has_responded(c->http);
+    if (r >= 0 && first_chunk &&
         docker_tar_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
         r = err_say(&err, -EBADMSG, "invalid tar archive from the container");
     if (r < 0) {
         call_feed_stop(c);
-        if (begins)
+        if (first_chunk)
             call_refuse(c, 500, "%s", err.text);
         else
             http_break(c->http);
         return;
     }
-    if (begins) set_stat(c, &m);
+    if (first_chunk) set_stat_header(c, &m);
     if (x->only_look) {
         call_feed_stop(c);
         call_respond_text(c, 200, "application/x-tar", "");
         return;
     }
-    if (begins) {
+    if (first_chunk) {
         docker_emit(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
         call_stream(c, "application/x-tar");
     }
@@ -110,9 +110,9 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     struct arena a;
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
-    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) take_output(c, &m->out);
+    if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) forward_archive_data(c, &m->out);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
-        (void) buf_add(&x->notes, m->err.data, m->err.len); /* its beginning is enough */
+        (void) buf_add(&x->notes, m->err.data, m->err.len); /* truncation is acceptable */
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
         x->ended = true;
         x->code = m->exit->code;
@@ -121,8 +121,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-/* 0, or why it is not done. */
-static struct err verdict(const struct archive *x, const struct err *err) {
+static struct err copy_result(const struct archive *x, const struct err *err) {
     struct err why = *err;
     if (x->ended && !x->code) return (struct err){0};
     if (!why.code)
@@ -131,7 +130,7 @@ static struct err verdict(const struct archive *x, const struct err *err) {
     return why;
 }
 
-static void fail(struct call *c, const struct err *why) {
+static void fail_copy(struct call *c, const struct err *why) {
     const struct archive *x = c->data;
     if (why->code == -ENOENT && !http_has_responded(c->http))
         call_refuse(c, 404, "Could not find the file %s in container %s: %s", x->request.path,
@@ -142,10 +141,10 @@ static void fail(struct call *c, const struct err *why) {
         call_fail(c, why);
 }
 
-static void on_read_over(struct call *c, const struct err *err) {
-    const struct err why = verdict(c->data, err);
+static void on_read_closed(struct call *c, const struct err *err) {
+    const struct err why = copy_result(c->data, err);
     if (why.code)
-        fail(c, &why);
+        fail_copy(c, &why);
     else if (http_has_responded(c->http))
         http_end(c->http);
     else
@@ -156,30 +155,30 @@ static void read_path(struct call *c) {
     struct archive *x = c->data;
     x->sieve = need(tree_filter_new(x->request.path));
     if (x->request.one_mount) tree_filter_strip_root(x->sieve);
-    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_over);
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_closed);
 }
 
 void docker_stat_path(struct call *c) {
-    struct archive *x = begin(c, http_query(c->http, "path"), read_path);
+    struct archive *x = start_copy(c, http_query(c->http, "path"), read_path);
     if (x) x->only_look = true;
 }
 
 void docker_read_archive(struct call *c) {
-    (void) begin(c, http_query(c->http, "path"), read_path);
+    (void) start_copy(c, http_query(c->http, "path"), read_path);
 }
 
 void docker_export(struct call *c) {
-    struct archive *x = begin(c, "/", read_path);
+    struct archive *x = start_copy(c, "/", read_path);
     if (x) x->request.one_mount = true;
 }
 
 /* --- writing ----------------------------------------------------------------------------------- */
 
-static void on_write_over(struct call *c, const struct err *err) {
+static void on_write_closed(struct call *c, const struct err *err) {
     const struct archive *x = c->data;
-    const struct err why = verdict(x, err);
+    const struct err why = copy_result(x, err);
     if (why.code) {
-        fail(c, &why);
+        fail_copy(c, &why);
         return;
     }
     docker_emit(c, x->found->info, "extract-to-dir", NULL);
@@ -187,12 +186,12 @@ static void on_write_over(struct call *c, const struct err *err) {
 }
 
 static void write_path(struct call *c) {
-    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_write_over);
+    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_write_closed);
     c->writable(c);
 }
 
 void docker_write_archive(struct call *c) {
-    struct archive *x = begin(c, http_query(c->http, "path"), write_path);
+    struct archive *x = start_copy(c, http_query(c->http, "path"), write_path);
     if (!x) return;
     x->request.write = x->request.into = x->request.owners = true;
     c->up.decoder = need(body_decoder_new(HTTP_BODY_MAX));

@@ -14,23 +14,22 @@
 #include "docker.h"
 #include "proto/base/mem.h"
 
-enum { BUILDS_MAX = 8, PIECE = 16 << 10, LINE_MAX_BYTES = 64 << 10 };
+enum { BUILDS_MAX = 8, CHUNK_BYTES = 16 << 10, LINE_MAX_BYTES = 64 << 10 };
 
-/* It outlives its call until its handle is closed. */
+/* A running build. It outlives its call until the poll handle is closed. */
 struct building {
     struct call *call;
     uv_poll_t poll;
     int fd;
     json_t *wish;
-    struct buf up; /* that the builder has not taken yet */
-    struct buf line,
-        last;           /* the one that is coming; the one before, which may be why it has failed */
-    bool sent, verdict; /* all of the context has come; LINE is the builder's number */
+    struct buf up;         /* data not yet sent to the builder */
+    struct buf line, last; /* the incomplete line; the previous one, if it may be the error */
+    bool sent, verdict;    /* the whole context has arrived; LINE holds the builder's result */
     bool over, packed;
-    size_t bytes; /* of the context, so far */
+    size_t bytes; /* context bytes received */
     const Orlop__ImageInfo *image;
     const char *invalid; /* the first error about an option, or NULL */
-    char *unnamed;       /* its one tag, where that is ours; else NULL */
+    char *unnamed;       /* the temporary tag of an untagged build, or NULL */
 };
 
 static void on_closed(uv_handle_t *h) {
@@ -51,7 +50,7 @@ static void fini(struct call *c) {
 
 static void on_ready(uv_poll_t *p, int status, int events);
 
-static void watch(struct building *b) {
+static void update_poll(struct building *b) {
     int events = (http_waiting(b->call->http) <= CALL_AHEAD ? UV_READABLE : 0) |
                  (b->up.len ? UV_WRITABLE : 0);
     if (events && !b->over)
@@ -63,46 +62,47 @@ static void watch(struct building *b) {
 /* --- to the client ----------------------------------------------------------------------------- */
 
 static void on_drained(void *ctx) {
-    watch(((struct call *) ctx)->data);
+    update_poll(((struct call *) ctx)->data);
 }
 
-/* LINE is taken. */
-static void say(struct call *c, json_t *line) {
+/* Takes ownership of LINE. */
+static void send_progress(struct call *c, json_t *line) {
     if (!http_has_responded(c->http)) http_stream(c->http, 200, "application/json", on_drained);
     docker_write_progress(c, line);
 }
 
-static void say_text(struct call *c, const char *text) {
+static void send_output(struct call *c, const char *text) {
     const struct building *b = c->data;
-    if (*text && !schema_flag(b->wish, "q")) say(c, json_pack("{s:s}", "stream", text));
+    if (*text && !schema_flag(b->wish, "q")) send_progress(c, json_pack("{s:s}", "stream", text));
 }
 
-static void say_image(struct call *c) {
+static void send_success(struct call *c) {
     const struct building *b = c->data;
     const char *digest = b->image->digest;
     json_t *tag;
     size_t i;
     if (json_array_size(json_object_get(b->wish, "cachefrom")))
-        say_text(c, "[Warning] cachefrom has no effect: Buildah uses its own cache\n");
+        send_output(c, "[Warning] cachefrom has no effect: Buildah uses its own cache\n");
     if (schema_flag(b->wish, "q")) {
-        say(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
+        send_progress(c, json_pack("{s:o}", "stream", json_sprintf("%s\n", digest)));
     } else {
-        say(c, json_pack("{s:{s:s}}", "aux", "ID", digest));
-        say(c, json_pack(
-                   "{s:o}", "stream",
-                   json_sprintf("Successfully built %.12s\n", digest + strcspn(digest, ":") + 1)));
+        send_progress(c, json_pack("{s:{s:s}}", "aux", "ID", digest));
+        send_progress(c, json_pack("{s:o}", "stream",
+                                   json_sprintf("Successfully built %.12s\n",
+                                                digest + strcspn(digest, ":") + 1)));
         json_array_foreach(b->unnamed ? NULL : json_object_get(b->wish, "t"), i, tag) {
             const char *name = json_string_value(tag), *colon = strrchr(name, ':');
-            say(c, json_pack("{s:o}", "stream",
-                             json_sprintf("Successfully tagged %s%s\n", name,
-                                          colon && !strchr(colon, '/') ? "" : ":latest")));
+            send_progress(c,
+                          json_pack("{s:o}", "stream",
+                                    json_sprintf("Successfully tagged %s%s\n", name,
+                                                 colon && !strchr(colon, '/') ? "" : ":latest")));
         }
     }
     http_end(c->http);
 }
 
-static void drop_name(struct call *c) {
-    docker_drop_name(c, ((struct building *) c->data)->unnamed, say_image);
+static void remove_temporary_tag(struct call *c) {
+    docker_drop_name(c, ((struct building *) c->data)->unnamed, send_success);
 }
 
 /* Returns the exit code of the failed RUN in Buildah's message TEXT, or 0. `docker build` exits with it. */
@@ -113,7 +113,7 @@ static uint32_t step_exit_code(const char *text) {
     return at && str_to_u32(at + strlen(before), UINT8_MAX, &code) == 0 ? code : 0;
 }
 
-static void say_failure(struct call *c, const char *line) {
+static void send_failure(struct call *c, const char *line) {
     const char *from = str_starts(line, "orlop: ") ? line + strlen("orlop: ") : line;
     auto_free char *text = need(mem_strndup(from, strcspn(from, "\n")));
     uint32_t code = step_exit_code(text);
@@ -124,70 +124,75 @@ static void say_failure(struct call *c, const char *line) {
     json_t *message = code
                           ? json_sprintf("%s: the command returned a non-zero code: %u", text, code)
                           : json_string(text);
-    say(c, json_pack("{s:{s:o*, s:O}, s:o}", "errorDetail", "code",
-                     code ? json_integer(code) : NULL, "message", message, "error", message));
+    send_progress(c, json_pack("{s:{s:o*, s:O}, s:o}", "errorDetail", "code",
+                               code ? json_integer(code) : NULL, "message", message, "error",
+                               message));
     http_end(c->http);
 }
 
-static void finish(struct building *b) {
+static void finish_build(struct building *b) {
     struct call *c = b->call;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     uint64_t freed = 0;
     b->over = true;
-    watch(b);
+    update_poll(b);
     if (!b->verdict || str_to_u64(buf_str(&b->line), INT64_MAX, &freed) < 0) {
-        say_failure(c, b->last.len  ? buf_str(&b->last)
-                       : b->invalid ? b->invalid
-                       : b->verdict ? "the build failed"
-                                    : "the builder exited unexpectedly");
+        send_failure(c, b->last.len  ? buf_str(&b->last)
+                        : b->invalid ? b->invalid
+                        : b->verdict ? "the build failed"
+                                     : "the builder exited unexpectedly");
     } else if (schema_flag(b->wish, "prune")) {
         call_respond(
             c, 200, json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
     } else {
-        say_text(c, buf_str(&b->last));
+        send_output(c, buf_str(&b->last));
         q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
         call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &b->image);
-        call_then(c, b->unnamed ? drop_name : say_image);
+        call_then(c, b->unnamed ? remove_temporary_tag : send_success);
     }
 }
 
-/* Without it, what fails before the first step has a status of its own. */
-static bool is_greeting(const struct building *b) {
+/* The banner is suppressed so that a failure before the first step can still set the HTTP
+ * status. */
+static bool is_start_banner(const struct building *b) {
     const char *colon = strrchr(b->line.data, ':');
     return !http_has_responded(b->call->http) && colon && str_eq(colon, ": building\n");
 }
 
-/* Orlop's own lines are held back until the next: the last one is the error, which a client prints itself. */
+/* Holds back an "orlop: " line until the next line arrives. If it is the last one, it is the error
+ * message, which the client prints itself. */
 static void end_line(struct building *b) {
     if (!b->line.len) return;
     str_make_printable(b->line.data, "\n\r\t\033");
     /* An invalid option is an error in the builder's Compose file, followed by an excerpt of that file. */
     const char *option = strstr(b->line.data, ": services.image.build.");
     if (option && !b->invalid) b->invalid = call_text(b->call, strstr(option, "build."));
-    say_text(b->call, buf_str(&b->last));
+    send_output(b->call, buf_str(&b->last));
     buf_reset(&b->last);
     if (str_starts(b->line.data, "orlop: "))
         (void) buf_puts(&b->last, b->line.data);
-    else if (!is_greeting(b))
-        say_text(b->call, b->line.data);
+    else if (!is_start_banner(b))
+        send_output(b->call, b->line.data);
     buf_reset(&b->line);
 }
 
-static void hear(struct building *b) {
-    char piece[PIECE / 2];
+static void read_builder_output(struct building *b) {
+    char piece[CHUNK_BYTES / 2];
     ssize_t n = recv(b->fd, piece, sizeof piece, MSG_DONTWAIT);
-    if (n == 0 || (n < 0 && errno != EAGAIN)) finish(b);
+    if (n == 0 || (n < 0 && errno != EAGAIN)) finish_build(b);
     for (ssize_t i = 0; i < n; i++) {
         if (piece[i]) (void) buf_putc(&b->line, piece[i]);
-        if (!b->verdict && (!piece[i] || piece[i] == '\n' || b->line.len == PIECE)) end_line(b);
+        if (!b->verdict && (!piece[i] || piece[i] == '\n' || b->line.len == CHUNK_BYTES))
+            end_line(b);
         b->verdict |= !piece[i];
     }
 }
 
 /* --- to the builder ---------------------------------------------------------------------------- */
 
-/* False: it takes no more now. One that has failed takes nothing any more, and says why. */
-static bool pass_on(struct building *b) {
+/* Returns false if the socket would block. Data for a failed builder is discarded; its output
+ * reports the error. */
+static bool flush_to_builder(struct building *b) {
     while (b->up.len) {
         ssize_t n = send(b->fd, b->up.data, b->up.len, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno == EAGAIN) return false;
@@ -197,48 +202,48 @@ static bool pass_on(struct building *b) {
     return true;
 }
 
-/* With a Dockerfile from elsewhere, `docker` ends its tar at the last byte of the last file. */
-static void end_tar(struct building *b) {
+/* When the Dockerfile is outside the context, `docker` omits the tar padding and end marker. */
+static void pad_tar(struct building *b) {
     size_t zeros = -b->bytes % DOCKER_TAR_BLOCK + 2 * DOCKER_TAR_BLOCK;
     while (b->bytes && !b->packed && zeros--) (void) buf_putc(&b->up, 0);
 }
 
-static bool on_piece(void *ctx, const char *data, size_t n) {
+static bool on_body_chunk(void *ctx, const char *data, size_t n) {
     struct building *b = ((struct call *) ctx)->data;
-    if (n) (void) buf_add(&b->up, data, n);        /* a block at a time: it has room */
+    if (n) (void) buf_add(&b->up, data, n);        /* one chunk always fits */
     if (n && !b->bytes) b->packed = *data == 0x1f; /* gzip */
-    if (!n) end_tar(b);
+    if (!n) pad_tar(b);
     b->bytes += n;
     b->sent = !n;
-    bool more = pass_on(b);
-    watch(b);
+    bool more = flush_to_builder(b);
+    update_poll(b);
     return more;
 }
 
 static void on_ready(uv_poll_t *p, int status, int events) {
     struct building *b = p->data;
-    if (b->up.len && pass_on(b)) http_more(b->call->http);
-    if (status < 0 || (events & UV_READABLE)) hear(b);
-    watch(b);
+    if (b->up.len && flush_to_builder(b)) http_more(b->call->http);
+    if (status < 0 || (events & UV_READABLE)) read_builder_output(b);
+    update_poll(b);
 }
 
-/* WISH is taken. NULL: it is answered. */
-static struct building *begin(struct call *c, json_t *wish) {
+/* Takes ownership of OPTIONS. Returns NULL after sending an error response. */
+static struct building *start_builder(struct call *c, json_t *options) {
     if (c->orlop->of_service) {
-        json_decref(wish);
+        json_decref(options);
         call_refuse(c, 403, "images can only be built through the node's own docker.sock");
         return NULL;
     }
     int fd = c->orlop->builds < BUILDS_MAX ? builder_call(c->orlop->door) : -EAGAIN;
     if (fd < 0) {
-        json_decref(wish);
+        json_decref(options);
         call_refuse(c, 503, "no builder is available (at most %d concurrent builds)", BUILDS_MAX);
         return NULL;
     }
     struct building *b = c->data = need(mem_zalloc(sizeof *b));
-    auto_free char *text = need(json_dumps(wish, JSON_COMPACT));
+    auto_free char *text = need(json_dumps(options, JSON_COMPACT));
     uint32_t n = (uint32_t) strlen(text);
-    *b = (struct building){.call = c, .fd = fd, .wish = wish};
+    *b = (struct building){.call = c, .fd = fd, .wish = options};
     buf_init(&b->up, 2 * BUILDER_OPTIONS_MAX);
     buf_init(&b->line, LINE_MAX_BYTES);
     buf_init(&b->last, LINE_MAX_BYTES);
@@ -248,7 +253,7 @@ static struct building *begin(struct call *c, json_t *wish) {
     b->poll.data = b;
     c->fini = fini;
     c->orlop->builds++;
-    watch(b);
+    update_poll(b);
     return b;
 }
 
@@ -258,19 +263,20 @@ void docker_build(struct call *c) {
     json_t *logins = docker_read_header(c, "X-Registry-Config");
     if (http_has_responded(c->http)) return;
     http_query_all(c->http, &query);
-    char *ours = docker_unnamed(c);
-    json_t *wish = docker_build_options(&query, logins, ours, &err);
+    char *temporary_tag = docker_unnamed(c);
+    json_t *options = docker_build_options(&query, logins, temporary_tag, &err);
     strv_fini(&query);
     json_decref(logins);
-    if (!wish) call_fail(c, &err);
-    struct building *b = wish ? begin(c, wish) : NULL;
+    if (!options) call_fail(c, &err);
+    struct building *b = options ? start_builder(c, options) : NULL;
     if (!b) return;
-    if (str_eq(json_string_value(json_array_get(json_object_get(wish, "t"), 0)), ours))
-        b->unnamed = ours;
-    http_take(c->http, on_piece);
+    if (str_eq(json_string_value(json_array_get(json_object_get(options, "t"), 0)), temporary_tag))
+        b->unnamed = temporary_tag;
+    http_take(c->http, on_body_chunk);
 }
 
-/* Buildah's cache goes as a whole, and none of it is dangling. `docker system prune` asks, too. */
+/* Buildah's cache can only be removed as a whole, and has no dangling entries. A partial prune
+ * succeeds without effect, because `docker system prune` sends one. */
 void docker_prune_builds(struct call *c) {
     const char *keep = http_query(c->http, "keep-storage");
     json_t *filters = call_filters(c, ",label,label!,until,");
@@ -279,7 +285,7 @@ void docker_prune_builds(struct call *c) {
                  !endpoint_flag(keep, false);
     json_decref(filters);
     if (whole)
-        (void) begin(c, json_pack("{s:b}", "prune", 1));
+        (void) start_builder(c, json_pack("{s:b}", "prune", 1));
     else
         call_respond(c, 200, json_pack("{s:n, s:i}", "CachesDeleted", "SpaceReclaimed", 0));
 }

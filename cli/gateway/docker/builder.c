@@ -21,20 +21,19 @@
 #include "runtime/fs/tree.h"
 #include "runtime/linux/build_cache.h"
 
-enum { PEER = 3 }; /* the socket, in a builder */
+enum { PEER = 3 }; /* the builder's socket to the HTTP worker */
 
-/* --- what comes -------------------------------------------------------------------------------- */
+/* --- input ------------------------------------------------------------------------------------- */
 
-/* NULL: ERR says why not. */
-static json_t *read_wish(struct err *err) {
+static json_t *read_options(struct err *err) {
     uint32_t n = 0;
     bool fits = fd_read_full(PEER, &n, sizeof n) == sizeof n && n <= BUILDER_OPTIONS_MAX;
     auto_free char *text = need(mem_zalloc(fits ? n + 1 : 1));
     json_t *sent = fits && fd_read_full(PEER, text, n) == (ssize_t) n ? json_loads(text, 0, NULL)
                                                                       : NULL,
-           *wish = schema_validate(sent, docker_build_schema, err);
+           *options = schema_validate(sent, docker_build_schema, err);
     json_decref(sent);
-    return wish;
+    return options;
 }
 
 static int unpack_from(int in, const char *to, struct err *err) {
@@ -65,7 +64,8 @@ static int unpack_gzip(const char *to, struct err *err) {
 static int unpack(const char *to, struct err *err) {
     unsigned char first[2] = {0};
     if (mkdir(to, 0755) < 0) return err_set(err, -errno, "cannot create %s", to);
-    (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL); /* less: it is no tar either */
+    /* Shorter input fails as a tar. */
+    (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL);
     int r =
         first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
     return r < 0 ? err_wrap(err, r, "cannot unpack the context") : 0;
@@ -73,23 +73,24 @@ static int unpack(const char *to, struct err *err) {
 
 /* --- the build --------------------------------------------------------------------------------- */
 
-/* TEXT is taken. Logins and arguments lie in a folder that only root reads, and in no command line. */
-static int put(const char *name, char *text, struct err *err) {
+/* Frees TEXT. Credentials and build arguments go into a root-only directory, so that they appear in
+ * no command line. */
+static int write_build_file(const char *name, char *text, struct err *err) {
     int r = files_put(".", need(text), strlen(text), err, "%s", name);
     mem_free(text);
     return r;
 }
 
-/* What root has chosen for its own command line, as another cluster, means nothing here. */
+/* Ignores root's own CLI configuration, which may select another cluster or tenant. */
 static void set_environment(const char *dir) {
     ensure(setenv("DOCKER_CONFIG", dir, 1) == 0 && setenv("ORLOP_CONFIG_DIR", dir, 1) == 0);
     ensure(unsetenv("ORLOP_CONTEXT") == 0 && unsetenv("ORLOP_TENANT") == 0);
     (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj",
-                          "0"); /* a step may be the first to go */
+                          "0"); /* Build steps must not inherit protection from the OOM killer. */
 }
 
-/* Whether it has succeeded. It has said why not. */
-static int run_orlop(char *orlop, bool *ret_well, struct err *err) {
+/* If the build fails, the child has already written its error to the socket. */
+static int run_orlop_build(char *orlop, bool *ret_succeeded, struct err *err) {
     char *argv[] = {orlop, (char[]){"-f"}, (char[]){"compose.json"}, (char[]){"build"}, NULL};
     const struct program_fd fds[] = {{PEER, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
     pid_t pid = -1;
@@ -97,14 +98,14 @@ static int run_orlop(char *orlop, bool *ret_well, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot start %s", orlop);
     auto_fd int ended = sys_pidfd_open(pid, 0);
     struct pollfd f[] = {{.fd = ended, .events = POLLIN},
-                         {.fd = PEER, .events = 0}}; /* a hang-up is told always */
+                         {.fd = PEER, .events = 0}}; /* poll always reports POLLHUP */
     while (ended >= 0 && poll(f, array_len(f), -1) < 0 && errno == EINTR) continue;
     if (f[1].revents) (void) kill(pid, SIGKILL); /* Buildah and its steps end with it */
-    *ret_well = program_wait(pid) == 0;
+    *ret_succeeded = program_wait(pid) == 0;
     return 0;
 }
 
-static int build(const json_t *wish, const struct paths *paths, char *orlop, bool *ret_well,
+static int build(const json_t *options, const struct paths *paths, char *orlop, bool *ret_succeeded,
                  struct err *err) {
     char all[PATHS_FULL_MAX];
     auto_free char *dir = need(mem_printf("%s/XXXXXX", paths_state(paths, "contexts", all)));
@@ -113,26 +114,26 @@ static int build(const json_t *wish, const struct paths *paths, char *orlop, boo
     if (r < 0) return err_set(err, r, "cannot create a directory in %s", all);
     set_environment(dir);
     r = chdir(dir) < 0 ? err_set(err, -errno, "cannot enter %s", dir) : unpack("context", err);
-    if (r == 0) r = put("compose.json", docker_build_file(wish, "context"), err);
-    if (r == 0) r = put("config.json", docker_build_logins(wish), err);
-    if (r == 0) r = run_orlop(orlop, ret_well, err);
-    (void) !fd_remove_tree(AT_FDCWD, dir); /* else the next start does */
+    if (r == 0) r = write_build_file("compose.json", docker_build_file(options, "context"), err);
+    if (r == 0) r = write_build_file("config.json", docker_build_logins(options), err);
+    if (r == 0) r = run_orlop_build(orlop, ret_succeeded, err);
+    (void) !fd_remove_tree(AT_FDCWD, dir); /* the next start removes leftovers */
     return r;
 }
 
 void builder_run(const struct paths *paths, char *orlop) {
     struct err err = {0};
     uint64_t freed = 0;
-    bool well = false;
+    bool succeeded = false;
     (void) signal(SIGPIPE, SIG_IGN);
     if (fcntl(PEER, F_SETFD, FD_CLOEXEC) < 0) _exit(EXIT_FAILURE);
-    json_t *wish = read_wish(&err);
-    int r = wish ? 0 : -EINVAL;
-    if (schema_flag(wish, "prune"))
-        well = (r = build_cache_remove(paths, &freed, &err)) == 0;
-    else if (wish)
-        r = build(wish, paths, orlop, &well, &err);
+    json_t *options = read_options(&err);
+    int r = options ? 0 : -EINVAL;
+    if (schema_flag(options, "prune"))
+        succeeded = (r = build_cache_remove(paths, &freed, &err)) == 0;
+    else if (options)
+        r = build(options, paths, orlop, &succeeded, &err);
     if (r < 0) (void) dprintf(PEER, "orlop: %s\n", err.text);
-    (void) dprintf(PEER, "%c%lld", 0, well ? (long long) freed : BUILDER_FAILED);
+    (void) dprintf(PEER, "%c%lld", 0, succeeded ? (long long) freed : BUILDER_FAILED);
     _exit(EXIT_SUCCESS);
 }

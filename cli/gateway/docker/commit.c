@@ -25,13 +25,13 @@ enum {
     NOTES_MAX = 4096
 };
 
-/* One reading of the files. It outlives its call until its stream is closed. */
+/* One pass over the container's files. It outlives its call until its stream is closed. */
 struct reading {
-    struct call *call; /* NULL: nobody wants it any more */
+    struct call *call; /* NULL once cancelled */
     struct bus_stream *stream;
     EVP_MD_CTX *hash;
     uint64_t bytes;
-    size_t held; /* for which Orlop has no credit yet */
+    size_t held; /* received bytes whose flow-control credit is withheld */
     struct buf notes;
     bool whole;
 };
@@ -44,16 +44,16 @@ struct commit {
     json_t *config;
     struct reading *reading;
     uint64_t bytes;
-    char digest[DIGEST_MAX]; /* "": the files are read for the first time */
-    struct buf out, made;    /* what the import has not taken yet; its answer */
-    bool paused, last;       /* by us; OUT has the archive's end */
-    bool unnamed;            /* NAME is ours */
+    char digest[DIGEST_MAX]; /* empty during the first pass */
+    struct buf out, made;    /* archive data not sent yet; the import's response */
+    bool paused, last;       /* this commit paused the container; OUT holds the archive's end */
+    bool unnamed;            /* NAME is a temporary tag */
     struct err why;
 };
 
 /* --- the container ----------------------------------------------------------------------------- */
 
-static void tell(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
+static void request_lifecycle(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
     struct commit *x = c->data;
     Orlop__AppLifeRequest q =
         docker_life_request(c, verb, x->found->info->app, &x->found->info->name);
@@ -68,23 +68,24 @@ static void stop_reading(struct commit *x) {
     x->reading = NULL;
 }
 
-/* A client that has left must not leave the container paused. */
+/* Unpauses the container if the client disconnects during the commit. */
 static void fini(struct call *c) {
-    static const struct bus_stream_ops nobody = {0};
+    static const struct bus_stream_ops ignore_response = {0};
     struct commit *x = c->data;
     struct bus_stream *s;
     stop_reading(x);
     if (x->paused) {
         Orlop__AppLifeRequest q = docker_life_request(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE,
                                                       x->found->info->app, &x->found->info->name);
-        (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &nobody, NULL, &s);
+        (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &ignore_response,
+                               NULL, &s);
     }
     json_decref(x->config);
     buf_fini(&x->out);
     buf_fini(&x->made);
 }
 
-static void answer(struct call *c) {
+static void send_response(struct call *c) {
     struct commit *x = c->data;
     const Orlop__ImageInfo *m =
         arena_unpack(&c->arena, &orlop__image_info__descriptor, buf_str(&x->made), x->made.len);
@@ -105,12 +106,12 @@ static void answer(struct call *c) {
 
 static void unpause(struct call *c) {
     if (((struct commit *) c->data)->paused)
-        tell(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, answer);
+        request_lifecycle(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, send_response);
     else
-        answer(c);
+        send_response(c);
 }
 
-static void finish(struct call *c, const struct err *why) {
+static void finish_commit(struct call *c, const struct err *why) {
     struct commit *x = c->data;
     x->why = *why;
     stop_reading(x);
@@ -123,18 +124,17 @@ static void finish(struct call *c, const struct err *why) {
 
 /* --- the archive ------------------------------------------------------------------------------- */
 
-static void pass_on(struct call *c) {
+static void flush_to_import(struct call *c) {
     struct commit *x = c->data;
     struct err why = {0};
     if (buf_error(&x->out)) {
         (void) err_set(&why, buf_error(&x->out), "cannot create the image archive");
-        finish(c, &why);
+        finish_commit(c, &why);
         return;
     }
     while (x->out.len) {
         size_t n = x->out.len < PIECE ? x->out.len : PIECE;
-        if (call_send_bytes(c, x->out.data, n) < 0)
-            return; /* until it takes more, or says why not */
+        if (call_send_bytes(c, x->out.data, n) < 0) return; /* wait until writable or closed */
         buf_consume(&x->out, n);
     }
     if (x->last) call_send_end(c);
@@ -142,9 +142,9 @@ static void pass_on(struct call *c) {
     if (x->reading) x->reading->held = 0;
 }
 
-static void on_made(struct call *c, const uint8_t *body, size_t len) {
+static void on_import_response(struct call *c, const uint8_t *body, size_t len) {
     (void) buf_add(&((struct commit *) c->data)->made, body,
-                   len); /* too long: it does not unpack */
+                   len); /* An oversized response fails later, when it is unpacked. */
 }
 
 static void read_files(struct call *c);
@@ -159,8 +159,8 @@ static void begin_archive(struct call *c) {
     docker_tar_add(&x->out, "manifest.json",
                    json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
     docker_tar_begin(&x->out, "layer.tar", x->bytes);
-    c->writable = pass_on;
-    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_made, finish);
+    c->writable = flush_to_import;
+    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_import_response, finish_commit);
     if (c->feed) read_files(c);
 }
 
@@ -168,7 +168,7 @@ static void end_archive(struct call *c) {
     struct commit *x = c->data;
     docker_tar_end(&x->out, x->bytes);
     x->last = true;
-    pass_on(c);
+    flush_to_import(c);
 }
 
 /* --- the files --------------------------------------------------------------------------------- */
@@ -181,7 +181,7 @@ static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR)
-        (void) buf_add(&r->notes, m->err.data, m->err.len); /* its beginning is enough */
+        (void) buf_add(&r->notes, m->err.data, m->err.len); /* truncation is acceptable */
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
         r->whole = !m->exit->code;
         bus_end(s);
@@ -191,7 +191,7 @@ static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_
         r->bytes += m->out.len;
         if (*x->digest && r->bytes <= x->bytes) {
             (void) buf_add(&x->out, m->out.data, m->out.len);
-            pass_on(r->call);
+            flush_to_import(r->call);
         }
         if (r->call && x->out.len) {
             bus_stream_hold(s);
@@ -201,7 +201,7 @@ static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_
     arena_fini(&a);
 }
 
-static void files_are_read(struct call *c, struct reading *r, const struct err *err) {
+static void finish_pass(struct call *c, struct reading *r, const struct err *err) {
     struct commit *x = c->data;
     struct err why = *err;
     unsigned char sum[EVP_MAX_MD_SIZE];
@@ -214,7 +214,7 @@ static void files_are_read(struct call *c, struct reading *r, const struct err *
             (void) err_say(&why, -EIO, "%s",
                            r->notes.len ? buf_str(&r->notes)
                                         : "the container's export was interrupted");
-        finish(c, &why);
+        finish_commit(c, &why);
     } else if (!*x->digest) {
         memcpy(x->digest, digest, sizeof digest);
         x->bytes = r->bytes;
@@ -225,7 +225,7 @@ static void files_are_read(struct call *c, struct reading *r, const struct err *
         (void) err_say(&why, -EBUSY,
                        "the files of %s changed during the commit: pause the container",
                        x->found->info->name);
-        finish(c, &why);
+        finish_commit(c, &why);
     }
 }
 
@@ -238,7 +238,7 @@ static void free_reading(struct reading *r) {
 static void on_files_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct reading *r = ctx;
     (void) s;
-    if (r->call) files_are_read(r->call, r, err);
+    if (r->call) finish_pass(r->call, r, err);
     free_reading(r);
 }
 
@@ -262,20 +262,20 @@ static void read_files(struct call *c) {
     }
     free_reading(r);
     (void) err_set(&why, e, "cannot send a request to the scheduler");
-    finish(c, &why);
+    finish_commit(c, &why);
 }
 
 /* --- the request ------------------------------------------------------------------------------- */
 
-static bool runs(const Orlop__TaskInfo *t) {
+static bool is_running(const Orlop__TaskInfo *t) {
     return t->status && t->status->state == ORLOP__TASK_STATE__RUNNING && !t->paused;
 }
 
-/* A pause is no step that Orlop would tell of at once. */
+/* A pause does not wake a long poll, so poll with a short timeout. */
 static void await_pause(struct call *c) {
     struct commit *x = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    if (x->now && (!runs(x->now->info) || *x->now->info->unknown)) {
+    if (x->now && (!is_running(x->now->info) || *x->now->info->unknown)) {
         read_files(c);
         return;
     }
@@ -286,7 +286,7 @@ static void await_pause(struct call *c) {
     call_then(c, await_pause);
 }
 
-/* An image's config is JSON, which has UTF-8 alone. */
+/* Sanitizes the value, because it goes into the image's JSON config, which must be UTF-8. */
 const char *docker_query_text(struct call *c, const char *name) {
     const char *text = http_query(c->http, name);
     if (str_empty(text)) return NULL;
@@ -305,7 +305,7 @@ void docker_read_changes(struct call *c, struct strv *ret) {
     strv_fini(&all);
 }
 
-/* The last row is the query, which dockerode sends in the body, too. */
+/* The lower-case keys are query parameters, which dockerode repeats in the body. */
 static const struct schema nothing = {"", SCHEMA_OBJECT, NULL};
 static const struct schema body_shape[] = {
     {"User WorkingDir StopSignal", SCHEMA_TEXT, NULL},
@@ -316,7 +316,7 @@ static const struct schema body_shape[] = {
     {"Healthcheck OnBuild Shell", SCHEMA_REFUSED, NULL},
     {0}};
 
-static void add_body(json_t *config, json_t *body) {
+static void merge_body_config(json_t *config, json_t *body) {
     const char *key;
     json_t *v;
     json_object_foreach(body, key, v) {
@@ -325,20 +325,20 @@ static void add_body(json_t *config, json_t *body) {
         if (json_is_object(has))
             (void) json_object_update(has, v);
         else if (json_is_array(has) && str_eq(key, "Env"))
-            (void) json_array_extend(has, v); /* the last of a name counts */
+            (void) json_array_extend(has, v); /* the last value of a variable wins */
         else
             create_set(config, key, json_incref(v));
     }
 }
 
-/* Where Docker's own configs have it. */
+/* Records the source container in the same fields as Docker. */
 static void add_origin(json_t *doc, const Orlop__TaskInfo *t) {
     create_set(doc, "parent", json_string(t->image_digest));
     create_set(doc, "container", json_string(container_id(t->container, t->task)));
     create_set(doc, "container_config", json_pack("{s:s}", "Image", t->image));
 }
 
-/* What the image, or a change, does not say already. */
+/* Adds the entries of MORE that neither the image nor a change has set. Takes ownership of MORE. */
 static void add_missing(json_t *config, const char *key, json_t *more) {
     json_t *has = json_object_get(config, key);
     if (json_is_object(has))
@@ -358,20 +358,20 @@ static void make_config(struct call *c) {
     if (!x->config) call_refuse(c, 400, "changes: invalid or unsupported instruction '%s'", wrong);
     strv_fini(&changes);
     if (!x->config) return;
-    add_body(json_object_get(x->config, "config"), c->body);
+    merge_body_config(json_object_get(x->config, "config"), c->body);
     const Orlop__Service *s = x->found->spec;
     add_missing(json_object_get(x->config, "config"), "Labels",
                 docker_pairs(s->labels, s->n_labels));
     add_missing(json_object_get(x->config, "config"), "ExposedPorts", docker_exposed(s));
     add_origin(x->config, x->found->info);
-    x->paused = endpoint_flag(http_query(c->http, "pause"), true) && runs(x->found->info);
+    x->paused = endpoint_flag(http_query(c->http, "pause"), true) && is_running(x->found->info);
     if (x->paused)
-        tell(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
+        request_lifecycle(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
     else
         read_files(c);
 }
 
-static void ask_image(struct call *c) {
+static void request_image(struct call *c) {
     struct commit *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     c->kind = NULL;
@@ -392,5 +392,5 @@ void docker_commit(struct call *c) {
     x->name =
         x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
     docker_find_container(c, &x->found);
-    call_then(c, ask_image);
+    call_then(c, request_image);
 }

@@ -16,25 +16,25 @@
 #include "proto/base/mem.h"
 #include "proto/model/value.h"
 
-enum { IMAGES_KEPT = 64 };
+enum { IMAGE_CACHE_MAX = 64 };
 
 struct look {
     const Orlop__NetworkListAnswer *networks;
     const Orlop__VolumeListAnswer *volumes;
-    const Orlop__TaskUsageAnswer *usage; /* NULL: sizes are not asked for */
+    const Orlop__TaskUsageAnswer *usage; /* NULL unless sizes were requested */
     const Orlop__ImageListAnswer *images;
-    struct map roots, image_sizes; /* a task, a digest -> uint64_t, in these two */
+    struct map roots, image_sizes; /* task ID -> uint64_t; image digest -> uint64_t */
     struct err no_image;
-    /* Of one. */
+    /* For inspect. */
     const Orlop__TaskInspectAnswer *one;
     const Orlop__AppSpecAnswer *spec;
     const Orlop__ImageInfo *image;
-    /* Of a list. */
-    const Orlop__TaskListAnswer *tasks; /* where all are needed at once */
+    /* For lists. */
+    const Orlop__TaskListAnswer *tasks; /* set if the list is not streamed */
     struct docker_index index;
     struct list_filter sieve;
-    struct buf text;   /* that the client has not been given */
-    uint32_t n, limit; /* listed so far; 0: all */
+    struct buf text;   /* output not yet sent to the client */
+    uint32_t n, limit; /* entries so far; 0 for no limit */
     bool sizes;
     void (*then)(struct call *c, json_t *list, const Orlop__VolumeListAnswer *volumes);
 };
@@ -48,14 +48,14 @@ static void fini(struct call *c) {
     buf_fini(&l->text);
 }
 
-static struct look *begin(struct call *c) {
+static struct look *init_query(struct call *c) {
     struct look *l = need(arena_alloc(&c->arena, sizeof *l));
     c->data = l;
     c->fini = fini;
     return l;
 }
 
-static void ask_around(struct call *c, struct look *l) {
+static void request_networks_and_volumes(struct call *c, struct look *l) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     docker_fetch_networks(c, &l->networks);
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &l->volumes);
@@ -63,7 +63,7 @@ static void ask_around(struct call *c, struct look *l) {
 
 /* --- sizes ------------------------------------------------------------------------------------- */
 
-static void ask_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *tasks, size_t n) {
+static void request_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *tasks, size_t n) {
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     Orlop__Empty all = ORLOP__EMPTY__INIT;
     q.tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *q.tasks));
@@ -78,7 +78,7 @@ struct sizes {
     uint64_t own, with_image;
 };
 
-/* A plain node may say a hundred thousand rows: they are not searched for each container. */
+/* An untrusted node can report 100,000 rows, so index them instead of searching per container. */
 static void index_sizes(struct look *l) {
     if (!l->usage) return;
     for (size_t i = 0; i < l->usage->n_tasks; i++) {
@@ -103,17 +103,18 @@ static struct sizes sizes_of(const struct look *l, const Orlop__TaskInfo *t) {
 
 /* --- a list ------------------------------------------------------------------------------------ */
 
-static const char known[] = ",ancestor,before,exited,expose,health,id,is-task,label,name,network,"
-                            "publish,since,status,volume,";
+static const char known_filters[] =
+    ",ancestor,before,exited,expose,health,id,is-task,label,name,network,"
+    "publish,since,status,volume,";
 
 static bool is_full(const struct look *l) {
     return l->limit && l->n == l->limit;
 }
 
-static void write_some(struct look *l, const Orlop__TaskListAnswer *some) {
+static void write_batch(struct look *l, const Orlop__TaskListAnswer *batch) {
     struct dump d = {.to = &l->text};
-    for (size_t i = 0; i < some->n_tasks && !is_full(l); i++) {
-        const Orlop__TaskInfo *t = some->tasks[i];
+    for (size_t i = 0; i < batch->n_tasks && !is_full(l); i++) {
+        const Orlop__TaskInfo *t = batch->tasks[i];
         if (!list_filter_matches(&l->sieve, t)) continue;
         dump_raw(&d, l->n++ ? ",{" : "{");
         docker_write_listed(&d, t, &l->index);
@@ -129,7 +130,7 @@ static void write_some(struct look *l, const Orlop__TaskListAnswer *some) {
     dump_flush(&d);
 }
 
-static void pass_on(struct call *c) {
+static void flush_list(struct call *c) {
     struct look *l = c->data;
     if (!http_has_responded(c->http)) call_stream(c, "application/json");
     if (buf_error(&l->text)) http_break(c->http);
@@ -143,23 +144,23 @@ static void end_list(struct call *c, const struct err *err) {
     if (err->code) {
         call_fail(c, err);
     } else if (http_has_responded(c->http)) {
-        pass_on(c);
+        flush_list(c);
         http_end(c->http);
     } else {
         http_respond(c->http, 200, "application/json", &l->text);
     }
 }
 
-/* A short list is one answer, which tells its length. */
-static void on_some(struct call *c, const uint8_t *body, size_t len) {
+/* A short list is buffered and sent with a Content-Length. A long one is streamed. */
+static void on_task_batch(struct call *c, const uint8_t *body, size_t len) {
     struct look *l = c->data;
     struct err err = {0};
     struct arena a;
     arena_init(&a, CALL_ARENA_MAX);
-    const Orlop__TaskListAnswer *some =
+    const Orlop__TaskListAnswer *batch =
         arena_unpack(&a, &orlop__task_list_answer__descriptor, body, len);
-    if (some)
-        write_some(l, some);
+    if (batch)
+        write_batch(l, batch);
     else
         (void) err_say(&err, -EBADMSG, "malformed response from the scheduler");
     arena_fini(&a);
@@ -167,11 +168,11 @@ static void on_some(struct call *c, const uint8_t *body, size_t len) {
         call_feed_stop(c);
         end_list(c, &err);
     } else if (l->text.len > CALL_AHEAD) {
-        pass_on(c);
+        flush_list(c);
     }
 }
 
-static void hand_over(struct call *c) {
+static void deliver_list(struct call *c) {
     struct look *l = c->data;
     (void) buf_putc(&l->text, ']');
     json_t *list = json_loadb(l->text.data, l->text.len, 0, NULL);
@@ -186,20 +187,20 @@ static void hand_over(struct call *c) {
 static void write_all(struct call *c) {
     struct look *l = c->data;
     index_sizes(l);
-    write_some(l, l->tasks);
+    write_batch(l, l->tasks);
     if (l->then)
-        hand_over(c);
+        deliver_list(c);
     else
         end_list(c, &(struct err){0});
 }
 
-static void measure(struct call *c) {
+static void request_list_sizes(struct call *c) {
     struct look *l = c->data;
-    if (l->sizes) ask_sizes(c, l, l->tasks->tasks, l->tasks->n_tasks);
+    if (l->sizes) request_sizes(c, l, l->tasks->tasks, l->tasks->n_tasks);
     call_then(c, write_all);
 }
 
-static void ask_tasks(struct call *c) {
+static void request_tasks(struct call *c) {
     struct look *l = c->data;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     q.containers = true;
@@ -208,50 +209,51 @@ static void ask_tasks(struct call *c) {
     buf_init(&l->text, HTTP_RESPONSE_MAX);
     (void) buf_putc(&l->text, '[');
     if (!l->sizes && !l->then) {
-        call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_some, end_list);
+        call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_task_batch, end_list);
         return;
     }
     call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
-    call_then(c, measure);
+    call_then(c, request_list_sizes);
 }
 
 void docker_gather_containers(struct call *c, bool sizes,
                               void (*then)(struct call *c, json_t *list,
                                            const Orlop__VolumeListAnswer *volumes)) {
-    struct look *l = begin(c);
+    struct look *l = init_query(c);
     l->sieve.ended = true;
     l->sizes = sizes;
     l->then = then;
-    ask_around(c, l);
-    call_then(c, ask_tasks);
+    request_networks_and_volumes(c, l);
+    call_then(c, request_tasks);
 }
 
-static void ask_container(struct call *c, const char *name, const Orlop__TaskInspectAnswer **ret) {
+static void request_container(struct call *c, const char *name,
+                              const Orlop__TaskInspectAnswer **ret) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = call_text(c, name + (*name == '/'));
     q.any_beginning = true;
     call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, ret);
 }
 
-static void ask_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
+static void request_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = call_text(c, name);
     call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, ret, &((struct look *) c->data)->no_image);
 }
 
 /* Older clients have `before` and `since` in the query. */
-static void ask_named(struct call *c, struct list_filter *s) {
+static void resolve_filter_references(struct call *c, struct list_filter *s) {
     const char *before = endpoint_first(s->filters, "before"),
                *since = endpoint_first(s->filters, "since"),
                *image = endpoint_first(s->filters, "ancestor");
     if (!before) before = http_query(c->http, "before");
     if (!since) since = http_query(c->http, "since");
-    if (!str_empty(before)) ask_container(c, before, &s->before);
-    if (!str_empty(since)) ask_container(c, since, &s->since);
-    if (image) ask_image(c, image, &s->ancestor);
+    if (!str_empty(before)) request_container(c, before, &s->before);
+    if (!str_empty(since)) request_container(c, since, &s->since);
+    if (image) request_image(c, image, &s->ancestor);
 }
 
-/* False: it is answered. */
+/* Returns false after sending an error response. */
 static bool check_states(struct call *c, const json_t *filters) {
     json_t *each;
     size_t i;
@@ -266,9 +268,9 @@ static bool check_states(struct call *c, const json_t *filters) {
 }
 
 void docker_list_containers(struct call *c) {
-    struct look *l = begin(c);
+    struct look *l = init_query(c);
     const char *limit = http_query(c->http, "limit");
-    json_t *f = l->sieve.filters = call_filters(c, known);
+    json_t *f = l->sieve.filters = call_filters(c, known_filters);
     if (!f || !check_states(c, f)) return;
     if (limit && !str_eq(limit, "-1") && str_to_u32(limit, INT32_MAX, &l->limit) < 0) {
         call_refuse(c, 400, "invalid limit '%s'", limit);
@@ -277,29 +279,29 @@ void docker_list_containers(struct call *c) {
     l->sieve.ended = endpoint_flag(http_query(c->http, "all"), false) || l->limit ||
                      json_object_get(f, "status") || json_object_get(f, "exited");
     l->sizes = endpoint_flag(http_query(c->http, "size"), false);
-    ask_named(c, &l->sieve);
-    ask_around(c, l);
-    call_then(c, ask_tasks);
+    resolve_filter_references(c, &l->sieve);
+    request_networks_and_volumes(c, l);
+    call_then(c, request_tasks);
 }
 
-/* --- one --------------------------------------------------------------------------------------- */
+/* --- inspect ----------------------------------------------------------------------------------- */
 
 void docker_find_container(struct call *c, const Orlop__TaskInspectAnswer **ret) {
     c->kind = "container";
-    ask_container(c, c->name, ret);
+    request_container(c, c->name, ret);
 }
 
-/* What a digest means never changes, and a node would have to be asked for it at each look. */
-static void keep_image(struct orlop *o, const char *digest, const Orlop__ImageInfo *m) {
+/* A digest's config never changes, so caching it saves a request to a node per inspect. */
+static void cache_image_config(struct orlop *o, const char *digest, const Orlop__ImageInfo *m) {
     json_t *document = json_loads(m->config_json, 0, NULL),
            *config = json_object_get(document, "config");
     if (!o->images) o->images = need(json_object());
-    if (json_object_size(o->images) >= IMAGES_KEPT) json_object_clear(o->images);
+    if (json_object_size(o->images) >= IMAGE_CACHE_MAX) json_object_clear(o->images);
     if (config) create_set(o->images, digest, json_incref(config));
     json_decref(document);
 }
 
-static void answer_one(struct call *c) {
+static void respond_container(struct call *c) {
     struct look *l = c->data;
     const Orlop__TaskInfo *t = l->one->info;
     const struct docker_related x = {.app = l->spec ? l->spec->app : NULL,
@@ -308,7 +310,7 @@ static void answer_one(struct call *c) {
                                      .n_networks = l->networks->n_networks,
                                      .api = true};
     index_sizes(l);
-    if (l->image) keep_image(c->orlop, t->image_digest, l->image);
+    if (l->image) cache_image_config(c->orlop, t->image_digest, l->image);
     json_t *j =
         docker_container_full(l->one, &x, json_object_get(c->orlop->images, t->image_digest));
     if (l->usage) {
@@ -321,23 +323,23 @@ static void answer_one(struct call *c) {
     call_respond(c, 200, j);
 }
 
-static void ask_its_spec(struct call *c) {
+static void request_details(struct call *c) {
     struct look *l = c->data;
     Orlop__TaskInfo *t = l->one->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = t->app;
     call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
-        ask_image(c, t->image_digest, &l->image);
-    if (endpoint_flag(http_query(c->http, "size"), false)) ask_sizes(c, l, &t, 1);
-    call_then(c, answer_one);
+        request_image(c, t->image_digest, &l->image);
+    if (endpoint_flag(http_query(c->http, "size"), false)) request_sizes(c, l, &t, 1);
+    call_then(c, respond_container);
 }
 
 /* buildx hides the error of /grpc, and falls back to BuildKit in a container, which does not store the built image:
  * the old one would stay in use. It first looks for that container, and does print this error. */
 static void refuse_buildx(struct call *c) {
     if (((struct look *) c->data)->one)
-        ask_its_spec(c);
+        request_details(c);
     else
         call_refuse(c, 501,
                     "Orlop does not support buildx: set DOCKER_BUILDKIT=0 and run `docker build` "
@@ -345,7 +347,7 @@ static void refuse_buildx(struct call *c) {
 }
 
 void docker_inspect_container(struct call *c) {
-    struct look *l = begin(c);
+    struct look *l = init_query(c);
     bool buildx = str_starts(c->name, "buildx_buildkit_");
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = c->name;
@@ -353,6 +355,6 @@ void docker_inspect_container(struct call *c) {
         call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &l->one);
     else
         docker_find_container(c, &l->one);
-    ask_around(c, l);
-    call_then(c, buildx ? refuse_buildx : ask_its_spec);
+    request_networks_and_volumes(c, l);
+    call_then(c, buildx ? refuse_buildx : request_details);
 }

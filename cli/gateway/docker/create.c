@@ -20,7 +20,7 @@
 
 enum { OTHERS_MAX = 64 };
 
-/* A container that the body names. */
+/* Another container that the request refers to. */
 struct other {
     const char *word;
     const Orlop__TaskInspectAnswer *found;
@@ -29,7 +29,7 @@ struct other {
     struct err no_image;
 };
 
-/* A network or a volume that is made unless it is there. */
+/* The result of creating a network or volume that may already exist. */
 struct thing {
     const void *answer;
     struct err why;
@@ -39,7 +39,7 @@ struct new {
     char name[CHECK_RESOURCE_NAME_MAX + 1], app[CHECK_NAME_MAX + 1];
     const Orlop__TaskInspectAnswer *taken, *made;
     const Orlop__ImageInfo *image, *inspected;
-    const Orlop__NetworkListAnswer *networks; /* NULL: the body names none by an id */
+    const Orlop__NetworkListAnswer *networks; /* NULL unless the body has a network ID */
     const Orlop__NodeListAnswer *nodes;
     struct err no_nodes;
     struct other others[OTHERS_MAX];
@@ -53,13 +53,14 @@ struct new {
 
 /* --- names ------------------------------------------------------------------------------------- */
 
-/* "web-1f0c9a2b"; FROM may be an image: "ghcr.io/a/Nginx:1" is "nginx-...". */
-static void name_app(const char *from, char ret[static CHECK_NAME_MAX + 1]) {
+/* Appends a random suffix: "web-1f0c9a2b". FROM may be an image reference: "ghcr.io/a/Nginx:1"
+ * gives "nginx-...". */
+static void generate_app_name(const char *from, char ret[static CHECK_NAME_MAX + 1]) {
     enum { TEXT_MAX = CHECK_NAME_MAX - 9 };
     const char *slash = strrchr(from, '/');
     size_t n = 0;
     uint32_t random = 0;
-    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    (void) !getrandom(&random, sizeof random, 0); /* small reads are never short */
     for (const char *p = slash ? slash + 1 : from; *p && !strchr(":@", *p) && n < TEXT_MAX; p++) {
         char ch = (char) tolower((unsigned char) *p);
         if (isascii(ch) && (isalnum((unsigned char) ch) || (n && strchr("_-", ch)))) ret[n++] = ch;
@@ -67,9 +68,9 @@ static void name_app(const char *from, char ret[static CHECK_NAME_MAX + 1]) {
     snprintf(ret + n, CHECK_NAME_MAX + 1 - n, "%s%08x", n ? "-" : "", random);
 }
 
-/* --- making it --------------------------------------------------------------------------------- */
+/* --- creation ---------------------------------------------------------------------------------- */
 
-static void say_id(struct call *c) {
+static void respond_created(struct call *c) {
     const struct new *n = c->data;
     const Orlop__TaskInfo *t = n->made->info;
     call_respond(c, 201,
@@ -77,20 +78,21 @@ static void say_id(struct call *c) {
                            c->warnings));
 }
 
-static void find_made(struct call *c) {
+static void inspect_created(struct call *c) {
     struct new *n = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    if (n->refused.code == -ENOENT) n->refused.code = -EINVAL; /* at a 404 clients pull the image */
+    /* A 404 would make the client pull the image. */
+    if (n->refused.code == -ENOENT) n->refused.code = -EINVAL;
     if (n->refused.code) {
         call_fail(c, &n->refused);
         return;
     }
     q.task = n->name;
     call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &n->made);
-    call_then(c, say_id);
+    call_then(c, respond_created);
 }
 
-static void apply(struct call *c) {
+static void apply_app(struct call *c) {
     struct new *n = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     for (size_t i = 0; i < n->n_things; i++) {
@@ -102,11 +104,11 @@ static void apply(struct call *c) {
     q.app = n->wanted;
     q.create = true;
     call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &n->applied, &n->refused);
-    call_then(c, find_made);
+    call_then(c, inspect_created);
 }
 
-/* Volumes with a name are nobody's, so that those without one are all that goes with the app. */
-static void make_things(struct call *c) {
+/* Named volumes are created as external, so that removing the app deletes only anonymous ones. */
+static void create_volumes_and_bridge(struct call *c) {
     struct new *n = c->data;
     Orlop__App *app = n->wanted;
     n->things = need(arena_alloc(&c->arena, (app->n_volumes + 1) * sizeof *n->things));
@@ -126,10 +128,10 @@ static void make_things(struct call *c) {
     }
     struct thing *t = &n->things[n->n_things++];
     docker_make_bridge(c, app, &t->answer, &t->why);
-    call_then(c, apply);
+    call_then(c, apply_app);
 }
 
-/* --- what it names ----------------------------------------------------------------------------- */
+/* --- references -------------------------------------------------------------------------------- */
 
 static json_t *endpoints_of(const json_t *body) {
     return json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig");
@@ -144,7 +146,7 @@ static bool has_network_ids(const json_t *body) {
     return docker_may_be_id(schema_text(json_object_get(body, "HostConfig"), "NetworkMode"));
 }
 
-static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
+static void resolve_network_ids(json_t *body, const Orlop__NetworkListAnswer *all) {
     json_t *host = json_object_get(body, "HostConfig"), *named = need(json_object()), *each;
     const char *key;
     if (host)
@@ -156,7 +158,7 @@ static void name_networks(json_t *body, const Orlop__NetworkListAnswer *all) {
     create_set(body, "NetworkingConfig", json_pack("{s:o}", "EndpointsConfig", named));
 }
 
-static json_t *show_others(const struct new *n) {
+static json_t *describe_referenced(const struct new *n) {
     json_t *all = need(json_object());
     for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
         if (!o->found || !o->spec) continue;
@@ -169,14 +171,14 @@ static json_t *show_others(const struct new *n) {
     return all;
 }
 
-/* "linux/amd64", "linux/arm64/v8" */
-static bool is_for(const char *platform, const Orlop__ImageInfo *m) {
+/* PLATFORM is, for example, "linux/amd64" or "linux/arm64/v8". */
+static bool platform_matches(const char *platform, const Orlop__ImageInfo *m) {
     auto_free char *own = need(mem_printf("%s/%s", m->os, m->arch));
     size_t n = strlen(own);
     return strncmp(platform, own, n) == 0 && (!platform[n] || platform[n] == '/');
 }
 
-static void make(struct call *c) {
+static void build_app(struct call *c) {
     struct new *n = c->data;
     const char *image = schema_text(c->body, "Image"), *platform = http_query(c->http, "platform");
     if (n->taken) {
@@ -188,22 +190,22 @@ static void make(struct call *c) {
         return;
     }
     if (!n->image || n->image->remote ||
-        (!str_empty(platform) && n->inspected && !is_for(platform, n->inspected))) {
+        (!str_empty(platform) && n->inspected && !platform_matches(platform, n->inspected))) {
         call_refuse(c, 404, "No such image: %s%s%s", image, str_empty(platform) ? "" : " for ",
-                    str_empty(platform) ? "" : platform); /* clients pull it then */
+                    str_empty(platform) ? "" : platform); /* the client then pulls it */
         return;
     }
     if (!docker_check_cpus(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
     json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
-    json_t *others = show_others(n);
-    const struct docker_create_options wish = {.container = n->name,
-                                               .app = n->app,
-                                               .image = json_object_get(document, "config"),
-                                               .others = others,
-                                               .now_ms = clock_unix_ms()};
+    json_t *others = describe_referenced(n);
+    const struct docker_create_options options = {.container = n->name,
+                                                  .app = n->app,
+                                                  .image = json_object_get(document, "config"),
+                                                  .others = others,
+                                                  .now_ms = clock_unix_ms()};
     struct err err = {0};
-    if (n->networks) name_networks(c->body, n->networks);
-    int r = docker_create(c->body, &wish, &c->arena, &n->wanted, c->warnings, &err);
+    if (n->networks) resolve_network_ids(c->body, n->networks);
+    int r = docker_create(c->body, &options, &c->arena, &n->wanted, c->warnings, &err);
     json_decref(others);
     json_decref(document);
     if (r < 0) {
@@ -211,10 +213,10 @@ static void make(struct call *c) {
         return;
     }
     n->wanted->services[0]->image_digest = n->image->digest;
-    make_things(c);
+    create_volumes_and_bridge(c);
 }
 
-static void ask_their_apps(struct call *c) {
+static void request_referenced_specs(struct call *c) {
     struct new *n = c->data;
     for (struct other *o = n->others; o < n->others + n->n_others; o++) {
         Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
@@ -225,16 +227,16 @@ static void ask_their_apps(struct call *c) {
         call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &o->image, &o->no_image);
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &o->spec);
     }
-    call_then(c, make);
+    call_then(c, build_app);
 }
 
-/* False: it is answered. */
-static bool ask_others(struct call *c) {
+/* Returns false after sending an error response. */
+static bool request_referenced(struct call *c) {
     struct new *n = c->data;
     json_t *words = docker_others(c->body), *each;
-    bool few = json_object_size(words) <= OTHERS_MAX;
+    bool within_limit = json_object_size(words) <= OTHERS_MAX;
     const char *word;
-    json_object_foreach(few ? words : NULL, word, each) {
+    json_object_foreach(within_limit ? words : NULL, word, each) {
         Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
         struct other *o = &n->others[n->n_others++];
         o->word = q.task = call_text(c, word);
@@ -243,10 +245,10 @@ static bool ask_others(struct call *c) {
         call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->found);
     }
     json_decref(words);
-    if (!few)
+    if (!within_limit)
         call_refuse(c, 400, "HostConfig: at most %d other containers can be referenced",
                     OTHERS_MAX);
-    return few;
+    return within_limit;
 }
 
 bool docker_check_name(struct call *c, const char *name) {
@@ -267,17 +269,17 @@ void docker_create_container(struct call *c) {
     }
     if (name && *name == '/') name++;
     if (!str_empty(name) && !docker_check_name(c, name)) return;
-    name_app(str_empty(name) ? image : name, n->app);
+    generate_app_name(str_empty(name) ? image : name, n->app);
     snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
-    if (!ask_others(c)) return;
+    if (!request_referenced(c)) return;
     if (has_network_ids(c->body)) docker_fetch_networks(c, &n->networks);
     docker_fetch_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
-    Orlop__TaskInspectRequest who = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    Orlop__TaskInspectRequest inspect = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    who.task = n->name;
+    inspect.task = n->name;
     q.name = need(arena_strdup(&c->arena, image));
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &who.base, &n->taken);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &inspect.base, &n->taken);
     call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &n->image);
     call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &n->inspected);
-    call_then(c, ask_their_apps);
+    call_then(c, request_referenced_specs);
 }

@@ -10,7 +10,7 @@
 
 struct room {
     json_t *containers;
-    json_t *users; /* an image's digest, a volume's name -> how many containers have it */
+    json_t *users; /* image digest or volume name -> number of containers that use it */
     const Orlop__VolumeListAnswer *volumes;
     const Orlop__ImageListAnswer *images;
     const Orlop__ImageUsageAnswer *usage;
@@ -38,7 +38,7 @@ json_t *docker_count_users(const json_t *containers) {
     return users;
 }
 
-static void keep_wanted(struct call *c, json_t *all) {
+static void filter_types(struct call *c, json_t *all) {
     static const char *const types[][2] = {
         {"container", "Containers"}, {"image", "Images"}, {"volume", "Volumes"}};
     struct strv wanted = {0};
@@ -48,7 +48,7 @@ static void keep_wanted(struct call *c, json_t *all) {
     strv_fini(&wanted);
 }
 
-static void answer(struct call *c) {
+static void respond_usage(struct call *c) {
     const struct room *r = c->data;
     json_t *images = docker_measured_images(r->images, r->usage, r->users),
            *volumes = need(json_array());
@@ -63,11 +63,12 @@ static void answer(struct call *c) {
     json_t *all = need(json_pack("{s:I, s:o, s:O, s:o, s:n}", "LayersSize",
                                  (json_int_t) r->usage->bytes, "Images", images, "Containers",
                                  r->containers, "Volumes", volumes, "BuildCache"));
-    keep_wanted(c, all);
+    filter_types(c, all);
     call_respond(c, 200, all);
 }
 
-static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeListAnswer *volumes) {
+static void request_sizes(struct call *c, json_t *containers,
+                          const Orlop__VolumeListAnswer *volumes) {
     struct room *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     Orlop__VolumeListRequest measured = ORLOP__VOLUME_LIST_REQUEST__INIT;
@@ -78,9 +79,9 @@ static void ask_images(struct call *c, json_t *containers, const Orlop__VolumeLi
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured.base, &r->volumes);
     call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &r->images);
     call_request(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &r->usage);
-    call_then(c, answer);
+    call_then(c, respond_usage);
 }
 
 void docker_show_usage(struct call *c) {
-    docker_gather_containers(c, true, ask_images);
+    docker_gather_containers(c, true, request_sizes);
 }

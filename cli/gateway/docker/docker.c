@@ -5,17 +5,18 @@
 
 const char *const docker_headers[][2] = {{"Api-Version", ENDPOINT_VERSION},
                                          {"Docker-Experimental", "false"},
-                                         {"Builder-Version", "1"}, /* not BuildKit's gRPC */
+                                         /* The classic builder, not BuildKit. */
+                                         {"Builder-Version", "1"},
                                          {"Ostype", "linux"},
                                          {"Swarm", "active/manager"},
                                          {NULL, NULL}};
 
-/* The first that fits. Without a handler: what Docker has and Orlop does not, and what to do instead. */
+/* The first match wins. A route without a handler is unsupported, and `instead` has the advice. */
 static const struct function {
     const char *method, *path;
     void (*handler)(struct call *c);
     const char *instead;
-} functions[] = {
+} routes[] = {
     {"GET", "/_ping", docker_ping, NULL},
     {"HEAD", "/_ping", docker_ping, NULL},
     {"GET", "/version", docker_version, NULL},
@@ -121,18 +122,18 @@ static const struct function {
     {"DELETE", "/configs/*", docker_remove_content, NULL},
 };
 
-static const struct function *find(const char *method, const char *path,
-                                   char name[static ENDPOINT_NAME_MAX]) {
-    for (size_t i = 0; i < sizeof functions / sizeof *functions; i++)
-        if (str_eq(functions[i].method, method) && endpoint_matches(functions[i].path, path, name))
-            return &functions[i];
+static const struct function *find_route(const char *method, const char *path,
+                                         char name[static ENDPOINT_NAME_MAX]) {
+    for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+        if (str_eq(routes[i].method, method) && endpoint_matches(routes[i].path, path, name))
+            return &routes[i];
     return NULL;
 }
 
 bool docker_streams(const char *method, const char *path) {
     char name[ENDPOINT_NAME_MAX];
     const char *rest = endpoint_path(path, NULL);
-    const struct function *f = rest ? find(method, rest, name) : NULL;
+    const struct function *f = rest ? find_route(method, rest, name) : NULL;
     return f && (f->handler == docker_build || f->handler == docker_load_images ||
                  f->handler == docker_create_image || f->handler == docker_write_archive);
 }
@@ -146,16 +147,16 @@ static void refuse_path(struct call *c) {
         call_fail(c, &err);
 }
 
-static void refuse_function(struct call *c) {
+static void refuse_unsupported(struct call *c) {
     char name[ENDPOINT_NAME_MAX];
     const char *path = endpoint_path(http_path(c->http), NULL);
-    const struct function *f = find(http_method(c->http), path, name);
+    const struct function *f = find_route(http_method(c->http), path, name);
     call_refuse(c, 501, "not supported by Orlop's Docker API: %s", f->instead);
 }
 
 void docker_serve(void *orlop, struct http_request *http) {
     char name[ENDPOINT_NAME_MAX] = "";
     const char *path = endpoint_path(http_path(http), NULL);
-    const struct function *f = path ? find(http_method(http), path, name) : NULL;
-    call_begin(orlop, http, name, !f ? refuse_path : f->handler ? f->handler : refuse_function);
+    const struct function *f = path ? find_route(http_method(http), path, name) : NULL;
+    call_begin(orlop, http, name, !f ? refuse_path : f->handler ? f->handler : refuse_unsupported);
 }

@@ -12,14 +12,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { TOLD_MAX = 256 };
+enum { WORKER_EVENTS_MAX = 256 };
 
 struct events {
-    struct list link; /* in orlop.readers, once it has had the past */
+    struct list link; /* in orlop.readers, after the replay */
     struct call *call;
     json_t *filters;
-    int64_t since_ns, until_ns; /* 0: from now on, for ever */
-    uint64_t next;              /* the number of our own event that it is to get */
+    int64_t since_ns, until_ns; /* 0 means from now; 0 means no end */
+    uint64_t next;              /* sequence number of the next worker event to send */
     const Orlop__EventBatch *nothing;
     struct timer end;
 };
@@ -28,47 +28,47 @@ bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
     const char *text = http_query(c->http, name);
     *ret_ns = 0;
     if (str_empty(text)) return true;
-    /* A bare number is of seconds since 1970, however small: not "so long ago", as `orlop` reads it. */
+    /* A bare number is a Unix time, however small. The `orlop` CLI would read it as an age. */
     if (!text[strspn(text, "0123456789.")] && duration_parse(text, ret_ns) == 0) return true;
     if (duration_parse_time(text, clock_unix_ns(), ret_ns) == 0) return true;
     call_refuse(c, 400, "%s: '%s' is neither a duration nor a time", name, text);
     return false;
 }
 
-/* The filters `container`, `network` and `volume` are each for events of that type alone. */
-static bool is_about(const json_t *f, const char *kind, const json_t *m) {
+/* The filters `container`, `network` and `volume` match only events of their own type. */
+static bool actor_matches(const json_t *f, const char *kind, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor");
     if (!str_eq(schema_text(m, "Type"), kind)) return !json_object_get(f, kind);
     return endpoint_allows(f, kind, schema_text(json_object_get(actor, "Attributes"), "name")) ||
            endpoint_allows_beginning(f, kind, schema_text(actor, "ID"));
 }
 
-static bool is_of_image(const json_t *f, const json_t *m) {
+static bool image_matches(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
     bool image = str_eq(schema_text(m, "Type"), "image");
     return !json_object_get(f, "image") || endpoint_allows(f, "image", schema_text(actor, "ID")) ||
            endpoint_allows_image(f, "image", schema_text(more, image ? "name" : "image"));
 }
 
-/* "health_status: healthy" is meant by "health_status", too. */
-static bool is_action(const json_t *f, const char *action) {
+/* The filter "health_status" also matches "health_status: healthy". */
+static bool action_matches(const json_t *f, const char *action) {
     auto_free char *bare = need(mem_strndup(action, strcspn(action, ":")));
     return endpoint_allows(f, "event", action) || endpoint_allows(f, "event", bare);
 }
 
-static bool is_meant(const json_t *f, const json_t *m) {
+static bool matches_filters(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
     return endpoint_allows(f, "type", schema_text(m, "Type")) &&
-           endpoint_allows(f, "scope", "local") && is_action(f, schema_text(m, "Action")) &&
-           is_about(f, "container", m) && is_about(f, "network", m) && is_about(f, "volume", m) &&
-           is_of_image(f, m) && endpoint_allows_labels(f, more);
+           endpoint_allows(f, "scope", "local") && action_matches(f, schema_text(m, "Action")) &&
+           actor_matches(f, "container", m) && actor_matches(f, "network", m) &&
+           actor_matches(f, "volume", m) && image_matches(f, m) && endpoint_allows_labels(f, more);
 }
 
 static void write_message(const struct events *ev, json_t *m) {
-    if (is_meant(ev->filters, m)) call_write_json(ev->call, json_incref(m), "\n");
+    if (matches_filters(ev->filters, m)) call_write_json(ev->call, json_incref(m), "\n");
 }
 
-static void write_own(struct events *ev, int64_t before_ns) {
+static void write_worker_events(struct events *ev, int64_t before_ns) {
     const struct orlop *o = ev->call->orlop;
     uint64_t first = o->n_told - json_array_size(o->told);
     for (ev->next = ev->next > first ? ev->next : first; ev->next < o->n_told; ev->next++) {
@@ -81,10 +81,10 @@ static void write_own(struct events *ev, int64_t before_ns) {
 
 void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
     if (!o->told) o->told = need(json_array());
-    if (json_array_size(o->told) == TOLD_MAX) (void) json_array_remove(o->told, 0);
+    if (json_array_size(o->told) == WORKER_EVENTS_MAX) (void) json_array_remove(o->told, 0);
     create_push(o->told, docker_actor_message(actor, action, more, clock_unix_ns()));
     o->n_told++;
-    list_each (it, &o->readers) write_own(list_entry(it, struct events, link), INT64_MAX);
+    list_each (it, &o->readers) write_worker_events(list_entry(it, struct events, link), INT64_MAX);
 }
 
 void docker_emit(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
@@ -98,7 +98,7 @@ static void write_event(struct call *c, const Orlop__Event *e) {
     json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
     size_t i;
     if (draining) create_push(all, draining);
-    write_own(ev, e->time_unix_ms * 1000000);
+    write_worker_events(ev, e->time_unix_ms * 1000000);
     json_array_foreach(all, i, each) {
         write_message(ev, each);
     }
@@ -116,20 +116,20 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-static void on_over(struct call *c, const struct err *err) {
+static void on_stream_closed(struct call *c, const struct err *err) {
     struct events *ev = c->data;
-    write_own(ev, INT64_MAX);
-    ev->until_ns = -1; /* nothing follows the end */
+    write_worker_events(ev, INT64_MAX);
+    ev->until_ns = -1; /* suppress further events */
     if (err->code)
         http_break(c->http);
     else
         http_end(c->http);
 }
 
-static void on_end(void *ctx) {
+static void on_until_reached(void *ctx) {
     struct call *c = ctx;
     call_feed_stop(c);
-    on_over(c, &(struct err){0});
+    on_stream_closed(c, &(struct err){0});
 }
 
 static void fini(struct call *c) {
@@ -140,10 +140,10 @@ static void fini(struct call *c) {
     mem_free(ev);
 }
 
-static const char known[] = ",container,event,image,label,network,scope,type,volume,";
+static const char known_filters[] = ",container,event,image,label,network,scope,type,volume,";
 
-/* Who asks for other types alone would wait for ever. */
-static bool types_are_told(struct call *c, const json_t *filters) {
+/* Rejects a filter with only unsupported types, since the client would wait forever. */
+static bool check_type_filter(struct call *c, const json_t *filters) {
     static const char *const types[] = {"container", "image", "network", "volume"};
     for (size_t i = 0; i < array_len(types); i++)
         if (endpoint_allows(filters, "type", types[i])) return true;
@@ -153,12 +153,13 @@ static bool types_are_told(struct call *c, const json_t *filters) {
 
 static void go_live(struct call *c) {
     struct events *ev = c->data;
-    write_own(ev, INT64_MAX);
+    write_worker_events(ev, INT64_MAX);
     list_add_tail(&c->orlop->readers, &ev->link);
 }
 
-/* Orlop does not say where the past ends. It has sent that when it answers the same question for nothing. */
-static void await_past(struct call *c) {
+/* The scheduler does not mark the end of the replay. A second request that matches no event acts as
+ * a barrier: its response follows the replayed events. */
+static void await_replay(struct call *c) {
     Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
     q.since_unix_ms = INT64_MAX;
     call_request(c, ORLOP__METHOD__EVENTS, &q.base, &((struct events *) c->data)->nothing);
@@ -172,8 +173,8 @@ void docker_follow_events(struct call *c) {
     list_init(&ev->link);
     ev->call = c;
     c->fini = fini;
-    ev->filters = call_filters(c, known);
-    if (!ev->filters || !types_are_told(c, ev->filters) ||
+    ev->filters = call_filters(c, known_filters);
+    if (!ev->filters || !check_type_filter(c, ev->filters) ||
         !docker_time(c, "since", &ev->since_ns) || !docker_time(c, "until", &ev->until_ns))
         return;
     q.since_unix_ms = (ev->since_ns ? ev->since_ns : now) / 1000000;
@@ -181,7 +182,7 @@ void docker_follow_events(struct call *c) {
     q.follow = !ev->until_ns || ev->until_ns > now;
     call_stream(c, "application/json");
     if (ev->until_ns && q.follow)
-        timer_start(&ev->end, c->orlop->loop, (ev->until_ns - now) / 1000000, on_end, c);
-    call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_over);
-    if (q.follow && c->feed) (ev->since_ns ? await_past : go_live)(c);
+        timer_start(&ev->end, c->orlop->loop, (ev->until_ns - now) / 1000000, on_until_reached, c);
+    call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_stream_closed);
+    if (q.follow && c->feed) (ev->since_ns ? await_replay : go_live)(c);
 }

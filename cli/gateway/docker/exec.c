@@ -20,28 +20,28 @@ enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000, ACTI
 struct exec {
     struct list link; /* the newest first */
     char id[2 * ID_BYTES + 1], *task;
-    json_t *config, *actor; /* docker_actor, of its container */
-    struct call *call;      /* NULL: it does not run, or runs on without us */
-    struct orlop *follows;  /* it is detached, and a stream tells of its end; NULL: not so */
+    json_t *config, *actor; /* ACTOR is the container's docker_actor() */
+    struct call *call;      /* NULL if no client is connected */
+    struct orlop *follows;  /* set while a stream waits for a detached exec to exit */
     bool started, ended;
     int code, pid;
 };
 
-/* One end of EXEC or ATTACH. */
+/* The client side of an EXEC or ATTACH stream. */
 struct console {
     const Orlop__TaskInspectAnswer *found;
-    struct exec *exec; /* NULL: attached */
-    struct buf input;  /* that Orlop has not taken yet */
-    struct list link;  /* attached: in orlop.consoles */
+    struct exec *exec; /* NULL for attach */
+    struct buf input;  /* not yet sent to the scheduler */
+    struct list link;  /* in orlop.consoles, for attach */
     struct call *call;
-    char *container, *before; /* its id; its task when we came, if it did not run */
+    char *container, *before; /* container ID; its old task, if it was not running */
     uint64_t seen;
-    bool waits;    /* until it is started */
-    bool expected; /* and that is done for us */
+    bool waits;    /* waiting for the container to start */
+    bool expected; /* the start waits for this client */
     bool tty, eof;
     bool raw;                /* the output has no frames */
     bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
-    struct detach_keys keys; /* of a terminal */
+    struct detach_keys keys; /* only with a terminal */
 };
 
 static void free_exec(struct exec *e) {
@@ -52,7 +52,7 @@ static void free_exec(struct exec *e) {
     mem_free(e);
 }
 
-static struct exec *find(struct call *c) {
+static struct exec *find_exec(struct call *c) {
     list_each (it, &c->orlop->execs) {
         struct exec *e = list_entry(it, struct exec, link);
         if (str_eq(e->id, c->name)) return e;
@@ -61,8 +61,8 @@ static struct exec *find(struct call *c) {
     return NULL;
 }
 
-/* "exec_start: sh -c true" */
-static void tell(struct orlop *o, const struct exec *e, const char *what) {
+/* Emits an action such as "exec_start: sh -c true". */
+static void emit_exec_event(struct orlop *o, const struct exec *e, const char *what) {
     char action[ACTION_MAX];
     size_t n = (size_t) snprintf(action, sizeof action, "%s:", what), i;
     json_t *word;
@@ -74,8 +74,8 @@ static void tell(struct orlop *o, const struct exec *e, const char *what) {
     docker_emit_for(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
 }
 
-static void note_end(struct orlop *o, struct exec *e, int code) {
-    if (e->ended) return; /* a node may say it again and again */
+static void record_exit(struct orlop *o, struct exec *e, int code) {
+    if (e->ended) return; /* a node may report the exit repeatedly */
     e->ended = true;
     e->code = code;
     docker_emit_for(o, e->actor, "exec_die",
@@ -104,7 +104,7 @@ static void fini(struct call *c) {
     mem_free(k);
 }
 
-static struct console *begin(struct call *c) {
+static struct console *init_console(struct call *c) {
     struct console *k = c->data = need(mem_zalloc(sizeof *k));
     c->fini = fini;
     k->call = c;
@@ -114,8 +114,8 @@ static struct console *begin(struct call *c) {
 
 /* --- streams ----------------------------------------------------------------------------------- */
 
-/* False: Orlop takes no more now. */
-static bool send_waiting(struct call *c) {
+/* Returns false if the scheduler cannot accept more input now. */
+static bool flush_input(struct call *c) {
     struct console *k = c->data;
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
     if (k->waits) return false;
@@ -137,23 +137,23 @@ static bool send_waiting(struct call *c) {
 static bool on_input(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     struct console *k = c->data;
-    if (!k->streams[0]) return true; /* nobody reads it */
+    if (!k->streams[0]) return true; /* stdin is not attached */
     if (!n) {
         k->eof = true;
     } else if (!k->tty) {
-        (void) buf_add(&k->input, data, n); /* a block at a time: it has room */
+        (void) buf_add(&k->input, data, n); /* one chunk always fits */
     } else if (detach_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
         k->streams[0] = false;
-        (void) send_waiting(c);
+        (void) flush_input(c);
         call_feed_stop(c);
         http_end(c->http);
         return true;
     }
-    return send_waiting(c);
+    return flush_input(c);
 }
 
 static void on_writable(struct call *c) {
-    if (send_waiting(c)) http_more(c->http);
+    if (flush_input(c)) http_more(c->http);
 }
 
 static void write_output(struct call *c, unsigned stream, const ProtobufCBinaryData *b) {
@@ -173,20 +173,20 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_OUT) write_output(c, 1, &m->out);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_ERR) write_output(c, 2, &m->err);
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
-        if (k->exec) note_end(c->orlop, k->exec, m->exit->code);
+        if (k->exec) record_exit(c->orlop, k->exec, m->exit->code);
         call_send_end(c);
     }
     arena_fini(&a);
 }
 
-/* Who is upgraded has heard no status: what went wrong is said where the output would be. */
-static void on_over(struct call *c, const struct err *err) {
+/* The HTTP status has already been sent, so an error is written to the stderr stream. */
+static void on_stream_closed(struct call *c, const struct err *err) {
     struct console *k = c->data;
     if (err->code && !(k->exec && k->exec->ended)) {
         auto_free char *text =
             need(mem_printf("%s\r\n", err->text[0] ? err->text : err_text(err->code)));
         const ProtobufCBinaryData b = {.len = strlen(text), .data = (uint8_t *) text};
-        if (k->exec) note_end(c->orlop, k->exec, 126);
+        if (k->exec) record_exit(c->orlop, k->exec, 126);
         k->streams[2] = true;
         write_output(c, 2, &b);
     }
@@ -202,14 +202,14 @@ static void upgrade(struct call *c) {
                  on_input);
 }
 
-/* False: it is answered. */
-static bool read_keys(struct call *c, const char *text) {
+/* Returns false after sending an error response. */
+static bool parse_detach_keys(struct call *c, const char *text) {
     if (detach_keys_read(text, &((struct console *) c->data)->keys)) return true;
     call_refuse(c, 400, "Invalid detach keys (%.64s) provided", text);
     return false;
 }
 
-/* --- making one -------------------------------------------------------------------------------- */
+/* --- exec create ------------------------------------------------------------------------------- */
 
 static const struct schema exec_shape[] = {
     {"AttachStdin AttachStdout AttachStderr Tty Privileged", SCHEMA_FLAG, NULL},
@@ -217,7 +217,7 @@ static const struct schema exec_shape[] = {
     {"Cmd Env", SCHEMA_TEXTS, NULL},
     {0}};
 
-static void keep(struct call *c) {
+static void register_exec(struct call *c) {
     struct console *k = c->data;
     uint8_t id[ID_BYTES];
     if (container_has_ended(k->found->info) || k->found->info->paused) {
@@ -228,7 +228,7 @@ static void keep(struct call *c) {
     }
     struct exec *e = need(mem_zalloc(sizeof *e));
     size_t n = 0;
-    (void) !getrandom(id, sizeof id, 0); /* so few never come short */
+    (void) !getrandom(id, sizeof id, 0); /* small reads are never short */
     for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
     e->task = need(mem_strdup(k->found->info->task));
     e->actor = docker_actor(k->found->info);
@@ -239,25 +239,26 @@ static void keep(struct call *c) {
         if (n >= EXECS_MAX / 2 && !old->call && !old->follows) free_exec(old);
     }
     list_add_head(&c->orlop->execs, &e->link);
-    tell(c->orlop, e, "exec_create");
+    emit_exec_event(c->orlop, e, "exec_create");
     call_respond(c, 201, json_pack("{s:s}", "Id", e->id));
 }
 
 void docker_make_exec(struct call *c) {
-    struct console *k = begin(c);
+    struct console *k = init_console(c);
     if (!call_body(c, exec_shape)) return;
     if (!json_array_size(json_object_get(c->body, "Cmd"))) {
         call_refuse(c, 400, "No exec command specified");
         return;
     }
-    if (!read_keys(c, schema_text(c->body, "DetachKeys"))) return;
+    if (!parse_detach_keys(c, schema_text(c->body, "DetachKeys"))) return;
     docker_find_container(c, &k->found);
-    call_then(c, keep);
+    call_then(c, register_exec);
 }
 
-/* --- running it -------------------------------------------------------------------------------- */
+/* --- exec start -------------------------------------------------------------------------------- */
 
-static char **texts_of(struct call *c, const json_t *config, const char *key, size_t *ret_n) {
+static char **copy_string_array(struct call *c, const json_t *config, const char *key,
+                                size_t *ret_n) {
     json_t *list = json_object_get(config, key), *each;
     char **v = need(arena_alloc(&c->arena, (json_array_size(list) + 1) * sizeof *v));
     size_t i;
@@ -268,11 +269,11 @@ static char **texts_of(struct call *c, const json_t *config, const char *key, si
     return v;
 }
 
-static void on_detached(struct call *c) {
+static void respond_detached(struct call *c) {
     call_respond_text(c, 200, "application/json", "");
 }
 
-/* Its client, if it still waits, is answered when it has started, or has not. */
+/* The first message shows that the exec has started, so a waiting client gets its response. */
 static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct exec *e = ctx;
     struct arena a;
@@ -280,10 +281,10 @@ static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, si
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
     if (m && m->pid) e->pid = m->pid;
     if (m && m->what_case == ORLOP__EXEC_OUTPUT__WHAT_EXIT) {
-        note_end(e->follows, e, m->exit->code);
+        record_exit(e->follows, e, m->exit->code);
         bus_end(s);
     }
-    if (e->call && !http_has_responded(e->call->http)) on_detached(e->call);
+    if (e->call && !http_has_responded(e->call->http)) respond_detached(e->call);
     arena_fini(&a);
 }
 
@@ -295,20 +296,21 @@ static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err
     if (e->call && !http_has_responded(e->call->http)) call_fail(e->call, err);
 }
 
-/* Not call_request, which would keep all that the node says, in the room that all calls share. */
+/* Discards output. call_request() would buffer it, using the memory budget that all calls share. */
 static void on_unfollowed(struct call *c, const uint8_t *body, size_t len) {
     (void) c, (void) body, (void) len;
 }
 
-static void on_unfollowed_over(struct call *c, const struct err *err) {
+static void on_unfollowed_closed(struct call *c, const struct err *err) {
     if (err->code)
         call_fail(c, err);
     else
-        on_detached(c);
+        respond_detached(c);
 }
 
-/* Each that is followed takes one of its node's places for as long as it runs. */
-static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
+/* Only FOLLOWED_MAX detached execs are tracked, because each occupies a slot on its node until it
+ * exits. */
+static void start_detached(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
     static const struct bus_stream_ops ops = {on_followed, NULL, NULL, on_followed_closed};
     struct console *k = c->data;
     struct bus_stream *s;
@@ -323,7 +325,7 @@ static void detach(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
         return;
     }
     q->follow = false;
-    call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_over);
+    call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_closed);
 }
 
 static const struct schema start_shape[] = {
@@ -339,12 +341,12 @@ static void refuse_second_start(struct call *c, const struct exec *e) {
         return;
     }
     upgrade(c);
-    on_over(c, &err);
+    on_stream_closed(c, &err);
 }
 
 void docker_start_exec(struct call *c) {
-    struct console *k = begin(c);
-    struct exec *e = find(c);
+    struct console *k = init_console(c);
+    struct exec *e = find_exec(c);
     if (!e) return;
     if (!call_body(c, start_shape)) return;
     k->raw = schema_flag(c->body, "Tty");
@@ -352,12 +354,12 @@ void docker_start_exec(struct call *c) {
         refuse_second_start(c, e);
         return;
     }
-    if (!read_keys(c, schema_text(e->config, "DetachKeys"))) return;
+    if (!parse_detach_keys(c, schema_text(e->config, "DetachKeys"))) return;
     const json_t *size = json_object_get(c->body, "ConsoleSize");
     Orlop__ExecRequest q = ORLOP__EXEC_REQUEST__INIT;
     q.task = e->task;
-    q.argv = texts_of(c, e->config, "Cmd", &q.n_argv);
-    q.env = texts_of(c, e->config, "Env", &q.n_env);
+    q.argv = copy_string_array(c, e->config, "Cmd", &q.n_argv);
+    q.env = copy_string_array(c, e->config, "Env", &q.n_env);
     q.user = call_text(c, schema_text(e->config, "User"));
     q.cwd = call_text(c, schema_text(e->config, "WorkingDir"));
     q.privileged = schema_flag(e->config, "Privileged");
@@ -366,9 +368,9 @@ void docker_start_exec(struct call *c) {
     k->streams[1] = schema_flag(e->config, "AttachStdout") || k->tty;
     k->streams[2] = schema_flag(e->config, "AttachStderr");
     e->started = true;
-    tell(c->orlop, e, "exec_start");
+    emit_exec_event(c->orlop, e, "exec_start");
     if (schema_flag(c->body, "Detach")) {
-        detach(c, e, &q);
+        start_detached(c, e, &q);
         return;
     }
     q.rows = (uint16_t) json_integer_value(json_array_get(size, 0));
@@ -378,11 +380,11 @@ void docker_start_exec(struct call *c) {
     k->exec = e;
     e->call = c;
     upgrade(c);
-    call_feed(c, ORLOP__METHOD__EXEC, &q.base, on_message, on_over);
+    call_feed(c, ORLOP__METHOD__EXEC, &q.base, on_message, on_stream_closed);
 }
 
 void docker_inspect_exec(struct call *c) {
-    struct exec *e = find(c);
+    struct exec *e = find_exec(c);
     if (!e) return;
     if (e->started && !e->ended && !e->call && !e->follows) {
         call_refuse(c, 404, "the exit status of detached exec %s is not tracked", e->id);
@@ -405,9 +407,9 @@ void docker_inspect_exec(struct call *c) {
                            "ProcessConfig", process));
 }
 
-/* To the terminal of OF; NULL: there is none. */
-/* CONTAINER is NULL for an exec. */
-static void resize(struct call *c, struct call *of, const Orlop__TaskInfo *container,
+/* Resizes the terminal of SESSION, or responds with 409 if that is NULL. CONTAINER is NULL for an
+ * exec. */
+static void resize(struct call *c, struct call *session, const Orlop__TaskInfo *container,
                    const char *name) {
     const char *h = http_query(c->http, "h"), *w = http_query(c->http, "w");
     Orlop__ExecWindow size = ORLOP__EXEC_WINDOW__INIT;
@@ -419,7 +421,7 @@ static void resize(struct call *c, struct call *of, const Orlop__TaskInfo *conta
     }
     m.what_case = ORLOP__EXEC_INPUT__WHAT_WINDOW;
     m.window = &size;
-    if (!of || call_send(of, &m.base) < 0) {
+    if (!session || call_send(session, &m.base) < 0) {
         call_refuse(c, 409, "%s %s is not running", container ? "container" : "exec", name);
         return;
     }
@@ -429,26 +431,27 @@ static void resize(struct call *c, struct call *of, const Orlop__TaskInfo *conta
 }
 
 void docker_resize_exec(struct call *c) {
-    struct exec *e = find(c);
+    struct exec *e = find_exec(c);
     if (e) resize(c, e->call, NULL, e->id);
 }
 
 /* --- the container's own process --------------------------------------------------------------- */
 
-static void join(struct call *c) {
+static void open_attach_stream(struct call *c) {
     struct console *k = c->data;
     Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
     q.task = k->found->info->task;
     q.stdin_open = k->streams[0];
     k->waits = false;
-    call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_message, on_over);
-    if (k->streams[0]) on_writable(c); /* what has come meanwhile */
+    call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_message, on_stream_closed);
+    if (k->streams[0]) on_writable(c); /* send the buffered input */
 }
 
 static void await_start(struct call *c);
 
-/* What is started for us waits for us; else it has to run. */
-static void look(struct call *c) {
+/* A task that expects this client stays in STARTING until it attaches. Any other must be
+ * RUNNING. */
+static void attach_if_started(struct call *c) {
     struct console *k = c->data;
     const Orlop__TaskInfo *t = k->found ? k->found->info : NULL;
     Orlop__TaskState state = t && t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
@@ -457,7 +460,7 @@ static void look(struct call *c) {
         http_end(c->http);
     } else if (state == ORLOP__TASK_STATE__RUNNING ||
                (fresh && state == ORLOP__TASK_STATE__STARTING && k->expected)) {
-        join(c);
+        open_attach_stream(c);
     } else {
         k->seen = k->found->mark;
         await_start(c);
@@ -467,7 +470,7 @@ static void look(struct call *c) {
 static void await_start(struct call *c) {
     struct console *k = c->data;
     docker_poll_container(c, k->container, k->seen, HOLD_MS, &k->found);
-    call_then(c, look);
+    call_then(c, attach_if_started);
 }
 
 static void attach_to_logs(struct call *c, bool follow) {
@@ -480,7 +483,7 @@ static void attach_to_logs(struct call *c, bool follow) {
     docker_attach_logs(c, follow);
 }
 
-/* NULL: nobody is attached to T here. */
+/* Returns NULL if no client of this worker is attached to T. */
 static struct console *console_of(struct orlop *o, const Orlop__TaskInfo *t) {
     list_each (it, &o->consoles) {
         struct console *k = list_entry(it, struct console, link);
@@ -506,7 +509,7 @@ static void attach(struct call *c) {
     list_add_tail(&c->orlop->consoles, &k->link);
     upgrade(c);
     if (runs) {
-        join(c);
+        open_attach_stream(c);
         return;
     }
     k->waits = true;
@@ -541,8 +544,8 @@ static void on_no_terminal(struct call *c, const struct err *err) {
         call_refuse(c, 409, "container %s is not running", c->name);
 }
 
-/* Where nobody is attached, we are for a moment. */
-static void resize_it(struct call *c) {
+/* Resizing needs an attach stream, so open a temporary one if no client is attached. */
+static void resize_container(struct call *c) {
     const Orlop__TaskInspectAnswer *found = ((struct console *) c->data)->found;
     const struct console *other = console_of(c->orlop, found->info);
     Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
@@ -555,17 +558,17 @@ static void resize_it(struct call *c) {
 }
 
 void docker_resize_container(struct call *c) {
-    struct console *k = begin(c);
+    struct console *k = init_console(c);
     docker_find_container(c, &k->found);
-    call_then(c, resize_it);
+    call_then(c, resize_container);
 }
 
 void docker_attach(struct call *c) {
-    struct console *k = begin(c);
+    struct console *k = init_console(c);
     k->streams[0] = endpoint_flag(http_query(c->http, "stdin"), false);
     k->streams[1] = endpoint_flag(http_query(c->http, "stdout"), false);
     k->streams[2] = endpoint_flag(http_query(c->http, "stderr"), false);
-    if (!read_keys(c, http_query(c->http, "detachKeys"))) return;
+    if (!parse_detach_keys(c, http_query(c->http, "detachKeys"))) return;
     if (k->streams[0] && !http_wants_upgrade(c->http)) {
         call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");
         return;

@@ -16,7 +16,7 @@ struct images {
     const Orlop__ImageRemoveAnswer *removed;
 };
 
-static struct images *begin(struct call *c) {
+static struct images *init_call_data(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct images)));
 }
 
@@ -30,7 +30,7 @@ char *docker_image_name(struct call *c, const char *name, const char *tag) {
 char *docker_unnamed(struct call *c) {
     char name[32];
     uint32_t random = 0;
-    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    (void) !getrandom(&random, sizeof random, 0); /* small reads are never short */
     snprintf(name, sizeof name, "unnamed-%08x", random);
     return call_text(c, name);
 }
@@ -46,12 +46,12 @@ void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) 
 
 /* --- names ------------------------------------------------------------------------------------- */
 
-static void say_tagged(struct call *c) {
+static void respond_tagged(struct call *c) {
     call_respond_text(c, 201, "text/plain", "");
 }
 
 void docker_tag_image(struct call *c) {
-    struct images *x = begin(c);
+    struct images *x = init_call_data(c);
     const char *to = http_query(c->http, "repo");
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     c->kind = "image";
@@ -62,7 +62,7 @@ void docker_tag_image(struct call *c) {
     q.name = c->name;
     q.to = docker_image_name(c, to, http_query(c->http, "tag"));
     call_request(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &x->answer);
-    call_then(c, say_tagged);
+    call_then(c, respond_tagged);
 }
 
 json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a) {
@@ -74,16 +74,17 @@ json_t *docker_removed_images(const Orlop__ImageRemoveAnswer *a) {
     return list;
 }
 
-static void say_removed(struct call *c) {
+static void respond_removed(struct call *c) {
     call_respond(c, 200, docker_removed_images(((struct images *) c->data)->removed));
 }
 
-/* Nodes know who runs it. One that is stopped needs it, too. False: it is answered. */
+/* Nodes protect only the images of running containers, but stopped containers need theirs too.
+ * Returns false after sending an error response. */
 static bool check_unused(struct call *c) {
     const struct images *x = c->data;
     const char *hex = x->image->digest + (str_starts(x->image->digest, "sha256:") ? 7 : 0);
     bool by_id = str_starts(hex, c->name) || str_starts(x->image->digest, c->name);
-    if (x->image->n_names > 1 && !by_id) return true; /* a name goes, no more */
+    if (x->image->n_names > 1 && !by_id) return true; /* only a tag is removed */
     if (x->image->n_names > 1) {
         call_refuse(c, 409,
                     "conflict: unable to delete %.12s (must be forced) - it has several names",
@@ -109,11 +110,11 @@ static void remove_image(struct call *c) {
     q.name = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
     call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed);
-    call_then(c, say_removed);
+    call_then(c, respond_removed);
 }
 
 void docker_remove_image(struct call *c) {
-    struct images *x = begin(c);
+    struct images *x = init_call_data(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
     c->kind = "image";
@@ -128,12 +129,12 @@ void docker_remove_image(struct call *c) {
 
 /* --- archives ---------------------------------------------------------------------------------- */
 
-static void on_saved(struct call *c, const uint8_t *body, size_t len) {
+static void on_save_data(struct call *c, const uint8_t *body, size_t len) {
     if (!http_has_responded(c->http)) call_stream(c, "application/x-tar");
     http_write(c->http, body, len);
 }
 
-static void on_save_over(struct call *c, const struct err *err) {
+static void on_save_closed(struct call *c, const struct err *err) {
     if (err->code)
         call_fail(c, err);
     else
@@ -144,7 +145,7 @@ static void save(struct call *c, char **names, size_t n) {
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
     q.names = names;
     q.n_names = n;
-    call_feed(c, ORLOP__METHOD__IMAGE_SAVE, &q.base, on_saved, on_save_over);
+    call_feed(c, ORLOP__METHOD__IMAGE_SAVE, &q.base, on_save_data, on_save_closed);
 }
 
 void docker_save_image(struct call *c) {

@@ -17,14 +17,14 @@
 #define OCI "application/vnd.oci.image."
 
 struct import {
-    struct buf out, answer; /* the second archive; an ImageInfo, in pieces */
+    struct buf out, answer; /* the second archive; the serialized ImageInfo */
     struct strv changes;
-    char *name, *first; /* FIRST: ours; NULL: there is one archive */
+    char *name, *first; /* FIRST tags the intermediate image, if there is one */
     const Orlop__ImageInfo *plain, *image;
     const Orlop__ImageRemoveAnswer *removed;
     struct err why, not_removed;
     bool loads;
-    bool unnamed; /* NAME is ours, too */
+    bool unnamed; /* NAME is a temporary tag */
     void (*next)(struct call *c);
 };
 
@@ -35,7 +35,7 @@ static void fini(struct call *c) {
     strv_fini(&x->changes);
 }
 
-static struct import *begin(struct call *c) {
+static struct import *init_import(struct call *c) {
     struct import *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     buf_init(&x->out, CALL_BYTES);
@@ -43,12 +43,12 @@ static struct import *begin(struct call *c) {
     return x;
 }
 
-static void on_answer(struct call *c, const uint8_t *body, size_t len) {
+static void on_response_data(struct call *c, const uint8_t *body, size_t len) {
     (void) buf_add(&((struct import *) c->data)->answer, body,
-                   len); /* too long: it does not unpack */
+                   len); /* An oversized response fails later, when it is unpacked. */
 }
 
-static void on_over(struct call *c, const struct err *err) {
+static void on_import_closed(struct call *c, const struct err *err) {
     struct import *x = c->data;
     x->why = *err;
     x->image =
@@ -65,17 +65,17 @@ static void on_over(struct call *c, const struct err *err) {
         x->next(c);
 }
 
-/* NEXT goes on with `image`. */
-static void take_in(struct call *c, char *name, void (*next)(struct call *c)) {
+/* Calls NEXT with the result in `image`. */
+static void start_import(struct call *c, char *name, void (*next)(struct call *c)) {
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     ((struct import *) c->data)->next = next;
     if (name) q.name = name;
-    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_answer, on_over);
+    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_response_data, on_import_closed);
 }
 
 /* --- load -------------------------------------------------------------------------------------- */
 
-static void say_loaded(struct call *c) {
+static void respond_loaded(struct call *c) {
     const Orlop__ImageInfo *m = ((struct import *) c->data)->image;
     call_stream(c, "application/json");
     for (size_t i = 0; i < m->n_names; i++)
@@ -88,14 +88,14 @@ static void say_loaded(struct call *c) {
 }
 
 void docker_load_images(struct call *c) {
-    begin(c)->loads = true;
+    init_import(c)->loads = true;
     call_upload(c, true);
-    take_in(c, NULL, say_loaded);
+    start_import(c, NULL, respond_loaded);
 }
 
 /* --- import ------------------------------------------------------------------------------------ */
 
-static void say_imported(struct call *c) {
+static void respond_imported(struct call *c) {
     const struct import *x = c->data;
     if (x->why.code) {
         call_fail(c, &x->why);
@@ -106,23 +106,23 @@ static void say_imported(struct call *c) {
     http_end(c->http);
 }
 
-static void finish(struct call *c) {
+static void finish_import(struct call *c) {
     const struct import *x = c->data;
     if (x->unnamed)
-        docker_drop_name(c, x->name, say_imported);
+        docker_drop_name(c, x->name, respond_imported);
     else
-        say_imported(c);
+        respond_imported(c);
 }
 
-static void remove_first(struct call *c) {
+static void remove_intermediate(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
     call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed, &x->not_removed);
-    call_then(c, finish);
+    call_then(c, finish_import);
 }
 
-/* DOC is taken. Its descriptor. */
+/* Takes ownership of DOC. Returns the blob's OCI descriptor. */
 static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
     ensure(doc);
     auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
@@ -136,7 +136,7 @@ static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
                      "size", (json_int_t) strlen(text));
 }
 
-/* CONFIG is taken. */
+/* Takes ownership of CONFIG. */
 static void write_layout(struct buf *to, const Orlop__ImageInfo *plain, json_t *config) {
     json_t *manifest =
         json_pack("{s:i, s:s, s:o, s:[{s:s, s:s, s:I}]}", "schemaVersion", 2, "mediaType",
@@ -157,8 +157,8 @@ static void send_layout(struct call *c) {
     call_send_end(c);
 }
 
-/* False: CONFIG, an object, has not got all. */
-static bool change(json_t *config, const struct strv *changes, struct err *err) {
+/* On failure, CONFIG may be partly changed. */
+static bool apply_changes(json_t *config, const struct strv *changes, struct err *err) {
     for (size_t i = 0; i < changes->n; i++) {
         if (commit_change(config, changes->v[i])) continue;
         (void) err_say(err, -EINVAL, "changes: invalid or unsupported instruction '%.200s'",
@@ -175,19 +175,19 @@ static void import_changed(struct call *c) {
            *config = json_object_get(doc, "config");
     if (x->plain->n_layers != 1 || !json_is_object(config))
         (void) err_say(&x->why, -EINVAL, "changes and message only apply to a root file system");
-    if (x->why.code || !change(config, &x->changes, &x->why)) {
+    if (x->why.code || !apply_changes(config, &x->changes, &x->why)) {
         json_decref(doc);
-        remove_first(c);
+        remove_intermediate(c);
         return;
     }
     if (message) create_set(doc, "history", json_pack("[{s:s}]", "comment", message));
     write_layout(&x->out, x->plain, doc);
     c->writable = send_layout;
-    take_in(c, x->name, remove_first);
+    start_import(c, x->name, remove_intermediate);
     send_layout(c);
 }
 
-static void ask_config(struct call *c) {
+static void request_config(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
@@ -196,7 +196,7 @@ static void ask_config(struct call *c) {
 }
 
 void docker_import_image(struct call *c) {
-    struct import *x = begin(c);
+    struct import *x = init_import(c);
     const char *from = http_query(c->http, "fromSrc"), *name = http_query(c->http, "repo");
     if (!from || !str_eq(from, "-")) {
         call_refuse(c, 400, "fromSrc: only \"-\" is supported by Orlop, with the tar as the body");
@@ -208,7 +208,7 @@ void docker_import_image(struct call *c) {
     docker_read_changes(c, &x->changes);
     call_upload(c, true);
     if (x->changes.n || docker_query_text(c, "message"))
-        take_in(c, x->first = docker_unnamed(c), ask_config);
+        start_import(c, x->first = docker_unnamed(c), request_config);
     else
-        take_in(c, x->name, finish);
+        start_import(c, x->name, finish_import);
 }

@@ -16,7 +16,7 @@
 #include "proto/model/shared_ns.h"
 #include "proto/platform/os_names.h"
 
-enum { REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* which is no step */ };
+enum { REMOVAL_MS = 5000, PAUSE_HOLD_MS = 50 /* a pause does not wake a long poll */ };
 
 struct order {
     const Orlop__TaskInspectAnswer *found, *joined;
@@ -25,18 +25,18 @@ struct order {
     int signal;
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *left;
-    int64_t deadline_ms; /* for those of them that go with it */
+    int64_t deadline_ms; /* for the removal of its volumes */
     struct wait wait;
     uint32_t timeout_s;
     bool has_timeout;
-    bool force;     /* DELETE: also one that runs */
-    bool volumes;   /* and those of its volumes that have no name of people's */
-    bool leaves;    /* and then it is removed */
-    bool by_itself; /* an app of its own, which goes with it */
+    bool force;     /* DELETE: kill it if it is running */
+    bool volumes;   /* also remove its anonymous volumes */
+    bool leaves;    /* remove the container afterwards */
+    bool by_itself; /* standalone: its app is removed with it */
     uint64_t seen;
     char *name, *before, *app;
-    char *to;      /* RENAME: of the call */
-    char *failure; /* what is said once it is removed; NULL: it went well */
+    char *to;      /* RENAME: in the call's arena */
+    char *failure; /* the error to report after cleaning up, or NULL */
 };
 
 static void fini(struct call *c) {
@@ -48,7 +48,7 @@ static void fini(struct call *c) {
     mem_free(o);
 }
 
-static struct order *begin(struct call *c) {
+static struct order *init_operation(struct call *c) {
     struct order *o = c->data = need(mem_zalloc(sizeof *o));
     c->fini = fini;
     return o;
@@ -65,8 +65,8 @@ Orlop__AppLifeRequest docker_life_request(struct call *c, Orlop__LifeVerb verb, 
     return q;
 }
 
-/* Held until it is at another step. */
-static void look_again(struct call *c, void (*next)(struct call *c)) {
+/* Long-polls until the container's state changes. */
+static void poll_container(struct call *c, void (*next)(struct call *c)) {
     struct order *o = c->data;
     uint32_t hold_ms =
         o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
@@ -78,7 +78,7 @@ static void look_again(struct call *c, void (*next)(struct call *c)) {
 
 /* --- removal ----------------------------------------------------------------------------------- */
 
-/* One that is restarted ends, too, but is not the current one of its container then. */
+/* A restart also ends a task, but that task is then no longer the container's current one. */
 bool docker_is_leaving(const Orlop__TaskInfo *t) {
     return docker_made(t->service_labels, t->n_service_labels, "remove") &&
            container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
@@ -93,7 +93,7 @@ void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__Wri
     call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q.base, ret);
 }
 
-static void answer(struct call *c) {
+static void send_response(struct call *c) {
     const struct order *o = c->data;
     if (o->failure)
         call_refuse(c, 500, "%s", o->failure);
@@ -105,35 +105,35 @@ static bool must_give_up(struct order *o, bool blocked) {
     return wait_check(&o->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE;
 }
 
-/* The order is not done for T. Polls again, or responds with what blocks it. */
+/* The operation is not complete for T. Polls again, or responds with what blocks it. */
 static void keep_waiting(struct call *c, const Orlop__TaskInfo *t, void (*next)(struct call *c)) {
     struct order *o = c->data;
     const char *blocker = lifecycle_blocker(o->verb, NULL, t, o->before);
     if (must_give_up(o, *blocker != '\0'))
         call_refuse(c, 503, "container %s is blocked: %s", o->name, blocker);
     else
-        look_again(c, next);
+        poll_container(c, next);
 }
 
-static void look_whether_gone(struct call *c) {
+static void check_removed(struct call *c) {
     struct order *o = c->data;
     if (!o->found || !str_eq(o->found->info->task, o->before)) {
-        answer(c);
+        send_response(c);
         return;
     }
     o->seen = o->found->mark;
-    keep_waiting(c, o->found->info, look_whether_gone);
+    keep_waiting(c, o->found->info, check_removed);
 }
 
 static void wait_for_removal(struct call *c) {
     ((struct order *) c->data)->seen = 0;
-    look_again(c, look_whether_gone);
+    poll_container(c, check_removed);
 }
 
-static void ask_volumes(struct call *c);
+static void request_volumes(struct call *c);
 
-/* A node deletes them after it has heard of the removal. */
-static void look_at_volumes(struct call *c) {
+/* The node deletes the volumes asynchronously, after the app's removal. */
+static void check_volumes_removed(struct call *c) {
     struct order *o = c->data;
     size_t i = 0;
     while (i < o->left->n_volumes && !str_eq(o->left->volumes[i]->app, o->app)) i++;
@@ -142,32 +142,31 @@ static void look_at_volumes(struct call *c) {
         return;
     }
     docker_poll_container(c, o->before, CONTAINER_ABSENT, PAUSE_HOLD_MS, &o->found);
-    call_then(c, ask_volumes);
+    call_then(c, request_volumes);
 }
 
-static void ask_volumes(struct call *c) {
+static void request_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &((struct order *) c->data)->left);
-    call_then(c, look_at_volumes);
+    call_then(c, check_volumes_removed);
 }
 
-static void app_is_removed(struct call *c) {
+static void on_app_removed(struct call *c) {
     struct order *o = c->data;
     o->deadline_ms = clock_mono_ms() + REMOVAL_MS;
     if (o->volumes && call_removal_complete(c))
-        ask_volumes(c);
+        request_volumes(c);
     else
         wait_for_removal(c);
 }
 
-/* It has ended. */
-static void remove_it(struct call *c) {
+static void remove_stopped(struct call *c) {
     struct order *o = c->data;
     o->verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
     if (o->by_itself) {
         docker_remove_app(c, o->app, o->volumes, &o->written);
-        /* Its networks and volumes may be removed next. */
-        call_await_removal(c, o->app, REMOVAL_MS, app_is_removed);
+        /* Wait, because the client may remove its networks and volumes next. */
+        call_await_removal(c, o->app, REMOVAL_MS, on_app_removed);
         return;
     }
     Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
@@ -177,16 +176,16 @@ static void remove_it(struct call *c) {
 
 /* --- start, stop, ... -------------------------------------------------------------------------- */
 
-static void finish(struct call *c) {
+static void finish_operation(struct call *c) {
     const struct order *o = c->data;
     if (o->leaves)
-        remove_it(c);
+        remove_stopped(c);
     else
-        answer(c);
+        send_response(c);
 }
 
-/* As Go writes them: by these words `docker run` chooses its exit code. */
-static void lower_errors(char *text) {
+/* `docker run` chooses its exit code by matching Go's lower-case error texts. */
+static void lowercase_errors(char *text) {
     static const char *const words[] = {"Permission denied", "No such file or directory"};
     for (size_t i = 0; i < array_len(words); i++) {
         char *at = strstr(text, words[i]);
@@ -194,9 +193,9 @@ static void lower_errors(char *text) {
     }
 }
 
-static void look_first(struct call *c);
+static void start_polling(struct call *c);
 
-static void send_order(struct call *c, Orlop__Client client) {
+static void send_operation(struct call *c, Orlop__Client client) {
     struct order *o = c->data;
     Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
     q.signal = o->signal;
@@ -204,10 +203,10 @@ static void send_order(struct call *c, Orlop__Client client) {
     q.has_timeout = o->has_timeout;
     q.timeout_ms = (uint64_t) o->timeout_s * 1000;
     call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
-    call_then(c, look_first);
+    call_then(c, start_polling);
 }
 
-/* No signal reaches one that has no node. */
+/* Replaces a kill, because a task without a node cannot receive a signal. */
 static void stop_at_once(struct order *o) {
     o->verb = ORLOP__LIFE_VERB__LIFE_STOP;
     o->has_timeout = true;
@@ -218,12 +217,12 @@ static bool is_start(const struct order *o) {
     return o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
-/* Orlop would wait until an address or room is free. A start by Docker fails. */
+/* The scheduler would wait for a free address or capacity, but Docker's start fails instead. */
 static bool is_unplaced(const struct order *o, const Orlop__TaskInfo *t) {
     return t && o->by_itself && is_start(o) && *t->waiting;
 }
 
-static void give_up(struct call *c, const Orlop__TaskInfo *t) {
+static void abort_start(struct call *c, const Orlop__TaskInfo *t) {
     struct order *o = c->data;
     o->failure = need(mem_printf("container %s cannot start: %s", o->name,
                                  *t->blocker ? t->blocker : t->waiting));
@@ -233,50 +232,50 @@ static void give_up(struct call *c, const Orlop__TaskInfo *t) {
     o->before = need(mem_strdup(t->task));
     o->seen = 0;
     stop_at_once(o);
-    send_order(c, ORLOP__CLIENT__CLIENT_NONE);
+    send_operation(c, ORLOP__CLIENT__CLIENT_NONE);
 }
 
-static void look(struct call *c) {
+static void check_progress(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found ? o->found->info : NULL;
-    /* A signal that does not end it has done its work when it is sent. */
+    /* A signal other than SIGKILL may not end the container, so do not wait for an exit. */
     bool sent = o->verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal;
     switch (sent ? PROGRESS_DONE : lifecycle_progress(o->verb, LIFECYCLE_STARTED, t, o->before)) {
     case PROGRESS_DONE:
         if (t && sent)
             docker_emit(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
         if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_emit(c, t, "restart", NULL);
-        finish(c);
+        finish_operation(c);
         break;
     case PROGRESS_FAILED:
         o->failure =
             need(mem_printf("container %s failed: %s", o->name,
                             t && t->status && !str_empty(t->status->reason) ? t->status->reason
                                                                             : "unknown reason"));
-        if (!strstr(o->failure, "bind mount of")) lower_errors(o->failure);
+        if (!strstr(o->failure, "bind mount of")) lowercase_errors(o->failure);
         o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
         if (t) {
             mem_free(o->before);
             o->before = need(mem_strdup(t->task));
         }
-        finish(c);
+        finish_operation(c);
         break;
     case PROGRESS_BUSY:
         o->seen = o->found ? o->found->mark : 0;
         if (!is_unplaced(o, t))
-            keep_waiting(c, t, look);
+            keep_waiting(c, t, check_progress);
         else if (must_give_up(o, true))
-            give_up(c, t);
+            abort_start(c, t);
         else
-            look_again(c, look);
+            poll_container(c, check_progress);
     }
 }
 
-static void look_first(struct call *c) {
-    look_again(c, look);
+static void start_polling(struct call *c) {
+    poll_container(c, check_progress);
 }
 
-static void note(struct order *o, const Orlop__TaskInfo *t) {
+static void record_container(struct order *o, const Orlop__TaskInfo *t) {
     bool ends = o->verb == ORLOP__LIFE_VERB__LIFE_STOP ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal);
     o->name = need(mem_strdup(t->name));
@@ -287,17 +286,17 @@ static void note(struct order *o, const Orlop__TaskInfo *t) {
     o->leaves |= ends && docker_made(t->service_labels, t->n_service_labels, "remove");
 }
 
-static void give(struct call *c) {
+static void validate_and_send(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
     const char *why = lifecycle_refusal(o->verb, t, true);
-    note(o, t);
+    record_container(o, t);
     bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !lifecycle_applies(o->verb, t)) ||
                 (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
     if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
         why = "is paused: unpause it instead";
     } else if (idle) {
-        call_respond_text(c, 304, "text/plain", ""); /* it is so already */
+        call_respond_text(c, 304, "text/plain", ""); /* already in that state */
         return;
     }
     if (!why && is_start(o) && docker_is_leaving(t))
@@ -307,12 +306,12 @@ static void give(struct call *c) {
         return;
     }
     if (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal && !*t->node) stop_at_once(o);
-    send_order(c, o->verb == ORLOP__LIFE_VERB__LIFE_START
-                      ? docker_expect_client(c->orlop, t, o->found->spec)
-                      : ORLOP__CLIENT__CLIENT_NONE);
+    send_operation(c, o->verb == ORLOP__LIFE_VERB__LIFE_START
+                          ? docker_expect_client(c->orlop, t, o->found->spec)
+                          : ORLOP__CLIENT__CLIENT_NONE);
 }
 
-/* -1: as long as it takes; to Orlop that is a day. */
+/* t=-1 means no timeout, which is approximated by one day. */
 static bool parse_timeout(struct call *c, struct order *o) {
     const char *text = http_query(c->http, "t");
     o->has_timeout = !str_empty(text);
@@ -323,31 +322,32 @@ static bool parse_timeout(struct call *c, struct order *o) {
     return false;
 }
 
-static void look_at_joined(struct call *c) {
+static void check_namespace_owner(struct call *c) {
     const struct order *o = c->data;
     if (o->joined && !container_has_ended(o->joined->info))
-        give(c);
+        validate_and_send(c);
     else
         call_refuse(c, 409, "cannot join the namespace of container %s: it is not running",
                     shared_ns_any_container(o->found->spec));
 }
 
-/* Orlop would wait for it. */
-static void ask_joined(struct call *c) {
+/* A start must fail if the container whose namespace is shared is not running. The scheduler would
+ * wait for it instead. */
+static void request_namespace_owner(struct call *c) {
     struct order *o = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     const char *id = o->found->spec ? shared_ns_any_container(o->found->spec) : NULL;
     if (!id || !is_start(o)) {
-        give(c);
+        validate_and_send(c);
         return;
     }
     q.task = call_text(c, id);
     call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->joined);
-    call_then(c, look_at_joined);
+    call_then(c, check_namespace_owner);
 }
 
-static void order(struct call *c, Orlop__LifeVerb verb) {
-    struct order *o = begin(c);
+static void start_operation(struct call *c, Orlop__LifeVerb verb) {
+    struct order *o = init_operation(c);
     const char *signal = http_query(c->http, "signal");
     o->verb = verb;
     if (!parse_timeout(c, o)) return;
@@ -357,36 +357,36 @@ static void order(struct call *c, Orlop__LifeVerb verb) {
         return;
     }
     if (verb == ORLOP__LIFE_VERB__LIFE_KILL && o->signal == 9)
-        o->signal = 0; /* after which it stays stopped */
+        o->signal = 0; /* a plain kill also prevents a restart */
     docker_find_container(c, &o->found);
-    call_then(c, ask_joined);
+    call_then(c, request_namespace_owner);
 }
 
 void docker_start(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_START);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_START);
 }
 void docker_stop(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_STOP);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_STOP);
 }
 void docker_restart(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_RESTART);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_RESTART);
 }
 void docker_kill(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_KILL);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_KILL);
 }
 void docker_pause(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_PAUSE);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_PAUSE);
 }
 void docker_unpause(struct call *c) {
-    order(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE);
+    start_operation(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE);
 }
 
-/* --- another name ------------------------------------------------------------------------------ */
+/* --- rename ------------------------------------------------------------------------------------ */
 
-static void rename_it(struct call *c) {
+static void rename_container(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
-    note(o, t);
+    record_container(o, t);
     if (!o->by_itself) {
         call_refuse(c, 409, "%s is defined by a Compose file: set 'container_name' there", t->name);
         return;
@@ -395,17 +395,17 @@ static void rename_it(struct call *c) {
         docker_life_request(c, ORLOP__LIFE_VERB__LIFE_RENAME, o->app, &o->name);
     q.to = o->to;
     call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
-    call_then(c, answer);
+    call_then(c, send_response);
 }
 
 void docker_rename(struct call *c) {
-    struct order *o = begin(c);
+    struct order *o = init_operation(c);
     const char *to = http_query(c->http, "name");
     if (to && *to == '/') to++;
     if (!docker_check_name(c, to ? to : "")) return;
     o->to = need(arena_strdup(&c->arena, to));
     docker_find_container(c, &o->found);
-    call_then(c, rename_it);
+    call_then(c, rename_container);
 }
 
 /* --- DELETE ------------------------------------------------------------------------------------ */
@@ -415,11 +415,11 @@ static void begin_removal(struct call *c) {
     const Orlop__TaskInfo *t = o->found->info;
     o->leaves = true;
     if (container_has_ended(t)) {
-        note(o, t);
-        remove_it(c);
+        record_container(o, t);
+        remove_stopped(c);
     } else if (o->force) {
         o->verb = ORLOP__LIFE_VERB__LIFE_KILL;
-        give(c);
+        validate_and_send(c);
     } else {
         call_refuse(c, 409,
                     "cannot remove container \"/%s\": container is %s: stop the container before "
@@ -433,7 +433,7 @@ void docker_remove_container(struct call *c) {
         docker_remove_link(c);
         return;
     }
-    struct order *o = begin(c);
+    struct order *o = init_operation(c);
     o->force = endpoint_flag(http_query(c->http, "force"), false);
     o->volumes = endpoint_flag(http_query(c->http, "v"), false);
     docker_find_container(c, &o->found);

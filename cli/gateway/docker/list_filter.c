@@ -61,7 +61,7 @@ static bool has_mount(const json_t *f, const Orlop__TaskInfo *t) {
     return false;
 }
 
-static bool is_network(const json_t *f, const char *name) {
+static bool network_matches(const json_t *f, const char *name) {
     char id[DOCKER_ID_MAX];
     return endpoint_allows(f, "network", name) ||
            endpoint_allows_beginning(f, "network", docker_id_of(name, id));
@@ -70,12 +70,12 @@ static bool is_network(const json_t *f, const char *name) {
 static bool has_network(const json_t *f, const Orlop__TaskInfo *t) {
     const Orlop__TaskPlaces *at = docker_places(t);
     for (size_t i = 0; i < at->n_networks; i++)
-        if (is_network(f, at->networks[i])) return true;
-    return *at->network_mode && is_network(f, at->network_mode);
+        if (network_matches(f, at->networks[i])) return true;
+    return *at->network_mode && network_matches(f, at->network_mode);
 }
 
-/* Each of WANTED: "80", "80/udp", "8000-8080/tcp" */
-static bool is_port(const json_t *wanted, uint32_t port, Orlop__Port__Protocol protocol) {
+/* WANTED holds values such as "80", "80/udp" and "8000-8080/tcp". */
+static bool port_matches(const json_t *wanted, uint32_t port, Orlop__Port__Protocol protocol) {
     char first[8], last[8];
     uint32_t from, to;
     json_t *each;
@@ -95,7 +95,7 @@ static bool has_port(const json_t *wanted, const Orlop__TaskInfo *t, bool publis
     for (size_t i = 0; i < t->n_ports; i++) {
         const Orlop__Port *p = t->ports[i];
         if (docker_lists_port(t, p) &&
-            is_port(wanted, published ? p->published : p->target, p->protocol))
+            port_matches(wanted, published ? p->published : p->target, p->protocol))
             return true;
     }
     return false;
@@ -109,11 +109,11 @@ static bool exposes(const json_t *f, const Orlop__TaskInfo *t) {
     const Orlop__TaskPlaces *at = docker_places(t);
     const json_t *wanted = json_object_get(f, "expose");
     for (size_t i = 0; i < at->n_expose && docker_lists_port(t, NULL); i++)
-        if (is_port(wanted, at->expose[i]->port, at->expose[i]->protocol)) return true;
+        if (port_matches(wanted, at->expose[i]->port, at->expose[i]->protocol)) return true;
     return has_port(wanted, t, false);
 }
 
-static bool is_of_image(const struct list_filter *s, const Orlop__TaskInfo *t) {
+static bool ancestor_matches(const struct list_filter *s, const Orlop__TaskInfo *t) {
     return endpoint_allows(s->filters, "ancestor", t->image_digest) ||
            (s->ancestor && str_eq(s->ancestor->digest, t->image_digest)) ||
            endpoint_allows_image(s->filters, "ancestor", t->image);
@@ -139,5 +139,5 @@ bool list_filter_matches(const struct list_filter *s, const Orlop__TaskInfo *t) 
     for (size_t i = 0; json_object_size(s->filters) && i < array_len(tests); i++)
         if (json_object_get(s->filters, tests[i].name) && !tests[i].passes(s->filters, t))
             return false;
-    return is_of_image(s, t);
+    return ancestor_matches(s, t);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Container and service logs. A followed log must end when its container exits, but Orlop's log stream continues
- * with a replacement. `ended` therefore watches the container, and the remaining lines are read afterwards. */
+/* Container and service logs. A followed log must end when its container exits, but Orlop's log
+ * stream continues with a replacement. check_exited() therefore watches the container, and the
+ * remaining lines are read afterwards. */
 #include <arpa/inet.h>
 #include <stdio.h>
 
@@ -26,16 +27,15 @@ struct logs {
     int32_t tail;
     uint64_t seen; /* TaskInspectAnswer.mark */
     bool follow, stamps, tty, attached;
-    bool streams[3]; /* asked for: 1 stdout, 2 stderr */
-    bool within[3];  /* a line whose end has not come */
-    char *details;   /* of a container, before each line; NULL: not asked for */
-    /* Of a service, with `details`: each line says whose it is. */
+    bool streams[3]; /* requested: 1 stdout, 2 stderr */
+    bool within[3];  /* the stream is in the middle of a line */
+    char *details;   /* prefix of each container log line, or NULL */
+    /* For service logs with `details`, where each line names its node, service and task. */
     char service[SWARM_ID_MAX];
     json_t *nodes; /* task -> its node */
     const Orlop__TaskListAnswer *tasks;
-    struct buf
-        early; /* a batch with lines of a task that is not among NODES, and those behind it */
-    bool over; /* and nothing follows them */
+    struct buf early; /* batches deferred while NODES is refreshed */
+    bool over;        /* the log stream has ended */
 };
 
 static void fini(struct call *c) {
@@ -71,15 +71,16 @@ static void write_line(struct call *c, const Orlop__LogLine *line) {
     if (!l->streams[stream]) return;
     if (l->stamps && !l->within[stream]) {
         duration_stamp(line->time_unix_ns, stamp);
-        stamp[strlen(stamp)] = ' '; /* it has room, and zeros behind it */
+        stamp[strlen(stamp)] = ' '; /* the rest of the buffer is zeroed */
     }
-    auto_free char *whose =
+    auto_free char *swarm_details =
         l->nodes ? need(mem_printf("com.docker.swarm.node.id=%s,com.docker.swarm.service.id=%s,com."
                                    "docker.swarm.task.id=%s ",
                                    schema_text(l->nodes, line->task), l->service, line->task))
                  : NULL;
-    const char *details = whose ? whose : l->within[stream] ? NULL : l->details;
-    l->within[stream] = line->partial && !l->nodes; /* a client wants to know it of each frame */
+    const char *details = swarm_details ? swarm_details : l->within[stream] ? NULL : l->details;
+    /* Service logs need the prefix in every frame. */
+    l->within[stream] = line->partial && !l->nodes;
     size_t n = strlen(stamp), more = details ? strlen(details) : 0;
     const uint32_t head[2] = {htonl(stream << 24), htonl((uint32_t) (n + more + line->text.len))};
     if (!l->tty) http_write(c->http, head, sizeof head);
@@ -88,15 +89,15 @@ static void write_line(struct call *c, const Orlop__LogLine *line) {
     http_write(c->http, line->text.data, line->text.len);
 }
 
-/* Docker's clients have no place for the notes: a container's logs are its lines alone. False: nothing was written, as
- * the node of a task has to be asked for first, unless that is just what we have done (ASKED). */
-static bool write_batch(struct call *c, const uint8_t *body, size_t len, bool asked) {
+/* Drops the batch's notes, which Docker's format cannot carry. Returns false without writing if a
+ * task's node is unknown, unless NODES_REFRESHED. */
+static bool write_batch(struct call *c, const uint8_t *body, size_t len, bool nodes_refreshed) {
     struct logs *l = c->data;
     struct arena a;
     bool known = true;
     arena_init(&a, CALL_ARENA_MAX);
     const Orlop__LogBatch *batch = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
-    for (size_t i = 0; batch && l->nodes && !asked && i < batch->n_lines; i++)
+    for (size_t i = 0; batch && l->nodes && !nodes_refreshed && i < batch->n_lines; i++)
         known &= json_object_get(l->nodes, batch->lines[i]->task) != NULL;
     for (size_t i = 0; batch && known && i < batch->n_lines; i++)
         if (is_new(l, batch->lines[i])) write_line(c, batch->lines[i]);
@@ -104,14 +105,14 @@ static bool write_batch(struct call *c, const uint8_t *body, size_t len, bool as
     return known;
 }
 
-static void write_early(struct call *c) {
+static void flush_deferred_batches(struct call *c) {
     struct logs *l = c->data;
     json_object_clear(l->nodes);
     for (size_t i = 0; l->tasks && i < l->tasks->n_tasks; i++)
         ensure(json_object_set_new(l->nodes, l->tasks->tasks[i]->task,
                                    json_string(l->tasks->tasks[i]->node)) == 0);
     call_forget(c);
-    /* Messages behind each other are one message, whose lines are those of all. */
+    /* Concatenated protobuf messages parse as one, with their repeated fields joined. */
     (void) write_batch(c, (const uint8_t *) buf_str(&l->early), l->early.len, true);
     if (buf_error(&l->early)) {
         call_feed_stop(c);
@@ -125,17 +126,17 @@ static void write_early(struct call *c) {
 static void on_message(struct call *c, const uint8_t *body, size_t len) {
     struct logs *l = c->data;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    bool asking = l->early.len > 0;
-    if (!asking && write_batch(c, body, len, false)) return;
+    bool refreshing = l->early.len > 0;
+    if (!refreshing && write_batch(c, body, len, false)) return;
     (void) buf_add(&l->early, body, len);
-    if (asking) return;
+    if (refreshing) return;
     q.app = l->app;
     q.all = true;
     call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
-    call_then(c, write_early);
+    call_then(c, flush_deferred_batches);
 }
 
-static void on_over(struct call *c, const struct err *err) {
+static void on_stream_closed(struct call *c, const struct err *err) {
     struct logs *l = c->data;
     l->over = !err->code;
     if (err->code)
@@ -144,18 +145,19 @@ static void on_over(struct call *c, const struct err *err) {
         http_end(c->http);
 }
 
-static void ask_lines(struct call *c, char **of, size_t n_of, Orlop__LogsRequest *q) {
+static void request_lines(struct call *c, char **sources, size_t n_sources, Orlop__LogsRequest *q) {
     const struct logs *l = c->data;
     q->app = l->app;
-    q->services = of;
-    q->n_services = n_of;
+    q->services = sources;
+    q->n_services = n_sources;
     q->since_unix_ns = l->since_ns;
     q->until_unix_ns = l->until_ns;
-    call_feed(c, ORLOP__METHOD__LOGS, &q->base, on_message, on_over);
+    call_feed(c, ORLOP__METHOD__LOGS, &q->base, on_message, on_stream_closed);
 }
 
-/* Of those that were read already, and of TASK: by their ids, as those before them have the same name. */
-static void read_rest(struct call *c, char *task) {
+/* Requests the unread lines of TASK and of the tasks seen so far. It selects them by ID, because
+ * earlier tasks have the same name. */
+static void request_remaining_lines(struct call *c, char *task) {
     struct logs *l = c->data;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     size_t n = map_len(&l->places), n_tasks = 0;
@@ -173,54 +175,54 @@ static void read_rest(struct call *c, char *task) {
         r->time_unix_ns = log_cursor_resume(place);
         q.n_read++;
     }
-    ask_lines(c, tasks, n_tasks, &q);
+    request_lines(c, tasks, n_tasks, &q);
 }
 
-/* --- its end ----------------------------------------------------------------------------------- */
+/* --- container exit ---------------------------------------------------------------------------- */
 
-static void ended(struct call *c);
+static void check_exited(struct call *c);
 
-static void look_again(struct call *c) {
+static void poll_container(struct call *c) {
     struct logs *l = c->data;
     docker_poll_container(c, l->name, l->seen, HOLD_MS, &l->found);
-    call_then(c, ended);
+    call_then(c, check_exited);
 }
 
-static void ended(struct call *c) {
+static void check_exited(struct call *c) {
     struct logs *l = c->data;
-    if (!c->feed) return; /* the lines are over already */
+    if (!c->feed) return; /* the log stream has already ended */
     if (l->found && !container_has_ended(l->found->info)) {
         l->seen = l->found->mark;
-        look_again(c);
+        poll_container(c);
         return;
     }
     call_feed_stop(c);
     if (l->found)
-        read_rest(c, l->found->info->task);
+        request_remaining_lines(c, l->found->info->task);
     else
         http_end(c->http); /* it was removed */
 }
 
 /* --- the request ------------------------------------------------------------------------------- */
 
-static bool pass_over(void *ctx, const char *data, size_t n) {
+static bool discard_input(void *ctx, const char *data, size_t n) {
     (void) ctx;
     (void) data;
     (void) n;
     return true;
 }
 
-static void begin_answer(struct call *c) {
+static void start_response(struct call *c) {
     const struct logs *l = c->data;
     const char *type =
         l->tty ? "application/vnd.docker.raw-stream" : "application/vnd.docker.multiplexed-stream";
     if (l->attached)
-        call_upgrade(c, type, pass_over);
+        call_upgrade(c, type, discard_input);
     else
         call_stream(c, type);
 }
 
-static void begin(struct call *c) {
+static void stream_container_logs(struct call *c) {
     struct logs *l = c->data;
     const Orlop__TaskInspectAnswer *t = l->found;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
@@ -238,11 +240,11 @@ static void begin(struct call *c) {
     l->name = need(mem_strdup(t->info->name));
     l->tty = t->spec && t->spec->tty;
     l->seen = t->mark;
-    begin_answer(c);
+    start_response(c);
     q.follow = l->follow && !container_has_ended(t->info);
     q.tail = l->tail;
-    ask_lines(c, &l->name, 1, &q);
-    if (q.follow && c->feed) look_again(c);
+    request_lines(c, &l->name, 1, &q);
+    if (q.follow && c->feed) poll_container(c);
 }
 
 static bool parse_tail(struct call *c, int32_t *ret) {
@@ -258,7 +260,7 @@ static bool parse_tail(struct call *c, int32_t *ret) {
     return true;
 }
 
-/* NULL: it is answered. */
+/* Returns NULL after sending an error response. */
 static struct logs *read_query(struct call *c) {
     struct logs *l = c->data = need(mem_zalloc(sizeof *l));
     c->fini = fini;
@@ -281,7 +283,7 @@ void docker_read_logs(struct call *c) {
     struct logs *l = read_query(c);
     if (!l) return;
     docker_find_container(c, &l->found);
-    call_then(c, begin);
+    call_then(c, stream_container_logs);
 }
 
 void docker_attach_logs(struct call *c, bool follow) {
@@ -291,7 +293,7 @@ void docker_attach_logs(struct call *c, bool follow) {
     l->follow = follow;
     if (!endpoint_flag(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
     docker_find_container(c, &l->found);
-    call_then(c, begin);
+    call_then(c, stream_container_logs);
 }
 
 void docker_read_logs_of(struct call *c, const struct docker_source *source) {
@@ -304,8 +306,8 @@ void docker_read_logs_of(struct call *c, const struct docker_source *source) {
     buf_init(&l->early, EARLY_MAX);
     swarm_service_id(source->app, source->service, l->service);
     if (endpoint_flag(http_query(c->http, "details"), false)) l->nodes = need(json_object());
-    begin_answer(c);
+    start_response(c);
     q.follow = l->follow;
     q.tail = l->tail;
-    ask_lines(c, &l->name, 1, &q);
+    request_lines(c, &l->name, 1, &q);
 }

@@ -10,7 +10,7 @@
 #include "docker.h"
 #include "proto/base/mem.h"
 
-#define NAME_LABEL "orlop.docker-api.name" /* of a node: `Spec.Name`, which is for people alone */
+#define NAME_LABEL "orlop.docker-api.name" /* stores a node's display name, `Spec.Name` */
 #define SWARM_SETTINGS "Orchestration Raft Dispatcher CAConfig TaskDefaults EncryptionConfig Labels"
 
 struct nodes {
@@ -18,7 +18,7 @@ struct nodes {
     const Orlop__Cluster *cluster;
     const Orlop__WriteAnswer *written;
     json_t *filters;
-    Orlop__NodeMode mode; /* that it is to have */
+    Orlop__NodeMode mode; /* the requested mode */
     struct err why;
 };
 
@@ -26,12 +26,12 @@ static void fini(struct call *c) {
     json_decref(((struct nodes *) c->data)->filters);
 }
 
-static struct nodes *begin(struct call *c) {
+static struct nodes *init_call_data(struct call *c) {
     c->fini = fini;
     return c->data = need(arena_alloc(&c->arena, sizeof(struct nodes)));
 }
 
-static void ask_nodes(struct call *c, void (*next)(struct call *c)) {
+static void request_nodes(struct call *c, void (*next)(struct call *c)) {
     struct nodes *x = c->data;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &x->all);
@@ -40,19 +40,20 @@ static void ask_nodes(struct call *c, void (*next)(struct call *c)) {
 
 /* --- the cluster ------------------------------------------------------------------------------- */
 
-/* Orlop tells of a machine's scheduler only once others may join it. */
-static const char *scheduler_of(const Orlop__NodeListAnswer *all, const Orlop__NodeInfo *n) {
+/* A standalone node reports no scheduler role until it is opened for joins. */
+static const char *scheduler_role(const Orlop__NodeListAnswer *all, const Orlop__NodeInfo *n) {
     return all->n_nodes == 1 && !*n->scheduler ? "leader" : n->scheduler;
 }
 
-/* A worker knows its host's name, and that a scheduler is there. Where several share a host, the first of them. */
+/* The worker knows only its hostname, and that it runs beside a scheduler. If several schedulers
+ * have that hostname, returns the first. */
 static const Orlop__NodeInfo *own_node(const Orlop__NodeListAnswer *all) {
     const Orlop__NodeInfo *found = NULL;
     struct utsname u;
     ensure(uname(&u) == 0);
     for (size_t i = all->n_nodes; i-- > 0;) {
         const Orlop__NodeInfo *n = all->nodes[i];
-        if (*scheduler_of(all, n) &&
+        if (*scheduler_role(all, n) &&
             (!found || (n->inventory && str_eq(n->inventory->hostname, u.nodename))))
             found = n;
     }
@@ -63,15 +64,15 @@ json_t *docker_swarm_info(const Orlop__NodeListAnswer *all) {
     const Orlop__NodeInfo *own = own_node(all);
     const Orlop__Inventory *has = own ? own->inventory : NULL;
     int managers = 0;
-    for (size_t i = 0; i < all->n_nodes; i++) managers += *scheduler_of(all, all->nodes[i]) != 0;
+    for (size_t i = 0; i < all->n_nodes; i++) managers += *scheduler_role(all, all->nodes[i]) != 0;
     return need(json_pack("{s:s, s:s, s:s, s:b, s:s, s:i, s:i}", "NodeID", own ? own->name : "",
                           "NodeAddr", has && has->n_addresses ? has->addresses[0] : "",
                           "LocalNodeState", "active", "ControlAvailable", 1, "Error", "", "Nodes",
                           (int) all->n_nodes, "Managers", managers));
 }
 
-/* Its id is the beginning of its CA's pin, which a machine by itself does not have: then that of its one node. */
-static void answer_swarm(struct call *c) {
+/* The swarm ID is a prefix of the CA pin. A standalone node has no pin, and uses its name. */
+static void respond_swarm(struct call *c) {
     const struct nodes *x = c->data;
     /* `docker swarm join-token` prints this. */
     static const char no_token[] = "(none: nodes join with orlop join)";
@@ -87,29 +88,30 @@ static void answer_swarm(struct call *c) {
 }
 
 void docker_inspect_swarm(struct call *c) {
-    struct nodes *x = begin(c);
+    struct nodes *x = init_call_data(c);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &x->cluster, &x->why);
-    ask_nodes(c, answer_swarm);
+    request_nodes(c, respond_swarm);
 }
 
-static void say_own_node(struct call *c) {
+static void respond_own_node(struct call *c) {
     const Orlop__NodeInfo *own = own_node(((struct nodes *) c->data)->all);
     call_respond(c, 200, json_string(own ? own->name : ""));
 }
 
-/* Scripts begin with it. What they ask for is so already; a setting that they name would be without effect. */
+/* Swarm mode is always on, but scripts start with `swarm init`, so it succeeds. Settings that would
+ * have no effect are rejected. */
 void docker_init_swarm(struct call *c) {
     static const struct schema spec[] = {{SWARM_SETTINGS, SCHEMA_REFUSED, NULL}, {0}};
     static const struct schema members[] = {
         {"ListenAddr AdvertiseAddr DataPathAddr SubnetSize", SCHEMA_ANY,
-         NULL}, /* until others join */
+         NULL}, /* irrelevant until nodes join */
         {"Spec", SCHEMA_OBJECT, spec},
         {"ForceNewCluster AutoLockManagers DefaultAddrPool DataPathPort Availability",
          SCHEMA_REFUSED, NULL},
         {0}};
-    (void) begin(c);
-    if (call_body(c, members)) ask_nodes(c, say_own_node);
+    (void) init_call_data(c);
+    if (call_body(c, members)) request_nodes(c, respond_own_node);
 }
 
 /* Accepts the specification that docker_inspect_swarm() returns, and refuses every change. */
@@ -144,13 +146,13 @@ void docker_show_unlock_key(struct call *c) {
     call_respond(c, 200, json_pack("{s:s}", "UnlockKey", ""));
 }
 
-/* With the status that clients expect of a node which has no swarm to leave. */
+/* Clients expect 503 from a node that has no swarm to leave. */
 void docker_leave_swarm(struct call *c) {
     call_refuse(c, 503,
                 "swarm mode is always on in Orlop; 'orlop node rm' removes a node from a cluster");
 }
 
-/* --- who looks --------------------------------------------------------------------------------- */
+/* --- reads ------------------------------------------------------------------------------------- */
 
 bool docker_check_version(struct call *c, uint64_t now) {
     const char *text = http_query(c->http, "version");
@@ -162,11 +164,11 @@ bool docker_check_version(struct call *c, uint64_t now) {
     return !http_has_responded(c->http);
 }
 
-/* Its version is a number that is another one when its Spec is. */
-static json_t *show(struct call *c, const Orlop__NodeInfo *n) {
-    Orlop__NodeInfo told = *n;
-    told.scheduler = call_text(c, scheduler_of(((struct nodes *) c->data)->all, n));
-    json_t *j = docker_node(&told), *labels = json_object_get(json_object_get(j, "Spec"), "Labels"),
+/* The version is a hash of the Spec, so it changes when the Spec does. */
+static json_t *node_to_json(struct call *c, const Orlop__NodeInfo *n) {
+    Orlop__NodeInfo info = *n;
+    info.scheduler = call_text(c, scheduler_role(((struct nodes *) c->data)->all, n));
+    json_t *j = docker_node(&info), *labels = json_object_get(json_object_get(j, "Spec"), "Labels"),
            *name = json_object_get(labels, NAME_LABEL);
     if (name) create_set(json_object_get(j, "Spec"), "Name", json_incref(name));
     (void) json_object_del(labels, NAME_LABEL);
@@ -176,7 +178,7 @@ static json_t *show(struct call *c, const Orlop__NodeInfo *n) {
     return j;
 }
 
-static bool is_meant(const json_t *f, const Orlop__NodeInfo *n, const json_t *shown) {
+static bool matches_filters(const json_t *f, const Orlop__NodeInfo *n, const json_t *shown) {
     const json_t *spec = json_object_get(shown, "Spec");
     return endpoint_allows_beginning(f, "id", n->name) &&
            endpoint_allows_beginning(f, "name", n->name) &&
@@ -185,25 +187,25 @@ static bool is_meant(const json_t *f, const Orlop__NodeInfo *n, const json_t *sh
            endpoint_has_labels(json_object_get(f, "node.label"), json_object_get(spec, "Labels"));
 }
 
-static void answer_list(struct call *c) {
+static void respond_list(struct call *c) {
     const struct nodes *x = c->data;
     json_t *list = need(json_array());
     for (size_t i = 0; i < x->all->n_nodes; i++) {
-        json_t *one = show(c, x->all->nodes[i]);
-        if (is_meant(x->filters, x->all->nodes[i], one)) create_push(list, json_incref(one));
+        json_t *one = node_to_json(c, x->all->nodes[i]);
+        if (matches_filters(x->filters, x->all->nodes[i], one)) create_push(list, json_incref(one));
         json_decref(one);
     }
     call_respond(c, 200, list);
 }
 
 void docker_list_nodes(struct call *c) {
-    struct nodes *x = begin(c);
+    struct nodes *x = init_call_data(c);
     x->filters = call_filters(c, ",id,membership,name,node.label,role,");
-    if (x->filters) ask_nodes(c, answer_list);
+    if (x->filters) request_nodes(c, respond_list);
 }
 
-/* NULL: it is answered. */
-static const Orlop__NodeInfo *find(struct call *c) {
+/* Returns NULL after sending an error response. */
+static const Orlop__NodeInfo *find_node(struct call *c) {
     const struct nodes *x = c->data;
     for (size_t i = 0; i < x->all->n_nodes; i++)
         if (str_eq(x->all->nodes[i]->name, c->name)) return x->all->nodes[i];
@@ -211,19 +213,19 @@ static const Orlop__NodeInfo *find(struct call *c) {
     return NULL;
 }
 
-static void answer_one(struct call *c) {
-    const Orlop__NodeInfo *n = find(c);
-    if (n) call_respond(c, 200, show(c, n));
+static void respond_node(struct call *c) {
+    const Orlop__NodeInfo *n = find_node(c);
+    if (n) call_respond(c, 200, node_to_json(c, n));
 }
 
 void docker_inspect_node(struct call *c) {
-    (void) begin(c);
-    ask_nodes(c, answer_one);
+    (void) init_call_data(c);
+    request_nodes(c, respond_node);
 }
 
-/* --- who changes ------------------------------------------------------------------------------- */
+/* --- writes ------------------------------------------------------------------------------------ */
 
-static void say_done(struct call *c) {
+static void respond_ok(struct call *c) {
     call_respond_text(c, 200, "text/plain", "");
 }
 
@@ -234,7 +236,7 @@ static void set_mode(struct call *c) {
     q.node = c->name;
     q.mode = x->mode;
     call_request(c, ORLOP__METHOD__NODE_MODE, &q.base, &x->written);
-    call_then(c, say_done);
+    call_then(c, respond_ok);
 }
 
 static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
@@ -252,7 +254,7 @@ static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     call_then(c, set_mode);
 }
 
-/* False: it is answered. */
+/* Returns false after sending an error response. */
 static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
     static const char *const modes[] = {[ORLOP__NODE_MODE__NODE_ACTIVE] = "active",
                                         [ORLOP__NODE_MODE__NODE_CORDONED] = "pause",
@@ -265,11 +267,11 @@ static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
     return false;
 }
 
-static void update(struct call *c) {
+static void update_node(struct call *c) {
     struct nodes *x = c->data;
-    const Orlop__NodeInfo *n = find(c);
+    const Orlop__NodeInfo *n = find_node(c);
     if (!n) return;
-    json_t *now = show(c, n);
+    json_t *now = node_to_json(c, n);
     uint64_t version = (uint64_t) schema_integer(json_object_get(now, "Version"), "Index");
     bool same_role = !strcasecmp(schema_text(c->body, "Role"),
                                  schema_text(json_object_get(now, "Spec"), "Role"));
@@ -286,16 +288,16 @@ static void update(struct call *c) {
 void docker_update_node(struct call *c) {
     static const struct schema members[] = {
         {"Name Role Availability", SCHEMA_TEXT, NULL}, {"Labels", SCHEMA_PAIRS, NULL}, {0}};
-    (void) begin(c);
-    if (call_body(c, members)) ask_nodes(c, update);
+    (void) init_call_data(c);
+    if (call_body(c, members)) request_nodes(c, update_node);
 }
 
 static void remove_node(struct call *c) {
     struct nodes *x = c->data;
-    const Orlop__NodeInfo *n = find(c);
+    const Orlop__NodeInfo *n = find_node(c);
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     if (!n) return;
-    if (*scheduler_of(x->all, n)) {
+    if (*scheduler_role(x->all, n)) {
         call_refuse(c, 400, "node %s is a manager: 'orlop node demote' makes it a worker", n->name);
         return;
     }
@@ -303,10 +305,10 @@ static void remove_node(struct call *c) {
     q.node = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
     call_request(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &x->written);
-    call_then(c, say_done);
+    call_then(c, respond_ok);
 }
 
 void docker_remove_node(struct call *c) {
-    (void) begin(c);
-    ask_nodes(c, remove_node);
+    (void) init_call_data(c);
+    request_nodes(c, remove_node);
 }

@@ -18,17 +18,17 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-enum { PATIENCE_MS = 5000 };
+enum { REMOVAL_TIMEOUT_MS = 5000 };
 
 struct pruning {
     json_t *filters, *deleted;
     int64_t until_ms, began_ms;
-    bool all; /* images and volumes with a name, too */
+    bool all; /* include tagged images and named volumes */
     const void *list, *answer;
     const Orlop__WriteAnswer *written;
     const Orlop__TaskUsageAnswer *usage;
-    uint64_t bytes; /* that are free now */
-    size_t at;      /* in LIST */
+    uint64_t bytes; /* reclaimed so far */
+    size_t at;      /* index in LIST */
     struct err why;
 };
 
@@ -38,14 +38,14 @@ static void fini(struct call *c) {
     json_decref(p->deleted);
 }
 
-/* The one value of a filter; NULL: there is none. "" where there are several. */
+/* Returns the filter's single value, NULL if it has none, or "" if it has several. */
 static const char *only_value(const json_t *filters, const char *name) {
     const json_t *values = json_object_get(filters, name);
     return json_array_size(values) > 1 ? "" : json_string_value(json_array_get(values, 0));
 }
 
-/* NULL: it is answered. */
-static struct pruning *begin(struct call *c, const char *known) {
+/* Returns NULL after sending an error response. */
+static struct pruning *init_prune(struct call *c, const char *known) {
     struct pruning *p = c->data = need(arena_alloc(&c->arena, sizeof *p));
     int64_t until_ns = INT64_MAX;
     c->fini = fini;
@@ -62,8 +62,9 @@ static struct pruning *begin(struct call *c, const char *known) {
     return p;
 }
 
-/* `all` is whether the filter NAME says VALUE. False: it is answered. */
-static bool read_all(struct call *c, const char *name, bool value) {
+/* Sets `all` if the boolean filter NAME equals VALUE. Returns false after sending an error
+ * response. */
+static bool parse_all_filter(struct call *c, const char *name, bool value) {
     struct pruning *p = c->data;
     const char *text = only_value(p->filters, name);
     if (!text) return true;
@@ -74,16 +75,16 @@ static bool read_all(struct call *c, const char *name, bool value) {
     return yes || no;
 }
 
-/* LABELS is taken. */
-static bool is_meant(const struct pruning *p, json_t *labels, int64_t created_ms) {
-    bool is = created_ms < p->until_ms && endpoint_allows_labels(p->filters, labels) &&
-              endpoint_allows_other_labels(p->filters, labels);
+/* Takes ownership of LABELS. */
+static bool matches_filters(const struct pruning *p, json_t *labels, int64_t created_ms) {
+    bool matches = created_ms < p->until_ms && endpoint_allows_labels(p->filters, labels) &&
+                   endpoint_allows_other_labels(p->filters, labels);
     json_decref(labels);
-    return is;
+    return matches;
 }
 
-/* Of the removal of NAME. False: it has failed, and that is answered. */
-static bool note(struct call *c, const char *name) {
+/* Records the result for NAME and advances. Returns false after sending an error response. */
+static bool record_removal(struct call *c, const char *name) {
     struct pruning *p = c->data;
     p->at++;
     if (!p->why.code) create_push(p->deleted, json_string(name));
@@ -92,7 +93,7 @@ static bool note(struct call *c, const char *name) {
     return false;
 }
 
-static void answer(struct call *c, const char *key) {
+static void respond_pruned(struct call *c, const char *key) {
     const struct pruning *p = c->data;
     call_respond(c, 200,
                  json_pack("{s:O, s:I}", key, p->deleted, "SpaceReclaimed", (json_int_t) p->bytes));
@@ -111,10 +112,10 @@ static void container_removed(struct call *c) {
     const Orlop__TaskInfo *t = task_at(p);
     for (size_t i = 0; !p->why.code && p->usage && i < p->usage->n_tasks; i++)
         if (str_eq(p->usage->tasks[i]->task, t->task)) p->bytes += p->usage->tasks[i]->root_bytes;
-    if (note(c, container_id(t->container, t->task))) next_container(c);
+    if (record_removal(c, container_id(t->container, t->task))) next_container(c);
 }
 
-static void remove_its_app(struct call *c) {
+static void remove_standalone_app(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__TaskInfo *t = task_at(p);
     const Orlop__AppLifeAnswer *done = p->answer;
@@ -124,7 +125,7 @@ static void remove_its_app(struct call *c) {
         return;
     }
     docker_remove_app(c, t->app, false, &p->written);
-    call_await_removal(c, t->app, PATIENCE_MS,
+    call_await_removal(c, t->app, REMOVAL_TIMEOUT_MS,
                        container_removed); /* its networks may be pruned next */
 }
 
@@ -134,15 +135,15 @@ static void next_container(struct call *c) {
         Orlop__TaskInfo *t = task_at(p);
         /* One that is no longer current, and was not stopped, is being restarted or replaced. */
         if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
-            !is_meant(p, docker_labels(t), docker_created_ms(t)))
+            !matches_filters(p, docker_labels(t), docker_created_ms(t)))
             continue;
         Orlop__AppLifeRequest q =
             docker_life_request(c, ORLOP__LIFE_VERB__LIFE_REMOVE, t->app, &t->name);
         call_try(c, ORLOP__METHOD__APP_LIFE, &q.base, &p->answer, &p->why);
-        call_then(c, remove_its_app);
+        call_then(c, remove_standalone_app);
         return;
     }
-    answer(c, "ContainersDeleted");
+    respond_pruned(c, "ContainersDeleted");
 }
 
 static void measure_containers(struct call *c) {
@@ -160,7 +161,7 @@ static void measure_containers(struct call *c) {
 
 void docker_prune_containers(struct call *c) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    struct pruning *p = begin(c, ",label,label!,until,");
+    struct pruning *p = init_prune(c, ",label,label!,until,");
     if (!p) return;
     q.all = true;
     call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &p->list);
@@ -174,7 +175,7 @@ static void next_network(struct call *c);
 static void network_removed(struct call *c) {
     const struct pruning *p = c->data;
     const Orlop__NetworkListAnswer *all = p->list;
-    if (note(c, all->networks[p->at]->name)) next_network(c);
+    if (record_removal(c, all->networks[p->at]->name)) next_network(c);
 }
 
 static void next_network(struct call *c) {
@@ -184,7 +185,7 @@ static void next_network(struct call *c) {
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
         if (*n->app || docker_is_predefined(n->name) ||
-            !is_meant(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
+            !matches_filters(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
             continue;
         q.request = call_request_id(c);
         q.name = n->name;
@@ -197,7 +198,7 @@ static void next_network(struct call *c) {
 
 void docker_prune_networks(struct call *c) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    struct pruning *p = begin(c, ",label,label!,until,");
+    struct pruning *p = init_prune(c, ",label,label!,until,");
     if (!p) return;
     call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &p->list);
     call_then(c, next_network);
@@ -211,10 +212,11 @@ static void volume_removed(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__VolumeListAnswer *all = p->list;
     if (!p->why.code) p->bytes += all->volumes[p->at]->size_bytes;
-    if (note(c, all->volumes[p->at]->name)) next_volume(c);
+    if (record_removal(c, all->volumes[p->at]->name)) next_volume(c);
 }
 
-/* Those that containers were made with are their apps', which tell no labels. */
+/* An anonymous volume that was created with a container belongs to its app and has no labels, so it
+ * is recognized by the form of its name. */
 static bool is_anonymous(const Orlop__VolumeInfo *v) {
     return v->unnamed || (strlen(v->name) == DOCKER_ID_MAX - 1 && docker_may_be_id(v->name));
 }
@@ -226,22 +228,22 @@ static void next_volume(struct call *c) {
     for (; p->at < all->n_volumes; p->at++) {
         const Orlop__VolumeInfo *v = all->volumes[p->at];
         if (v->in_use || !(p->all || is_anonymous(v)) ||
-            !is_meant(p, docker_pairs(v->labels, v->n_labels), v->created_unix_ms))
+            !matches_filters(p, docker_pairs(v->labels, v->n_labels), v->created_unix_ms))
             continue;
         q.name = v->name;
-        q.node = v->node; /* another node's of this name may have other labels */
+        q.node = v->node; /* a volume of this name on another node may have other labels */
         q.unless_named = true;
         call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &p->answer, &p->why);
         call_then(c, volume_removed);
         return;
     }
-    answer(c, "VolumesDeleted");
+    respond_pruned(c, "VolumesDeleted");
 }
 
 void docker_prune_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    struct pruning *p = begin(c, ",all,label,label!,");
-    if (!p || !read_all(c, "all", true)) return;
+    struct pruning *p = init_prune(c, ",all,label,label!,");
+    if (!p || !parse_all_filter(c, "all", true)) return;
     p->all |= endpoint_is_before(http_path(c->http), 42);
     q.sizes = true;
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &p->list);
@@ -257,28 +259,30 @@ static void images_removed(struct call *c) {
                            "SpaceReclaimed", (json_int_t) a->freed_bytes));
 }
 
-/* What the filters do not mean is to stay. An image that has come since the list was made was used since then. */
+/* Protects the images that do not match the filters. `unused_ms` protects those that arrived after
+ * the listing. */
 static void remove_images(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__ImageListAnswer *all = p->list;
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     q.all = p->all;
     q.unused_ms = (uint64_t) (clock_mono_ms() - p->began_ms);
-    Orlop__ImageListAnswer meant = ORLOP__IMAGE_LIST_ANSWER__INIT;
-    meant.images = need(arena_alloc(&c->arena, (all->n_images + 1) * sizeof *meant.images));
+    Orlop__ImageListAnswer matching = ORLOP__IMAGE_LIST_ANSWER__INIT;
+    matching.images = need(arena_alloc(&c->arena, (all->n_images + 1) * sizeof *matching.images));
     for (size_t i = 0; i < all->n_images; i++)
-        if (is_meant(p, docker_image_labels(all->images[i]), all->images[i]->created_unix_ms))
-            meant.images[meant.n_images++] = all->images[i];
-    (void) json_object_del(p->filters, "dangling"); /* each node knows that by itself */
-    if (json_object_size(p->filters)) image_filter_prune(all, &meant, &c->arena, &q);
+        if (matches_filters(p, docker_image_labels(all->images[i]),
+                            all->images[i]->created_unix_ms))
+            matching.images[matching.n_images++] = all->images[i];
+    (void) json_object_del(p->filters, "dangling"); /* each node evaluates this filter */
+    if (json_object_size(p->filters)) image_filter_prune(all, &matching, &c->arena, &q);
     call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &p->answer);
     call_then(c, images_removed);
 }
 
 void docker_prune_images(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    struct pruning *p = begin(c, ",dangling,label,label!,until,");
-    if (!p || !read_all(c, "dangling", false)) return;
+    struct pruning *p = init_prune(c, ",dangling,label,label!,until,");
+    if (!p || !parse_all_filter(c, "dangling", false)) return;
     call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &p->list);
     call_then(c, remove_images);
 }

@@ -22,13 +22,13 @@ struct transfer {
     struct err why;
 };
 
-static struct transfer *begin(struct call *c) {
+static struct transfer *init_transfer(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct transfer)));
 }
 
 /* --- logins ------------------------------------------------------------------------------------ */
 
-/* Its base64 is of the kind for addresses. */
+/* The header is JSON in URL-safe base64. */
 json_t *docker_read_header(struct call *c, const char *name) {
     const char *text = http_header(c->http, name);
     size_t n = text ? strcspn(text, "=") : 0;
@@ -48,7 +48,7 @@ json_t *docker_read_header(struct call *c, const char *name) {
     return NULL;
 }
 
-/* NULL: AUTH is none, as the {} that clients send without one. */
+/* Returns NULL if AUTH has no credentials. Clients send {} in that case. */
 static Orlop__RegistryLogin *login_of(struct call *c, const json_t *auth) {
     Orlop__RegistryLogin *l = need(arena_alloc(&c->arena, sizeof *l));
     orlop__registry_login__init(l);
@@ -67,7 +67,7 @@ bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin *
     Orlop__RegistryLogin *l = login_of(c, auth);
     json_decref(auth);
     if (!l || image_name_parse(image, &full, hex, NULL) < 0)
-        return true; /* whoever pulls it says so */
+        return true; /* An invalid name is reported by the pull. */
     l->registry = need(arena_strndup(&c->arena, full, strcspn(full, "/")));
     *ret = l;
     return true;
@@ -80,7 +80,7 @@ static char *registry_of(struct call *c, const char *address) {
     return !*name || str_eq(name, "index.docker.io") ? call_text(c, "docker.io") : name;
 }
 
-static void say_login(struct call *c) {
+static void respond_login(struct call *c) {
     const struct transfer *x = c->data;
     if (x->why.code == -EACCES)
         call_refuse(c, 401, "%s", x->why.text);
@@ -92,10 +92,10 @@ static void say_login(struct call *c) {
 }
 
 void docker_login(struct call *c) {
-    /* `auth` says the first two again. */
+    /* `auth` repeats the username and password. */
     static const struct schema members[] = {
         {"username password auth email serveraddress identitytoken", SCHEMA_TEXT, NULL}, {0}};
-    struct transfer *x = begin(c);
+    struct transfer *x = init_transfer(c);
     if (!call_body(c, members)) return;
     Orlop__RegistryLogin *q = login_of(c, c->body);
     if (!q) {
@@ -104,26 +104,27 @@ void docker_login(struct call *c) {
     }
     q->registry = registry_of(c, schema_text(c->body, "serveraddress"));
     call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &x->answer, &x->why);
-    call_then(c, say_login);
+    call_then(c, respond_login);
 }
 
-/* --- what a name means there ------------------------------------------------------------------- */
+/* --- digest lookup ----------------------------------------------------------------------------- */
 
-/* Without `Platforms`: a client would make constraints of them, and a node has only asked for its own. */
-static void say_digest(struct call *c) {
+/* `Platforms` stays empty: a client would turn it into placement constraints, and the node has
+ * resolved only its own platform. */
+static void respond_digest(struct call *c) {
     const Orlop__ImageInfo *m = ((struct transfer *) c->data)->answer;
     call_respond(c, 200,
                  json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
 }
 
 void docker_query_registry(struct call *c) {
-    struct transfer *x = begin(c);
+    struct transfer *x = init_transfer(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = c->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (!docker_read_login(c, q.name, &q.login)) return;
     call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &x->answer);
-    call_then(c, say_digest);
+    call_then(c, respond_digest);
 }
 
 /* --- pull and push ----------------------------------------------------------------------------- */
@@ -139,7 +140,7 @@ void docker_end_progress(struct call *c, const char *error) {
     http_end(c->http);
 }
 
-/* Of ":TAG" or "@DIGEST" in NAME, else of its end. */
+/* Returns the offset of ":TAG" or "@DIGEST" in NAME, or its length if it has neither. */
 static size_t tag_offset(const char *name) {
     const char *slash = strrchr(name, '/'), *last = slash ? slash : name;
     return (size_t) (last - name) + strcspn(last, ":@");
@@ -150,7 +151,7 @@ static const char *tag_of(const char *name) {
     return *at ? at + 1 : "latest";
 }
 
-static void say_repository(struct call *c) {
+static void report_repository(struct call *c) {
     const struct transfer *x = c->data;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -163,7 +164,7 @@ static void say_repository(struct call *c) {
 }
 
 /* The size is that of the manifest; 0 if it is unknown. */
-static void say_pushed(struct call *c, const char *digest) {
+static void report_pushed(struct call *c, const char *digest) {
     const struct transfer *x = c->data;
     size_t size = x->local && str_eq(x->local->digest, digest) ? x->local->manifest.len : 0;
     docker_write_progress(
@@ -174,7 +175,7 @@ static void say_pushed(struct call *c, const char *digest) {
                                     tag_of(x->name), "Digest", digest, "Size", (json_int_t) size));
 }
 
-static void say_layer(struct call *c, const Orlop__ImagePullLayer *l) {
+static void report_layer(struct call *c, const Orlop__ImagePullLayer *l) {
     static const char *const words[][2] = {
         [ORLOP__IMAGE_PULL_LAYER__STATE__STATE_UNSET] = {"Pulling fs layer", "Preparing"},
         [ORLOP__IMAGE_PULL_LAYER__STATE__WAITING] = {"Pulling fs layer", "Preparing"},
@@ -203,13 +204,13 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
         arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
     if (m && !http_has_responded(c->http)) {
         call_stream(c, "application/json");
-        say_repository(c);
+        report_repository(c);
     }
-    if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) say_layer(c, m->layer);
+    if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) report_layer(c, m->layer);
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
         docker_write_progress(c, json_pack("{s:s}", "status", m->waiting));
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE && x->pushes) {
-        say_pushed(c, m->image->digest);
+        report_pushed(c, m->image->digest);
     } else if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
         docker_write_progress(
             c, json_pack("{s:o}", "status", json_sprintf("Digest: %s", m->image->digest)));
@@ -222,8 +223,8 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-/* The head of the answer has been sent when a line has. */
-static void on_over(struct call *c, const struct err *err) {
+/* After the first progress line, an error can only be reported in the stream. */
+static void on_transfer_closed(struct call *c, const struct err *err) {
     if (err->code && !http_has_responded(c->http)) {
         call_fail(c, err);
         return;
@@ -232,22 +233,22 @@ static void on_over(struct call *c, const struct err *err) {
 }
 
 void docker_pull_image(struct call *c) {
-    struct transfer *x = begin(c);
+    struct transfer *x = init_transfer(c);
     const char *from = http_query(c->http, "fromImage"),
                *platform = http_query(c->http, "platform");
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = x->name = docker_image_name(c, from, http_query(c->http, "tag"));
     if (!docker_read_login(c, q.name, &q.login)) return;
     q.platform = need(arena_strdup(&c->arena, platform ? platform : ""));
-    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress, on_over);
+    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress, on_transfer_closed);
 }
 
 static void push_next(struct call *c);
 
-static void on_push_over(struct call *c, const struct err *err) {
+static void on_push_closed(struct call *c, const struct err *err) {
     const struct transfer *x = c->data;
     if (err->code || x->pushed == x->names.n)
-        on_over(c, err);
+        on_transfer_closed(c, err);
     else
         push_next(c);
 }
@@ -257,7 +258,7 @@ static void push_one(struct call *c) {
     Orlop__ImagePushRequest q = ORLOP__IMAGE_PUSH_REQUEST__INIT;
     q.name = x->name;
     if (!docker_read_login(c, q.name, &q.login)) return;
-    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_push_over);
+    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_push_closed);
 }
 
 static void push_next(struct call *c) {
@@ -291,7 +292,7 @@ static void push_fini(struct call *c) {
 }
 
 void docker_push_image(struct call *c) {
-    struct transfer *x = begin(c);
+    struct transfer *x = init_transfer(c);
     const char *name = docker_image_name(c, c->name, http_query(c->http, "tag"));
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     c->fini = push_fini;

@@ -19,7 +19,7 @@
 
 struct things {
     void *answer;
-    json_t *filters; /* NULL: one is asked for by name */
+    json_t *filters; /* NULL for inspect */
     const Orlop__NetworkListAnswer *networks;
     const Orlop__ImageInfo *before, *since;
     int64_t until_ns;
@@ -29,15 +29,15 @@ static void fini(struct call *c) {
     json_decref(((struct things *) c->data)->filters);
 }
 
-static struct things *begin(struct call *c) {
+static struct things *init_call_data(struct call *c) {
     struct things *t = c->data = need(arena_alloc(&c->arena, sizeof *t));
     c->fini = fini;
     return t;
 }
 
-/* With filters, or it is answered. */
-static struct things *begin_list(struct call *c, const char *known) {
-    struct things *t = begin(c);
+/* Parses the filters. Returns NULL after sending an error response. */
+static struct things *init_list(struct call *c, const char *known) {
+    struct things *t = init_call_data(c);
     t->filters = call_filters(c, known);
     return t->filters ? t : NULL;
 }
@@ -49,8 +49,8 @@ static void refuse_missing(struct call *c) {
 
 /* --- images ------------------------------------------------------------------------------------ */
 
-/* "nginx", "nginx:1.25", "team/ng*:1.*" */
-static bool is_reference(const json_t *filters, const char *name) {
+/* Patterns look like "nginx", "nginx:1.25" or "team/ng*:1.*". */
+static bool reference_matches(const json_t *filters, const char *name) {
     const char *tag = strrchr(name, ':');
     auto_free char *bare = need(mem_strndup(name, tag ? (size_t) (tag - name) : strlen(name)));
     json_t *patterns = json_object_get(filters, "reference"), *each;
@@ -63,16 +63,17 @@ static bool is_reference(const json_t *filters, const char *name) {
     return !patterns;
 }
 
-/* With the names that are asked for alone. False: it has none of them. */
-static bool narrow_names(const json_t *filters, Orlop__ImageInfo *m) {
+/* Removes the names of M that the `reference` filter excludes. Returns whether M should be
+ * listed. */
+static bool filter_names(const json_t *filters, Orlop__ImageInfo *m) {
     size_t n = 0;
     for (size_t i = 0; i < m->n_names; i++)
-        if (is_reference(filters, m->names[i])) m->names[n++] = m->names[i];
+        if (reference_matches(filters, m->names[i])) m->names[n++] = m->names[i];
     m->n_names = n;
     return n || !json_object_get(filters, "reference");
 }
 
-static bool is_of_its_time(const struct things *t, int64_t ms) {
+static bool in_time_range(const struct things *t, int64_t ms) {
     return (!t->before || ms < t->before->created_unix_ms) &&
            (!t->since || ms > t->since->created_unix_ms) && ms < t->until_ns / 1000000;
 }
@@ -83,7 +84,7 @@ static int newest_first(const void *a, const void *b) {
     return d ? (d > 0 ? 1 : -1) : strcmp((*x)->digest, (*y)->digest);
 }
 
-static void answer_images(struct call *c) {
+static void respond_images(struct call *c) {
     const struct things *t = c->data;
     const Orlop__ImageListAnswer *a = t->answer;
     json_t *list = need(json_array());
@@ -91,7 +92,7 @@ static void answer_images(struct call *c) {
     for (size_t i = 0; i < a->n_images; i++) {
         Orlop__ImageInfo *m = a->images[i];
         if (!endpoint_allows_flag(t->filters, "dangling", !m->n_names) ||
-            !is_of_its_time(t, m->created_unix_ms) || !narrow_names(t->filters, m))
+            !in_time_range(t, m->created_unix_ms) || !filter_names(t->filters, m))
             continue;
         json_t *one = docker_listed_image(m);
         if (endpoint_allows_labels(t->filters, json_object_get(one, "Labels")))
@@ -101,7 +102,7 @@ static void answer_images(struct call *c) {
     call_respond(c, 200, list);
 }
 
-static void ask_image_of(struct call *c, const char *filter, const Orlop__ImageInfo **ret) {
+static void request_filter_image(struct call *c, const char *filter, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     const char *name = endpoint_first(((struct things *) c->data)->filters, filter);
     if (!name) return;
@@ -111,7 +112,7 @@ static void ask_image_of(struct call *c, const char *filter, const Orlop__ImageI
 
 void docker_list_images(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    struct things *t = begin_list(c, ",before,dangling,label,reference,since,until,");
+    struct things *t = init_list(c, ",before,dangling,label,reference,since,until,");
     if (!t) return;
     const char *until = endpoint_first(t->filters, "until"), *old = http_query(c->http, "filter");
     t->until_ns = INT64_MAX;
@@ -119,21 +120,21 @@ void docker_list_images(struct call *c) {
         call_refuse(c, 400, "filter 'until': expected a duration or a time");
         return;
     }
-    if (!str_empty(old) && str_is_utf8(old, strlen(old))) /* of clients before 1.25 */
+    if (!str_empty(old) && str_is_utf8(old, strlen(old))) /* API versions before 1.25 */
         create_set(t->filters, "reference", json_pack("[s]", old));
-    ask_image_of(c, "before", &t->before);
-    ask_image_of(c, "since", &t->since);
+    request_filter_image(c, "before", &t->before);
+    request_filter_image(c, "since", &t->since);
     call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &t->answer);
-    call_then(c, answer_images);
+    call_then(c, respond_images);
 }
 
-static void answer_image(struct call *c) {
+static void respond_image(struct call *c) {
     call_respond(c, 200, docker_image_full(((struct things *) c->data)->answer));
 }
 
-static void ask_image(struct call *c, void (*next)(struct call *)) {
+static void request_image(struct call *c, void (*next)(struct call *)) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    struct things *t = begin(c);
+    struct things *t = init_call_data(c);
     c->kind = "image";
     q.name = c->name;
     call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
@@ -141,20 +142,20 @@ static void ask_image(struct call *c, void (*next)(struct call *)) {
 }
 
 void docker_inspect_image(struct call *c) {
-    ask_image(c, answer_image);
+    request_image(c, respond_image);
 }
 
-static void answer_history(struct call *c) {
+static void respond_history(struct call *c) {
     call_respond(c, 200, docker_image_history(((struct things *) c->data)->answer));
 }
 
 void docker_show_history(struct call *c) {
-    ask_image(c, answer_history);
+    request_image(c, respond_history);
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */
 
-static bool is_network_meant(const json_t *f, const json_t *one, bool used) {
+static bool network_matches(const json_t *f, const json_t *one, bool used) {
     const char *name = schema_text(one, "Name");
     bool predefined = docker_is_predefined(name);
     return endpoint_allows_part(f, "name", name) &&
@@ -166,13 +167,13 @@ static bool is_network_meant(const json_t *f, const json_t *one, bool used) {
            endpoint_allows_labels(f, json_object_get(one, "Labels"));
 }
 
-static void answer_networks(struct call *c) {
+static void respond_networks(struct call *c) {
     const struct things *t = c->data;
     json_t *all = docker_shown_networks(t->networks), *list = need(json_array()), *one;
-    size_t others = json_array_size(all) - t->networks->n_networks, i; /* which come first */
+    size_t n_predefined = json_array_size(all) - t->networks->n_networks, i; /* listed first */
     json_array_foreach(all, i, one) {
-        bool used = i < others || t->networks->networks[i - others]->n_apps;
-        if (is_network_meant(t->filters, one, used)) create_push(list, json_incref(one));
+        bool used = i < n_predefined || t->networks->networks[i - n_predefined]->n_apps;
+        if (network_matches(t->filters, one, used)) create_push(list, json_incref(one));
     }
     json_decref(all);
     call_respond(c, 200, list);
@@ -184,13 +185,13 @@ void docker_fetch_networks(struct call *c, const Orlop__NetworkListAnswer **ret)
 }
 
 void docker_list_networks(struct call *c) {
-    struct things *t = begin_list(c, ",dangling,driver,id,label,name,scope,type,");
+    struct things *t = init_list(c, ",dangling,driver,id,label,name,scope,type,");
     if (!t) return;
     docker_fetch_networks(c, &t->networks);
-    call_then(c, answer_networks);
+    call_then(c, respond_networks);
 }
 
-static void answer_network(struct call *c) {
+static void respond_network(struct call *c) {
     const struct things *t = c->data;
     const Orlop__NetworkListAnswer *a = t->answer;
     const char *name = docker_network_named(t->networks, c->name),
@@ -204,23 +205,23 @@ static void answer_network(struct call *c) {
         call_refuse(c, 404, "network %s not found", c->name);
 }
 
-/* Only who names one is told its containers. */
-static void ask_network(struct call *c) {
+/* The scheduler includes a network's containers only when it is requested by name. */
+static void request_network(struct call *c) {
     struct things *t = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = call_text(c, docker_network_named(t->networks, c->name));
     call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &t->answer);
-    call_then(c, answer_network);
+    call_then(c, respond_network);
 }
 
 void docker_inspect_network(struct call *c) {
-    docker_fetch_networks(c, &begin(c)->networks);
-    call_then(c, ask_network);
+    docker_fetch_networks(c, &init_call_data(c)->networks);
+    call_then(c, request_network);
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-/* USERS: docker_count_users; NULL: nobody asks for that. */
+/* USERS is from docker_count_users(), or NULL without a `dangling` filter. */
 static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeListAnswer *a,
                          const json_t *users) {
     json_t *list = need(json_array());
@@ -236,37 +237,37 @@ static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeLis
     call_respond(c, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
 }
 
-static void answer_volumes(struct call *c) {
+static void respond_volumes(struct call *c) {
     const struct things *t = c->data;
     list_volumes(c, t->filters, t->answer, NULL);
 }
 
-static const char of_volumes[] = ",dangling,driver,label,name,";
+static const char volume_filters[] = ",dangling,driver,label,name,";
 
-static void answer_with_users(struct call *c, json_t *containers,
-                              const Orlop__VolumeListAnswer *volumes) {
-    json_auto_t *users = docker_count_users(containers), *filters = call_filters(c, of_volumes);
+static void respond_with_users(struct call *c, json_t *containers,
+                               const Orlop__VolumeListAnswer *volumes) {
+    json_auto_t *users = docker_count_users(containers), *filters = call_filters(c, volume_filters);
     if (filters) list_volumes(c, filters, volumes, users);
     json_decref(containers);
 }
 
-static void ask_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
+static void request_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &t->answer);
     call_then(c, next);
 }
 
 void docker_list_volumes(struct call *c) {
-    struct things *t = begin_list(c, of_volumes);
+    struct things *t = init_list(c, volume_filters);
     if (t && json_object_get(t->filters, "dangling")) {
         fini(c);
-        docker_gather_containers(c, false, answer_with_users);
+        docker_gather_containers(c, false, respond_with_users);
     } else if (t) {
-        ask_volumes(c, t, answer_volumes);
+        request_volumes(c, t, respond_volumes);
     }
 }
 
-static void answer_volume(struct call *c) {
+static void respond_volume(struct call *c) {
     const Orlop__VolumeListAnswer *a = ((struct things *) c->data)->answer;
     for (size_t i = 0; i < a->n_volumes; i++)
         if (str_eq(a->volumes[i]->name, c->name)) {
@@ -278,5 +279,5 @@ static void answer_volume(struct call *c) {
 
 void docker_inspect_volume(struct call *c) {
     c->kind = "volume";
-    ask_volumes(c, begin(c), answer_volume);
+    request_volumes(c, init_call_data(c), respond_volume);
 }

@@ -24,13 +24,13 @@ struct making {
     const char *ignored; /* one of the network options that have no effect, or NULL */
 };
 
-static struct making *begin(struct call *c) {
+static struct making *init_call_data(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct making)));
 }
 
-/* NULL: it is answered. */
-static struct making *begin_with_body(struct call *c, const struct schema *members) {
-    struct making *m = begin(c);
+/* Returns NULL after sending an error response. */
+static struct making *init_with_body(struct call *c, const struct schema *members) {
+    struct making *m = init_call_data(c);
     if (!call_body(c, members)) return NULL;
     m->name = call_text(c, schema_text(c->body, "Name"));
     return m;
@@ -67,7 +67,7 @@ static const struct schema network_shape[] = {
     {"Ingress ConfigOnly ConfigFrom", SCHEMA_REFUSED, NULL},
     {0}};
 
-static void say_network(struct call *c) {
+static void respond_network(struct call *c) {
     const struct making *m = c->data;
     char id[DOCKER_ID_MAX];
     bool ipam = json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
@@ -78,7 +78,7 @@ static void say_network(struct call *c) {
                                    : json_string("")));
 }
 
-/* Those that would keep somebody out must not be passed over. */
+/* Unsupported options that restrict access are rejected, because ignoring them would be unsafe. */
 static bool check_options(struct call *c) {
     const json_t *options = json_object_get(c->body, "Options");
     const char *key = "com.docker.network.bridge.enable_icc";
@@ -103,8 +103,8 @@ static void apply_options(struct call *c, Orlop__Network *n) {
     }
 }
 
-/* For docker_shown_network. */
-static void keep_sent(struct call *c, Orlop__Network *n) {
+/* Stores Docker-only settings in a label, from which docker_shown_network() reports them. */
+static void store_request_label(struct call *c, Orlop__Network *n) {
     const json_t *ipam = json_object_get(c->body, "IPAM"),
                  *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
     if (strchr(schema_text(addresses, "Subnet"), ':'))
@@ -122,7 +122,7 @@ static void keep_sent(struct call *c, Orlop__Network *n) {
     create_add_pair(&n->labels, &n->n_labels, DOCKER_MADE, text, &c->arena);
 }
 
-/* True: it is answered. */
+/* Returns true after sending an error response. */
 static bool refuse_predefined(struct call *c, const char *name) {
     if (!docker_is_predefined(name)) return false;
     call_refuse(c, 403, "%s is a pre-defined network and cannot be created or removed", name);
@@ -172,7 +172,7 @@ static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n
 }
 
 void docker_create_network(struct call *c) {
-    struct making *m = begin_with_body(c, network_shape);
+    struct making *m = init_with_body(c, network_shape);
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
     if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
@@ -192,27 +192,27 @@ void docker_create_network(struct call *c) {
     if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
     n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
     apply_options(c, &n);
-    keep_sent(c, &n);
+    store_request_label(c, &n);
     n.name = n.key = m->name;
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
     q.request = call_request_id(c);
     q.network = &n;
     call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &m->written);
-    call_then(c, say_network);
+    call_then(c, respond_network);
 }
 
-static void say_done(struct call *c) {
+static void respond_no_content(struct call *c) {
     call_respond_text(c, 204, "text/plain", "");
 }
 
-static void say_network_removed(struct call *c) {
+static void respond_network_removed(struct call *c) {
     const struct making *m = c->data;
     if (m->why.code == -EBUSY)
         call_refuse(c, 403, "%s: it has active endpoints", m->why.text);
     else if (m->why.code)
         call_fail(c, &m->why);
     else
-        say_done(c);
+        respond_no_content(c);
 }
 
 static void remove_network(struct call *c) {
@@ -222,11 +222,11 @@ static void remove_network(struct call *c) {
     if (refuse_predefined(c, q.name)) return;
     q.request = call_request_id(c);
     call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &m->written, &m->why);
-    call_then(c, say_network_removed);
+    call_then(c, respond_network_removed);
 }
 
 void docker_remove_network(struct call *c) {
-    docker_fetch_networks(c, &begin(c)->networks);
+    docker_fetch_networks(c, &init_call_data(c)->networks);
     call_then(c, remove_network);
 }
 
@@ -237,7 +237,7 @@ static const struct schema volume_shape[] = {{"Name Driver", SCHEMA_TEXT, NULL},
                                              {"ClusterVolumeSpec", SCHEMA_REFUSED, NULL},
                                              {0}};
 
-static void say_volume(struct call *c) {
+static void respond_volume(struct call *c) {
     const struct making *m = c->data;
     for (size_t i = 0; i < m->volumes->n_volumes; i++) {
         if (!str_eq(m->volumes->volumes[i]->name, m->name)) continue;
@@ -250,25 +250,25 @@ static void say_volume(struct call *c) {
 static void find_volume(struct call *c) {
     struct making *m = c->data;
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    if (m->why.code && m->why.code != -EEXIST) { /* one that is there is answered as it is */
+    if (m->why.code && m->why.code != -EEXIST) { /* an existing volume is returned as is */
         call_fail(c, &m->why);
         return;
     }
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &m->volumes);
-    call_then(c, say_volume);
+    call_then(c, respond_volume);
 }
 
-/* As long as Docker's, which scripts may tell from names by that. */
-static char *made_up_name(struct call *c) {
+/* 64 hex digits, as in Docker: scripts recognize anonymous volumes by the length. */
+static char *random_volume_name(struct call *c) {
     uint8_t random[32];
     char *name = need(arena_alloc(&c->arena, 2 * sizeof random + 1));
-    (void) !getrandom(random, sizeof random, 0); /* so few bytes never come short */
+    (void) !getrandom(random, sizeof random, 0); /* small reads are never short */
     for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
     return name;
 }
 
 void docker_create_volume(struct call *c) {
-    struct making *m = begin_with_body(c, volume_shape);
+    struct making *m = init_with_body(c, volume_shape);
     Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
     if (!m) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
@@ -279,29 +279,29 @@ void docker_create_volume(struct call *c) {
     q.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_labels);
     q.options = docker_read_pairs(c, json_object_get(c->body, "DriverOpts"), &q.n_options);
     q.unnamed = !*m->name;
-    if (q.unnamed) m->name = made_up_name(c);
+    if (q.unnamed) m->name = random_volume_name(c);
     q.name = m->name;
     call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &m->empty, &m->why);
     call_then(c, find_volume);
 }
 
-static void say_volume_removed(struct call *c) {
+static void respond_volume_removed(struct call *c) {
     const struct making *m = c->data;
     if (m->why.code == -EBUSY)
         call_refuse(c, 409, "volume is in use - %s", m->why.text);
     else if (!m->why.code ||
              (m->why.code == -ENOENT && endpoint_flag(http_query(c->http, "force"), false)))
-        say_done(c);
+        respond_no_content(c);
     else
         call_fail(c, &m->why);
 }
 
 void docker_remove_volume(struct call *c) {
-    struct making *m = begin(c);
+    struct making *m = init_call_data(c);
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     c->kind = "volume";
     q.name = c->name;
-    q.unless_named = true; /* by a container that does not run, too */
+    q.unless_named = true; /* stopped containers also count as users */
     call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &m->empty, &m->why);
-    call_then(c, say_volume_removed);
+    call_then(c, respond_volume_removed);
 }

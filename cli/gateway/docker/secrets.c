@@ -28,7 +28,7 @@ static void fini(struct call *c) {
     if (x->sent.data.len) explicit_bzero(x->sent.data.data, x->sent.data.len);
 }
 
-static struct contents *begin(struct call *c) {
+static struct contents *init_call_data(struct call *c) {
     struct contents *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     orlop__stored_content__init(&x->sent);
@@ -37,17 +37,17 @@ static struct contents *begin(struct call *c) {
     return x;
 }
 
-static void ask_all(struct call *c, void (*next)(struct call *c)) {
+static void request_contents(struct call *c, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
     call_request(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &x->all);
     call_then(c, next);
 }
 
-/* --- who looks --------------------------------------------------------------------------------- */
+/* --- reads ------------------------------------------------------------------------------------- */
 
-/* It is never changed: when it was made tells it from an earlier one of its name. */
-static json_t *show(const Orlop__ContentInfo *m) {
+/* Secrets and configs are immutable, so the creation time serves as the version. */
+static json_t *content_to_json(const Orlop__ContentInfo *m) {
     return need(json_pack("{s:s, s:{s:I}, s:o, s:o, s:{s:s, s:o}}", "ID", m->name, "Version",
                           "Index", (json_int_t) m->created_unix_ms, "CreatedAt",
                           docker_stamp(m->created_unix_ms), "UpdatedAt",
@@ -55,13 +55,13 @@ static json_t *show(const Orlop__ContentInfo *m) {
                           docker_pairs(m->labels, m->n_labels)));
 }
 
-static void answer_list(struct call *c) {
+static void respond_list(struct call *c) {
     const struct contents *x = c->data;
     const json_t *f = x->filters;
     json_t *list = need(json_array());
     for (size_t i = 0; i < x->all->n_contents; i++) {
         const Orlop__ContentInfo *m = x->all->contents[i];
-        json_t *one = show(m);
+        json_t *one = content_to_json(m);
         if (str_eq(m->kind, c->kind) && endpoint_allows_beginning(f, "id", m->name) &&
             endpoint_allows_beginning(f, "name", m->name) && endpoint_allows(f, "names", m->name) &&
             endpoint_allows_labels(f, json_object_get(json_object_get(one, "Spec"), "Labels")))
@@ -72,13 +72,13 @@ static void answer_list(struct call *c) {
 }
 
 void docker_list_contents(struct call *c) {
-    struct contents *x = begin(c);
+    struct contents *x = init_call_data(c);
     x->filters = call_filters(c, ",id,label,name,names,");
-    if (x->filters) ask_all(c, answer_list);
+    if (x->filters) request_contents(c, respond_list);
 }
 
-/* NULL: it is answered. */
-static const Orlop__ContentInfo *find(struct call *c) {
+/* Returns NULL after sending an error response. */
+static const Orlop__ContentInfo *find_content(struct call *c) {
     const struct contents *x = c->data;
     for (size_t i = 0; i < x->all->n_contents; i++) {
         const Orlop__ContentInfo *m = x->all->contents[i];
@@ -88,20 +88,20 @@ static const Orlop__ContentInfo *find(struct call *c) {
     return NULL;
 }
 
-static void answer_one(struct call *c) {
-    const Orlop__ContentInfo *m = find(c);
-    if (m) call_respond(c, 200, show(m));
+static void respond_content(struct call *c) {
+    const Orlop__ContentInfo *m = find_content(c);
+    if (m) call_respond(c, 200, content_to_json(m));
 }
 
 void docker_inspect_content(struct call *c) {
-    (void) begin(c);
-    ask_all(c, answer_one);
+    (void) init_call_data(c);
+    request_contents(c, respond_content);
 }
 
-/* --- who changes ------------------------------------------------------------------------------- */
+/* --- writes ------------------------------------------------------------------------------------ */
 
-/* False: it is answered. */
-static bool read_sent(struct call *c) {
+/* Returns false after sending an error response. */
+static bool parse_body(struct call *c) {
     struct contents *x = c->data;
     if (!call_body(c, members)) return false;
     const char *coded = schema_text(c->body, "Data");
@@ -120,7 +120,7 @@ static bool read_sent(struct call *c) {
     return true;
 }
 
-static void send_it(struct call *c, bool compare, void (*next)(struct call *c)) {
+static void send_content(struct call *c, bool compare, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     q.request = call_request_id(c);
@@ -130,49 +130,50 @@ static void send_it(struct call *c, bool compare, void (*next)(struct call *c)) 
     call_then(c, next);
 }
 
-static void say_made(struct call *c) {
+static void respond_created(struct call *c) {
     call_respond(c, 201, json_pack("{s:s}", "ID", ((struct contents *) c->data)->sent.name));
 }
 
 void docker_create_content(struct call *c) {
-    (void) begin(c);
-    if (read_sent(c)) send_it(c, false, say_made);
+    (void) init_call_data(c);
+    if (parse_body(c)) send_content(c, false, respond_created);
 }
 
-static void say_same(struct call *c) {
+static void respond_unchanged(struct call *c) {
     call_respond_text(c, 200, "text/plain", "");
 }
 
-/* `docker stack deploy` sends each one again: that is taken where it changes nothing. */
+/* `docker stack deploy` updates every secret and config, so accept an update that changes
+ * nothing. */
 static void compare(struct call *c) {
     const struct contents *x = c->data;
-    const Orlop__ContentInfo *m = find(c);
+    const Orlop__ContentInfo *m = find_content(c);
     if (!m || !docker_check_version(c, (uint64_t) m->created_unix_ms)) return;
     json_auto_t *has = docker_pairs(m->labels, m->n_labels),
                 *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
     if (!str_eq(x->sent.name, m->name) || !json_equal(has, wanted))
         call_refuse(c, 400, "Name and Labels of a %s cannot be changed; create a new one", c->kind);
     else if (x->sent.data.len)
-        send_it(c, true, say_same);
+        send_content(c, true, respond_unchanged);
     else
-        say_same(c);
+        respond_unchanged(c);
 }
 
 void docker_update_content(struct call *c) {
-    (void) begin(c);
-    if (read_sent(c)) ask_all(c, compare);
+    (void) init_call_data(c);
+    if (parse_body(c)) request_contents(c, compare);
 }
 
-static void say_removed(struct call *c) {
+static void respond_removed(struct call *c) {
     call_respond_text(c, 204, "text/plain", "");
 }
 
 void docker_remove_content(struct call *c) {
-    struct contents *x = begin(c);
+    struct contents *x = init_call_data(c);
     Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
     q.request = call_request_id(c);
     q.name = c->name;
     q.config = x->sent.config;
     call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &x->written);
-    call_then(c, say_removed);
+    call_then(c, respond_removed);
 }

@@ -15,12 +15,13 @@
 #include "proto/base/mem.h"
 #include "services.h"
 
-/* For the tasks of a service that is removed; `docker stack rm` goes on with its networks and secrets. */
+/* How long to wait for a removed service's tasks. `docker stack rm` removes its networks and
+ * secrets next. */
 enum { REMOVAL_MS = 60000 };
 
 struct deployment {
     Orlop__App *app;
-    const struct swarm_service *before; /* NULL: it is new */
+    const struct swarm_service *before; /* NULL for a new service */
     Orlop__RegistryLogin *login;
     const Orlop__ImageInfo *image;
     const Orlop__NetworkListAnswer *networks;
@@ -31,19 +32,19 @@ struct deployment {
     size_t n_warnings;
 };
 
-static struct deployment *of(const struct call *c) {
+static struct deployment *deployment_of(const struct call *c) {
     return ((struct services *) c->data)->data;
 }
 
-static void begin(struct call *c) {
+static void init_deployment(struct call *c) {
     struct services *s = services_begin(c);
     s->data = need(arena_alloc(&c->arena, sizeof(struct deployment)));
 }
 
 /* --- the write --------------------------------------------------------------------------------- */
 
-static void answer(struct call *c) {
-    const struct deployment *d = of(c);
+static void respond_applied(struct call *c) {
+    const struct deployment *d = deployment_of(c);
     json_t *warnings = need(json_array());
     char id[SWARM_ID_MAX];
     for (size_t i = 0; i < d->n_warnings; i++) create_push(warnings, json_string(d->warnings[i]));
@@ -57,8 +58,8 @@ static void answer(struct call *c) {
     call_respond(c, 201, json_pack("{s:s, s:o}", "ID", id, "Warnings", warnings));
 }
 
-static void apply(struct call *c) {
-    struct deployment *d = of(c);
+static void apply_app(struct call *c) {
+    struct deployment *d = deployment_of(c);
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     if (d->image) d->app->services[0]->image_digest = d->image->digest;
     d->app->logins = &d->login;
@@ -68,12 +69,12 @@ static void apply(struct call *c) {
     q.remove_orphans = q.has_revision = true;
     q.revision = d->before ? d->before->of->revision : 0;
     call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &d->applied);
-    call_then(c, answer);
+    call_then(c, respond_applied);
 }
 
-/* No node has it: its registry says what the name means, and each node pulls that. */
-static void ask_registry(struct call *c) {
-    struct deployment *d = of(c);
+/* If no node has the image, the registry resolves its name to a digest, which each node pulls. */
+static void resolve_in_registry(struct call *c) {
+    struct deployment *d = deployment_of(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (!d->image) {
         q.name = d->app->services[0]->image;
@@ -81,45 +82,45 @@ static void ask_registry(struct call *c) {
         q.login = d->login;
         call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
     }
-    call_then(c, apply);
+    call_then(c, apply_app);
 }
 
-/* A name that stays means what it did: scaling replaces nothing. */
+/* An unchanged image name keeps its digest, so that scaling replaces no task. */
 static void find_image(struct call *c) {
-    struct deployment *d = of(c);
+    struct deployment *d = deployment_of(c);
     Orlop__Service *s = d->app->services[0];
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (!docker_read_login(c, s->image, &d->login)) return;
     if (d->before && str_eq(d->before->def->image, s->image)) {
         s->image_digest = d->before->def->image_digest;
-        apply(c);
+        apply_app(c);
         return;
     }
     q.name = s->image;
     call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
-    call_then(c, ask_registry);
+    call_then(c, resolve_in_registry);
 }
 
-static void name_networks(json_t *of, const Orlop__NetworkListAnswer *all) {
+static void resolve_network_ids(json_t *spec, const Orlop__NetworkListAnswer *all) {
     json_t *each;
     size_t i;
-    json_array_foreach(json_object_get(of, "Networks"), i, each) {
+    json_array_foreach(json_object_get(spec, "Networks"), i, each) {
         create_set(each, "Target",
                    json_string(docker_network_named(all, schema_text(each, "Target"))));
     }
 }
 
-static void note_creation(struct call *c, const struct deployment *d) {
+static void label_creation_time(struct call *c, const struct deployment *d) {
     char ms[24];
     snprintf(ms, sizeof ms, "%lld",
              (long long) (d->before ? swarm_created_ms(d->before->def) : clock_unix_ms()));
     create_add_label(d->app->services[0], SWARM_CREATED, ms, &c->arena);
 }
 
-static void read_named(struct call *c) {
-    struct deployment *d = of(c);
-    name_networks(c->body, d->networks);
-    name_networks(json_object_get(c->body, "TaskTemplate"), d->networks);
+static void convert_spec(struct call *c) {
+    struct deployment *d = deployment_of(c);
+    resolve_network_ids(c->body, d->networks);
+    resolve_network_ids(json_object_get(c->body, "TaskTemplate"), d->networks);
     json_t *warnings = need(json_array());
     struct err err = {0};
     int r = swarm_read_service(c->body, &c->arena, &d->app, warnings, &err);
@@ -132,18 +133,18 @@ static void read_named(struct call *c) {
         call_fail(c, &err);
         return;
     }
-    note_creation(c, d);
+    label_creation_time(c, d);
     find_image(c);
 }
 
 static void read_spec(struct call *c) {
-    docker_fetch_networks(c, &of(c)->networks);
-    call_then(c, read_named);
+    docker_fetch_networks(c, &deployment_of(c)->networks);
+    call_then(c, convert_spec);
 }
 
-/* --- a new one --------------------------------------------------------------------------------- */
+/* --- create ------------------------------------------------------------------------------------ */
 
-static void create(struct call *c) {
+static void create_if_absent(struct call *c) {
     const char *name = schema_text(c->body, "Name");
     const struct swarm_service *other = services_find(c->data, name);
     if (other && str_eq(schema_text(json_object_get(other->shown, "Spec"), "Name"), name))
@@ -155,27 +156,28 @@ static void create(struct call *c) {
 
 void docker_create_service(struct call *c) {
     uint32_t random = 0;
-    begin(c);
+    init_deployment(c);
     if (!call_body(c, swarm_service_schema)) return;
-    (void) !getrandom(&random, sizeof random, 0); /* so few never come short */
+    (void) !getrandom(&random, sizeof random, 0); /* small reads are never short */
     if (!*schema_text(c->body, "Name"))
         create_set(c->body, "Name", json_sprintf("unnamed-%08x", random));
-    services_gather(c, create);
+    services_gather(c, create_if_absent);
 }
 
-/* --- another specification --------------------------------------------------------------------- */
+/* --- update ------------------------------------------------------------------------------------ */
 
-static bool is_made(const struct swarm_service *one) {
+static bool is_api_created(const struct swarm_service *one) {
     return swarm_made(one->def->service_labels, one->def->n_service_labels);
 }
 
-static void refuse_file(struct call *c, const struct swarm_service *one, const char *instead) {
+static void refuse_compose_service(struct call *c, const struct swarm_service *one,
+                                   const char *instead) {
     call_refuse(c, 409, "service %s is defined by the Compose file of app %s: %s", one->def->name,
                 one->of->app->name, instead);
 }
 
 static void scale(struct call *c) {
-    struct deployment *d = of(c);
+    struct deployment *d = deployment_of(c);
     Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *list = &to;
     const json_t *replicas = json_object_get(
@@ -183,7 +185,8 @@ static void scale(struct call *c) {
     bool scales = replicas && json_integer_value(replicas) <= UINT32_MAX &&
                   swarm_only_scales(json_object_get(d->before->shown, "Spec"), c->body);
     if (!scales) {
-        refuse_file(c, d->before, "this API can only scale it; use 'orlop up' for other changes");
+        refuse_compose_service(c, d->before,
+                               "this API can only scale it; use 'orlop up' for other changes");
         return;
     }
     to.service = d->before->def->name;
@@ -193,20 +196,20 @@ static void scale(struct call *c) {
     q.services = &list;
     q.n_services = 1;
     call_request(c, ORLOP__METHOD__APP_SCALE, &q.base, &d->written);
-    call_then(c, answer);
+    call_then(c, respond_applied);
 }
 
 static void apply_previous(struct call *c) {
-    struct deployment *d = of(c);
+    struct deployment *d = deployment_of(c);
     d->app = d->previous->app;
-    apply(c);
+    apply_app(c);
 }
 
 static void roll_back(struct call *c) {
-    struct deployment *d = of(c);
+    struct deployment *d = deployment_of(c);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (!is_made(d->before)) {
-        refuse_file(c, d->before, "use 'orlop app rollback'");
+    if (!is_api_created(d->before)) {
+        refuse_compose_service(c, d->before, "use 'orlop app rollback'");
         return;
     }
     if (d->before->of->n_kept < 2) {
@@ -220,7 +223,7 @@ static void roll_back(struct call *c) {
 }
 
 static void update(struct call *c) {
-    const struct swarm_service *one = of(c)->before = services_find_named(c);
+    const struct swarm_service *one = deployment_of(c)->before = services_find_named(c);
     const char *back = http_query(c->http, "rollback");
     if (!one || !docker_check_version(c, one->of->revision)) return;
     if (!*schema_text(c->body, "Name"))
@@ -230,7 +233,7 @@ static void update(struct call *c) {
         call_refuse(c, 400, "rollback: expected \"previous\" or \"none\"");
     else if (back && str_eq(back, "previous"))
         roll_back(c);
-    else if (!is_made(one))
+    else if (!is_api_created(one))
         scale(c);
     else if (!str_eq(schema_text(c->body, "Name"), one->def->name))
         call_refuse(c, 400, "Name: renaming services is not supported");
@@ -239,28 +242,28 @@ static void update(struct call *c) {
 }
 
 void docker_update_service(struct call *c) {
-    begin(c);
+    init_deployment(c);
     if (call_body(c, swarm_service_schema)) services_gather(c, update);
 }
 
-/* --- its end ----------------------------------------------------------------------------------- */
+/* --- remove ------------------------------------------------------------------------------------ */
 
-static void say_removed(struct call *c) {
+static void respond_removed(struct call *c) {
     call_respond_text(c, 200, "text/plain", "");
 }
 
-static void remove_it(struct call *c) {
+static void remove_service(struct call *c) {
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
-    if (!is_made(one)) {
-        refuse_file(c, one, "delete it there and run 'orlop up', or run 'orlop down'");
+    if (!is_api_created(one)) {
+        refuse_compose_service(c, one, "delete it there and run 'orlop up', or run 'orlop down'");
         return;
     }
-    docker_remove_app(c, one->of->app->name, false, &of(c)->written);
-    call_await_removal(c, one->of->app->name, REMOVAL_MS, say_removed);
+    docker_remove_app(c, one->of->app->name, false, &deployment_of(c)->written);
+    call_await_removal(c, one->of->app->name, REMOVAL_MS, respond_removed);
 }
 
 void docker_remove_service(struct call *c) {
-    begin(c);
-    services_gather(c, remove_it);
+    init_deployment(c);
+    services_gather(c, remove_service);
 }

@@ -17,7 +17,7 @@ struct app_asked {
     const Orlop__AppStatusAnswer *status;
 };
 
-/* --- all of them ------------------------------------------------------------------------------- */
+/* --- collecting services ----------------------------------------------------------------------- */
 
 static void fini(struct call *c) {
     struct services *s = c->data;
@@ -42,7 +42,8 @@ static void add_services(struct services *s, const struct app_asked *a, int64_t 
     }
 }
 
-/* An update that was rolled back stays the app's newest revision; Swarm's `Spec` is the one of before again. */
+/* After a rollback the failed update is still the app's newest revision, but Swarm's `Spec` must
+ * show the earlier one. */
 static json_t *wanted_spec(const struct swarm_service *one) {
     const Orlop__App *app = one->back ? one->back->app : NULL;
     for (size_t i = 0; app && i < app->n_services; i++) {
@@ -54,7 +55,7 @@ static json_t *wanted_spec(const struct swarm_service *one) {
     return swarm_spec(one->of->app, one->def);
 }
 
-/* service_write.c takes them back. Returns SPEC. */
+/* Replaces network names with IDs; service_write.c converts them back. Returns SPEC. */
 static json_t *with_network_ids(json_t *spec) {
     static const char *const lists[] = {"TaskTemplate.Networks", "Networks"};
     char id[DOCKER_ID_MAX];
@@ -67,7 +68,7 @@ static json_t *with_network_ids(json_t *spec) {
     return spec;
 }
 
-static void show_all(struct call *c) {
+static void render_services(struct call *c) {
     struct services *s = c->data;
     for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
         json_t *spec = with_network_ids(wanted_spec(one));
@@ -77,20 +78,22 @@ static void show_all(struct call *c) {
     s->then(c);
 }
 
-/* ask_apps tells those by their tasks, and one that is removed just now has none. */
-static bool is_container(const Orlop__App *app) {
+/* request_apps() recognizes standalone containers by their tasks, but one that is being removed has
+ * none. */
+static bool is_standalone_container(const Orlop__App *app) {
     const Orlop__Service *s = app->n_services ? app->services[0] : NULL;
     return s && docker_made(s->service_labels, s->n_service_labels, NULL);
 }
 
-static void ask_rolled_back(struct call *c) {
+static void request_rollback_specs(struct call *c) {
     struct services *s = c->data;
     size_t n = 0;
     for (size_t i = 0; i < s->app_list->n_apps; i++)
         n += s->apps[i].spec ? s->apps[i].spec->app->n_services : 0;
     s->all = need(arena_alloc(&c->arena, (n + 1) * sizeof *s->all));
     for (size_t i = 0; i < s->app_list->n_apps; i++)
-        if (s->apps[i].spec && !s->apps[i].status->removing && !is_container(s->apps[i].spec->app))
+        if (s->apps[i].spec && !s->apps[i].status->removing &&
+            !is_standalone_container(s->apps[i].spec->app))
             add_services(s, &s->apps[i], s->app_list->apps[i]->updated_unix_ms);
     for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
         Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
@@ -101,29 +104,29 @@ static void ask_rolled_back(struct call *c) {
         q.revision = one->now->good_revision;
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &one->back);
     }
-    call_then(c, show_all);
+    call_then(c, render_services);
 }
 
-/* A container by itself is no service, and there may be thousands: their apps are not asked for. */
-static void ask_apps(struct call *c) {
+/* Skips the apps of standalone containers: they are not services, and there may be thousands. */
+static void request_apps(struct call *c) {
     struct services *s = c->data;
-    struct map alone = {0};
+    struct map standalone = {0};
     for (size_t i = 0; i < s->tasks->n_tasks; i++) {
         Orlop__TaskInfo *t = s->tasks->tasks[i];
         if (docker_made(t->service_labels, t->n_service_labels, NULL))
-            ensure(map_set(&alone, t->app, t) == 0);
+            ensure(map_set(&standalone, t->app, t) == 0);
     }
     s->apps = need(arena_alloc(&c->arena, (s->app_list->n_apps + 1) * sizeof *s->apps));
     for (size_t i = 0; i < s->app_list->n_apps; i++) {
         Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
         Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
         spec.app = status.app = s->app_list->apps[i]->name;
-        if (map_get(&alone, spec.app)) continue;
+        if (map_get(&standalone, spec.app)) continue;
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base, &s->apps[i].spec);
         call_request(c, ORLOP__METHOD__APP_STATUS, &status.base, &s->apps[i].status);
     }
-    map_fini(&alone);
-    call_then(c, ask_rolled_back);
+    map_fini(&standalone);
+    call_then(c, request_rollback_specs);
 }
 
 void services_gather(struct call *c, void (*then)(struct call *c)) {
@@ -134,7 +137,7 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     tasks.all = true;
     call_request(c, ORLOP__METHOD__APP_LIST, &apps.base, &s->app_list);
     call_request(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &s->tasks);
-    call_then(c, ask_apps);
+    call_then(c, request_apps);
 }
 
 static json_t *spec_of(const struct swarm_service *one) {
@@ -161,7 +164,7 @@ struct swarm_service *services_find_named(struct call *c) {
 
 /* --- services ---------------------------------------------------------------------------------- */
 
-static bool is_meant(const json_t *f, const struct swarm_service *one) {
+static bool matches_filters(const json_t *f, const struct swarm_service *one) {
     static const char *const modes[] = {"replicated", "global", "replicated-job", "global-job"};
     size_t mode = (size_t) one->def->mode;
     return endpoint_allows_beginning(f, "id", schema_text(one->shown, "ID")) &&
@@ -171,33 +174,34 @@ static bool is_meant(const json_t *f, const struct swarm_service *one) {
            endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
-static void answer_list(struct call *c) {
+static void respond_list(struct call *c) {
     const struct services *s = c->data;
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n; i++)
-        if (is_meant(s->filters, &s->all[i])) create_push(list, json_incref(s->all[i].shown));
+        if (matches_filters(s->filters, &s->all[i]))
+            create_push(list, json_incref(s->all[i].shown));
     call_respond(c, 200, list);
 }
 
 void docker_list_services(struct call *c) {
     struct services *s = services_begin(c);
     s->filters = call_filters(c, ",id,label,mode,name,runtime,");
-    if (s->filters) services_gather(c, answer_list);
+    if (s->filters) services_gather(c, respond_list);
 }
 
-/* What Orlop does where nothing is said. */
+/* Fills in Orlop's defaults for unset update and rollback settings. */
 static void insert_defaults(json_t *spec) {
     static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
     json_t *own = json_object_get(spec, "UpdateConfig");
-    json_auto_t *usual = need(own ? json_copy(own)
-                                  : json_pack("{s:i, s:i, s:s}", "Parallelism", 1,
-                                              "MaxFailureRatio", 0, "Order", "start-first"));
-    create_set(usual, "FailureAction", json_string("pause"));
+    json_auto_t *defaults = need(own ? json_copy(own)
+                                     : json_pack("{s:i, s:i, s:s}", "Parallelism", 1,
+                                                 "MaxFailureRatio", 0, "Order", "start-first"));
+    create_set(defaults, "FailureAction", json_string("pause"));
     for (size_t i = 0; i < array_len(members); i++)
-        if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(usual));
+        if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(defaults));
 }
 
-static void answer_one(struct call *c) {
+static void respond_service(struct call *c) {
     const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->data;
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
@@ -209,7 +213,7 @@ static void answer_one(struct call *c) {
     call_respond(c, 200, json_incref(one->shown));
 }
 
-static void ask_previous(struct call *c) {
+static void request_previous_spec(struct call *c) {
     struct services *s = c->data;
     const struct swarm_service *one = services_find(s, c->name);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
@@ -218,26 +222,26 @@ static void ask_previous(struct call *c) {
         q.revision = one->of->kept[1];
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &s->data);
     }
-    call_then(c, answer_one);
+    call_then(c, respond_service);
 }
 
 void docker_inspect_service(struct call *c) {
     (void) services_begin(c);
-    services_gather(c, ask_previous);
+    services_gather(c, request_previous_spec);
 }
 
 /* --- tasks ------------------------------------------------------------------------------------- */
 
-static bool is_service_meant(const json_t *f, const struct swarm_service *one) {
+static bool task_service_matches(const json_t *f, const struct swarm_service *one) {
     return (endpoint_allows(f, "service", schema_text(one->shown, "ID")) ||
             endpoint_allows(f, "service", schema_text(spec_of(one), "Name"))) &&
            endpoint_allows(f, "runtime", "container") &&
            endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
-/* Its name is "SERVICE.SLOT.ID", and with the node in place of the slot where it has none. */
-static bool is_task_meant(const json_t *f, const struct swarm_service *of, const Orlop__TaskInfo *t,
-                          const json_t *shown) {
+/* A task's name is "SERVICE.SLOT.ID", or "SERVICE.NODE.ID" if it has no slot. */
+static bool task_matches(const json_t *f, const struct swarm_service *of, const Orlop__TaskInfo *t,
+                         const json_t *shown) {
     const char *service = schema_text(spec_of(of), "Name");
     auto_free char *name =
         need(json_object_get(shown, "Slot")
@@ -249,19 +253,19 @@ static bool is_task_meant(const json_t *f, const struct swarm_service *of, const
            (!json_object_get(f, "_up-to-date") || swarm_is_up_to_date(t, of->shown));
 }
 
-/* ONLY: the id of one, or NULL. */
+/* ONLY is a task ID, or NULL for all tasks. */
 static json_t *list_tasks(const struct services *s, const char *only) {
     static const Orlop__VolumeListAnswer none = ORLOP__VOLUME_LIST_ANSWER__INIT;
     json_t *list = need(json_array());
     struct docker_index networks;
     docker_index_init(&networks, s->data, &none);
     for (const struct swarm_service *one = s->all; one < s->all + s->n; one++) {
-        if (!one->now || !is_service_meant(s->filters, one)) continue;
+        if (!one->now || !task_service_matches(s->filters, one)) continue;
         for (size_t i = 0; i < one->now->n_tasks; i++) {
             const Orlop__TaskInfo *t = one->now->tasks[i];
             if (only && !str_eq(only, t->task)) continue;
             json_t *shown = swarm_task(t, one->shown, &networks);
-            if (is_task_meant(s->filters, one, t, shown)) create_push(list, json_incref(shown));
+            if (task_matches(s->filters, one, t, shown)) create_push(list, json_incref(shown));
             json_decref(shown);
         }
     }
@@ -269,7 +273,7 @@ static json_t *list_tasks(const struct services *s, const char *only) {
     return list;
 }
 
-static void answer_tasks(struct call *c) {
+static void respond_tasks(struct call *c) {
     json_auto_t *list = list_tasks(c->data, *c->name ? c->name : NULL);
     if (*c->name && !json_array_size(list))
         call_refuse(c, 404, "task %s not found", c->name);
@@ -277,24 +281,24 @@ static void answer_tasks(struct call *c) {
         call_respond(c, 200, json_incref(*c->name ? json_array_get(list, 0) : list));
 }
 
-/* After the tasks, so that none has an address in a network that is not known. */
-static void ask_networks(struct call *c) {
+/* Networks are requested after the tasks, so that the network of every task address is known. */
+static void request_networks(struct call *c) {
     struct services *s = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &s->data);
-    call_then(c, answer_tasks);
+    call_then(c, respond_tasks);
 }
 
-/* All, or the one that the path names. */
+/* Lists all tasks, or inspects the one in the path. */
 void docker_show_tasks(struct call *c) {
     struct services *s = services_begin(c);
     s->filters = call_filters(c, ",_up-to-date,desired-state,id,label,name,node,runtime,service,");
-    if (s->filters) services_gather(c, ask_networks);
+    if (s->filters) services_gather(c, request_networks);
 }
 
-/* --- what they print --------------------------------------------------------------------------- */
+/* --- logs -------------------------------------------------------------------------------------- */
 
-/* TASK: NULL for all of ONE. */
+/* A NULL TASK selects all tasks of the service. */
 static void read_logs(struct call *c, const struct swarm_service *one, const char *task) {
     const struct docker_source source = {
         .app = one->of->app->name, .service = one->def->name, .task = task, .tty = one->def->tty};

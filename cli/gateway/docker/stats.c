@@ -13,19 +13,19 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { EACH_MS = 1000 };
+enum { SAMPLE_INTERVAL_MS = 1000 };
 
 struct live {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__TaskUsageAnswer *answer;
     const Orlop__NodeInfo *node;
     char *name;
-    Orlop__TaskUsage now, before; /* numbers alone */
+    Orlop__TaskUsage now, before; /* shallow copies: only the numbers are valid */
     int64_t now_ms, before_ms;
     uint64_t cpus;
     struct timer timer;
     bool stream;
-    bool once; /* without a look before it */
+    bool once; /* one-shot: do not wait for a second sample */
 };
 
 static void fini(struct call *c) {
@@ -35,13 +35,13 @@ static void fini(struct call *c) {
     mem_free(l);
 }
 
-static struct live *begin(struct call *c) {
+static struct live *init_call_data(struct call *c) {
     struct live *l = c->data = need(mem_zalloc(sizeof *l));
     c->fini = fini;
     return l;
 }
 
-static void ask_usage(struct call *c, bool processes, void (*next)(struct call *c)) {
+static void request_usage(struct call *c, bool processes, void (*next)(struct call *c)) {
     struct live *l = c->data;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     q.tasks = &l->found->info->task;
@@ -53,7 +53,7 @@ static void ask_usage(struct call *c, bool processes, void (*next)(struct call *
 
 /* --- top --------------------------------------------------------------------------------------- */
 
-static void answer_table(struct call *c, const Orlop__TaskUsage *u) {
+static void respond_table(struct call *c, const Orlop__TaskUsage *u) {
     const char *args = http_query(c->http, "ps_args");
     struct err err = {0};
     json_t *table = docker_ps(u, args ? args : "", &err);
@@ -65,7 +65,7 @@ static void answer_table(struct call *c, const Orlop__TaskUsage *u) {
     call_respond(c, 200, table);
 }
 
-static void answer_processes(struct call *c) {
+static void respond_processes(struct call *c) {
     const struct live *l = c->data;
     const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
     if (!u)
@@ -73,21 +73,21 @@ static void answer_processes(struct call *c) {
     else if (u->own_kernel)
         call_refuse(c, 501, "cannot list the processes of %s: it runs in a micro-VM", c->name);
     else
-        answer_table(c, u);
+        respond_table(c, u);
 }
 
-static void ask_processes(struct call *c) {
-    ask_usage(c, true, answer_processes);
+static void request_processes(struct call *c) {
+    request_usage(c, true, respond_processes);
 }
 
 void docker_show_processes(struct call *c) {
-    docker_find_container(c, &begin(c)->found);
-    call_then(c, ask_processes);
+    docker_find_container(c, &init_call_data(c)->found);
+    call_then(c, request_processes);
 }
 
 /* --- changes ----------------------------------------------------------------------------------- */
 
-static void answer_changes(struct call *c) {
+static void respond_changes(struct call *c) {
     const struct live *l = c->data;
     const Orlop__TaskUsage *u = l->answer->n_tasks ? l->answer->tasks[0] : NULL;
     if (u && (u->own_kernel || u->unlisted)) {
@@ -104,26 +104,26 @@ static void answer_changes(struct call *c) {
     for (size_t i = 0; u && i < u->n_changes; i++) {
         char *text = u->changes[i];
         str_make_printable(text, "");
-        if (*text == 'A' || *text == 'C' || *text == 'D') /* a node may say anything */
+        if (*text == 'A' || *text == 'C' || *text == 'D') /* node input is untrusted */
             ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
                                                          *text == 'D' ? 2 : *text == 'A')) == 0);
     }
     call_respond(c, 200, list);
 }
 
-static void ask_changes(struct call *c) {
+static void request_changes(struct call *c) {
     struct live *l = c->data;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.changes = true;
     call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
-    call_then(c, answer_changes);
+    call_then(c, respond_changes);
 }
 
 void docker_show_changes(struct call *c) {
-    docker_find_container(c, &begin(c)->found);
-    call_then(c, ask_changes);
+    docker_find_container(c, &init_call_data(c)->found);
+    call_then(c, request_changes);
 }
 
 /* --- stats ------------------------------------------------------------------------------------- */
@@ -164,14 +164,14 @@ static json_t *stats_of(const struct live *l) {
 
 static void poll_usage(void *ctx);
 
-static void take(struct call *c) {
+static void handle_sample(struct call *c) {
     static const Orlop__TaskUsage none = ORLOP__TASK_USAGE__INIT;
     struct live *l = c->data;
     bool first = !l->now_ms;
     l->before = l->now;
     l->before_ms = l->now_ms;
-    l->now =
-        l->answer->n_tasks ? *l->answer->tasks[0] : none; /* it does not run: zeros, as Docker */
+    /* Docker reports zeros for a container that is not running. */
+    l->now = l->answer->n_tasks ? *l->answer->tasks[0] : none;
     l->now_ms = clock_unix_ms();
     if (l->now.cpu_usec < l->before.cpu_usec) l->before = none; /* it was started again */
     if (l->stream || !first || l->once) {
@@ -182,13 +182,13 @@ static void take(struct call *c) {
             return;
         }
     }
-    timer_start(&l->timer, c->orlop->loop, EACH_MS, poll_usage, c);
+    timer_start(&l->timer, c->orlop->loop, SAMPLE_INTERVAL_MS, poll_usage, c);
 }
 
-static void ask_numbers(struct call *c) {
+static void request_sample(struct call *c) {
     struct live *l = c->data;
     if (l->found && l->found->info)
-        ask_usage(c, false, take);
+        request_usage(c, false, handle_sample);
     else
         http_end(c->http); /* it was removed */
 }
@@ -197,7 +197,7 @@ static void poll_usage(void *ctx) {
     struct call *c = ctx;
     struct live *l = c->data;
     docker_poll_container(c, l->name, 0, 0, &l->found);
-    call_then(c, ask_numbers);
+    call_then(c, request_sample);
 }
 
 static void begin_stats(struct call *c) {
@@ -205,10 +205,10 @@ static void begin_stats(struct call *c) {
     l->cpus = l->node && l->node->inventory ? l->node->inventory->cpu_millis / 1000 : 0;
     if (!l->cpus) l->cpus = 1;
     call_stream(c, "application/json");
-    ask_numbers(c);
+    request_sample(c);
 }
 
-static void ask_node(struct call *c) {
+static void request_node(struct call *c) {
     struct live *l = c->data;
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     l->name = need(mem_strdup(l->found->info->name));
@@ -218,7 +218,7 @@ static void ask_node(struct call *c) {
 }
 
 void docker_show_stats(struct call *c) {
-    struct live *l = begin(c);
+    struct live *l = init_call_data(c);
     l->stream = endpoint_flag(http_query(c->http, "stream"), true);
     l->once = endpoint_flag(http_query(c->http, "one-shot"), false);
     if (l->once && l->stream) {
@@ -226,5 +226,5 @@ void docker_show_stats(struct call *c) {
         return;
     }
     docker_find_container(c, &l->found);
-    call_then(c, ask_node);
+    call_then(c, request_node);
 }

@@ -12,24 +12,24 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-/* Clients compare it with versions of Docker: the one whose API this is. Orlop's own is a component. */
+/* The Docker version whose API this implements, because clients compare it with Docker's versions.
+ * Orlop's own version is listed under Components. */
 #define ENGINE_VERSION "26.1.0-orlop"
 
 void docker_ping(struct call *c) {
     call_respond_text(c, 200, "text/plain; charset=utf-8", "OK");
 }
 
-/* As Go calls it. */
-static const char *architecture(const char *machine) {
+static const char *go_architecture(const char *machine) {
     if (str_eq(machine, "x86_64")) return "amd64";
     return str_eq(machine, "aarch64") ? "arm64" : machine;
 }
 
-static void answer_version(struct call *c) {
+static void respond_version(struct call *c) {
     const Orlop__VersionAnswer *v = c->data;
     struct utsname u;
     ensure(uname(&u) == 0);
-    const char *arch = architecture(u.machine);
+    const char *arch = go_architecture(u.machine);
     json_t *engine =
         json_pack("{s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}", "Name", "Engine", "Version",
                   ENGINE_VERSION, "Details", "ApiVersion", ENDPOINT_VERSION, "MinAPIVersion",
@@ -49,7 +49,7 @@ static void answer_version(struct call *c) {
 void docker_version(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     call_request(c, ORLOP__METHOD__VERSION, &q.base, &c->data);
-    call_then(c, answer_version);
+    call_then(c, respond_version);
 }
 
 void docker_plugins(struct call *c) {
@@ -65,21 +65,23 @@ void docker_plugin(struct call *c) {
 void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
                        struct err *why) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    if (schema_integer(host, "NanoCpus") > 0) /* tenants are not told */
+    if (schema_integer(host, "NanoCpus") > 0) /* optional: tenants cannot list nodes */
         call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, ret, why);
 }
 
 bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
                        const char *node) {
-    uint64_t most = 0;
+    uint64_t max_millis = 0;
     for (size_t i = 0; all && i < all->n_nodes; i++) {
         const Orlop__NodeInfo *n = all->nodes[i];
-        if (n->inventory && (!*node || str_eq(n->name, node)) && n->inventory->cpu_millis > most)
-            most = n->inventory->cpu_millis;
+        if (n->inventory && (!*node || str_eq(n->name, node)) &&
+            n->inventory->cpu_millis > max_millis)
+            max_millis = n->inventory->cpu_millis;
     }
-    if (!most || (uint64_t) schema_integer(host, "NanoCpus") / 1000000 <= most) return true;
+    if (!max_millis || (uint64_t) schema_integer(host, "NanoCpus") / 1000000 <= max_millis)
+        return true;
     call_refuse(c, 400, "range of CPUs is from 0.01 to %.2f, as there are only %g CPUs available",
-                (double) most / 1000, (double) most / 1000);
+                (double) max_millis / 1000, (double) max_millis / 1000);
     return false;
 }
 
@@ -96,7 +98,7 @@ struct totals {
     uint64_t cpu_millis, memory_bytes;
 };
 
-static struct totals count(const struct info *i) {
+static struct totals count_totals(const struct info *i) {
     struct totals t = {0};
     for (size_t k = 0; k < i->tasks->n_tasks; k++) {
         const char *state = render_container_state(i->tasks->tasks[k]);
@@ -134,10 +136,10 @@ static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
         "{'Name': 'docker.io', 'Mirrors': [], 'Secure': true, 'Official': true}}}}");
 }
 
-/* Of several nodes what they have together; the names are those of this one. */
-static void answer_info(struct call *c) {
+/* Totals cover the whole cluster. The hostname, kernel and architecture are this node's. */
+static void respond_info(struct call *c) {
     const struct info *i = c->data;
-    struct totals t = count(i);
+    struct totals t = count_totals(i);
     struct utsname u;
     ensure(uname(&u) == 0);
     json_t *j = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ID", u.nodename, "Name",
@@ -169,5 +171,5 @@ void docker_info(struct call *c) {
     call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &i->nodes);
     call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &i->tasks);
     call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &i->images);
-    call_then(c, answer_info);
+    call_then(c, respond_info);
 }

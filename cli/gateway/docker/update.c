@@ -15,7 +15,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-enum { HOLD_MS = 30000, AGAIN_MS = 10 };
+enum { HOLD_MS = 30000, POLL_INTERVAL_MS = 10 };
 
 struct amending {
     const Orlop__TaskInspectAnswer *found;
@@ -23,8 +23,8 @@ struct amending {
     const Orlop__AppApplyAnswer *applied;
     const Orlop__NetworkListAnswer *networks;
     const Orlop__TaskUsageAnswer *usage;
-    Orlop__App *before;  /* of an update */
-    const char *refused; /* by the node: BEFORE is being written again */
+    Orlop__App *before;  /* the app before an update, for reverting */
+    const char *refused; /* the node's error, set while reverting */
     const void *bridge;
     struct err no_bridge;
     int64_t deadline_ms;
@@ -34,7 +34,7 @@ struct amending {
     char *word; /* a network, or the alias of a link */
 };
 
-static void answer(struct call *c) {
+static void send_response(struct call *c) {
     const struct amending *x = c->data;
     if (x->refused)
         call_refuse(c, 500, "%s; the container keeps its previous limits", x->refused);
@@ -44,7 +44,7 @@ static void answer(struct call *c) {
         call_respond(c, 200, json_pack("{s:O}", "Warnings", c->warnings));
 }
 
-static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
+static void poll_container(struct call *c, uint32_t hold_ms, void (*next)(struct call *c)) {
     struct amending *x = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = x->found->info->name;
@@ -54,10 +54,10 @@ static void look_again(struct call *c, uint32_t hold_ms, void (*next)(struct cal
     call_then(c, next);
 }
 
-static void ask_node(struct call *c);
+static void request_node_result(struct call *c);
 static void write_app(struct call *c, Orlop__App *app, uint64_t revision);
 
-static void hear_node(struct call *c) {
+static void check_node_result(struct call *c) {
     struct amending *x = c->data;
     const Orlop__TaskUsage *u = x->usage->n_tasks ? x->usage->tasks[0] : NULL;
     bool done = u && u->revision >= x->applied->revision;
@@ -67,29 +67,29 @@ static void hear_node(struct call *c) {
     } else if (done && *u->trouble)
         call_refuse(c, 500, "%s; the change is retried at the next start", u->trouble);
     else if (done)
-        answer(c);
+        send_response(c);
     else if (clock_mono_ms() >= x->deadline_ms)
         call_refuse(c, 503, "the change is saved, but the node of %s has not applied it yet",
                     c->name);
     else
-        look_again(c, AGAIN_MS, ask_node);
+        poll_container(c, POLL_INTERVAL_MS, request_node_result);
 }
 
-static void ask_node(struct call *c) {
+static void request_node_result(struct call *c) {
     struct amending *x = c->data;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     const Orlop__TaskInfo *t = x->found->info;
     if (!x->applied->changed || t->status->state != ORLOP__TASK_STATE__RUNNING) {
-        answer(c);
+        send_response(c);
         return;
     }
     q.tasks = &x->found->info->task;
     q.n_tasks = 1;
     call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &x->usage);
-    call_then(c, hear_node);
+    call_then(c, check_node_result);
 }
 
-/* In the place of REVISION. */
+/* The write succeeds only if the app is still at REVISION. */
 static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     struct amending *x = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -99,7 +99,7 @@ static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     q.revision = revision;
     x->deadline_ms = clock_mono_ms() + HOLD_MS;
     call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &x->applied);
-    call_then(c, ask_node);
+    call_then(c, request_node_result);
 }
 
 static void write_changed(struct call *c) {
@@ -107,7 +107,7 @@ static void write_changed(struct call *c) {
     write_app(c, x->spec->app, x->spec->revision);
 }
 
-static int change(struct call *c, Orlop__App *app, struct err *err) {
+static int edit_app(struct call *c, Orlop__App *app, struct err *err) {
     struct amending *x = c->data;
     const char *network = x->networks ? docker_network_named(x->networks, x->word) : NULL;
     switch (x->what) {
@@ -130,19 +130,19 @@ static void change_app(struct call *c) {
     struct err err = {0};
     Orlop__App *app = x->spec->app;
     if (!docker_check_cpus(c, c->body, x->nodes, x->found->info->node)) return;
-    int r = change(c, app, &err);
+    int r = edit_app(c, app, &err);
     if (r == -EEXIST && x->what == CONNECT) err.code = -EPERM; /* clients expect 403 */
     if (r < 0) {
         call_fail(c, &err);
         return;
     }
-    if (x->what == CONNECT)
-        docker_make_bridge(c, app, &x->bridge, &x->no_bridge); /* or the write says so */
+    if (x->what == CONNECT) /* If this fails, writing the app reports the error. */
+        docker_make_bridge(c, app, &x->bridge, &x->no_bridge);
     call_then(c, write_changed);
 }
 
-/* One that has just ended still holds its addresses for a moment. */
-static void look(struct call *c) {
+/* Waits until a container that has just exited has released its addresses. */
+static void request_spec_when_settled(struct call *c) {
     struct amending *x = c->data;
     const Orlop__TaskInfo *t = x->found->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
@@ -151,7 +151,7 @@ static void look(struct call *c) {
                     "%s belongs to a service: change its Compose file or specification instead",
                     t->name);
     } else if (container_has_ended(t) && t->n_addresses && !*t->unknown) {
-        look_again(c, HOLD_MS, look);
+        poll_container(c, HOLD_MS, request_spec_when_settled);
     } else {
         c->kind = NULL;
         q.app = t->app;
@@ -165,7 +165,7 @@ void docker_update_container(struct call *c) {
     if (!call_body(c, docker_update_schema)) return;
     docker_fetch_cpus(c, c->body, &x->nodes, &x->no_nodes);
     docker_find_container(c, &x->found);
-    call_then(c, look);
+    call_then(c, request_spec_when_settled);
 }
 
 static void change_network(struct call *c, bool connects) {
@@ -176,7 +176,7 @@ static void change_network(struct call *c, bool connects) {
     docker_fetch_networks(c, &x->networks);
     snprintf(c->name, sizeof c->name, "%s", schema_text(c->body, "Container"));
     docker_find_container(c, &x->found);
-    call_then(c, look);
+    call_then(c, request_spec_when_settled);
 }
 
 void docker_connect(struct call *c) {
@@ -199,5 +199,5 @@ void docker_remove_link(struct call *c) {
     x->word = call_text(c, slash + 1);
     *slash = '\0';
     docker_find_container(c, &x->found);
-    call_then(c, look);
+    call_then(c, request_spec_when_settled);
 }

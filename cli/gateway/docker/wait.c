@@ -14,12 +14,12 @@ enum { HOLD_MS = 30000 };
 struct waiting {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__WriteAnswer *written;
-    bool next, removed;  /* until its next end, until it is no more */
-    char *name, *before; /* its id, which outlasts a new name; its task when we came */
-    char *lived;         /* the task that had not ended at our last look; NULL: none */
+    bool next, removed;  /* the conditions "next-exit" and "removed" */
+    char *name, *before; /* container ID (survives a rename); its task when the wait began */
+    char *lived;         /* the task that was alive at the last poll, or NULL */
     const Orlop__TaskListAnswer *replaced;
-    uint32_t attempt;      /* of that one */
-    bool ran, ended, told; /* since then; TOLD: that it is to go */
+    uint32_t attempt;      /* of BEFORE */
+    bool ran, ended, told; /* since the wait began; TOLD: removal was requested */
     int code;
     uint64_t seen;
 };
@@ -32,7 +32,7 @@ static void fini(struct call *c) {
     mem_free(w);
 }
 
-static void answer(struct call *c) {
+static void respond_exit_code(struct call *c) {
     const struct waiting *w = c->data;
     json_t *j = w->ended ? json_pack("{s:i}", "StatusCode", w->code)
                          : json_pack("{s:i, s:{s:s}}", "StatusCode", 0, "Error", "Message",
@@ -41,28 +41,29 @@ static void answer(struct call *c) {
     http_end(c->http);
 }
 
-static void look(struct call *c);
+static void check_container(struct call *c);
 
-static void look_again(struct call *c) {
+static void poll_container(struct call *c) {
     struct waiting *w = c->data;
     docker_poll_container(c, w->name, w->seen, HOLD_MS, &w->found);
-    call_then(c, look);
+    call_then(c, check_container);
 }
 
-static void look_back(struct call *c) {
+static void check_replaced_task(struct call *c) {
     struct waiting *w = c->data;
     const Orlop__TaskInfo *t = w->replaced && w->replaced->n_tasks ? w->replaced->tasks[0] : NULL;
     w->ended = t && container_has_ended(t);
     if (w->ended) {
         w->code = t->status->exit_code;
-        answer(c);
+        respond_exit_code(c);
     } else {
-        look(c);
+        check_container(c);
     }
 }
 
-/* A restart may be over between two looks: then the task before says how it ended. True: that is being asked. */
-static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
+/* A whole restart can happen between two polls, and then the previous task has the exit code.
+ * Returns true if that task has been requested. */
+static bool query_missed_exit(struct call *c, const Orlop__TaskInfo *t) {
     struct waiting *w = c->data;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     auto_free char *lived = steal_ptr(&w->lived);
@@ -73,47 +74,47 @@ static bool has_missed_an_end(struct call *c, const Orlop__TaskInfo *t) {
     q.n_services = 1;
     q.all = true;
     call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &w->replaced);
-    call_then(c, look_back);
+    call_then(c, check_replaced_task);
     return true;
 }
 
-static void look(struct call *c) {
+static void check_container(struct call *c) {
     struct waiting *w = c->data;
     const Orlop__TaskInfo *t = w->found ? w->found->info : NULL;
-    if (t && !w->removed && has_missed_an_end(c, t)) return;
-    bool over = t && container_has_ended(t);
-    if (t && (!over || !str_eq(t->task, w->before) || t->status->attempt != w->attempt))
+    if (t && !w->removed && query_missed_exit(c, t)) return;
+    bool exited = t && container_has_ended(t);
+    if (t && (!exited || !str_eq(t->task, w->before) || t->status->attempt != w->attempt))
         w->ran = true;
-    if (t && !over && w->removed) w->ended = false; /* how it ends the last time counts */
-    if (over && (w->ran || !w->next)) {
+    if (t && !exited && w->removed) w->ended = false; /* only the final exit counts */
+    if (exited && (w->ran || !w->next)) {
         w->ended = true;
         w->code = t->status->exit_code;
     } else if (t && !w->removed && t->status->attempt != w->attempt && t->status->last_exit_known) {
-        w->ended = true; /* and was started again, by its restart policy perhaps */
+        w->ended = true; /* it exited and was restarted between polls */
         w->code = t->status->last_exit_code;
     }
     if (!t || (w->ended && !w->removed)) {
-        answer(c);
+        respond_exit_code(c);
         return;
     }
     w->seen = w->found->mark;
     if (w->ended && !w->told && docker_is_leaving(t)) {
         w->told = true;
         docker_remove_app(c, t->app, true, &w->written);
-        call_then(c, look_again);
+        call_then(c, poll_container);
         return;
     }
-    look_again(c);
+    poll_container(c);
 }
 
-static void begin(struct call *c) {
+static void start_waiting(struct call *c) {
     struct waiting *w = c->data;
     const Orlop__TaskInfo *t = w->found->info;
     w->name = need(mem_strdup(str_empty(t->container) ? t->name : t->container));
     w->before = need(mem_strdup(t->task));
     w->attempt = t->status ? t->status->attempt : 0;
     call_stream(c, "application/json");
-    look(c);
+    check_container(c);
 }
 
 void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
@@ -137,5 +138,5 @@ void docker_wait(struct call *c) {
         return;
     }
     docker_find_container(c, &w->found);
-    call_then(c, begin);
+    call_then(c, start_waiting);
 }

@@ -20,49 +20,55 @@
 #include "proto/model/method.h"
 #include "proto/model/write_outcome.h"
 
-enum { AGAIN_MS = 200, PAUSES_MAX = 16, PATIENCE_MS = 10000, WAITING_LOOK_MS = 50 };
+enum {
+    RETRY_DELAY_MS = 200,
+    RETRY_DELAY_FACTOR_MAX = 16,
+    RETRY_TIMEOUT_MS = 10000,
+    POLL_INTERVAL_MS = 50
+};
 
 /* A request to the scheduler. It outlives its call until its stream is closed. */
 struct ask {
     struct list in_call;
-    struct call *call; /* NULL: it is over */
+    struct call *call; /* NULL once the call has ended */
     struct orlop *orlop;
-    struct bus_stream *stream; /* NULL: none, or closed */
+    struct bus_stream *stream; /* NULL before sending and after closing */
     struct timer timer;
-    int64_t deadline_ms; /* of trying again */
+    int64_t deadline_ms; /* no retries after this time */
     uint32_t method;
     uint8_t *request;
     size_t request_len;
     const ProtobufCMessageDescriptor *desc;
     void **ret;
-    bool may_miss;   /* it is no error that there is none */
-    bool unsure;     /* an earlier try may have been done */
-    struct err *why; /* NULL: a refusal ends the call */
+    bool may_miss;   /* -ENOENT is not an error */
+    bool unsure;     /* an earlier attempt may have been applied */
+    struct err *why; /* receives the error; if NULL, an error fails the call */
     struct buf got;
 };
 
 /* --- questions --------------------------------------------------------------------------------- */
 
-static ProtobufCBinaryData packed(const ProtobufCMessage *m) {
+static ProtobufCBinaryData pack_message(const ProtobufCMessage *m) {
     ProtobufCBinaryData b;
     b.data = need(pb_pack(m, &b.len));
     return b;
 }
 
-/* REQUEST as it is sent, with the *METHOD for that; to be freed. */
-static ProtobufCBinaryData wrapped(struct call *c, uint32_t *method,
-                                   const ProtobufCMessage *request) {
+/* Serializes REQUEST. If the client has a token, wraps it in ForBearer (and ForTenant) and updates
+ * *METHOD to match. The caller frees the result. */
+static ProtobufCBinaryData pack_with_credentials(struct call *c, uint32_t *method,
+                                                 const ProtobufCMessage *request) {
     Orlop__ForTenant t = ORLOP__FOR_TENANT__INIT;
     Orlop__ForBearer b = ORLOP__FOR_BEARER__INIT;
     if (!c->bearer.is || request->descriptor == &orlop__own_token_request__descriptor)
-        return packed(request);
+        return pack_message(request);
     t.tenant = c->bearer.tenant;
     t.method = *method;
-    t.body = packed(request);
+    t.body = pack_message(request);
     b.secret = (ProtobufCBinaryData){sizeof c->bearer.secret, c->bearer.secret};
     b.method = *t.tenant ? ORLOP__METHOD__FOR_TENANT : t.method;
-    b.body = *t.tenant ? packed(&t.base) : t.body;
-    ProtobufCBinaryData whole = packed(&b.base);
+    b.body = *t.tenant ? pack_message(&t.base) : t.body;
+    ProtobufCBinaryData whole = pack_message(&b.base);
     if (*t.tenant) mem_free(b.body.data);
     mem_free(t.body.data);
     *method = ORLOP__METHOD__FOR_BEARER;
@@ -77,8 +83,9 @@ static void free_request(struct ask *a) {
     mem_free(a);
 }
 
-/* Each step waits for its group's time: many calls are let in before the first is paid, and a call may have many steps. */
-static void go_on(struct call *c) {
+/* Checks the group's rate limit before every step: many calls can be admitted before the first one
+ * is charged, and a call can have many steps. */
+static void run_next_step(struct call *c) {
     if (!list_empty(&c->asks) || !c->next || (!c->err.code && call_is_throttled(c))) return;
     void (*next)(struct call *) = c->next;
     c->next = NULL;
@@ -88,8 +95,9 @@ static void go_on(struct call *c) {
         next(c);
 }
 
-/* Many may have been asked for before the first was paid. Those of changes are small, and so never refused. */
-static int unpack_answer(struct ask *a, struct err *why) {
+/* Checks the rate limit again for a large response, since many can be requested before the first
+ * one is charged. Responses to writes are small, so they are never rejected. */
+static int unpack_response(struct ask *a, struct err *why) {
     struct call *c = a->call;
     int r = a->got.len > CALL_AHEAD ? http_rate_admit(c->group, clock_mono_ns(), why) : 0;
     if (r < 0) return r;
@@ -99,12 +107,13 @@ static int unpack_answer(struct ask *a, struct err *why) {
                          : err_say(why, -EBADMSG, "malformed response from the scheduler");
 }
 
-static void take_answer(struct ask *a, const struct err *err) {
+static void handle_response(struct ask *a, const struct err *err) {
     struct call *c = a->call;
-    struct err why = *err, failure = {0}; /* of the question, of the call */
+    struct err why = *err, failure = {0}; /* the request's error; the call's error */
     if (a->unsure) write_outcome_warn(&why);
-    if (!why.code && unpack_answer(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
-        (void) !docker_image_admit(*a->ret, &why); /* here, as many handlers parse its config */
+    if (!why.code && unpack_response(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
+        /* Validate the image once here, because many handlers parse its config. */
+        (void) !docker_image_admit(*a->ret, &why);
     if (a->why) *a->why = why;
     if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
         *a->ret = NULL;
@@ -113,22 +122,22 @@ static void take_answer(struct ask *a, const struct err *err) {
     if (!c->err.code) c->err = failure;
     list_del(&a->in_call);
     free_request(a);
-    go_on(c);
+    run_next_step(c);
 }
 
-static void settle(struct ask *a, const struct err *err) {
+static void complete_request(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct http_rate_work work;
     http_rate_begin(&work, c->group);
-    take_answer(a, err);
+    handle_response(a, err);
     http_charge_memory(c->http, c->arena.used);
     http_rate_end(&work);
 }
 
-static void send_ask(struct ask *a);
+static void send_request(struct ask *a);
 
-static void on_again(void *ctx) {
-    send_ask(ctx);
+static void on_retry(void *ctx) {
+    send_request(ctx);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -139,10 +148,12 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         a->orlop->coming += len;
 }
 
-/* Sending is not paid for: a group's large requests, all refused for its rate, would fill the way that all share. */
-static int64_t pause_ms(const struct ask *a) {
+/* Large requests wait longer between retries. Sending is not charged to the group, so its
+ * rate-limited requests could otherwise saturate the shared scheduler connection. */
+static int64_t retry_delay_ms(const struct ask *a) {
     size_t pauses = 1 + (*a->call->group ? a->request_len / CALL_AHEAD : 0);
-    return AGAIN_MS * (int64_t) (pauses < PAUSES_MAX ? pauses : PAUSES_MAX);
+    return RETRY_DELAY_MS *
+           (int64_t) (pauses < RETRY_DELAY_FACTOR_MAX ? pauses : RETRY_DELAY_FACTOR_MAX);
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -154,13 +165,13 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         return;
     }
     if (err->code != -EAGAIN || clock_mono_ms() >= a->deadline_ms) {
-        settle(a, err);
+        complete_request(a, err);
         return;
     }
     a->unsure = a->unsure || write_outcome_unknown(err);
-    a->orlop->coming -= a->got.len; /* it is starting */
+    a->orlop->coming -= a->got.len; /* discard the partial response */
     buf_reset(&a->got);
-    timer_start(&a->timer, a->orlop->loop, pause_ms(a), on_again, a);
+    timer_start(&a->timer, a->orlop->loop, retry_delay_ms(a), on_retry, a);
 }
 
 static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
@@ -168,16 +179,17 @@ static const struct bus_stream_ops ask_ops = {on_data, NULL, NULL, on_closed};
 static void on_not_sent(void *ctx) {
     struct err err = {0};
     (void) err_set(&err, -ENOTCONN, "cannot send a request to the scheduler");
-    settle(ctx, &err);
+    complete_request(ctx, &err);
 }
 
-static void send_ask(struct ask *a) {
+static void send_request(struct ask *a) {
     int r =
         bus_request(a->orlop->conn, a->method, a->request, a->request_len, &ask_ops, a, &a->stream);
-    if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* others' requests wait to be sent */
-        timer_start(&a->timer, a->orlop->loop, AGAIN_MS, on_again, a);
+    if (r == -ENOBUFS && clock_mono_ms() < a->deadline_ms) /* the send queue is full */
+        timer_start(&a->timer, a->orlop->loop, RETRY_DELAY_MS, on_retry, a);
     else if (r < 0)
-        timer_start(&a->timer, a->orlop->loop, 0, on_not_sent, a); /* never within call_request */
+        /* Report the failure asynchronously, never from inside call_request(). */
+        timer_start(&a->timer, a->orlop->loop, 0, on_not_sent, a);
 }
 
 static const ProtobufCMessageDescriptor *response_type(uint32_t method) {
@@ -196,41 +208,41 @@ static const ProtobufCMessageDescriptor *response_type(uint32_t method) {
 }
 
 /* The response never arrives before this returns. */
-static struct ask *ask(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                       void *ret) {
+static struct ask *start_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                                 void *ret) {
     struct ask *a = need(mem_zalloc(sizeof *a));
     a->call = c;
     a->orlop = c->orlop;
     a->desc = response_type(method);
-    ProtobufCBinaryData sent = wrapped(c, &method, request);
+    ProtobufCBinaryData sent = pack_with_credentials(c, &method, request);
     a->method = method;
     a->request = sent.data;
     a->request_len = sent.len;
     a->ret = ret;
-    a->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    a->deadline_ms = clock_mono_ms() + RETRY_TIMEOUT_MS;
     buf_init(&a->got, CALL_BYTES);
     list_add_tail(&c->asks, &a->in_call);
-    send_ask(a);
+    send_request(a);
     return a;
 }
 
 void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret) {
-    (void) ask(c, method, request, ret);
+    (void) start_request(c, method, request, ret);
 }
 
 void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
                            void *ret) {
-    ask(c, method, request, ret)->may_miss = true;
+    start_request(c, method, request, ret)->may_miss = true;
 }
 
 void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
               struct err *why) {
-    ask(c, method, request, ret)->why = why;
+    start_request(c, method, request, ret)->why = why;
 }
 
 void call_then(struct call *c, void (*next)(struct call *c)) {
     c->next = next;
-    if (list_empty(&c->asks)) go_on(c);
+    if (list_empty(&c->asks)) run_next_step(c);
 }
 
 struct removal {
@@ -240,7 +252,7 @@ struct removal {
     void (*next)(struct call *c);
 };
 
-static void look_at_removal(struct call *c) {
+static void poll_removal(struct call *c) {
     struct removal *r = c->removal;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     int64_t left_ms = r->deadline_ms - clock_mono_ms();
@@ -253,7 +265,7 @@ static void look_at_removal(struct call *c) {
     q.seen_mark = r->status ? r->status->mark : 0;
     q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
     call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
-    call_then(c, look_at_removal);
+    call_then(c, poll_removal);
 }
 
 void call_await_removal(struct call *c, char *app, int64_t patience_ms,
@@ -261,7 +273,7 @@ void call_await_removal(struct call *c, char *app, int64_t patience_ms,
     c->removal = need(arena_alloc(&c->arena, sizeof *c->removal));
     *c->removal =
         (struct removal){.app = app, .deadline_ms = clock_mono_ms() + patience_ms, .next = next};
-    call_then(c, look_at_removal);
+    call_then(c, poll_removal);
 }
 
 bool call_removal_complete(const struct call *c) {
@@ -273,29 +285,30 @@ bool call_removal_complete(const struct call *c) {
 
 struct feed {
     struct call *call;         /* NULL: stopped */
-    struct bus_stream *stream; /* NULL: it has not begun, as others' requests wait to be sent */
+    struct bus_stream *stream; /* NULL while waiting for space in the send queue */
     uint32_t method;
-    ProtobufCBinaryData request; /* until then */
+    ProtobufCBinaryData request; /* kept until the stream is open */
     int64_t deadline_ms;
-    bool said_all; /* call_send_end came before that */
-    size_t held;   /* bytes for which Orlop has no credit yet */
+    bool said_all; /* call_send_end() was called, possibly before the stream opened */
+    size_t held;   /* received bytes whose flow-control credit is withheld */
     void (*message)(struct call *c, const uint8_t *body, size_t len);
     void (*over)(struct call *c, const struct err *err);
 };
 
-static struct list waiting = {&waiting, &waiting}; /* calls: for their group's time, or to begin */
+/* Calls that are throttled, or whose stream is not open yet. */
+static struct list waiting = {&waiting, &waiting};
 
-static bool begin_feed(struct call *c);
+static bool try_open_feed(struct call *c);
 
-static void go_on_later(struct call *c) {
+static void run_deferred_step(struct call *c) {
     struct http_rate_work work;
     http_rate_begin(&work, c->group);
-    go_on(c);
+    run_next_step(c);
     http_charge_memory(c->http, c->arena.used);
     http_rate_end(&work);
 }
 
-static void look_at_waiting(void *ctx) {
+static void poll_waiting_calls(void *ctx) {
     struct list due;
     (void) ctx;
     list_init(&due);
@@ -303,23 +316,23 @@ static void look_at_waiting(void *ctx) {
     while (!list_empty(&due)) {
         struct call *c = list_entry(due.next, struct call, waits);
         list_del(&c->waits);
-        if (c->next) go_on_later(c);
-        if (c->feed && !c->feed->stream && !begin_feed(c)) continue;
+        if (c->next) run_deferred_step(c);
+        if (c->feed && !c->feed->stream && !try_open_feed(c)) continue;
         if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
         if (c->writable) c->writable(c);
     }
 }
 
-static void look_again_at(struct call *c) {
+static void defer_call(struct call *c) {
     static struct timer timer;
     if (!timer_active(&timer))
-        timer_start(&timer, c->orlop->loop, WAITING_LOOK_MS, look_at_waiting, NULL);
+        timer_start(&timer, c->orlop->loop, POLL_INTERVAL_MS, poll_waiting_calls, NULL);
     if (list_empty(&c->waits)) list_add_tail(&waiting, &c->waits);
 }
 
 bool call_is_throttled(struct call *c) {
     if (!*c->group || !http_rate_exceeded(c->group, clock_mono_ns())) return false;
-    look_again_at(c);
+    defer_call(c);
     return true;
 }
 
@@ -371,8 +384,8 @@ void call_send_end(struct call *c) {
     if (c->feed->stream) bus_end(c->feed->stream);
 }
 
-/* False: it waits, or is over. */
-static bool begin_feed(struct call *c) {
+/* Returns false if the attempt was deferred or has failed. */
+static bool try_open_feed(struct call *c) {
     static const struct bus_stream_ops ops = {on_feed, NULL, on_feed_writable, on_feed_closed};
     struct feed *f = c->feed;
     struct err err = {0};
@@ -383,7 +396,7 @@ static bool begin_feed(struct call *c) {
         f->request.data = NULL;
         if (f->said_all) bus_end(f->stream);
     } else if (r == -ENOBUFS && clock_mono_ms() < f->deadline_ms) {
-        look_again_at(c);
+        defer_call(c);
     } else {
         (void) err_set(&err, r, "cannot send a request to the scheduler");
         on_feed_closed(f, NULL, &err);
@@ -400,10 +413,10 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
     f->message = message;
     f->over = over;
     c->feed = f;
-    f->request = wrapped(c, &method, request);
+    f->request = pack_with_credentials(c, &method, request);
     f->method = method;
-    f->deadline_ms = clock_mono_ms() + PATIENCE_MS;
-    (void) begin_feed(c);
+    f->deadline_ms = clock_mono_ms() + RETRY_TIMEOUT_MS;
+    (void) try_open_feed(c);
 }
 
 void call_feed_stop(struct call *c) {
@@ -432,14 +445,14 @@ void call_upgrade(struct call *c, const char *type,
         http_stream(c->http, 200, type, call_drained);
 }
 
-/* Orlop refuses a write that is older than its client's last one, as one would be that is asked again after a change of the
- * leader: so calls that write at the same time are different clients to it. It remembers only so many of them, which is why
- * the next call takes the same number again. */
+/* The scheduler rejects a write whose number is lower than its client's latest, which a retry after
+ * a leader change could be. Concurrent calls therefore use different client IDs. The IDs are
+ * reused, because the scheduler remembers a limited number of clients. */
 Orlop__RequestId *call_request_id(struct call *c) {
     Orlop__RequestId *id = &c->request_id;
     struct orlop *o = c->orlop;
     if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
-    if (!c->writer) c->writer = o->writers; /* shared, where all are taken */
+    if (!c->writer) c->writer = o->writers; /* all IDs are in use: share the first */
     *c->writer = true;
     uint16_t number = (uint16_t) (c->writer - o->writers);
     memcpy(c->id, o->id, sizeof c->id);
@@ -466,7 +479,7 @@ void call_write_json(struct call *c, json_t *value, const char *newline) {
 
 /* --- bodies ------------------------------------------------------------------------------------ */
 
-static int send_piece(struct call *c) {
+static int send_chunk(struct call *c) {
     struct buf *b = &c->up.waiting;
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
     if (c->up.raw) return call_send_bytes(c, b->data, b->len);
@@ -486,9 +499,9 @@ static int send_eof(struct call *c) {
     return call_send(c, &m.base);
 }
 
-/* False: Orlop takes no more now. */
-static bool upload(struct call *c) {
-    if (!c->feed) return http_has_responded(c->http); /* it is over, or has not begun */
+/* Returns false if the scheduler cannot accept more data now. */
+static bool flush_upload(struct call *c) {
+    if (!c->feed) return http_has_responded(c->http); /* the stream has ended or not started */
     if (call_is_throttled(c)) return false;
     for (;;) {
         if (!c->up.waiting.len && c->up.decoder &&
@@ -498,7 +511,7 @@ static bool upload(struct call *c) {
             return true;
         }
         if (!c->up.waiting.len) break;
-        if (send_piece(c) == -EAGAIN) return false;
+        if (send_chunk(c) == -EAGAIN) return false;
         buf_reset(&c->up.waiting);
     }
     if (c->up.eof && send_eof(c) == -EAGAIN) return false;
@@ -506,29 +519,29 @@ static bool upload(struct call *c) {
     return true;
 }
 
-static bool on_piece(void *ctx, const char *data, size_t n) {
+static bool on_body_chunk(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     struct http_rate_work work;
     http_rate_begin(&work, c->group);
     if (c->up.decoder)
         body_decoder_write(c->up.decoder, data, n);
     else if (n)
-        (void) buf_add(&c->up.waiting, data, n); /* a block at a time: it has room */
+        (void) buf_add(&c->up.waiting, data, n); /* one chunk always fits */
     if (!n) c->up.eof = true;
-    bool more = upload(c);
+    bool more = flush_upload(c);
     http_rate_end(&work);
     return more;
 }
 
-static void on_room(struct call *c) {
-    if (upload(c)) http_more(c->http);
+static void on_upload_writable(struct call *c) {
+    if (flush_upload(c)) http_more(c->http);
 }
 
 void call_upload(struct call *c, bool raw) {
     c->up.raw = raw;
     buf_init(&c->up.waiting, HTTP_BODY_MAX);
-    c->writable = on_room;
-    http_take(c->http, on_piece);
+    c->writable = on_upload_writable;
+    http_take(c->http, on_body_chunk);
 }
 
 /* --- calls ------------------------------------------------------------------------------------- */
@@ -664,7 +677,7 @@ json_t *call_body(struct call *c, const struct schema *members) {
     struct err err = {0};
     json_error_t why;
     json_t *sent = json_loads(*text ? text : "{}", JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why);
-    if (json_is_null(sent)) sent = need(json_object()); /* as Go writes what is missing */
+    if (json_is_null(sent)) sent = need(json_object()); /* Go encodes a nil body as null */
     c->warnings = need(json_array());
     schema_drop_unknown(sent, members, c->warnings);
     if (sent)

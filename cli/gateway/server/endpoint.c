@@ -13,8 +13,8 @@
 
 /* --- paths ------------------------------------------------------------------------------------- */
 
-/* Behind the digits at S, of a number up to 999; NULL: there is none. */
-static const char *number(const char *s, unsigned *ret) {
+/* Parses up to three digits. Returns the position after them, or NULL if there are none. */
+static const char *parse_version_part(const char *s, unsigned *ret) {
     const char *from = s;
     for (*ret = 0; isdigit((unsigned char) *s) && s - from < 3; s++)
         *ret = *ret * 10 + (unsigned) (*s - '0');
@@ -24,9 +24,9 @@ static const char *number(const char *s, unsigned *ret) {
 const char *endpoint_path(const char *path, struct err *err) {
     unsigned major, minor;
     if (!str_starts(path, "/v")) return path;
-    const char *s = number(path + 2, &major);
+    const char *s = parse_version_part(path + 2, &major);
     if (!s || *s != '.') return path;
-    s = number(s + 1, &minor);
+    s = parse_version_part(s + 1, &minor);
     if (!s || (*s && *s != '/')) return path;
     if (major > 1 || (major == 1 && minor > ENDPOINT_VERSION_MAX)) {
         (void) err_say(err, -EINVAL,
@@ -46,7 +46,8 @@ const char *endpoint_path(const char *path, struct err *err) {
 
 bool endpoint_is_before(const char *path, unsigned minor) {
     unsigned named;
-    return str_starts(path, "/v1.") && number(path + strlen("/v1."), &named) && named < minor;
+    return str_starts(path, "/v1.") && parse_version_part(path + strlen("/v1."), &named) &&
+           named < minor;
 }
 
 bool endpoint_matches(const char *pattern, const char *path, char name[static ENDPOINT_NAME_MAX]) {
@@ -79,13 +80,13 @@ static bool is_known(const char *known, const char *name) {
 
 enum { PATTERN_MAX = 256, PATTERN_REPEATS = 8 };
 
-static bool is_plain(const char *pattern) {
+static bool is_literal(const char *pattern) {
     return !strpbrk(pattern, ".*+?()[]{}|\\^$");
 }
 
-/* The C library writes out what is repeated, so that a few counts or nested repetitions take all memory; and what refers back
- * takes all time. */
-static bool is_modest(const char *pattern) {
+/* regcomp() expands repetitions, so counted or nested ones can exhaust memory. Backreferences can
+ * take exponential time. */
+static bool is_cheap_regex(const char *pattern) {
     unsigned repeats = 0;
     for (const char *p = pattern; *p; p++) {
         if (*p == '{' || (*p == '\\' && (!p[1] || isdigit((unsigned char) *++p)))) return false;
@@ -94,47 +95,48 @@ static bool is_modest(const char *pattern) {
     return repeats <= PATTERN_REPEATS && strlen(pattern) <= PATTERN_MAX;
 }
 
-/* The last few are kept: a list asks for each of its rows. NULL: it is none that we take. */
-static const regex_t *compile(const char *pattern) {
+/* Caches recent patterns, because a listing matches them against every row. Returns NULL for an
+ * invalid or expensive pattern. */
+static const regex_t *compile_cached(const char *pattern) {
     static struct {
         char text[PATTERN_MAX + 1];
         regex_t compiled;
-    } kept[8];
+    } cache[8];
     static size_t next;
     char posix[3 * PATTERN_MAX], *to = posix;
-    if (!*pattern || !is_modest(pattern)) return NULL;
-    for (size_t i = 0; i < array_len(kept); i++)
-        if (str_eq(kept[i].text, pattern)) return &kept[i].compiled;
+    if (!*pattern || !is_cheap_regex(pattern)) return NULL;
+    for (size_t i = 0; i < array_len(cache); i++)
+        if (str_eq(cache[i].text, pattern)) return &cache[i].compiled;
     for (const char *p = pattern; *p; p += *p == '\\' ? 2 : 1)
         to = str_starts(p, "\\d") ? mempcpy(to, "[0-9]", 5) : mempcpy(to, p, *p == '\\' ? 2 : 1);
     *to = '\0';
-    size_t at = next++ % array_len(kept);
-    if (*kept[at].text) regfree(&kept[at].compiled);
-    *kept[at].text = '\0';
-    if (regcomp(&kept[at].compiled, posix, REG_EXTENDED | REG_NOSUB) != 0) return NULL;
-    snprintf(kept[at].text, sizeof kept[at].text, "%s", pattern);
-    return &kept[at].compiled;
+    size_t at = next++ % array_len(cache);
+    if (*cache[at].text) regfree(&cache[at].compiled);
+    *cache[at].text = '\0';
+    if (regcomp(&cache[at].compiled, posix, REG_EXTENDED | REG_NOSUB) != 0) return NULL;
+    snprintf(cache[at].text, sizeof cache[at].text, "%s", pattern);
+    return &cache[at].compiled;
 }
 
-/* The values as a list of texts; NULL: they are none. */
-static json_t *values_of(const char *name, json_t *from, struct err *err) {
+/* Returns the values as an array of strings, or NULL if they are invalid. */
+static json_t *parse_filter_values(const char *name, json_t *from, struct err *err) {
     json_t *list = need(json_array()), *each;
     const char *key;
     size_t i;
-    bool fits = json_is_object(from) || json_is_array(from);
+    bool valid = json_is_object(from) || json_is_array(from);
     if (json_is_object(from)) {
         json_object_foreach(from, key, each) {
             if (json_is_true(each)) ensure(json_array_append_new(list, json_string(key)) == 0);
         }
     } else {
         json_array_foreach(from, i, each) {
-            fits &= json_is_string(each);
+            valid &= json_is_string(each);
             ensure(json_array_append(list, each) == 0);
         }
     }
     json_array_foreach(list, i, each) {
         const char *text = json_string_value(each);
-        if (!fits || !str_eq(name, "name") || is_plain(text) || compile(text)) continue;
+        if (!valid || !str_eq(name, "name") || is_literal(text) || compile_cached(text)) continue;
         json_decref(list);
         (void) err_say(err, -EINVAL,
                        "filter 'name': expected a regular expression of at most %d bytes and %d "
@@ -142,7 +144,7 @@ static json_t *values_of(const char *name, json_t *from, struct err *err) {
                        PATTERN_MAX, PATTERN_REPEATS);
         return NULL;
     }
-    if (fits) return list;
+    if (valid) return list;
     json_decref(list);
     (void) err_say(err, -EINVAL, "invalid filter '%.64s': expected a list of strings", name);
     return NULL;
@@ -163,7 +165,7 @@ json_t *endpoint_filters(const char *text, const char *known, struct err *err) {
     json_object_foreach(all, name, each) {
         json_t *values = NULL;
         if (is_known(known, name))
-            values = values_of(name, each, err);
+            values = parse_filter_values(name, each, err);
         else
             (void) err_say(err, -EINVAL, "invalid filter '%.64s'", name);
         if (!values) {
@@ -202,9 +204,9 @@ const char *endpoint_first(const json_t *filters, const char *name) {
     return json_string_value(json_array_get(json_object_get(filters, name), 0));
 }
 
-static bool is_meant(const char *pattern, const char *value) {
-    if (is_plain(pattern)) return strstr(value, pattern) != NULL;
-    const regex_t *compiled = compile(pattern);
+static bool pattern_matches(const char *pattern, const char *value) {
+    if (is_literal(pattern)) return strstr(value, pattern) != NULL;
+    const regex_t *compiled = compile_cached(pattern);
     return compiled && regexec(compiled, value, 0, NULL, 0) == 0;
 }
 
@@ -212,7 +214,7 @@ bool endpoint_allows_part(const json_t *filters, const char *name, const char *v
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
-        if (is_meant(json_string_value(each), value)) return true;
+        if (pattern_matches(json_string_value(each), value)) return true;
     }
     return !values;
 }
@@ -227,7 +229,7 @@ bool endpoint_allows_beginning(const json_t *filters, const char *name, const ch
 }
 
 bool endpoint_allows_image(const json_t *filters, const char *name, const char *image) {
-    const char *slash = strrchr(image, '/'); /* before it there may be the port of a registry */
+    const char *slash = strrchr(image, '/'); /* an earlier colon is the registry's port */
     const char *tag = slash ? slash : image;
     tag += strcspn(tag, ":@");
     auto_free char *bare = need(mem_strndup(image, (size_t) (tag - image))),

@@ -13,7 +13,7 @@
 #include "proto/base/str.h"
 #include "server_internal.h"
 
-enum { BLOCK_BYTES = 16 << 10, HANGUPS_A_TURN = 64, SHORT_RUN_NS = 250000 };
+enum { BLOCK_BYTES = 16 << 10, HANGUP_BATCH = 64, SHORT_RUN_NS = 250000 };
 
 /* --- waiting ----------------------------------------------------------------------------------- */
 
@@ -25,10 +25,10 @@ int http__fd_of(const struct http_request *r) {
 
 static void on_woken(uv_idle_t *h);
 
-/* Only within a callback of libmicrohttpd, which calls again for the next chunk that it has read
- * already. Told twice, it breaks its list of connections, and serves none of the others. */
+/* Call this only from a libmicrohttpd callback. The callback can run again for a chunk that is
+ * already buffered, and suspending twice corrupts the library's connection list. */
 static void suspend(struct http_request *r) {
-    struct epoll_event e = {.events = 0, .data.ptr = r}; /* a hang-up is told always */
+    struct epoll_event e = {.events = 0, .data.ptr = r}; /* epoll always reports EPOLLHUP */
     if (r->suspended) return;
     if (r->server->ops->strangers && (!r->streams || r->taken)) e.events = EPOLLRDHUP;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, http__fd_of(r), &e);
@@ -36,10 +36,10 @@ static void suspend(struct http_request *r) {
     r->suspended = true;
 }
 
-/* Not by a timer of 0: libuv 1.44 runs one that a timer has set without polling, so a client that keeps sending would keep
- * the loop from all else. */
+/* Uses an idle handle instead of a zero timeout. libuv 1.44 runs a timer that another timer started
+ * without polling in between, so a client that keeps sending would starve the loop. */
 void http__wake(struct http_server *s) {
-    (void) uv_idle_start(&s->woken, on_woken); /* fails without a callback only */
+    (void) uv_idle_start(&s->woken, on_woken); /* fails only for a NULL callback */
 }
 
 void http__resume(struct http_request *r) {
@@ -53,9 +53,9 @@ void http__resume(struct http_request *r) {
 
 static void on_hangup(uv_poll_t *p, int status, int events) {
     struct http_server *s = p->data;
-    struct epoll_event all[HANGUPS_A_TURN];
+    struct epoll_event all[HANGUP_BATCH];
     (void) status, (void) events;
-    int n = epoll_wait(s->hangups, all, HANGUPS_A_TURN, 0);
+    int n = epoll_wait(s->hangups, all, HANGUP_BATCH, 0);
     for (int i = 0; i < n; i++) {
         struct http_request *r = all[i].data.ptr;
         if (r->plain && !(all[i].events & (EPOLLHUP | EPOLLERR))) {
@@ -79,7 +79,7 @@ void http__forget(struct http_request *r) {
     buf_fini(&r->out);
 }
 
-static ssize_t on_more(void *cls, uint64_t at, char *to, size_t max) {
+static ssize_t read_response_body(void *cls, uint64_t at, char *to, size_t max) {
     struct http_request *r = cls;
     size_t n = http_waiting(r);
     (void) at;
@@ -108,11 +108,13 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
     r->answered = true;
     r->status = status;
     r->response = r->input ? MHD_create_response_for_upgrade(http__on_upgraded, r)
-                           : MHD_create_response_from_callback(size, BLOCK_BYTES, on_more, r, NULL);
+                           : MHD_create_response_from_callback(size, BLOCK_BYTES,
+                                                               read_response_body, r, NULL);
     if (r->response && r->input)
         (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
     for (const char *const(*h)[2] = r->server->ops->headers; r->response && (*h)[0]; h++)
-        (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]); /* no memory: without it */
+        /* Omitted if out of memory. */
+        (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]);
     if (r->response && type) (void) MHD_add_response_header(r->response, "Content-Type", type);
     for (size_t i = 0; r->response && i < OWN_HEADERS_MAX && r->headers[i].value; i++)
         (void) MHD_add_response_header(r->response, r->headers[i].name, r->headers[i].value);
@@ -120,18 +122,18 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
     http__resume(r);
 }
 
-static void complain(const struct http_request *r, struct buf *to, const char *sentence) {
+static void format_error_body(const struct http_request *r, struct buf *to, const char *message) {
     buf_init(to, HTTP_RESPONSE_MAX);
     if (r->server->ops->complain)
-        r->server->ops->complain(to, sentence);
+        r->server->ops->complain(to, message);
     else
-        buf_printf(to, "{\"message\":\"%s\"}\n", sentence);
+        buf_printf(to, "{\"message\":\"%s\"}\n", message);
 }
 
 void http_respond(struct http_request *r, unsigned status, const char *type, struct buf *body) {
     if (buf_error(body)) {
         buf_fini(body);
-        complain(r, body, "the response is too large");
+        format_error_body(r, body, "the response is too large");
         status = 500;
     }
     r->out = *body;
@@ -201,7 +203,7 @@ void http_set_header(struct http_request *r, const char *name, const char *value
     ensure(i < OWN_HEADERS_MAX);
     mem_free(r->headers[i].value);
     r->headers[i].name = name;
-    r->headers[i].value = mem_strdup(value); /* no memory: without it */
+    r->headers[i].value = mem_strdup(value); /* omitted if out of memory */
 }
 
 void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n)) {
@@ -228,7 +230,7 @@ const char *http_query(const struct http_request *r, const char *name) {
 }
 
 struct wanted {
-    const char *name; /* NULL: all, with their names */
+    const char *name; /* NULL collects all parameters, as name and value pairs */
     struct strv *ret;
 };
 
@@ -267,8 +269,8 @@ void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
     r->ctx = ctx;
 }
 
-static struct http_request *begin(struct http_server *s, struct MHD_Connection *c,
-                                  const char *method, const char *path) {
+static struct http_request *request_new(struct http_server *s, struct MHD_Connection *c,
+                                        const char *method, const char *path) {
     struct http_request *r = mem_zalloc(sizeof *r);
     if (!r) return NULL;
     r->server = s;
@@ -282,7 +284,7 @@ static struct http_request *begin(struct http_server *s, struct MHD_Connection *
     return r;
 }
 
-static bool says_too_much(const struct http_request *r) {
+static bool content_length_exceeds_limit(const struct http_request *r) {
     const char *text = http_header(r, "Content-Length");
     uint64_t n;
     return text && str_to_u64(text, HTTP_BODY_MAX, &n) < 0;
@@ -290,15 +292,15 @@ static bool says_too_much(const struct http_request *r) {
 
 static enum MHD_Result refuse_body(struct http_request *r) {
     struct buf b;
-    complain(r, &b, "the request body is too large");
+    format_error_body(r, &b, "the request body is too large");
     http_respond(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
     return r->broken ? MHD_NO : MHD_queue_response(r->connection, r->status, r->response);
 }
 
-/* True: there is more to come, or it is to wait. */
-static bool take_piece(struct http_request *r, const char *data, size_t *size) {
+/* Returns true if more of the body is expected, or reading is paused. */
+static bool deliver_body_chunk(struct http_request *r, const char *data, size_t *size) {
     if (r->paused && !r->answered) {
-        suspend(r); /* something else has waked it */
+        suspend(r); /* it was resumed for another reason */
         return true;
     }
     if (r->taken || (r->answered && !*size)) return false;
@@ -311,7 +313,7 @@ static bool take_piece(struct http_request *r, const char *data, size_t *size) {
     return n > 0;
 }
 
-/* Called for the headers, for each piece of the body, at its end, and when it is resumed. */
+/* Called for the headers, for each chunk of the body, at its end, and after a resume. */
 static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const char *path,
                                   const char *method, const char *version, const char *data,
                                   size_t *size, void **own) {
@@ -319,20 +321,20 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
     struct http_request *r = *own;
     (void) version;
     if (!r) {
-        *own = r = begin(s, c, method, path);
+        *own = r = request_new(s, c, method, path);
         if (!r || !r->method || !r->path) return MHD_NO;
-        return !r->streams && says_too_much(r) ? refuse_body(r) : MHD_YES;
+        return !r->streams && content_length_exceeds_limit(r) ? refuse_body(r) : MHD_YES;
     }
     if (r->broken) return MHD_NO;
     if (r->streams && !r->asked) {
         r->asked = true;
         s->ops->request(s->ctx, r);
     }
-    if (r->streams && take_piece(r, data, size)) return r->broken ? MHD_NO : MHD_YES;
+    if (r->streams && deliver_body_chunk(r, data, size)) return r->broken ? MHD_NO : MHD_YES;
     if (*size) {
         size_t n = *size;
         *size = 0;
-        if (buf_add(&r->body, data, n) < 0) return MHD_NO; /* no answer can be sent now */
+        if (buf_add(&r->body, data, n) < 0) return MHD_NO; /* cannot respond during an upload */
         http_charge_memory(r, 0);
         return MHD_YES;
     }
@@ -373,9 +375,10 @@ static void on_timer(void *ctx) {
     http__wake(ctx);
 }
 
-/* A run serves all connections, but the bus reads only a few messages in a turn of the loop: answers would wait behind a tenant's
- * output. So a long run is followed by turns for the others, at most for as long. Those without work take next to no time. */
-static void run(struct http_server *s) {
+/* MHD_run() serves all connections, but the bus reads only a few messages per loop iteration, so
+ * scheduler responses would queue behind one tenant's output. After a long run, skip some
+ * iterations, for at most as long as the run took. Idle iterations cost almost nothing. */
+static void run_daemon(struct http_server *s) {
     MHD_UNSIGNED_LONG_LONG ms;
     int64_t began_ns = clock_mono_ns();
     if (s->rests && began_ns < s->rests_until_ns) {
@@ -384,7 +387,7 @@ static void run(struct http_server *s) {
         return;
     }
     (void) uv_idle_stop(&s->woken);
-    (void) MHD_run(s->daemon); /* fails when it was not made for this */
+    (void) MHD_run(s->daemon); /* fails only if the daemon has its own thread */
     int64_t took_ns = clock_mono_ns() - began_ns;
     s->rests = took_ns / SHORT_RUN_NS;
     s->rests_until_ns = began_ns + 2 * took_ns;
@@ -395,15 +398,15 @@ static void run(struct http_server *s) {
 }
 
 static void on_woken(uv_idle_t *h) {
-    run(h->data);
+    run_daemon(h->data);
 }
 
 static void on_traffic(uv_poll_t *p, int status, int events) {
     (void) status, (void) events;
-    run(p->data);
+    run_daemon(p->data);
 }
 
-static int watch(uv_loop_t *loop, struct http_server *s) {
+static int start_polling(uv_loop_t *loop, struct http_server *s) {
     const union MHD_DaemonInfo *i = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD);
     s->hangups = epoll_create1(EPOLL_CLOEXEC);
     if (!i || s->hangups < 0) return -EMFILE;
@@ -436,8 +439,8 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
         mem_free(s);
         return err_say(err, -EIO, "cannot start libmicrohttpd");
     }
-    int r = watch(loop, s);
-    if (r < 0) return err_set(err, r, "cannot watch the connections"); /* the process ends */
+    int r = start_polling(loop, s);
+    if (r < 0) return err_set(err, r, "cannot watch the connections"); /* the process exits */
     *ret = s;
     return 0;
 }

@@ -9,42 +9,42 @@
 #include "proto/base/str.h"
 #include "server_internal.h"
 
-enum { STRANGERS_LOOK_MS = 1000 };
+enum { UNAUTH_POLL_MS = 1000 };
 
-/* --- strangers --------------------------------------------------------------------------------- */
+/* --- authentication ---------------------------------------------------------------------------- */
 
-static void unlist_guest(struct http_server *s, struct http_peer *g) {
+static void unlist_peer(struct http_server *s, struct http_peer *g) {
     s->n_strangers -= g->stranger;
     g->stranger = g->vouched = false;
     list_del(&g->link);
 }
 
-static void end_strangers(void *ctx) {
+static void evict_unauthenticated(void *ctx) {
     struct http_server *s = ctx;
     list_each_safe (it, &s->strangers) {
         struct http_peer *g = list_entry(it, struct http_peer, link);
         bool late = uv_now(s->loop) - g->came_ms >= (uint64_t) HTTP_UNAUTH_TIMEOUT_S * 1000;
         if (!late && s->n_strangers <= HTTP_UNAUTH_MAX) return;
-        unlist_guest(s, g);
+        unlist_peer(s, g);
         (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
     }
     timer_stop(&s->late);
 }
 
-static void add_stranger(struct http_server *s, struct http_peer *g) {
+static void add_unauthenticated(struct http_server *s, struct http_peer *g) {
     g->stranger = true;
     g->came_ms = uv_now(s->loop);
     list_add_tail(&s->strangers, &g->link);
     s->n_strangers++;
-    timer_repeat(&s->late, s->loop, STRANGERS_LOOK_MS, STRANGERS_LOOK_MS, end_strangers, s);
-    end_strangers(s);
+    timer_repeat(&s->late, s->loop, UNAUTH_POLL_MS, UNAUTH_POLL_MS, evict_unauthenticated, s);
+    evict_unauthenticated(s);
 }
 
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what) {
     struct http_server *s = cls;
     struct http_peer *g = *own;
-    if (g) unlist_guest(s, g);
+    if (g) unlist_peer(s, g);
     mem_free(g);
     *own = NULL;
     if (what != MHD_CONNECTION_NOTIFY_STARTED || !s->ops->strangers) return;
@@ -55,21 +55,21 @@ void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
         return;
     }
     g->fd = fd;
-    add_stranger(s, g);
+    add_unauthenticated(s, g);
 }
 
-static struct http_peer *guest_of(const struct http_request *r) {
+static struct http_peer *peer_of(const struct http_request *r) {
     return MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
         ->socket_context;
 }
 
 bool http_is_authenticated(const struct http_request *r) {
-    const struct http_peer *g = guest_of(r);
+    const struct http_peer *g = peer_of(r);
     return g && g->vouched;
 }
 
 bool http_authenticate(struct http_request *r, const char *group, unsigned most) {
-    struct http_peer *g = guest_of(r);
+    struct http_peer *g = peer_of(r);
     uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
     unsigned own = 0, grouped = 0;
     if (!g || !g->stranger) return !g || g->vouched;
@@ -80,7 +80,7 @@ bool http_authenticate(struct http_request *r, const char *group, unsigned most)
     }
     if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_UNAUTH_MAX))
         return false;
-    unlist_guest(r->server, g);
+    unlist_peer(r->server, g);
     g->vouched = true;
     g->group = hash;
     snprintf(g->group_name, sizeof g->group_name, "%s", group);
@@ -89,17 +89,17 @@ bool http_authenticate(struct http_request *r, const char *group, unsigned most)
 }
 
 const char *http_group(const struct http_request *r) {
-    return http_is_authenticated(r) ? guest_of(r)->group_name : "";
+    return http_is_authenticated(r) ? peer_of(r)->group_name : "";
 }
 
 void http_deauthenticate(struct http_request *r) {
     if (!http_is_authenticated(r)) return;
-    unlist_guest(r->server, guest_of(r));
-    add_stranger(r->server, guest_of(r));
+    unlist_peer(r->server, peer_of(r));
+    add_unauthenticated(r->server, peer_of(r));
 }
 
 void http_set_bearer(struct http_request *r, const void *bearer) {
-    if (guest_of(r)) guest_of(r)->bearer = bearer;
+    if (peer_of(r)) peer_of(r)->bearer = bearer;
 }
 
 bool http_server_has_bearer(const struct http_server *s, const void *bearer) {
@@ -112,8 +112,8 @@ void http_server_deauthenticate(struct http_server *s, const void *bearer) {
     list_each_safe (it, &s->vouched) {
         struct http_peer *g = list_entry(it, struct http_peer, link);
         if (g->bearer != bearer) continue;
-        unlist_guest(s, g);
-        add_stranger(s, g);
+        unlist_peer(s, g);
+        add_unauthenticated(s, g);
     }
 }
 
@@ -126,11 +126,11 @@ void http__evict(struct http_request *r) {
     r->server->kept -= r->kept;
     r->kept = 0;
     http__forget(r);
-    (void) shutdown(http__fd_of(r), SHUT_RDWR); /* libmicrohttpd waits for room in it */
+    (void) shutdown(http__fd_of(r), SHUT_RDWR); /* libmicrohttpd may be waiting to write */
     http__resume(r);
 }
 
-/* Of the requests of one group. */
+/* The memory that one group's requests use, and its largest request. */
 struct group_load {
     uint64_t group;
     size_t bytes;
@@ -138,27 +138,29 @@ struct group_load {
 };
 
 struct loads {
-    struct group_load strangers, worst; /* strangers are a group, too */
+    struct group_load strangers, worst; /* unauthenticated clients; the largest group */
     size_t bytes;
-    unsigned requests; /* that have any */
+    unsigned requests; /* requests that use any memory */
 };
 
-static bool is_strangers(const struct http_request *r) {
+static bool is_unauthenticated(const struct http_request *r) {
     return r->server->ops->strangers && !http_is_authenticated(r);
 }
 
-/* By groups, or many small ones would have each large one cut. */
-static struct loads weigh(struct http_server *s, size_t (*bytes_of)(const struct http_request *r)) {
-    static struct group_load groups[2 * HTTP_CONNECTIONS_MAX]; /* by their hashes */
+/* Sums per group. Otherwise one group's many small requests would cause the eviction of other
+ * groups' large ones. */
+static struct loads measure_groups(struct http_server *s,
+                                   size_t (*bytes_of)(const struct http_request *r)) {
+    static struct group_load groups[2 * HTTP_CONNECTIONS_MAX]; /* open-addressing hash table */
     struct loads all = {0};
     memset(groups, 0, sizeof groups);
     list_each (it, &s->requests) {
         struct http_request *r = list_entry(it, struct http_request, all);
         if (!bytes_of(r)) continue;
-        uint64_t group = guest_of(r) ? guest_of(r)->group : 0;
+        uint64_t group = peer_of(r) ? peer_of(r)->group : 0;
         size_t at = group % array_len(groups);
         while (groups[at].most && groups[at].group != group) at = (at + 1) % array_len(groups);
-        struct group_load *l = is_strangers(r) ? &all.strangers : &groups[at];
+        struct group_load *l = is_unauthenticated(r) ? &all.strangers : &groups[at];
         l->group = group;
         l->bytes += bytes_of(r);
         if (!l->most || bytes_of(r) > bytes_of(l->most)) l->most = r;
@@ -169,35 +171,37 @@ static struct loads weigh(struct http_server *s, size_t (*bytes_of)(const struct
     return all;
 }
 
-static size_t output_of_strangers(const struct http_request *r) {
-    return is_strangers(r) ? r->out.len : 0;
+static size_t unauthenticated_output(const struct http_request *r) {
+    return is_unauthenticated(r) ? r->out.len : 0;
 }
 
-static size_t output_of_groups(const struct http_request *r) {
+static size_t grouped_output(const struct http_request *r) {
     return *http_group(r) ? r->out.len : 0;
 }
 
-static size_t output_of_others(const struct http_request *r) {
-    return is_strangers(r) || *http_group(r) ? 0 : r->out.len;
+static size_t ungrouped_output(const struct http_request *r) {
+    return is_unauthenticated(r) || *http_group(r) ? 0 : r->out.len;
 }
 
-/* Each kind by itself, or a tenant that does not read would keep everybody from loading the page and logging in. */
+/* Unauthenticated, grouped and other clients each have their own limit. Otherwise a tenant that
+ * stops reading could keep everyone from loading the dashboard and logging in. */
 void http__keep_to_limit(const struct http_request *r) {
     struct http_server *s = r->server;
     while (s->queued > HTTP_QUEUE_BYTES) {
-        struct loads l = weigh(s, is_strangers(r)  ? output_of_strangers
-                                  : *http_group(r) ? output_of_groups
-                                                   : output_of_others);
-        if (l.bytes <= HTTP_QUEUE_BYTES || l.requests < 2) return; /* nobody suffers from one */
+        struct loads l = measure_groups(s, is_unauthenticated(r) ? unauthenticated_output
+                                           : *http_group(r)      ? grouped_output
+                                                                 : ungrouped_output);
+        /* A single request may exceed the limit. */
+        if (l.bytes <= HTTP_QUEUE_BYTES || l.requests < 2) return;
         http__evict(l.worst.most);
     }
 }
 
-static size_t kept_of(const struct http_request *r) {
-    return is_strangers(r) || *http_group(r) ? r->kept : 0;
+static size_t charged_memory(const struct http_request *r) {
+    return is_unauthenticated(r) || *http_group(r) ? r->kept : 0;
 }
 
-/* Strangers do not go first: the first request of every connection is a stranger's. */
+/* Unauthenticated clients are not evicted first, because every connection starts as one. */
 void http_charge_memory(struct http_request *r, size_t bytes) {
     struct http_server *s = r->server;
     size_t before = r->kept;
@@ -205,7 +209,7 @@ void http_charge_memory(struct http_request *r, size_t bytes) {
     r->kept = r->body.cap + bytes;
     s->kept += r->kept - before;
     for (bool grown = r->kept > before; grown && s->kept > HTTP_KEPT_BYTES;) {
-        struct loads l = weigh(s, kept_of);
+        struct loads l = measure_groups(s, charged_memory);
         if (l.bytes <= HTTP_KEPT_BYTES) return;
         http__evict(l.worst.most);
     }

@@ -8,25 +8,25 @@
 
 #include "server_internal.h"
 
-enum { INPUT_BYTES = 8 << 10, HEAD_LOOK_MS = 1, HEAD_PATIENCE_MS = 10000 };
+enum { INPUT_BYTES = 8 << 10, HEADER_POLL_MS = 1, HEADER_TIMEOUT_MS = 10000 };
 
-static void watch_for(struct http_request *r, uint32_t events) {
+static void set_epoll_events(struct http_request *r, uint32_t events) {
     struct epoll_event e = {.events = events, .data.ptr = r};
     if (events == r->watched) return;
     r->watched = events;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_MOD, r->fd, &e);
 }
 
-static void close_plain(struct http_request *r) {
+static void close_upgraded(struct http_request *r) {
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, r->fd, NULL);
     (void) MHD_upgrade_action(r->plain, MHD_UPGRADE_ACTION_CLOSE);
     r->plain = NULL;
     http__wake(r->server);
 }
 
-static void on_heads(void *ctx) {
+static void poll_unread_headers(void *ctx) {
     struct http_server *s = ctx;
-    const struct list *last = s->unread.prev; /* who is still unread goes behind it */
+    const struct list *last = s->unread.prev; /* http__pump() may append requests again */
     for (bool more = !list_empty(&s->unread); more;) {
         struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
         more = &r->unread != last;
@@ -35,9 +35,10 @@ static void on_heads(void *ctx) {
     }
 }
 
-/* python3-docker reads the headers through a buffer and the stream from the socket: what comes with the headers is lost to it.
- * That a client has read is no event, so it is looked for. */
-static bool head_is_unread(struct http_request *r) {
+/* python3-docker reads the headers through a buffer and the stream directly from the socket, so it
+ * loses data that arrives with the headers. No event reports that the client has read them, so poll
+ * the send queue. */
+static bool headers_are_unread(struct http_request *r) {
     struct timer *t = &r->server->heads;
     int unread = 0;
     if (uv_now(r->server->loop) >= r->head_until_ms || ioctl(r->fd, SIOCOUTQ, &unread) < 0 ||
@@ -46,35 +47,36 @@ static bool head_is_unread(struct http_request *r) {
         return false;
     }
     if (list_empty(&r->unread)) list_add_tail(&r->server->unread, &r->unread);
-    if (!timer_active(t)) timer_start(t, r->server->loop, HEAD_LOOK_MS, on_heads, r->server);
+    if (!timer_active(t))
+        timer_start(t, r->server->loop, HEADER_POLL_MS, poll_unread_headers, r->server);
     return true;
 }
 
-/* What there is, as far as the client takes it. */
+/* Sends buffered output until the socket would block. */
 void http__pump(struct http_request *r) {
-    if (!r->broken && http_waiting(r) && head_is_unread(r)) return;
+    if (!r->broken && http_waiting(r) && headers_are_unread(r)) return;
     while (!r->broken && http_waiting(r)) {
         ssize_t n =
             send(r->fd, r->out.data + r->sent, http_waiting(r), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno == EAGAIN) {
-            watch_for(r, r->watched | EPOLLOUT);
+            set_epoll_events(r, r->watched | EPOLLOUT);
             return;
         }
         if (n < 0) r->broken = true;
         if (n > 0) r->sent += (size_t) n;
     }
-    watch_for(r, r->watched & ~(uint32_t) EPOLLOUT);
+    set_epoll_events(r, r->watched & ~(uint32_t) EPOLLOUT);
     bool had = r->out.len > 0;
     http__forget(r);
     if (r->broken || r->ended)
-        close_plain(r);
+        close_upgraded(r);
     else if (had && r->drained)
         r->drained(r->ctx);
 }
 
-static void take_input(struct http_request *r, const char *data, size_t n) {
+static void deliver_input(struct http_request *r, const char *data, size_t n) {
     bool more = r->input(r->ctx, data, n);
-    if (r->plain && (!more || !n)) watch_for(r, r->watched & ~(uint32_t) EPOLLIN);
+    if (r->plain && (!more || !n)) set_epoll_events(r, r->watched & ~(uint32_t) EPOLLIN);
 }
 
 void http__on_plain(struct http_request *r, uint32_t events) {
@@ -82,11 +84,11 @@ void http__on_plain(struct http_request *r, uint32_t events) {
     if (events & EPOLLOUT) http__pump(r);
     if (!r->plain || !(events & EPOLLIN)) return;
     ssize_t n = recv(r->fd, data, sizeof data, MSG_DONTWAIT);
-    if (n >= 0) take_input(r, data, (size_t) n);
+    if (n >= 0) deliver_input(r, data, (size_t) n);
 }
 
 void http_more(struct http_request *r) {
-    if (r->plain) watch_for(r, r->watched | EPOLLIN);
+    if (r->plain) set_epoll_events(r, r->watched | EPOLLIN);
     if (!r->paused) return;
     r->paused = false;
     http__resume(r);
@@ -100,8 +102,8 @@ void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const cha
     r->plain = h;
     r->fd = fd;
     r->watched = EPOLLIN;
-    if (!r->websocket) r->head_until_ms = uv_now(r->server->loop) + HEAD_PATIENCE_MS;
+    if (!r->websocket) r->head_until_ms = uv_now(r->server->loop) + HEADER_TIMEOUT_MS;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
-    if (n) take_input(r, extra, n);
+    if (n) deliver_input(r, extra, n);
     if (r->plain && (http_waiting(r) || r->ended)) http__pump(r);
 }

@@ -16,43 +16,46 @@
 #include "proto/base/timer.h"
 #include "runtime/confine/confine.h"
 
-enum { CONNECT_MS = 5000, LOOK_MS = 10000, FAREWELL_MS = 2000, FAREWELL_LOOK_MS = 20 };
+enum { CONNECT_MS = 5000, IDLE_CHECK_MS = 10000, DRAIN_TIMEOUT_MS = 2000, DRAIN_POLL_MS = 20 };
 
 struct worker {
     uv_loop_t loop;
     struct timer timer;
     struct bus *bus;
     struct orlop orlop;
-    struct err err; /* why it ends before its time */
+    struct err err; /* the last connection error */
     unsigned quiet_ms;
     bool lost;
 };
 
 #if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
-enum { HAS_SHADOW = true }; /* which is larger than any limit */
+enum { HAS_SHADOW = true }; /* sanitizer shadow memory exceeds any limit */
 #else
 enum { HAS_SHADOW = false };
 #endif
 
-/* A body takes up to eighty times its size as JSON, and many are kept: no limit of each bounds them all. Stacks count,
- * too, and the bus has a thread for each processor. */
+/* Parsed JSON takes up to 80 times the size of its text, and many bodies are held at once, so a
+ * per-request limit is not enough. Thread stacks count towards RLIMIT_DATA, and the bus has one
+ * thread per CPU, so they are made small. */
 int worker_limit_memory(size_t mib, struct err *err) {
     enum { STACK_BYTES = 256 << 10 };
-    const struct rlimit most = {mib << 20, mib << 20};
+    const struct rlimit limit = {mib << 20, mib << 20};
     pthread_attr_t threads;
     if (HAS_SHADOW) return 0;
-    (void) pthread_attr_init(&threads); /* cannot fail, nor can the next */
+    (void) pthread_attr_init(&threads); /* neither call can fail */
     (void) pthread_attr_setstacksize(&threads, STACK_BYTES);
     int r = -pthread_setattr_default_np(&threads);
     (void) pthread_attr_destroy(&threads);
-    if (r == 0 && setrlimit(RLIMIT_DATA, &most) < 0 && errno != EPERM) r = -errno; /* it has less */
+    /* EPERM means that the limit is already lower. */
+    if (r == 0 && setrlimit(RLIMIT_DATA, &limit) < 0 && errno != EPERM) r = -errno;
     return r < 0 ? err_set(err, r, "cannot set the memory limit") : 0;
 }
 
-/* Without /dev/urandom jansson would take the time. Who guesses that can send keys that all collide, and stop the loop. */
+/* Without /dev/urandom, jansson seeds its hash from the time. A client that guesses the seed could
+ * stall the event loop with colliding keys. */
 static void seed_json(void) {
     size_t seed = 0;
-    (void) !getrandom(&seed, sizeof seed, 0); /* so few never come short */
+    (void) !getrandom(&seed, sizeof seed, 0); /* small reads are never short */
     json_object_seed(seed | 1);
 }
 
@@ -60,14 +63,14 @@ int worker_confine(const char *api, struct err *err) {
     const struct confinement c = {
         .calls =
             (const char *const[]){
-                /* sockets; which ones is said by `socket` */
+                /* sockets; `.socket` restricts which ones */
                 "accept4", "connect", "getpeername", "getsockname", "getsockopt", "recvfrom",
                 "recvmsg", "sendmsg", "sendto", "setsockopt", "shutdown", "socketpair",
-                /* descriptors; there are no files */
+                /* file descriptors; no file can be opened */
                 "close", "dup", "dup2", "dup3", "epoll_create1", "epoll_ctl", "epoll_pwait",
                 "epoll_wait", "eventfd2", "fcntl", "fstat", "ioctl", "newfstatat", "pipe2", "poll",
                 "ppoll", "read", "readv", "sendfile", "write", "writev",
-                /* memory, threads, time, its own end */
+                /* memory, threads, time, exit */
                 "brk", "clock_gettime", "clock_nanosleep", "exit", "exit_group", "futex", "getpid",
                 "getrandom", "gettid", "gettimeofday", "madvise", "mmap", "mprotect", "mremap",
                 "munmap", "prctl", "prlimit64", "restart_syscall", "rseq", "rt_sigaction",
@@ -77,13 +80,14 @@ int worker_confine(const char *api, struct err *err) {
     auto_fd int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
     seed_json();
     int r = confine_self(&c, err);
-    if (r == 0 && log >= 0) (void) dup2(log, STDERR_FILENO); /* ours alone */
+    if (r == 0 && log >= 0) (void) dup2(log, STDERR_FILENO); /* restore the worker's own log */
     return r;
 }
 
 /* --- Orlop ------------------------------------------------------------------------------------- */
 
-/* The scheduler that comes next has another socket, which is not in our root. */
+/* The worker cannot reconnect: a restarted scheduler creates a new socket, which is not in the
+ * sandbox's root. */
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct worker *w = ctx;
     (void) c;
@@ -105,7 +109,7 @@ static int dial(struct worker *w, const char *url, struct err *err) {
     list_init(&w->orlop.execs);
     list_init(&w->orlop.consoles);
     list_init(&w->orlop.readers);
-    (void) !getrandom(w->orlop.id, sizeof w->orlop.id, 0); /* 16 bytes never come short */
+    (void) !getrandom(w->orlop.id, sizeof w->orlop.id, 0); /* small reads are never short */
     return bus_dial(w->bus, url, &ops, w, &w->orlop.conn, err);
 }
 
@@ -114,7 +118,7 @@ static void on_deadline(void *ctx) {
     w->lost = true;
 }
 
-static int connect_to_orlop(struct worker *w, const char *url, struct err *err) {
+static int connect_to_scheduler(struct worker *w, const char *url, struct err *err) {
     int r = dial(w, url, err);
     if (r < 0) return r;
     timer_start(&w->timer, &w->loop, CONNECT_MS, on_deadline, w);
@@ -124,36 +128,36 @@ static int connect_to_orlop(struct worker *w, const char *url, struct err *err) 
     return err_say(err, -ETIMEDOUT, "the scheduler is not responding");
 }
 
-/* --- its end ----------------------------------------------------------------------------------- */
+/* --- shutdown ---------------------------------------------------------------------------------- */
 
-static void on_look(void *ctx) {
+static void on_idle_check(void *ctx) {
     struct worker *w = ctx;
-    w->quiet_ms = http_server_connections(w->orlop.server) ? 0 : w->quiet_ms + LOOK_MS;
-    (void) malloc_trim(0); /* what many clients needed, once they have left */
+    w->quiet_ms = http_server_connections(w->orlop.server) ? 0 : w->quiet_ms + IDLE_CHECK_MS;
+    (void) malloc_trim(0); /* release the memory that past clients used */
 }
 
-/* Who has asked hears that it is over. Who comes meanwhile is the next worker's. */
-static void say_farewell(struct worker *w) {
-    int64_t deadline = clock_mono_ms() + FAREWELL_MS;
+/* Lets pending requests receive their errors. New connections wait for the next worker. */
+static void drain_connections(struct worker *w) {
+    int64_t deadline = clock_mono_ms() + DRAIN_TIMEOUT_MS;
     http_server_quiesce(w->orlop.server);
-    timer_repeat(&w->timer, &w->loop, FAREWELL_LOOK_MS, FAREWELL_LOOK_MS, on_look, w);
+    timer_repeat(&w->timer, &w->loop, DRAIN_POLL_MS, DRAIN_POLL_MS, on_idle_check, w);
     while (http_server_connections(w->orlop.server) && clock_mono_ms() < deadline)
         (void) uv_run(&w->loop, UV_RUN_ONCE);
 }
 
 int worker_run(int listener, int door, const struct http_ops *ops, const char *url,
                struct err *err) {
-    static struct worker w; /* the process ends with it */
+    static struct worker w; /* lives until the process exits */
     int r = uv_loop_init(&w.loop);
     if (r < 0) return err_set(err, r, "cannot create an event loop");
     w.orlop.door = door;
     w.orlop.of_service = door < 0;
-    r = connect_to_orlop(&w, url, err);
+    r = connect_to_scheduler(&w, url, err);
     if (r < 0) return r;
     r = http_server_new(&w.loop, listener, ops, &w.orlop, &w.orlop.server, err);
     if (r < 0) return r;
-    timer_repeat(&w.timer, &w.loop, LOOK_MS, LOOK_MS, on_look, &w);
+    timer_repeat(&w.timer, &w.loop, IDLE_CHECK_MS, IDLE_CHECK_MS, on_idle_check, &w);
     while (!w.lost && w.quiet_ms < WORKER_IDLE_S * 1000) (void) uv_run(&w.loop, UV_RUN_ONCE);
-    if (w.lost) say_farewell(&w);
+    if (w.lost) drain_connections(&w);
     return 0;
 }
