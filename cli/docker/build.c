@@ -14,7 +14,8 @@ static const struct schema login[] = {
     {"username password auth email serveraddress identitytoken", SCHEMA_TEXT, NULL}, {0}};
 static const struct schema each_login = {"", SCHEMA_OBJECT, login};
 
-/* No container of a step stays, whatever `rm` and `forcerm` say; `q`, `version` and `cachefrom` are the worker's. */
+/* `rm` and `forcerm` have no effect, since intermediate containers are always removed. The HTTP
+ * worker handles `q`, `version` and `cachefrom`. */
 const struct schema docker_build_schema[] = {
     {"t extrahosts cachefrom", SCHEMA_TEXTS, NULL},
     {"dockerfile target networkmode platform version", SCHEMA_TEXT, NULL},
@@ -28,14 +29,14 @@ const struct schema docker_build_schema[] = {
      SCHEMA_REFUSED, NULL},
     {0}};
 
-/* --- the wish ---------------------------------------------------------------------------------- */
+/* --- options ----------------------------------------------------------------------------------- */
 
 static bool is_among(const char *names, const char *name) {
     auto_free char *word = need(mem_printf(" %s ", name));
     return strstr(names, word) != NULL;
 }
 
-/* An argument without a value is one that the client's environment has not. */
+/* A null build argument is one that is unset in the client's environment. */
 static void drop_nulls(json_t *object) {
     const char *key;
     json_t *v;
@@ -45,8 +46,8 @@ static void drop_nulls(json_t *object) {
     }
 }
 
-/* The others are JSON, as "0", "null" and "{}" are. */
-static json_t *value_of(const char *name, const char *text) {
+/* Parameters that are neither strings nor flags are JSON, such as "0", "null" or "{}". */
+static json_t *parse_parameter(const char *name, const char *text) {
     if (is_among(" t extrahosts dockerfile target networkmode platform version ", name))
         return json_string(text);
     if (is_among(" nocache pull q rm forcerm ", name))
@@ -65,15 +66,16 @@ static int add_parameter(json_t *to, const char *name, const char *text, struct 
         return err_say(err, -EINVAL, "%s is not supported by Orlop", name);
     json_t *list = is_among(" t extrahosts ", name) ? json_object_get(to, name) : NULL;
     if (!json_object_get(to, name)) /* the first value counts, as in Docker */
-        create_set(to, name, value_of(name, text));
+        create_set(to, name, parse_parameter(name, text));
     else if (list && *text)
         create_push(list, json_string(text));
     return 0;
 }
 
-static int check_wish(const json_t *wish, struct err *err) {
-    const char *version = schema_text(wish, "version"), *file = schema_text(wish, "dockerfile"),
-               *platform = schema_text(wish, "platform");
+static int check_options(const json_t *options, struct err *err) {
+    const char *version = schema_text(options, "version"),
+               *file = schema_text(options, "dockerfile"),
+               *platform = schema_text(options, "platform");
     auto_free char *parts = need(mem_printf("/%s/", file));
     if (*version && !str_eq(version, "1"))
         return err_say(err, -EINVAL,
@@ -95,9 +97,9 @@ json_t *docker_build_options(const struct strv *query, json_t *logins, const cha
     if (!json_array_size(json_object_get(sent, "t")))
         create_push(json_object_get(sent, "t"), json_string(name));
     schema_drop_unknown(sent, docker_build_schema, NULL);
-    json_t *wish = r ? NULL : schema_validate(sent, docker_build_schema, err);
-    if (wish && check_wish(wish, err) == 0) return wish;
-    json_decref(wish);
+    json_t *options = r ? NULL : schema_validate(sent, docker_build_schema, err);
+    if (options && check_options(options, err) == 0) return options;
+    json_decref(options);
     return NULL;
 }
 
@@ -112,11 +114,10 @@ static json_t *network(const json_t *mode) {
                                                                  : json_string_value(mode));
 }
 
-char *docker_build_file(const json_t *wish, const char *context) {
+char *docker_build_file(const json_t *options, const char *context) {
     static const struct {
         const char *from, *to;
-        json_t *(*turn)(
-            const json_t *value); /* where it gives NULL, the file's reader says what is wrong */
+        json_t *(*turn)(const json_t *value); /* on NULL, the Compose loader reports the error */
     } keys[] = {{"dockerfile", "dockerfile", NULL},    {"target", "target", NULL},
                 {"networkmode", "network", network},   {"platform", "platforms", as_list},
                 {"nocache", "no_cache", NULL},         {"pull", "pull", NULL},
@@ -124,12 +125,12 @@ char *docker_build_file(const json_t *wish, const char *context) {
                 {"labels", "labels", create_pairs},    {"extrahosts", "extra_hosts", NULL},
                 {"ulimits", "ulimits", create_ulimits}};
     json_t *build = need(json_pack("{s:s}", "context", context)),
-           *tags = json_deep_copy(json_object_get(wish, "t"));
+           *tags = json_deep_copy(json_object_get(options, "t"));
     json_auto_t *file = need(json_pack("{s:s, s:{s:{s:O?, s:o}}}", "name", "build", "services",
                                        "image", "image", json_array_get(tags, 0), "build", build));
     struct buf text;
     for (size_t i = 0; i < array_len(keys); i++) {
-        const json_t *v = json_object_get(wish, keys[i].from);
+        const json_t *v = json_object_get(options, keys[i].from);
         if (create_is_default(v)) continue;
         json_t *value = keys[i].turn ? keys[i].turn(v) : NULL;
         create_set(build, keys[i].to, value ? value : json_deep_copy(v));
@@ -138,11 +139,11 @@ char *docker_build_file(const json_t *wish, const char *context) {
     buf_init(&text, FILE_MAX);
     create_write(file, &text);
     json_decref(tags);
-    return need(buf_take(&text)); /* a wish is far shorter */
+    return need(buf_take(&text)); /* the options are far below FILE_MAX */
 }
 
-char *docker_build_logins(const json_t *wish) {
-    json_t *logins = json_object_get(wish, "logins"),
+char *docker_build_logins(const json_t *options) {
+    json_t *logins = json_object_get(options, "logins"),
            *doc = need(json_pack("{s:o}", "auths", logins ? json_incref(logins) : json_object()));
     char *text = need(json_dumps(doc, JSON_COMPACT));
     json_decref(doc);

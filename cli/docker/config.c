@@ -127,8 +127,8 @@ static json_t *tmpfs(const Orlop__Mount *m) {
     return j;
 }
 
-/* "SOURCE:TARGET[:ro]" says it all. */
-static bool is_plain(const Orlop__Mount *m) {
+/* Whether "SOURCE:TARGET[:ro]" describes M completely. */
+static bool has_short_form(const Orlop__Mount *m) {
     return !*m->propagation && !*m->recursive && !*m->subpath && !m->nocopy &&
            (m->kind == ORLOP__MOUNT__KIND__VOLUME || m->create_host_path);
 }
@@ -140,7 +140,7 @@ static json_t *mounts(const Orlop__Service *s, const Orlop__App *app, bool plain
         const Orlop__Mount *m = s->mounts[i];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
         if (m->kind == ORLOP__MOUNT__KIND__TMPFS || m->kind == ORLOP__MOUNT__KIND__IMAGE ||
-            (volume && !*m->source) || is_plain(m) != plain)
+            (volume && !*m->source) || has_short_form(m) != plain)
             continue;
         const char *source = volume ? volume_name(app, m->source) : m->source;
         create_push(list,
@@ -178,7 +178,7 @@ static json_t *storage(const Orlop__Resources *r) {
 
 static json_t *ulimits(const Orlop__Service *s) {
     json_t *list = need(json_array());
-    for (size_t i = 0; i < s->n_ulimits; i++) /* the highest number is -1, which means none */
+    for (size_t i = 0; i < s->n_ulimits; i++) /* UINT64_MAX becomes -1: unlimited */
         create_push(list, json_pack("{s:s, s:I, s:I}", "Name", s->ulimits[i]->name, "Soft",
                                     (json_int_t) s->ulimits[i]->soft, "Hard",
                                     (json_int_t) s->ulimits[i]->hard));

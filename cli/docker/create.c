@@ -14,7 +14,7 @@
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 
-/* Keys that several fields make. */
+/* Compose keys that are built from several API fields, with the field names to use in errors. */
 static const char *const parts[][2] = {{"ports", "HostConfig.PortBindings"},
                                        {"expose", "Config.ExposedPorts"},
                                        {"volumes", "HostConfig.Binds and Mounts"},
@@ -33,7 +33,8 @@ static bool is_unset(const struct container_field *f, const json_t *v) {
            (f->implied && json_is_string(v) && str_eq(json_string_value(v), f->implied));
 }
 
-static int take_fields(const json_t *config, const json_t *host, json_t *service, struct err *err) {
+static int convert_fields(const json_t *config, const json_t *host, json_t *service,
+                          struct err *err) {
     for (const struct container_field *f = container_fields; f->name; f++) {
         const char *parent = f->flags & F_HOST ? "HostConfig" : "Config";
         const json_t *v = json_object_get(f->flags & F_HOST ? host : config, f->name);
@@ -51,7 +52,7 @@ static int take_fields(const json_t *config, const json_t *host, json_t *service
     return 0;
 }
 
-/* "mem_limit" is HostConfig.Memory. */
+/* Maps a Compose key to its API field for error messages: "mem_limit" gives "Memory". */
 static const char *field_of(const char *key) {
     size_t len = strcspn(key, ".[");
     for (size_t i = 0; len && i < array_len(parts); i++)
@@ -61,7 +62,7 @@ static const char *field_of(const char *key) {
     return NULL;
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the app ----------------------------------------------------------------------------------- */
 
 bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word) {
     for (size_t i = 0; i < n; i++)
@@ -70,15 +71,15 @@ bool docker_made(Orlop__KeyValue *const *labels, size_t n, const char *word) {
     return false;
 }
 
-/* The words of docker_made. */
-static void read_words(const json_t *config, struct buf *ret) {
+/* Builds the comma-separated flags that docker_made() tests. */
+static void collect_flag_words(const json_t *config, struct buf *ret) {
     const json_t *host = json_object_get(config, "HostConfig");
     for (const struct container_field *f = container_fields; f->name; f++)
         if (f->word && schema_flag(f->flags & F_HOST ? host : config, f->name))
             (void) buf_printf(ret, "%s%s", ret->len ? "," : "", f->word);
 }
 
-static void mark(Orlop__App *app, const char *words, int64_t now_ms, struct arena *a) {
+static void mark_standalone(Orlop__App *app, const char *words, int64_t now_ms, struct arena *a) {
     Orlop__Service *s = app->services[0];
     char now[24];
     snprintf(now, sizeof now, "%lld", (long long) now_ms);
@@ -88,7 +89,8 @@ static void mark(Orlop__App *app, const char *words, int64_t now_ms, struct aren
     app->remove_ended = docker_made(s->service_labels, 1, "remove");
 }
 
-/* To a Compose file it is the app's own, as none may join that of all. */
+/* A Compose file cannot join the shared bridge, so the generated file declares a private network,
+ * which is made external here. */
 static void share_bridge(Orlop__App *app) {
     for (size_t i = 0; i < app->n_networks; i++) {
         if (!str_eq(app->networks[i]->key, CREATE_BRIDGE)) continue;
@@ -97,8 +99,9 @@ static void share_bridge(Orlop__App *app) {
     }
 }
 
-/* As with Docker, its names lead to its own address, and its host has a name that people know. */
-static void name_it(Orlop__App *app) {
+/* As in Docker, the container's names resolve to its own address instead of a virtual IP. Its name
+ * is also its default hostname. */
+static void set_network_identity(Orlop__App *app) {
     Orlop__Service *s = app->services[0];
     s->no_vip = true;
     if (!*s->hostname && !s->host_uts && !str_eq(s->network_mode, "host") &&
@@ -106,8 +109,8 @@ static void name_it(Orlop__App *app) {
         s->hostname = s->container_name;
 }
 
-/* Lists have them, and filters look for them. */
-static void add_labels(json_t *config, json_t *image) {
+/* Container lists and label filters must see the image's labels too. */
+static void inherit_image_labels(json_t *config, json_t *image) {
     json_t *labels = create_take(config, "Labels"), *each;
     const char *key;
     json_object_foreach(json_object_get(image, "Labels"), key, each) {
@@ -117,18 +120,21 @@ static void add_labels(json_t *config, json_t *image) {
     create_set(config, "Labels", labels);
 }
 
-static void warn_of(json_t *warnings, const json_t *in, const char *member) {
+static void warn_if_set(json_t *warnings, const json_t *in, const char *member) {
     if (!create_is_default(json_object_get(in, member)))
         create_push(warnings, json_sprintf("%s has no effect with Orlop", member));
 }
 
-/* What is only shown again. None of it would keep anybody out. */
-static void note_idle(Orlop__Service *s, const json_t *config, json_t *warnings, struct arena *a) {
+/* Warns about settings without effect, and stores those that `inspect` must return. None of them
+ * restricts access, so ignoring them is safe. */
+static void record_ignored_settings(Orlop__Service *s, const json_t *config, json_t *warnings,
+                                    struct arena *a) {
     json_t *unset = need(json_array()), *each;
     const char *key;
     size_t i;
     for (const struct container_field *f = container_fields; f->name; f++)
-        if (f->flags & F_WARN) warn_of(warnings, json_object_get(config, "HostConfig"), f->name);
+        if (f->flags & F_WARN)
+            warn_if_set(warnings, json_object_get(config, "HostConfig"), f->name);
     json_array_foreach(json_object_get(config, "Env"), i, each) {
         if (!strchr(json_string_value(each), '=')) create_push(unset, json_incref(each));
     }
@@ -136,12 +142,13 @@ static void note_idle(Orlop__Service *s, const json_t *config, json_t *warnings,
     json_object_foreach(
         json_object_get(json_object_get(config, "NetworkingConfig"), "EndpointsConfig"), key,
         each) {
-        warn_of(warnings, each, "DriverOpts");
+        warn_if_set(warnings, each, "DriverOpts");
         docker_keep_options(s, str_eq(key, "default") ? CREATE_BRIDGE : key, each, a);
     }
 }
 
-/* Those of Docker's own that Orlop lacks are a Compose file's to speak of. */
+/* Rejects log drivers that Docker does not know either. The Compose loader reports those that only
+ * Orlop lacks. */
 static int check_drivers(const json_t *host, const json_t *file, struct err *err) {
     const char *volumes = schema_text(host, "VolumeDriver"),
                *logs = schema_text(json_object_get(host, "LogConfig"), "Type");
@@ -155,7 +162,8 @@ static int check_drivers(const json_t *host, const json_t *file, struct err *err
     return 0;
 }
 
-/* So many make no service, and to find that out would hold up all clients. */
+/* Rejects early: validation would fail anyway, and converting so many entries would block the event
+ * loop. */
 static int check_image(const json_t *image, struct err *err) {
     static const char *const members[] = {"Volumes", "ExposedPorts", "Labels"};
     for (size_t i = 0; i < array_len(members); i++)
@@ -164,15 +172,15 @@ static int check_image(const json_t *image, struct err *err) {
     return 0;
 }
 
-/* FILE's one service. */
-static int fill(json_t *file, json_t *config, const struct docker_create_options *w,
-                struct err *err) {
+/* Fills in the only service of FILE. */
+static int fill_service(json_t *file, json_t *config, const struct docker_create_options *w,
+                        struct err *err) {
     if (check_image(w->image, err) < 0) return -EINVAL;
     json_t *service = json_object_get(json_object_get(file, "services"), w->container);
     json_auto_t *host = create_take(config, "HostConfig"),
                 *networking = create_take(config, "NetworkingConfig");
     create_hide_joined(host);
-    add_labels(config, w->image);
+    inherit_image_labels(config, w->image);
     if (schema_flag(config, "NetworkDisabled"))
         create_set(host, "NetworkMode", json_string("none"));
     int r = create_ports(config, host, w->image, service, err);
@@ -181,7 +189,7 @@ static int fill(json_t *file, json_t *config, const struct docker_create_options
     if (!r) r = create_links(host, networking, w->others, service, err);
     if (!r) create_networks(host, networking, file, service);
     if (!r) create_block_devices(host, service);
-    if (!r) r = take_fields(config, host, service, err);
+    if (!r) r = convert_fields(config, host, service, err);
     return r;
 }
 
@@ -195,7 +203,7 @@ json_t *docker_container_file(const json_t *body, const struct docker_create_opt
     json_t *config = schema_validate(body, create_schema, err);
     if (!config) return NULL;
     json_t *file = new_file(w->container);
-    int r = fill(file, config, w, err);
+    int r = fill_service(file, config, w, err);
     json_decref(config);
     if (r == 0) return file;
     json_decref(file);
@@ -209,21 +217,21 @@ int docker_create(const json_t *body, const struct docker_create_options *w, str
     json_auto_t *file = new_file(w->container);
     struct buf words;
     buf_init(&words, 256);
-    read_words(config, &words);
+    collect_flag_words(config, &words);
     int r = create_find_joined(json_object_get(config, "HostConfig"), w->others, err);
     json_t *all = need(json_deep_copy(config)), *sent = json_object_get(all, "HostConfig");
-    if (!r) r = fill(file, config, w, err);
+    if (!r) r = fill_service(file, config, w, err);
     const struct create_file what = {
         .file = file, .app = w->app, .service = w->container, .field_of = field_of};
     if (!r) r = create_load(&what, a, ret, warnings, err);
     if (!r) {
-        mark(*ret, buf_str(&words), w->now_ms, a);
+        mark_standalone(*ret, buf_str(&words), w->now_ms, a);
         create_join((*ret)->services[0], sent, a);
         docker_keep_sent((*ret)->services[0], sent, a);
         create_link_variables((*ret)->services[0], sent, w->others, a);
-        note_idle((*ret)->services[0], all, warnings, a);
+        record_ignored_settings((*ret)->services[0], all, warnings, a);
         share_bridge(*ret);
-        name_it(*ret);
+        set_network_identity(*ret);
         r = check_app(*ret, err);
     }
     buf_fini(&words);

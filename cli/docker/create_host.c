@@ -12,7 +12,7 @@
 
 /* --- ports ------------------------------------------------------------------------------------- */
 
-/* "80/tcp" */
+/* NAME has the form "80/tcp". */
 static int add_port(json_t *ports, const char *name, const json_t *at, struct err *err) {
     uint32_t target;
     size_t n = strcspn(name, "/");
@@ -71,8 +71,8 @@ int create_ports(json_t *config, json_t *host, const json_t *image, json_t *serv
 
 /* --- mounts ------------------------------------------------------------------------------------ */
 
-/* A volume that is called so is made if there is none, with these LABELS and OPTIONS. */
-static void name_volume(json_t *file, const char *name, json_t *options) {
+/* Declares a named volume, which is created with OPTIONS if it does not exist. */
+static void declare_volume(json_t *file, const char *name, json_t *options) {
     json_t *volumes = json_object_get(file, "volumes"), *one, *driver, *more, *labels;
     if (!*name || json_object_get(volumes, name)) return;
     one = need(json_pack("{s:s}", "name", name));
@@ -80,7 +80,7 @@ static void name_volume(json_t *file, const char *name, json_t *options) {
     more = json_object_get(driver, "Options");
     labels = json_object_get(options, "Labels");
     if (!create_is_default(labels)) {
-        json_t *pairs = create_pairs(labels); /* else the file's reader says what is wrong */
+        json_t *pairs = create_pairs(labels); /* on NULL, the Compose loader reports the error */
         create_set(one, "labels", pairs ? pairs : json_deep_copy(labels));
     }
     if (!create_is_default(more)) create_set(one, "driver_opts", json_deep_copy(more));
@@ -89,10 +89,10 @@ static void name_volume(json_t *file, const char *name, json_t *options) {
     create_set(volumes, name, one);
 }
 
-/* "data:/data:ro", "/srv:/srv" */
+/* TEXT has the form "data:/data:ro" or "/srv:/srv". */
 static int add_bind(json_t *file, json_t *volumes, const char *text, struct err *err) {
     size_t n = text ? strcspn(text, ":") : 0;
-    if (n && !text[n] && *text == '/') { /* a target alone: a volume without a name */
+    if (n && !text[n] && *text == '/') { /* only a target: an anonymous volume */
         create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", text));
         return 0;
     }
@@ -100,7 +100,7 @@ static int add_bind(json_t *file, json_t *volumes, const char *text, struct err 
         return err_say(err, -EINVAL, "HostConfig.Binds: \"%.200s\" is not SOURCE:/TARGET[:OPTIONS]",
                        text ? text : "");
     auto_free char *source = need(mem_strndup(text, n));
-    if (*source != '/') name_volume(file, source, NULL);
+    if (*source != '/') declare_volume(file, source, NULL);
     create_push(volumes, json_string(text));
     return 0;
 }
@@ -142,7 +142,7 @@ static void add_mount(json_t *file, json_t *volumes, json_t *m) {
     if (*source) create_set(out, "source", json_string(source));
     if (schema_flag(m, "ReadOnly")) create_set(out, "read_only", json_true());
     if (*hint && !str_eq(hint, "default")) create_set(out, "consistency", json_string(hint));
-    if (str_eq(type, "volume")) name_volume(file, source, options);
+    if (str_eq(type, "volume")) declare_volume(file, source, options);
     if (str_eq(type, "bind"))
         create_set(out, type, bind_options(json_object_get(m, "BindOptions")));
     if (str_eq(type, "volume")) create_set(out, type, volume_options(options));
@@ -174,7 +174,7 @@ static bool is_target(const json_t *volumes, const char *path) {
     return false;
 }
 
-/* In a Compose file the last one would count. */
+/* Docker rejects duplicate targets, whereas the Compose loader would use the last. */
 static int check_targets(const json_t *volumes, struct err *err) {
     json_t *seen = need(json_object()), *each;
     size_t i, n;
@@ -195,7 +195,8 @@ bool docker_is_anonymous(const Orlop__Volume *v) {
     return false;
 }
 
-/* By their names others get at them, and they outlast the container. */
+/* Anonymous volumes get generated names, so that other containers can mount them and they can
+ * outlive this one. */
 static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
     char name[DOCKER_ID_MAX];
     json_t *each;
@@ -210,8 +211,8 @@ static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
     }
 }
 
-static int add_borrowed(const json_t *host, const json_t *others, json_t *file, json_t *volumes,
-                        struct err *err) {
+static int add_volumes_from(const json_t *host, const json_t *others, json_t *file, json_t *volumes,
+                            struct err *err) {
     json_t *all = need(json_object()), *each;
     const char *path;
     int r = create_borrowed(host, others, all, err);
@@ -238,9 +239,9 @@ int create_mounts(json_t *config, json_t *host, const struct docker_create_optio
         add_mount(file, volumes, each);
     }
     if (!r && w) r = check_targets(volumes, err);
-    if (!r && w) r = add_borrowed(host, w->others, file, volumes, err);
+    if (!r && w) r = add_volumes_from(host, w->others, file, volumes, err);
     if (json_is_object(of_image)) ensure(json_object_update_missing(unnamed, of_image) == 0);
-    json_object_foreach(unnamed, path, each) { /* some clients name each target there */
+    json_object_foreach(unnamed, path, each) { /* some clients list every mount target here */
         if (!is_target(volumes, path) && !json_object_get(tmpfs, path))
             create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", path));
     }

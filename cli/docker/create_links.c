@@ -12,7 +12,7 @@
 #include "proto/model/limits.h"
 #include "proto/model/value.h"
 
-/* LINK: "db", "db:alias"; as Docker gives it back, "/db:/web/alias". */
+/* LINK is "db", "db:alias", or "/db:/web/alias" as `inspect` returns it. */
 static const char *alias_of(const json_t *link) {
     const char *text = json_string_value(link), *colon = strchr(text, ':'),
                *alias = colon ? colon + 1 : text;
@@ -41,7 +41,8 @@ int create_links(const json_t *host, json_t *networking, const json_t *others, j
         add_link(list, schema_text(other, "Name"), each);
     }
     json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
-        json_array_foreach(json_object_get(endpoint, "Links"), i, each) { /* it may come later */
+        /* The target of an endpoint's link need not exist yet. */
+        json_array_foreach(json_object_get(endpoint, "Links"), i, each) {
             auto_free char *name = create_first_word(each);
             add_link(list, name, each);
         }
@@ -72,15 +73,16 @@ struct linked {
     const char *alias;
 };
 
-static void capitals(char *text) {
+static void to_variable_name(char *text) {
     for (; *text; text++) *text = *text == '-' ? '_' : (char) toupper((unsigned char) *text);
 }
 
-/* ALIAS_PART[_MORE]. The container's own variables count first. */
-static void set(const struct linked *l, const char *part, const char *more, const char *value) {
+/* Adds ALIAS_PART[_MORE], unless the container already sets it. */
+static void add_variable(const struct linked *l, const char *part, const char *more,
+                         const char *value) {
     Orlop__Service *s = l->service;
     auto_free char *head = need(mem_printf("%s_%s", l->alias, part));
-    capitals(head);
+    to_variable_name(head);
     auto_free char *key = need(mem_printf("%s%s%s", head, *more ? "_" : "", more));
     for (size_t i = 0; i < s->n_environment; i++)
         if (str_eq(s->environment[i]->key, key)) return;
@@ -89,34 +91,35 @@ static void set(const struct linked *l, const char *part, const char *more, cons
 }
 
 /* PORT: "80/tcp". */
-static void set_port(const struct linked *l, const char *port, bool first) {
+static void add_port_variables(const struct linked *l, const char *port, bool first) {
     auto_free char *number = need(mem_strndup(port, strcspn(port, "/")));
     const char *protocol = strchr(port, '/') ? strchr(port, '/') + 1 : "tcp";
     auto_free char *part = need(mem_printf("PORT_%s_%s", number, protocol)),
                    *url = need(mem_printf("%s://%s:%s", protocol, l->alias, number));
-    if (first) set(l, "PORT", "", url);
-    set(l, part, "", url);
-    set(l, part, "ADDR", l->alias);
-    set(l, part, "PORT", number);
-    set(l, part, "PROTO", protocol);
+    if (first) add_variable(l, "PORT", "", url);
+    add_variable(l, part, "", url);
+    add_variable(l, part, "ADDR", l->alias);
+    add_variable(l, part, "PORT", number);
+    add_variable(l, part, "PROTO", protocol);
 }
 
-static void set_all(const struct linked *l, const json_t *config) {
+static void add_link_variables(const struct linked *l, const json_t *config) {
     json_t *ports = json_object_get(config, "ExposedPorts"), *each;
     auto_free char *name = need(mem_printf("/%s/%s", l->service->container_name, l->alias));
     const char *port, *lowest = NULL;
     size_t i;
-    set(l, "NAME", "", name);
+    add_variable(l, "NAME", "", name);
     json_object_foreach(ports, port, each) {
         if (!lowest || strverscmp(port, lowest) < 0) lowest = port;
     }
     json_object_foreach(ports, port, each) {
-        set_port(l, port, port == lowest);
+        add_port_variables(l, port, port == lowest);
     }
     json_array_foreach(json_object_get(config, "Env"), i, each) {
         const char *text = json_string_value(each), *equals = strchr(text, '=');
         auto_free char *key = need(mem_strndup(text, strcspn(text, "=")));
-        if (equals && !str_eq(key, "HOME") && !str_eq(key, "PATH")) set(l, "ENV", key, equals + 1);
+        if (equals && !str_eq(key, "HOME") && !str_eq(key, "PATH"))
+            add_variable(l, "ENV", key, equals + 1);
     }
 }
 
@@ -126,8 +129,8 @@ void create_link_variables(Orlop__Service *s, const json_t *host, const json_t *
     json_t *each;
     json_array_foreach(json_object_get(host, "Links"), i, each) {
         auto_free char *name = create_first_word(each);
-        set_all(&(struct linked){s, a, alias_of(each)},
-                json_object_get(json_object_get(others, name), "Config"));
+        add_link_variables(&(struct linked){s, a, alias_of(each)},
+                           json_object_get(json_object_get(others, name), "Config"));
     }
     docker_set_note(s, DOCKER_NOTE_LINKED, json_integer((json_int_t) (s->n_environment - own)), a);
 }

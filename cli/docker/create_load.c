@@ -11,19 +11,19 @@
 
 enum { YAML_MAX = 8 << 20 };
 
-static int add_text(const char *text, size_t n, void *to) {
+static int append_escaped(const char *text, size_t n, void *to) {
     for (size_t i = 0; i < n; i++) {
-        if (text[i] == '$') (void) buf_putc(to, '$'); /* nothing of it is a variable */
+        if (text[i] == '$') (void) buf_putc(to, '$'); /* prevent interpolation */
         (void) buf_putc(to, text[i]);
     }
     return 0;
 }
 
 void create_write(const json_t *file, struct buf *ret) {
-    (void) json_dump_callback(file, add_text, ret, JSON_COMPACT);
+    (void) json_dump_callback(file, append_escaped, ret, JSON_COMPACT);
 }
 
-/* The first error, and all warnings. */
+/* Collects warnings up to the first error, and returns that error. */
 static int read_issues(const struct compose_project *p, const struct create_file *f,
                        json_t *warnings, struct err *err) {
     const struct compose_issue *all;
@@ -34,7 +34,7 @@ static int read_issues(const struct compose_project *p, const struct create_file
             str_starts(all[i].path, own) ? f->field_of(all[i].path + strlen(own)) : NULL;
         if (!field) field = all[i].path;
         if (!all[i].warning) return err_say(err, -EINVAL, "%s: %s", field, all[i].text);
-        if (str_eq(all[i].kind, "traefik")) continue; /* its labels become no routes */
+        if (str_eq(all[i].kind, "traefik")) continue; /* create_load() drops the routes */
         create_push(warnings, json_sprintf("%s: %s", field, all[i].text));
     }
     return 0;
@@ -51,7 +51,8 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     int r = buf_error(&text);
     if (!r) r = compose_load(&o, &p);
     if (!r) r = compose_to_manifest(p, a, ret);
-    for (size_t i = 0; !r && i < (*ret)->n_services; i++) { /* a Traefik beside it has its labels */
+    /* Traefik labels on these containers are meant for a real Traefik, so they create no routes. */
+    for (size_t i = 0; !r && i < (*ret)->n_services; i++) {
         (*ret)->services[i]->n_routes = 0;
         (*ret)->services[i]->unread_labels = need(arena_strdup(a, ""));
     }

@@ -28,7 +28,7 @@ bool create_is_default(const json_t *v) {
            (json_is_array(v) && !json_array_size(v)) || (json_is_object(v) && !json_object_size(v));
 }
 
-/* A text is a list of one. [""] is how the image's entrypoint is taken away. */
+/* A string becomes a list of one. [""] clears the image's entrypoint. */
 json_t *create_words(const json_t *v) {
     const char *first = json_string_value(json_array_get(v, 0));
     if (json_is_string(v)) return need(json_pack("[O]", v));
@@ -36,7 +36,7 @@ json_t *create_words(const json_t *v) {
     return json_is_array(v) ? json_deep_copy(v) : NULL;
 }
 
-/* As "KEY=VALUE": a key with a "$" is no variable either. */
+/* Uses the "KEY=VALUE" list form, so that "$" is unescaped in keys as it is in values. */
 json_t *create_pairs(const json_t *v) {
     json_t *list = need(json_array()), *each;
     const char *key;
@@ -50,7 +50,7 @@ json_t *create_pairs(const json_t *v) {
     return NULL;
 }
 
-/* -1: as long as it takes; to Orlop that is a day. */
+/* -1 means no timeout, which is approximated by one day. */
 json_t *create_seconds(const json_t *v) {
     if (json_integer_value(v) == -1) return json_string("24h");
     return json_is_integer(v) && json_integer_value(v) >= 0
@@ -106,7 +106,7 @@ json_t *create_devices(const json_t *v) {
     return out;
 }
 
-/* Docker has alternatives of capabilities, each a list; a Compose file one list. */
+/* Docker takes alternative capability lists. Compose has only one, so the first is used. */
 json_t *create_device_requests(const json_t *v) {
     json_t *out = need(json_array()), *each;
     size_t i;
@@ -127,11 +127,11 @@ json_t *create_device_requests(const json_t *v) {
 }
 
 json_t *create_restart(const json_t *v) {
-    json_int_t most = json_integer_value(json_object_get(v, "MaximumRetryCount"));
+    json_int_t max_retries = json_integer_value(json_object_get(v, "MaximumRetryCount"));
     const char *name = schema_text(v, "Name");
     if (!json_is_object(v)) return NULL;
-    return most ? json_sprintf("%s:%lld", name, (long long) most)
-                : json_string(*name ? name : "no");
+    return max_retries ? json_sprintf("%s:%lld", name, (long long) max_retries)
+                       : json_string(*name ? name : "no");
 }
 
 json_t *create_logging(const json_t *v) {
@@ -139,7 +139,7 @@ json_t *create_logging(const json_t *v) {
     if (*schema_text(v, "Type")) create_set(out, "driver", json_string(schema_text(v, "Type")));
     if (create_is_default(options)) return out;
     json_t *rest = need(json_deep_copy(options));
-    (void) json_object_del(rest, "labels"); /* for those who read it: log_details.h */
+    (void) json_object_del(rest, "labels"); /* applied when logs are read: log_details.h */
     (void) json_object_del(rest, "env");
     create_set(out, "options", rest);
     return out;

@@ -41,7 +41,8 @@ static const struct schema mount[] = {{"Type Source Target Consistency", SCHEMA_
 static const struct schema addresses[] = {
     {"IPv4Address IPv6Address", SCHEMA_TEXT, NULL}, {"LinkLocalIPs", SCHEMA_REFUSED, NULL}, {0}};
 
-/* Its last row is what Docker itself says of an endpoint: clients that make a container anew send it back. */
+/* The last row has read-only fields of `inspect`, which clients send back when they recreate a
+ * container. */
 const struct schema create_endpoint_schema[] = {
     {"IPAMConfig", SCHEMA_OBJECT, addresses},
     {"Aliases Links", SCHEMA_TEXTS, NULL},
@@ -120,7 +121,7 @@ static const struct schema profile[] = {
     {"Mode", SCHEMA_TEXT, NULL}, {"Profile", SCHEMA_REFUSED, NULL}, {0}};
 static const struct schema selinux[] = {{"Disable", SCHEMA_FLAG, NULL},
                                         {"User Role Type Level", SCHEMA_REFUSED, NULL},
-                                        {0}}; /* as it is anyway */
+                                        {0}}; /* Orlop sets no labels */
 static const struct schema privileges[] = {{"NoNewPrivileges", SCHEMA_FLAG, NULL},
                                            {"SELinuxContext", SCHEMA_OBJECT, selinux},
                                            {"Seccomp", SCHEMA_OBJECT, profile},

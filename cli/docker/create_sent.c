@@ -6,20 +6,20 @@
 #include "fields.h"
 #include "proto/base/mem.h"
 
-static Orlop__KeyValue *find(const Orlop__Service *s, const char *key) {
+static Orlop__KeyValue *find_annotation(const Orlop__Service *s, const char *key) {
     for (size_t i = 0; i < s->n_annotations; i++)
         if (str_eq(s->annotations[i]->key, key)) return s->annotations[i];
     return NULL;
 }
 
 json_t *docker_note(const Orlop__Service *s, const char *key) {
-    const Orlop__KeyValue *kept = find(s, key);
+    const Orlop__KeyValue *kept = find_annotation(s, key);
     return kept ? json_loads(kept->value, JSON_DECODE_ANY, NULL) : NULL;
 }
 
-static void keep(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
+static void set_annotation(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
     auto_free char *text = need(json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY));
-    Orlop__KeyValue *before = find(s, key);
+    Orlop__KeyValue *before = find_annotation(s, key);
     if (before)
         before->value = need(arena_strdup(a, text));
     else
@@ -28,8 +28,8 @@ static void keep(Orlop__Service *s, const char *key, json_t *value, struct arena
 }
 
 void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
-    if (find(s, key) || !create_is_default(need(value)))
-        keep(s, key, value, a);
+    if (find_annotation(s, key) || !create_is_default(need(value)))
+        set_annotation(s, key, value, a);
     else
         json_decref(value);
 }
@@ -49,7 +49,7 @@ void docker_keep_options(Orlop__Service *s, const char *network, const json_t *e
     docker_set_note(s, DOCKER_NOTE_OPTIONS, all, a);
 }
 
-/* A Compose file may have written it, too. */
+/* Validates the annotation, because a Compose file can also set it. */
 json_t *docker_sent(const Orlop__Service *s) {
     json_t *host = docker_note(s, DOCKER_MADE),
            *body = host ? need(json_pack("{s:o}", "HostConfig", host)) : NULL,
@@ -60,8 +60,8 @@ json_t *docker_sent(const Orlop__Service *s) {
     return ret;
 }
 
-/* Without what who may only look must not see. */
-static json_t *to_keep(const json_t *host) {
+/* Omits volume driver options, which may hold credentials that viewers must not see. */
+static json_t *fields_to_store(const json_t *host) {
     json_t *kept = need(json_object()), *each;
     size_t i;
     for (const struct container_field *f = container_fields; f->name; f++)
@@ -79,5 +79,5 @@ static json_t *to_keep(const json_t *host) {
 }
 
 void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a) {
-    keep(s, DOCKER_MADE, to_keep(host), a);
+    set_annotation(s, DOCKER_MADE, fields_to_store(host), a);
 }

@@ -47,10 +47,10 @@ int create_find_joined(json_t *host, const json_t *others, struct err *err) {
         const json_t *other;
         if (!name) continue;
         if (create_find_other(others, modes[i], name, &other, err) < 0) return -EINVAL;
-        const char *its = schema_text(json_object_get(other, "HostConfig"), modes[i]);
+        const char *other_mode = schema_text(json_object_get(other, "HostConfig"), modes[i]);
         create_set(host, modes[i],
-                   shared_ns_container(its) || str_eq(its, "host")
-                       ? json_string(its)
+                   shared_ns_container(other_mode) || str_eq(other_mode, "host")
+                       ? json_string(other_mode)
                        : json_sprintf(SHARED_NS_CONTAINER "%s", schema_text(other, "Id")));
     }
     return 0;
@@ -71,7 +71,7 @@ void create_join(Orlop__Service *s, const json_t *host, struct arena *a) {
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-static int borrow(json_t *to, const json_t *other, bool read_only, struct err *err) {
+static int add_mounts_of(json_t *to, const json_t *other, bool read_only, struct err *err) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(other, "Mounts"), i, each) {
@@ -100,7 +100,7 @@ int create_borrowed(const json_t *host, const json_t *others, json_t *ret, struc
         if (*mode && !str_eq(mode, ":ro") && !str_eq(mode, ":rw"))
             return err_say(err, -EINVAL, "HostConfig.VolumesFrom: invalid mode: %.64s", mode + 1);
         if (create_find_other(others, "VolumesFrom", name, &other, err) < 0 ||
-            borrow(ret, other, str_eq(mode, ":ro"), err) < 0)
+            add_mounts_of(ret, other, str_eq(mode, ":ro"), err) < 0)
             return -EINVAL;
     }
     return 0;

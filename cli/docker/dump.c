@@ -62,7 +62,7 @@ static void put_string(struct dump *d, const char *text, size_t n) {
     put(d, '"');
 }
 
-static int put_theirs(const char *text, size_t n, void *d) {
+static int put_jansson_output(const char *text, size_t n, void *d) {
     dump_bytes(d, text, n);
     return 0;
 }
@@ -88,7 +88,7 @@ static void put_value(struct dump *d, json_t *j) {
         }
         put(d, '}');
     } else {
-        (void) json_dump_callback(j, put_theirs, d, JSON_ENCODE_ANY);
+        (void) json_dump_callback(j, put_jansson_output, d, JSON_ENCODE_ANY);
     }
 }
 

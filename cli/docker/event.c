@@ -15,7 +15,7 @@ enum { KILLED = 9, LABELS_BYTES = 4 << 10 };
 
 static const struct kind {
     const char *kind, *action;
-    const char *then; /* when nobody killed it */
+    const char *then; /* a second action, unless the signal was SIGKILL */
 } kinds[] = {
     {"task.created", "create", NULL},
     {"task.running", "start", NULL},
@@ -79,7 +79,7 @@ void docker_event_line(const json_t *event, struct buf *out) {
 
 /* --- Docker's API ------------------------------------------------------------------------------ */
 
-/* MORE is taken. */
+/* Takes ownership of MORE. */
 static json_t *message_at(int64_t unix_ns, const char *type, const char *action, const char *id,
                           json_t *more) {
     const char *image = schema_text(more, "image");
@@ -88,7 +88,7 @@ static json_t *message_at(int64_t unix_ns, const char *type, const char *action,
                        "Actor", "ID", id, "Attributes", more, "scope", "local", "time",
                        (json_int_t) (unix_ns / 1000000000), "timeNano", (json_int_t) unix_ns));
     if (!str_eq(type, "container") && !str_eq(type, "image")) return m;
-    create_set(m, "status", json_string(action)); /* as before 1.22 */
+    create_set(m, "status", json_string(action)); /* legacy fields from before API 1.22 */
     create_set(m, "id", json_string(id));
     if (*image) create_set(m, "from", json_string(image));
     return m;
@@ -146,7 +146,7 @@ json_t *docker_container_message(const Orlop__Event *e, const char *action) {
     return message(e, "container", action, container_id(e->container, e->task), more);
 }
 
-static json_t *of_network(const Orlop__Event *e, const char *action, const char *name) {
+static json_t *network_message(const Orlop__Event *e, const char *action, const char *name) {
     char id[DOCKER_ID_MAX];
     json_t *more = need(json_pack("{s:s, s:s}", "name", name, "type", "bridge"));
     if (*e->container) create_set(more, "container", json_string(e->container));
@@ -157,7 +157,7 @@ static void add_networks(json_t *list, const Orlop__Event *e, const char *action
     auto_free char *all = need(mem_strdup(e->networks));
     for (char *rest = all, *name; (name = strsep(&rest, ","));)
         if (*name && str_is_utf8(name, strlen(name)))
-            create_push(list, of_network(e, action, name));
+            create_push(list, network_message(e, action, name));
 }
 
 static void add_container(json_t *list, const Orlop__Event *e) {
@@ -165,8 +165,9 @@ static void add_container(json_t *list, const Orlop__Event *e) {
     size_t i;
     json_array_foreach(all, i, each) {
         const char *action = member(each, "action");
-        if (str_eq(action, "restart") && e->exit_code) continue; /* task.failed was its `die` */
-        if (str_eq(action, "restart")) action = "die"; /* by its policy; its start follows */
+        /* `die` was already sent for task.failed. */
+        if (str_eq(action, "restart") && e->exit_code) continue;
+        if (str_eq(action, "restart")) action = "die"; /* by the restart policy; `start` follows */
         if (str_eq(action, "start")) add_networks(list, e, "connect");
         if (str_eq(action, "die")) add_networks(list, e, "disconnect");
         create_push(list, docker_container_message(e, action));
@@ -174,15 +175,15 @@ static void add_container(json_t *list, const Orlop__Event *e) {
     json_decref(all);
 }
 
-/* What `task.told` says. */
-static void add_told(json_t *list, const Orlop__Event *e) {
+/* Converts a `task.told` event, whose text describes a change to the container. */
+static void add_change_events(json_t *list, const Orlop__Event *e) {
     static const char joins[] = "connected to ", leaves[] = "disconnected from ";
     if (str_eq(e->text, "renamed")) create_push(list, docker_container_message(e, "rename"));
     if (str_eq(e->text, "updated")) create_push(list, docker_container_message(e, "update"));
     if (str_starts(e->text, joins))
-        create_push(list, of_network(e, "connect", e->text + strlen(joins)));
+        create_push(list, network_message(e, "connect", e->text + strlen(joins)));
     if (str_starts(e->text, leaves))
-        create_push(list, of_network(e, "disconnect", e->text + strlen(leaves)));
+        create_push(list, network_message(e, "disconnect", e->text + strlen(leaves)));
 }
 
 json_t *docker_event_messages(const Orlop__Event *e) {
@@ -194,12 +195,12 @@ json_t *docker_event_messages(const Orlop__Event *e) {
         {"image.deleted", "image", "delete"}};
     json_t *list = need(json_array());
     add_container(list, e);
-    if (str_eq(e->kind, "task.told")) add_told(list, e);
+    if (str_eq(e->kind, "task.told")) add_change_events(list, e);
     for (size_t i = 0; i < array_len(others); i++) {
         const char *type = others[i][1], *action = others[i][2];
         if (!str_eq(e->kind, others[i][0]) || !str_is_utf8(e->name, strlen(e->name))) continue;
         if (str_eq(type, "network"))
-            create_push(list, of_network(e, action, e->name));
+            create_push(list, network_message(e, action, e->name));
         else if (str_eq(type, "volume"))
             create_push(list,
                         message(e, type, action, e->name, json_pack("{s:s}", "driver", "local")));

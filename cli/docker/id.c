@@ -7,7 +7,8 @@
 
 #include "proto/base/str.h"
 
-/* No digest: lists ask for each container, and a name comes before any id. */
+/* A cheap hash instead of a digest, because lists compute it for every container. It need not
+ * resist collisions, since lookups prefer names to IDs. */
 char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
     uint64_t state = str_hash(text, strlen(text));
     for (size_t i = 0; i < DOCKER_ID_MAX - 1; i++) {

@@ -14,7 +14,7 @@
 #include "schema.h"
 
 int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
-    size_t values = m->n_layers; /* about; a plain node may say more layers than the config has */
+    size_t values = m->n_layers; /* an untrusted node may report more layers than the config has */
     bool quoted = false;
     for (const char *p = m->config_json; *p; p++) {
         if (*p == '"') quoted = !quoted;
@@ -26,14 +26,15 @@ int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
                    DOCKER_IMAGE_VALUES_MAX);
 }
 
-/* As the image's own document says, or EMPTY. */
-static void take(json_t *to, const char *key, const json_t *from, const char *name, json_t *empty) {
+/* Copies FROM[NAME] to TO[KEY], or EMPTY if it is missing or null. Takes ownership of EMPTY. */
+static void copy_or_default(json_t *to, const char *key, const json_t *from, const char *name,
+                            json_t *empty) {
     json_t *value = json_object_get(from, name);
     create_set(to, key, value && !json_is_null(value) ? json_incref(value) : json_incref(empty));
     json_decref(empty);
 }
 
-/* What an image does not say is there as well, as in Docker: templates ask for it. */
+/* Includes unset fields, as Docker does, because format templates refer to them. */
 static json_t *config_of(const json_t *doc) {
     static const char *const texts[] = {"User", "WorkingDir", "StopSignal"},
                              *const others[] = {"Env",    "Cmd",     "Entrypoint", "ExposedPorts",
@@ -42,9 +43,9 @@ static json_t *config_of(const json_t *doc) {
     json_t *config = json_is_object(from) ? json_deep_copy(from) : json_object();
     need(config);
     for (size_t i = 0; i < array_len(texts); i++)
-        take(config, texts[i], from, texts[i], json_string(""));
+        copy_or_default(config, texts[i], from, texts[i], json_string(""));
     for (size_t i = 0; i < array_len(others); i++)
-        take(config, others[i], from, others[i], json_null());
+        copy_or_default(config, others[i], from, others[i], json_null());
     return config;
 }
 
@@ -57,7 +58,7 @@ static json_t *tags_of(const Orlop__ImageInfo *m) {
 /* "nginx@sha256:..." for each repository. */
 static json_t *digests_of(const Orlop__ImageInfo *m) {
     json_t *list = need(json_array());
-    struct map seen = {0}; /* a plain node may say very many */
+    struct map seen = {0}; /* an untrusted node may report very many names */
     for (size_t i = 0; i < m->n_names; i++) {
         const char *tag = strrchr(m->names[i], ':');
         int n = (int) (tag ? (size_t) (tag - m->names[i]) : strlen(m->names[i]));
@@ -77,11 +78,11 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
     create_set(image, "Id", json_string(m->digest));
     create_set(image, "RepoTags", tags_of(m));
     create_set(image, "RepoDigests", digests_of(m));
-    take(image, "Created", doc, "created", json_string(""));
-    take(image, "Author", doc, "author", json_string(""));
+    copy_or_default(image, "Created", doc, "created", json_string(""));
+    copy_or_default(image, "Author", doc, "author", json_string(""));
     create_set(image, "Architecture", json_string(m->arch));
     create_set(image, "Os", json_string(m->os));
-    take(image, "Variant", doc, "variant", json_string(""));
+    copy_or_default(image, "Variant", doc, "variant", json_string(""));
     create_set(image, "Size", json_integer((json_int_t) m->size_bytes));
     create_set(image, "Config", config_of(doc));
     create_set(image, "RootFS", json_pack("{s:s, s:o}", "Type", "layers", "Layers", layers));
@@ -92,10 +93,10 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
 json_t *docker_image_full(const Orlop__ImageInfo *m) {
     json_t *image = docker_image(m), *doc = json_loads(m->config_json, 0, NULL),
            *steps = json_object_get(doc, "history");
-    take(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
-         json_string(""));
-    take(image, "Parent", doc, "parent", json_string(""));
-    take(image, "Container", doc, "container", json_string(""));
+    copy_or_default(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
+                    json_string(""));
+    copy_or_default(image, "Parent", doc, "parent", json_string(""));
+    copy_or_default(image, "Container", doc, "container", json_string(""));
     if (json_object_get(doc, "container_config"))
         create_set(image, "ContainerConfig",
                    json_pack("{s:s}", "Image",
@@ -168,8 +169,8 @@ static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, bool last)
 json_t *docker_image_history(const Orlop__ImageInfo *m) {
     json_t *doc = json_loads(m->config_json, 0, NULL), *steps = json_object_get(doc, "history"),
            *list = need(json_array());
-    size_t n =
-        json_array_size(steps) ? json_array_size(steps) : m->n_layers; /* it need not tell any */
+    /* The history is optional. */
+    size_t n = json_array_size(steps) ? json_array_size(steps) : m->n_layers;
     for (size_t i = n; i-- > 0;)
         create_push(list, step_of(m, json_array_get(steps, i), i == n - 1));
     json_decref(doc);

@@ -46,8 +46,8 @@ void docker_index_fini(struct docker_index *x) {
 }
 
 const struct docker_subnet *docker_index_subnet(const struct docker_index *x, uint32_t address) {
-    size_t from = 0,
-           to = x->n_subnets; /* the last one that begins at ADDRESS or before is in front of TO */
+    /* Finds the last subnet that starts at or before ADDRESS, at index TO - 1. */
+    size_t from = 0, to = x->n_subnets;
     while (from < to) {
         size_t mid = from + (to - from) / 2;
         if (x->subnets[mid].first <= address)
@@ -62,5 +62,5 @@ const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const
                                              const char *name) {
     auto_free char *key = volume_key(node, name);
     const Orlop__VolumeInfo *v = map_get(&x->volumes, key);
-    return v ? v : map_get(&x->volumes, key + strlen(node)); /* there is one node */
+    return v ? v : map_get(&x->volumes, key + strlen(node)); /* a single node reports no name */
 }

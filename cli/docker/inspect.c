@@ -60,7 +60,7 @@ static json_t *state(const Orlop__TaskInfo *t) {
         create_set(j, "Health",
                    json_pack("{s:s, s:o}", "Status", render_health(s->health), "Log", log));
     } else {
-        create_set(j, "Health", json_null()); /* templates ask whether there is one */
+        create_set(j, "Health", json_null()); /* format templates test for it */
     }
     return j;
 }
@@ -95,7 +95,7 @@ json_t *docker_ports(const Orlop__TaskInfo *t) {
     return ports(t->ports, t->n_ports, t->slot);
 }
 
-/* What others in its networks reach without a word on the host's ports. */
+/* Adds the ports that are exposed but not published. Takes ownership of VALUE. */
 static void add_exposed(json_t *to, const Orlop__Service *s, json_t *value) {
     char key[32];
     for (size_t i = 0; i < s->n_expose; i++) {
@@ -118,8 +118,8 @@ json_t *docker_exposed(const Orlop__Service *s) {
     return all;
 }
 
-/* By the volume's name; one without a name has none here, and what lies elsewhere no path. Any node may list a volume of
- * that name: only NODE's is the container's. */
+/* Sets the volume's name and path. An anonymous volume has no name here, and a remote one no path.
+ * Several nodes may have a volume of that name, so only NODE's is used. */
 static void set_volume(json_t *mount, const char *key, const char *node,
                        const struct docker_related *x) {
     const char *name = NULL;
@@ -250,7 +250,7 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         docker_render(F_CONFIG, t, s, around), "NetworkSettings", network));
 }
 
-/* --- the others ------------------------------------------------------------------------------ */
+/* --- services, volumes, networks and nodes --------------------------------------------------- */
 
 json_t *docker_service(const Orlop__App *app, const Orlop__Service *s) {
     bool global =

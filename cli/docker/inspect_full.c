@@ -13,7 +13,7 @@
 
 /* --- Config ------------------------------------------------------------------------------------ */
 
-/* False: NAMES had the name of VARIABLE already. */
+/* Returns false if NAMES already has the name of VARIABLE. */
 static bool add_name(json_t *names, const json_t *variable) {
     const char *text = json_string_value(variable);
     size_t n = strcspn(text, "="), before = json_object_size(names);
@@ -22,11 +22,11 @@ static bool add_name(json_t *names, const json_t *variable) {
 }
 
 static void inherit(json_t *config, json_t *image, const char *key) {
-    json_t *own = json_object_get(config, key), *its = json_object_get(image, key);
-    if (create_is_default(own) && !create_is_default(its))
-        create_set(config, key, json_deep_copy(its));
-    else if (json_is_object(own) && json_is_object(its))
-        ensure(json_object_update_missing(own, its) == 0);
+    json_t *own = json_object_get(config, key), *inherited = json_object_get(image, key);
+    if (create_is_default(own) && !create_is_default(inherited))
+        create_set(config, key, json_deep_copy(inherited));
+    else if (json_is_object(own) && json_is_object(inherited))
+        ensure(json_object_update_missing(own, inherited) == 0);
 }
 
 static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
@@ -50,7 +50,8 @@ static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
             create_set(config, lists[i], json_null());
 }
 
-/* Before the image's are added. */
+/* Hides the variables that links appended, and restores those without a value. Must run before the
+ * image's variables are appended. */
 static void finish_variables(json_t *config, const Orlop__Service *s) {
     json_t *env = json_object_get(config, "Env"), *linked = docker_note(s, DOCKER_NOTE_LINKED),
            *unset = docker_note(s, DOCKER_NOTE_UNSET), *each;
@@ -76,7 +77,7 @@ static void add_command(json_t *to, const json_t *config) {
 
 /* --- HostConfig -------------------------------------------------------------------------------- */
 
-static void add_sent(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *s) {
+static void restore_sent_fields(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *s) {
     json_t *host = json_object_get(j, "HostConfig"), *sent = docker_sent(s);
     for (size_t i = 0; i < s->n_annotations; i++)
         if (str_starts(s->annotations[i]->key, DOCKER_MADE))
@@ -103,7 +104,7 @@ static void add_unset(json_t *host) {
                               "'IOMaximumBandwidth': 0}");
 }
 
-/* "MODE" of "SOURCE:TARGET:MODE" among BINDS. */
+/* Returns the MODE of the "SOURCE:TARGET:MODE" entry in BINDS, or "". */
 static const char *mode_of(const json_t *binds, const char *target) {
     auto_free char *middle = need(mem_printf(":%s:", target));
     json_t *each;
@@ -143,7 +144,7 @@ static json_t *links_of(const Orlop__Service *s) {
     return list;
 }
 
-/* Unless people have chosen one, a node makes it of the address. */
+/* Unless the user set a MAC address, the node derives it from the IPv4 address. */
 static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
     uint32_t a;
     if (*n->mac_address || str_to_ipv4(address, &a) < 0) return json_string(n->mac_address);
@@ -198,7 +199,7 @@ static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
     if (bridge) ensure(json_object_update_existing(to, bridge) == 0);
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the response ------------------------------------------------------------------------------ */
 
 static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
     if (json_is_null(json_object_get(state, "Health"))) (void) json_object_del(state, "Health");
@@ -206,7 +207,7 @@ static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
         create_set(state, "Error", json_string(t->status->reason));
     if (!t->status || t->status->state != ORLOP__TASK_STATE__SHUTDOWN || t->status->started_unix_ms)
         return;
-    create_set(state, "Error", json_string("")); /* it is made, and nothing has happened yet */
+    create_set(state, "Error", json_string("")); /* created, but never started */
     create_set(state, "FinishedAt", docker_stamp(0));
 }
 
@@ -225,7 +226,7 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
     const Orlop__Service *s = a->spec ? a->spec : &none;
     json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
            *network = json_object_get(j, "NetworkSettings"), *state = json_object_get(j, "State");
-    add_sent(j, a->info, s);
+    restore_sent_fields(j, a->info, s);
     finish_variables(config, s);
     finish_mounts(j, s, x->app);
     add_image(config, s, image);

@@ -9,31 +9,32 @@
 #include "inspect.h"
 #include "proto/base/str.h"
 
-static void add(struct docker_labels *l, const char *key, const char *value) {
+static void add_label(struct docker_labels *l, const char *key, const char *value) {
     l->added[l->n_added].key = key;
     l->added[l->n_added++].value = value;
 }
 
-/* Docker Compose takes for its own what has a hash: here the revision of the app, which is another one after each change. */
+/* Docker Compose recognizes only containers with a config-hash label. The app's revision serves as
+ * the hash, since it changes with every update. */
 void docker_labels_init(struct docker_labels *l, const Orlop__TaskInfo *t) {
     l->of = t;
     l->n_added = 0;
     if (docker_made(t->service_labels, t->n_service_labels, NULL)) return;
     if (swarm_made(t->service_labels, t->n_service_labels)) {
         swarm_service_id(t->app, t->service, l->other);
-        add(l, "com.docker.swarm.node.id", t->node);
-        add(l, "com.docker.swarm.service.id", l->other);
-        add(l, "com.docker.swarm.service.name", t->service);
-        add(l, "com.docker.swarm.task.id", t->task);
+        add_label(l, "com.docker.swarm.node.id", t->node);
+        add_label(l, "com.docker.swarm.service.id", l->other);
+        add_label(l, "com.docker.swarm.service.name", t->service);
+        add_label(l, "com.docker.swarm.task.id", t->task);
         return;
     }
     snprintf(l->slot, sizeof l->slot, "%u", t->slot);
     snprintf(l->other, sizeof l->other, "%u", (unsigned) t->revision);
-    add(l, "com.docker.compose.container-number", l->slot);
-    add(l, "com.docker.compose.project", t->app);
-    add(l, "com.docker.compose.service", t->service);
-    add(l, "com.docker.compose.config-hash", l->other);
-    add(l, "com.docker.compose.oneoff", t->oneoff ? "True" : "False");
+    add_label(l, "com.docker.compose.container-number", l->slot);
+    add_label(l, "com.docker.compose.project", t->app);
+    add_label(l, "com.docker.compose.service", t->service);
+    add_label(l, "com.docker.compose.config-hash", l->other);
+    add_label(l, "com.docker.compose.oneoff", t->oneoff ? "True" : "False");
 }
 
 const char *docker_labels_added(const struct docker_labels *l, const char *key) {
@@ -42,18 +43,18 @@ const char *docker_labels_added(const struct docker_labels *l, const char *key) 
     return NULL;
 }
 
-static bool is_key(const char *key, const char *wish, size_t n) {
-    return strncmp(key, wish, n) == 0 && !key[n];
+static bool is_key(const char *key, const char *filter, size_t n) {
+    return strncmp(key, filter, n) == 0 && !key[n];
 }
 
-bool docker_labels_have(const struct docker_labels *l, const char *wish) {
-    size_t n = strcspn(wish, "=");
+bool docker_labels_have(const struct docker_labels *l, const char *filter) {
+    size_t n = strcspn(filter, "=");
     const char *value = NULL;
     for (size_t i = 0; !value && i < l->n_added; i++)
-        if (is_key(l->added[i].key, wish, n)) value = l->added[i].value;
+        if (is_key(l->added[i].key, filter, n)) value = l->added[i].value;
     for (size_t i = 0; !value && i < l->of->n_labels; i++)
-        if (is_key(l->of->labels[i]->key, wish, n)) value = l->of->labels[i]->value;
-    return value && (!wish[n] || str_eq(wish + n + 1, value));
+        if (is_key(l->of->labels[i]->key, filter, n)) value = l->of->labels[i]->value;
+    return value && (!filter[n] || str_eq(filter + n + 1, value));
 }
 
 json_t *docker_labels(const Orlop__TaskInfo *t) {

@@ -21,18 +21,18 @@ bool docker_lists_port(const Orlop__TaskInfo *t, const Orlop__Port *p) {
     return (!p || !p->slot || p->slot == t->slot) && str_eq(render_container_state(t), "running");
 }
 
-/* BEFORE is JSON, and opens the string that TEXT is in. */
+/* BEFORE is raw JSON that ends inside a string. TEXT is escaped and appended to it. */
 static inline void text(struct dump *d, const char *before, const char *text) {
     dump_raw(d, before);
     dump_escaped(d, text);
 }
 
-static inline void number(struct dump *d, const char *before, uint64_t n) {
+static inline void write_number(struct dump *d, const char *before, uint64_t n) {
     dump_raw(d, before);
     dump_number(d, n);
 }
 
-static void next(struct dump *d, size_t *n) {
+static void write_separator(struct dump *d, size_t *n) {
     if ((*n)++) dump_raw(d, ",");
 }
 
@@ -42,23 +42,23 @@ static void write_ports(struct dump *d, const Orlop__TaskInfo *t) {
     for (size_t i = 0; i < t->n_ports; i++) {
         const Orlop__Port *p = t->ports[i];
         if (!docker_lists_port(t, p)) continue;
-        next(d, &n);
-        number(d, "{\"PrivatePort\":", p->target);
-        if (p->published) number(d, ",\"PublicPort\":", p->published);
+        write_separator(d, &n);
+        write_number(d, "{\"PrivatePort\":", p->target);
+        if (p->published) write_number(d, ",\"PublicPort\":", p->published);
         text(d, ",\"Type\":\"", docker_protocol(p->protocol));
         if (p->published) text(d, "\",\"IP\":\"", *p->host_ip ? p->host_ip : "0.0.0.0");
         dump_raw(d, "\"}");
     }
     for (size_t i = 0; i < at->n_expose && docker_lists_port(t, NULL); i++) {
-        next(d, &n);
-        number(d, "{\"PrivatePort\":", at->expose[i]->port);
+        write_separator(d, &n);
+        write_number(d, "{\"PrivatePort\":", at->expose[i]->port);
         text(d, ",\"Type\":\"", docker_protocol(at->expose[i]->protocol));
         dump_raw(d, "\"}");
     }
 }
 
 static void write_label(struct dump *d, size_t *n, const char *key, const char *value) {
-    next(d, n);
+    write_separator(d, n);
     text(d, "\"", key);
     text(d, "\":\"", value);
     dump_raw(d, "\"");
@@ -92,25 +92,25 @@ static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
     }
     text(d, SHARED_NS_CONTAINER, t->app);
     text(d, "-", at->network_of);
-    number(d, "-", t->slot);
+    write_number(d, "-", t->slot);
 }
 
-/* IN NULL: it has no address there. */
+/* IN is NULL if the container has no address in this network. */
 static void write_network(struct dump *d, size_t *n, const char *name,
                           const struct docker_subnet *in, const Orlop__TaskAddress *a) {
     struct ipv6_network v6;
     bool dual = in && ipv6_network_parse(in->network->ipv6, &v6);
     char id[DOCKER_ID_MAX], quad[STR_IPV4_MAX];
-    next(d, n);
+    write_separator(d, n);
     text(d, "\"", name);
     dump_raw(d, "\":{\"NetworkID\":\"");
     dump_raw(d, docker_id_of(name, id));
     text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(a->address, quad) : "");
     text(d, "\",\"Gateway\":\"", in ? in->network->gateway : "");
-    number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
+    write_number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
     text(d, ",\"MacAddress\":\"\",\"IPv6Gateway\":\"", dual ? in->network->ipv6->gateway : "");
     text(d, "\",\"GlobalIPv6Address\":\"", dual ? a->address6 : "");
-    number(d, "\",\"GlobalIPv6PrefixLen\":", dual ? v6.subnet.prefix_len : 0);
+    write_number(d, "\",\"GlobalIPv6PrefixLen\":", dual ? v6.subnet.prefix_len : 0);
     dump_raw(d, ",\"Aliases\":null,\"DNSNames\":null,\"DriverOpts\":null,"
                 "\"IPAMConfig\":null,\"Links\":null}");
 }
@@ -134,7 +134,7 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
         const Orlop__Mount *m = at->mounts[n];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
         const Orlop__VolumeInfo *v = volume ? docker_index_volume(x, t->node, m->source) : NULL;
-        next(d, &n);
+        write_separator(d, &n);
         text(d, "{\"Type\":\"", docker_mount_type(m));
         if (volume && *m->source) text(d, "\",\"Name\":\"", m->source);
         if (volume) dump_raw(d, "\",\"Driver\":\"local");
@@ -152,7 +152,7 @@ void docker_write_listed(struct dump *d, const Orlop__TaskInfo *t, const struct 
     text(d, "\"],\"Image\":\"", t->image);
     text(d, "\",\"ImageID\":\"", t->image_digest);
     text(d, "\",\"Command\":\"", t->command);
-    number(d, "\",\"Created\":", (uint64_t) docker_created_ms(t) / 1000);
+    write_number(d, "\",\"Created\":", (uint64_t) docker_created_ms(t) / 1000);
     dump_raw(d, ",\"Ports\":[");
     write_ports(d, t);
     dump_raw(d, "],\"Labels\":{");

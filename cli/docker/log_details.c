@@ -11,8 +11,9 @@
 #include "proto/base/str.h"
 #include "schema.h"
 
-/* Those of the N PAIRS that NAMES, with commas between them, has. */
-static void choose(struct map *to, const char *names, Orlop__KeyValue *const *pairs, size_t n) {
+/* Adds the PAIRS whose keys are in the comma-separated NAMES. */
+static void select_pairs(struct map *to, const char *names, Orlop__KeyValue *const *pairs,
+                         size_t n) {
     auto_free char *copy = need(mem_strdup(names));
     struct map wanted = {0};
     for (char *rest = copy, *name; (name = strsep(&rest, ","));)
@@ -40,8 +41,8 @@ char *docker_log_details(const Orlop__Service *s) {
     struct strv names = {0};
     struct buf b;
     const char *name;
-    choose(&chosen, schema_text(options, "labels"), s->labels, s->n_labels);
-    choose(&chosen, schema_text(options, "env"), s->environment, s->n_environment);
+    select_pairs(&chosen, schema_text(options, "labels"), s->labels, s->n_labels);
+    select_pairs(&chosen, schema_text(options, "env"), s->environment, s->n_environment);
     for (size_t i = 0; map_next(&chosen, &i, &name, NULL);) ensure(strv_add(&names, name) == 0);
     strv_sort(&names);
     buf_init(&b, DOCKER_DETAILS_MAX);

@@ -32,7 +32,7 @@ const char *docker_network_named(const Orlop__NetworkListAnswer *all, const char
     return found ? found : word;
 }
 
-static json_t *bare(const char *name, const char *driver, const char *scope) {
+static json_t *network_skeleton(const char *name, const char *driver, const char *scope) {
     char id[DOCKER_ID_MAX];
     return need(json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:s, s:n, s:[]}, s:b, s:b, s:b, s:{s:s}, s:b, s:{}, "
@@ -44,11 +44,11 @@ static json_t *bare(const char *name, const char *driver, const char *scope) {
 }
 
 json_t *docker_predefined_network(const char *name) {
-    return bare(name, str_eq(name, "none") ? "null" : name, "local");
+    return network_skeleton(name, str_eq(name, "none") ? "null" : name, "local");
 }
 
-/* What its client has said that makes no difference to Orlop. */
-static void add_sent(json_t *to, json_t *addresses, const char *text) {
+/* Adds the settings that the client sent at creation, and that Orlop only stores. */
+static void restore_sent_fields(json_t *to, json_t *addresses, const char *text) {
     static const struct schema members[] = {
         {"Driver Scope", SCHEMA_TEXT, NULL},
         {"Attachable", SCHEMA_FLAG, NULL},
@@ -76,11 +76,11 @@ static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
 
 json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     json_t *j = docker_is_predefined(n->name) ? docker_predefined_network(n->name)
-                                              : bare(n->name, "overlay", "swarm");
+                                              : network_skeleton(n->name, "overlay", "swarm");
     json_t *own = docker_network(n), *labels = json_object_get(own, "Labels"),
            *addresses = need(json_pack("{s:s, s:s}", "Subnet", n->subnet, "Gateway", n->gateway));
     if (*n->ip_range) create_set(addresses, "IPRange", json_string(n->ip_range));
-    add_sent(j, addresses, schema_text(labels, DOCKER_MADE));
+    restore_sent_fields(j, addresses, schema_text(labels, DOCKER_MADE));
     (void) json_object_del(labels, DOCKER_MADE);
     json_t *subnets = json_object_get(json_object_get(own, "IPAM"), "Config");
     ensure(json_array_set_new(subnets, 0, addresses) == 0);

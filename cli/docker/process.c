@@ -9,7 +9,7 @@
 
 enum { DAY_MS = 86400000 };
 
-/* As ps(1) has it: the time of today, the day of what is older. */
+/* Like ps(1): the time for a process younger than a day, otherwise the date. */
 json_t *docker_process_start(int64_t unix_ms) {
     char text[16] = "?";
     time_t s = unix_ms / 1000;
@@ -29,7 +29,7 @@ static json_t *started(json_t *value, const struct field_of *of) {
     return docker_process_start(json_integer_value(value));
 }
 
-/* Of its life, in percent of a CPU. */
+/* Average CPU use over the process's lifetime, in percent of one CPU. */
 static json_t *cpu_share(json_t *value, const struct field_of *of) {
     int64_t begin = json_integer_value(json_object_get(of->row, "started_unix_ms"));
     int64_t life = clock_unix_ms() - begin;

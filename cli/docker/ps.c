@@ -127,7 +127,7 @@ static const struct ps_column {
 struct table {
     const struct ps_column *columns[COLUMNS_MAX];
     json_t *titles;
-    const char *usual; /* where -o names none */
+    const char *usual; /* default columns, used without -o */
 };
 
 /* LIST: "pid,user=WHO" */
@@ -146,8 +146,9 @@ static int add_columns(struct table *t, const char *list, struct err *err) {
     return 0;
 }
 
-/* WORD: "-ef", "aux", "-eopid". A list may be the next word, of *REST. */
-static int read_letters(struct table *t, const char *word, char **rest, struct err *err) {
+/* WORD is, for example, "-ef", "aux" or "-eopid". The list after "o" may be the next word in
+ * *REST. */
+static int parse_options(struct table *t, const char *word, char **rest, struct err *err) {
     bool bsd = *word != '-';
     for (const char *p = word + !bsd; *p; p++) {
         if (*p == 'o') {
@@ -173,7 +174,7 @@ static int read_args(struct table *t, const char *args, struct err *err) {
     int r = 0;
     str_make_printable(copy, "");
     for (char *word = strtok_r(copy, " ", &rest); word && !r; word = strtok_r(NULL, " ", &rest))
-        r = read_letters(t, word, &rest, err);
+        r = parse_options(t, word, &rest, err);
     if (!r && !json_array_size(t->titles))
         r = add_columns(t, t->usual ? t->usual : "pid,tname,time,ucmd", err);
     for (size_t i = 0; !r && i < json_array_size(t->titles); i++)

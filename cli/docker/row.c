@@ -13,7 +13,7 @@ enum { COMMAND_SHOWN = 20, ID_SHOWN = 12 };
 
 /* --- what render_task does not have ---------------------------------------------------------- */
 
-static const Orlop__Service *find(const Orlop__App *app, const char *name) {
+static const Orlop__Service *find_service(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return app->services[i];
     return NULL;
@@ -31,7 +31,7 @@ static const char *volume_name(const Orlop__App *app, const char *key) {
     return key;
 }
 
-static void set_places(json_t *row, const Orlop__App *app, const Orlop__Service *s) {
+static void add_networks_and_mounts(json_t *row, const Orlop__App *app, const Orlop__Service *s) {
     json_t *networks = need(json_array()), *mounts = need(json_array());
     json_int_t volumes = 0;
     for (size_t i = 0; i < s->n_networks; i++)
@@ -50,12 +50,12 @@ static void set_places(json_t *row, const Orlop__App *app, const Orlop__Service 
 
 json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app) {
     json_t *row = render_task(t);
-    const Orlop__Service *s = app ? find(app, t->service) : NULL;
-    if (s) set_places(row, app, s);
+    const Orlop__Service *s = app ? find_service(app, t->service) : NULL;
+    if (s) add_networks_and_mounts(row, app, s);
     return row;
 }
 
-/* --- how it is shown ------------------------------------------------------------------------- */
+/* --- column formatters ----------------------------------------------------------------------- */
 
 static json_t *command(json_t *value, const struct field_of *of) {
     const char *words = json_string_value(value);
@@ -92,17 +92,17 @@ static json_t *labels(json_t *value, const struct field_of *of) {
     return text;
 }
 
-static bool runs(const struct field_of *of) {
+static bool is_running(const struct field_of *of) {
     return str_eq(json_string_value(json_object_get(of->row, "state")), "running");
 }
 
-/* Of what runs: nobody answers at the others'. */
+/* Only running containers show ports, because nothing listens on those of the others. */
 static json_t *ports(json_t *value, const struct field_of *of) {
-    return runs(of) ? json_incref(value) : need(json_string(""));
+    return is_running(of) ? json_incref(value) : need(json_string(""));
 }
 
 static json_t *publishers(json_t *value, const struct field_of *of) {
-    return runs(of) && json_array_size(value) ? json_incref(value) : need(json_null());
+    return is_running(of) && json_array_size(value) ? json_incref(value) : need(json_null());
 }
 
 static json_t *exit_code(json_t *value, const struct field_of *of) {
@@ -110,7 +110,7 @@ static json_t *exit_code(json_t *value, const struct field_of *of) {
     return need(json_integer(json_integer_value(value)));
 }
 
-static json_t *commas(json_t *value, const struct field_of *of) {
+static json_t *join_with_commas(json_t *value, const struct field_of *of) {
     json_t *each, *text = need(json_string(""));
     size_t i;
     (void) of;
@@ -131,7 +131,7 @@ static json_t *count(json_t *value, const struct field_of *of) {
 static json_t *size(json_t *value, const struct field_of *of) {
     (void) value;
     (void) of;
-    return need(json_string("0B")); /* Docker counts it for `ps -s` alone */
+    return need(json_string("0B")); /* Docker computes it only for `ps -s` */
 }
 
 const struct field docker_fields[] = {
@@ -155,8 +155,8 @@ const struct field docker_fields[] = {
     {"Publishers", "publishers", publishers, COLUMN_NONE, NULL},
     {"Labels", "labels", labels, COLUMN_NONE, NULL},
     {"Label", "labels", label, COLUMN_NONE, NULL},
-    {"Networks", "networks", commas, COLUMN_NONE, NULL},
-    {"Mounts", "mounts", commas, COLUMN_NONE, NULL},
+    {"Networks", "networks", join_with_commas, COLUMN_NONE, NULL},
+    {"Mounts", "mounts", join_with_commas, COLUMN_NONE, NULL},
     {"LocalVolumes", "volumes", count, COLUMN_NONE, NULL},
     {"Size", NULL, size, COLUMN_NONE, NULL},
     {0}};

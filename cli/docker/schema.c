@@ -15,7 +15,7 @@ static const struct schema text = {"", SCHEMA_TEXT, NULL};
 
 static json_t *read_value(json_t *v, const struct schema *s, const char *path, struct err *err);
 
-static bool fits(const json_t *v, enum schema_type type) {
+static bool has_type(const json_t *v, enum schema_type type) {
     switch (type) {
     case SCHEMA_TEXT:
         return json_is_string(v);
@@ -63,9 +63,10 @@ static json_t *refuse_type(enum schema_type type, const char *path, struct err *
     return NULL;
 }
 
-/* The row of MEMBERS that has KEY, and how it spells it. NULL: none. */
-static const struct schema *find(const struct schema *members, const char *key,
-                                 char ret[static NAME_MAX_BYTES]) {
+/* Finds KEY in MEMBERS, ignoring case, and copies its canonical spelling to RET. Returns NULL if it
+ * is unknown. */
+static const struct schema *find_member(const struct schema *members, const char *key,
+                                        char ret[static NAME_MAX_BYTES]) {
     size_t len = strlen(key);
     for (const struct schema *m = members; m && m->names; m++)
         for (const char *at = m->names; *at; at += strspn(at, " ")) {
@@ -92,9 +93,9 @@ static bool is_unset(json_t *v) {
 static int read_member(json_t *to, const char *key, json_t *v, const struct schema *members,
                        const char *parent, struct err *err) {
     char name[NAME_MAX_BYTES] = "";
-    const struct schema *m = find(members, key, name);
+    const struct schema *m = find_member(members, key, name);
     if (m && m->type == SCHEMA_REFUSED && is_unset(v)) return 0;
-    if (json_is_null(v) || (create_is_default(v) && !(m && fits(v, m->type)))) return 0;
+    if (json_is_null(v) || (create_is_default(v) && !(m && has_type(v, m->type)))) return 0;
     auto_free char *path = need(mem_printf("%s%s%.64s", parent, *parent ? "." : "", key));
     if (!m || m->type == SCHEMA_REFUSED)
         return err_say(err, -EINVAL, "%s is not supported by Orlop", path);
@@ -104,7 +105,7 @@ static int read_member(json_t *to, const char *key, json_t *v, const struct sche
     return value ? 0 : -EINVAL;
 }
 
-/* Clients name a port, a volume or a network with a null behind it. */
+/* Accepts null values, which clients send for ports, volumes and networks. */
 static int read_entry(json_t *to, const char *key, json_t *v, const struct schema *each,
                       const char *parent, struct err *err) {
     auto_free char *path = need(mem_printf("%s.%.64s", parent, key));
@@ -149,9 +150,9 @@ static json_t *read_list(json_t *from, const struct schema *s, const char *path,
     return out;
 }
 
-/* It goes no deeper than the tables do. */
+/* The schema tables bound the recursion depth. */
 static json_t *read_value(json_t *v, const struct schema *s, const char *path, struct err *err) {
-    if (!fits(v, s->type)) return refuse_type(s->type, path, err);
+    if (!has_type(v, s->type)) return refuse_type(s->type, path, err);
     if (s->type != SCHEMA_ANY && json_is_object(v)) return read_object(v, s, path, err);
     if (s->type != SCHEMA_ANY && json_is_array(v)) return read_list(v, s, path, err);
     return json_incref(v);
@@ -181,7 +182,7 @@ void schema_drop_unknown(json_t *body, const struct schema *members, json_t *war
     json_t *v;
     void *next;
     json_object_foreach_safe(body, next, key, v) {
-        const struct schema *m = find(members, key, name);
+        const struct schema *m = find_member(members, key, name);
         if (m) {
             drop_within(v, m, warnings);
             continue;

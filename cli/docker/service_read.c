@@ -27,7 +27,8 @@ static json_t *duration(const json_t *ns) {
     return json_sprintf("%lldus", (long long) json_integer_value(ns) / 1000);
 }
 
-/* As clients send it back, "nginx:latest" for "nginx": another spelling would replace the tasks. */
+/* Normalizes "nginx" to "nginx:latest", as clients send it back. A changed spelling would replace
+ * the tasks. */
 static json_t *image(const json_t *name) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -37,14 +38,14 @@ static json_t *image(const json_t *name) {
     return json_string(plain ? image_name_short(full) : text);
 }
 
-/* As lines of /etc/hosts: "10.0.0.2 db db.local". */
+/* LINES are in /etc/hosts format: "10.0.0.2 db db.local". */
 static json_t *hosts(const json_t *lines) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(lines, i, each) {
         const char *line = json_string_value(each), *at = line + strcspn(line, " ");
         int address = (int) (at - line);
-        do { /* without a name the file's reader says what is wrong */
+        do { /* the Compose loader reports a missing name */
             at += strspn(at, " ");
             int n = (int) strcspn(at, " ");
             create_push(out, json_sprintf("%.*s=%.*s", n, at, address, line));
@@ -82,7 +83,7 @@ static json_t *generic_resources(const json_t *list) {
     return out;
 }
 
-static json_t *forced(const json_t *count) {
+static json_t *force_update_annotation(const json_t *count) {
     return json_pack("{s:o}", SWARM_FORCED, digits(count));
 }
 
@@ -103,8 +104,8 @@ static json_t *ports(const json_t *list) {
     return out;
 }
 
-/* Without a number all are replaced at once, as with Swarm. */
-static json_t *update(const json_t *from) {
+/* Without Parallelism, all tasks are replaced at once, as in Swarm. */
+static json_t *update_config(const json_t *from) {
     static const char *const same[][2] = {{"FailureAction", "failure_action"}, {"Order", "order"}},
                              *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
     json_t *out =
@@ -127,7 +128,7 @@ static json_t *only_container(const json_t *v) {
     return str_eq(json_string_value(v), "container") ? json_null() : NULL;
 }
 
-/* Swarm would expand it; here it would reach the program unchanged. */
+/* Detects a template that Swarm would expand, but that would reach the program unchanged here. */
 static bool has_unknown_template(const char *text) {
     struct template_values values;
     size_t size = strlen(text) + 1;
@@ -150,8 +151,8 @@ static json_t *environment(const json_t *list) {
 static const struct field {
     const char *from, *to;
     json_t *(*turn)(const json_t *value);
-    const char *refusal; /* where TURN gives NULL */
-    bool taken;          /* by a function further down: the row only names it in messages */
+    const char *refusal; /* the error if TURN returns NULL */
+    bool taken;          /* converted by a function below; the row only names it in errors */
 } fields[] = {
     {"Labels", "deploy.labels", create_pairs, "a label needs a name", false},
     {CONTAINER "Image", "image", image, "", false},
@@ -192,16 +193,16 @@ static const struct field {
     {TASK "Networks", "networks", NULL, NULL, true},
     {TASK "LogDriver.Name", "logging.driver", NULL, NULL, false},
     {TASK "LogDriver.Options", "logging.options", NULL, NULL, false},
-    {TASK "ForceUpdate", "annotations", forced, "", false},
+    {TASK "ForceUpdate", "annotations", force_update_annotation, "", false},
     {TASK "Runtime", NULL, only_container, "only \"container\" is supported by Orlop", false},
     {"Mode", "deploy.replicas", NULL, NULL, true},
-    {"UpdateConfig", "deploy.update_config", update, "", false},
-    {"RollbackConfig", "deploy.rollback_config", update, "", false},
+    {"UpdateConfig", "deploy.update_config", update_config, "", false},
+    {"RollbackConfig", "deploy.rollback_config", update_config, "", false},
     {"EndpointSpec.Mode", "deploy.endpoint_mode", NULL, NULL, false},
     {"EndpointSpec.Ports", "ports", ports, "", false},
 };
 
-static int take_fields(const json_t *spec, json_t *service, struct err *err) {
+static int convert_fields(const json_t *spec, json_t *service, struct err *err) {
     for (size_t i = 0; i < array_len(fields); i++) {
         const struct field *f = &fields[i];
         const json_t *v = swarm_get(spec, f->from);
@@ -235,9 +236,9 @@ static const char *field_of(const char *key) {
     return NULL;
 }
 
-/* --- what takes more than a row ---------------------------------------------------------------- */
+/* --- fields with their own conversion ---------------------------------------------------------- */
 
-static int take_mode(const json_t *spec, json_t *service, struct err *err) {
+static int convert_mode(const json_t *spec, json_t *service, struct err *err) {
     const json_t *mode = swarm_get(spec, "Mode"), *job = swarm_get(mode, "ReplicatedJob");
     const char *condition = schema_text(swarm_get(spec, TASK "RestartPolicy"), "Condition");
     json_t *replicas =
@@ -270,8 +271,9 @@ static bool has_platform(const json_t *list, const char *names) {
     return false;
 }
 
-/* One of them has to fit, and all constraints have to: so these name the machines that none fits. */
-static void take_platforms(const json_t *spec, json_t *service) {
+/* Platforms are alternatives, but constraints must all hold, so exclude each architecture that is
+ * not listed. */
+static void convert_platforms(const json_t *spec, json_t *service) {
     static const char *const machines[] = {"x86_64,amd64", "aarch64,arm64"};
     static const char path[] = "deploy.placement.constraints";
     const json_t *list = swarm_get(spec, TASK "Placement.Platforms");
@@ -283,9 +285,9 @@ static void take_platforms(const json_t *spec, json_t *service) {
     }
 }
 
-/* KEY is "secrets" or "configs", WORD "Secret" or "Config". The id of one is its name. */
-static int take_contents(const json_t *list, const char *key, const char *word, json_t *file,
-                         json_t *service, struct err *err) {
+/* KEY is "secrets" or "configs", and WORD is "Secret" or "Config". Their IDs are their names. */
+static int convert_contents(const json_t *list, const char *key, const char *word, json_t *file,
+                            json_t *service, struct err *err) {
     auto_free char *by_id = need(mem_printf("%sID", word)),
                    *by_name = need(mem_printf("%sName", word));
     json_t *uses = need(json_array()), *all = need(json_object()), *each;
@@ -299,9 +301,9 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
         if (!check_is_name(name, CHECK_RESOURCE_NAME_MAX) || !*path)
             return err_say(err, -EINVAL, CONTAINER "%ss[%zu] needs a %s and a File.Name", word, i,
                            by_id);
-        const char *folder = *path == '/' ? "" : *key == 's' ? "/run/secrets/" : "/";
+        const char *directory = *path == '/' ? "" : *key == 's' ? "/run/secrets/" : "/";
         json_t *one = need(json_pack("{s:s, s:o, s:s, s:s}", "source", name, "target",
-                                     json_sprintf("%s%s", folder, path), "uid",
+                                     json_sprintf("%s%s", directory, path), "uid",
                                      *schema_text(as, "UID") ? schema_text(as, "UID") : "0", "gid",
                                      *schema_text(as, "GID") ? schema_text(as, "GID") : "0"));
         if (schema_integer(as, "Mode"))
@@ -313,8 +315,8 @@ static int take_contents(const json_t *list, const char *key, const char *word, 
     return 0;
 }
 
-/* Without any it has a network of its own. */
-static void take_networks(const json_t *spec, json_t *file, json_t *service) {
+/* A service that lists no network gets a private one. */
+static void convert_networks(const json_t *spec, json_t *file, json_t *service) {
     const json_t *own = swarm_get(spec, TASK "Networks"),
                  *list = json_array_size(own) ? own : swarm_get(spec, "Networks");
     json_t *endpoints = need(json_object()), *each;
@@ -328,7 +330,7 @@ static void take_networks(const json_t *spec, json_t *file, json_t *service) {
     create_networks(host, host, file, service);
 }
 
-static int take_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
+static int convert_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
     json_auto_t *host = need(json_pack("{s:O?}", "Mounts", swarm_get(spec, CONTAINER "Mounts")));
     return create_mounts(NULL, host, NULL, file, service, err);
 }
@@ -338,24 +340,24 @@ json_t *swarm_service_file(const json_t *spec, struct err *err) {
     json_t *service = need(json_object());
     json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", schema_text(spec, "Name"),
                                   service, "volumes", "networks"));
-    int r = take_fields(spec, service, err);
-    if (grace) swarm_put(service, "stop_grace_period", duration(grace)); /* 0, too, is a wish */
-    take_networks(spec, file, service);
-    take_platforms(spec, service);
-    if (!r) r = take_mode(spec, service, err);
-    if (!r) r = take_mounts(spec, file, service, err);
+    int r = convert_fields(spec, service, err);
+    if (grace) swarm_put(service, "stop_grace_period", duration(grace)); /* 0 is a valid value */
+    convert_networks(spec, file, service);
+    convert_platforms(spec, service);
+    if (!r) r = convert_mode(spec, service, err);
+    if (!r) r = convert_mounts(spec, file, service, err);
     if (!r)
-        r = take_contents(swarm_get(spec, CONTAINER "Secrets"), "secrets", "Secret", file, service,
-                          err);
+        r = convert_contents(swarm_get(spec, CONTAINER "Secrets"), "secrets", "Secret", file,
+                             service, err);
     if (!r)
-        r = take_contents(swarm_get(spec, CONTAINER "Configs"), "configs", "Config", file, service,
-                          err);
+        r = convert_contents(swarm_get(spec, CONTAINER "Configs"), "configs", "Config", file,
+                             service, err);
     if (!r) return file;
     json_decref(file);
     return NULL;
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the app ----------------------------------------------------------------------------------- */
 
 void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]) {
     char id[SWARM_ID_MAX];
@@ -389,7 +391,7 @@ int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, js
     return check_app(*ret, err);
 }
 
-/* Clients send the members of an object back in an order of their own. */
+/* Sorts the keys first, because clients send objects back in any order. */
 static json_t *without_replicas(const json_t *spec) {
     auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
     json_t *sorted = need(json_loads(text, 0, NULL)), *file = swarm_service_file(sorted, NULL),

@@ -65,6 +65,6 @@ const struct schema swarm_service_schema[] = {
     {"TaskTemplate", SCHEMA_OBJECT, task},
     {"Mode", SCHEMA_OBJECT, mode},
     {"UpdateConfig RollbackConfig", SCHEMA_OBJECT, update},
-    {"Networks", SCHEMA_OBJECTS, network}, /* where older clients have those of TaskTemplate */
+    {"Networks", SCHEMA_OBJECTS, network}, /* older clients' TaskTemplate.Networks */
     {"EndpointSpec", SCHEMA_OBJECT, endpoint},
     {0}};

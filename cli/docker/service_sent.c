@@ -60,7 +60,7 @@ void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a) {
     s->service_labels[s->n_service_labels - 1]->value = need(arena_strdup(a, text));
 }
 
-/* A Compose file may have written the label, too. */
+/* Validates the label, because a Compose file can also set it. */
 void swarm_add_sent(json_t *spec, const Orlop__Service *s) {
     const Orlop__KeyValue *label = label_of(s);
     json_auto_t *text = label ? json_loads(label->value, 0, NULL) : NULL,

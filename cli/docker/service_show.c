@@ -23,8 +23,8 @@ void swarm_service_id(const char *app, const char *service, char ret[static SWAR
     ret[SWARM_ID_MAX - 1] = '\0';
 }
 
-/* VALUE is taken. As Docker, we leave out what says nothing. */
-static void say(json_t *to, const char *key, json_t *value) {
+/* Takes ownership of VALUE. Docker also omits empty values. */
+static void set_unless_empty(json_t *to, const char *key, json_t *value) {
     if (create_is_default(need(value)))
         json_decref(value);
     else
@@ -49,9 +49,9 @@ static void add_volume(json_t *mount, const Orlop__App *app, const char *key) {
         json_t *more = docker_pairs(v->options, v->n_options), *driver = need(json_object());
         if (v->size_bytes)
             create_set(more, "size", json_sprintf("%lu", (unsigned long) v->size_bytes));
-        say(driver, "Options", more);
-        say(options, "DriverConfig", driver);
-        say(options, "Labels", docker_pairs(v->labels, v->n_labels));
+        set_unless_empty(driver, "Options", more);
+        set_unless_empty(options, "DriverConfig", driver);
+        set_unless_empty(options, "Labels", docker_pairs(v->labels, v->n_labels));
         create_set(mount, "Source", json_string(v->name));
     }
     if (!schema_flag(options, "NoCopy")) (void) json_object_del(options, "NoCopy");
@@ -98,25 +98,27 @@ static json_t *hosts(const Orlop__Service *s) {
 
 /* FIELDS is the docker_render output for S. */
 static json_t *container(const Orlop__App *app, const Orlop__Service *s, const json_t *fields) {
-    json_t *j = need(json_object()), *dns = need(json_object()), *rights = need(json_object());
+    json_t *j = need(json_object()), *dns = need(json_object()), *privileges = need(json_object());
     for (const struct container_field *f = container_fields; f->name; f++)
         if (f->swarm)
-            say(j, f->swarm + strlen(SWARM_CONTAINER),
-                json_pack("O?", json_object_get(fields, f->name)));
+            set_unless_empty(j, f->swarm + strlen(SWARM_CONTAINER),
+                             json_pack("O?", json_object_get(fields, f->name)));
     if (s->has_stop_grace) create_set(j, "StopGracePeriod", nanoseconds(s->stop_grace_ms));
-    say(dns, "Nameservers", docker_texts(s->dns, s->n_dns));
-    say(dns, "Search", docker_texts(s->dns_search, s->n_dns_search));
-    say(dns, "Options", docker_texts(s->dns_options, s->n_dns_options));
-    say(j, "DNSConfig", dns);
-    say(rights, "NoNewPrivileges", json_boolean(!s->new_privileges && !s->privileged));
-    if (s->seccomp_unconfined) say(rights, "Seccomp", json_pack("{s:s}", "Mode", "unconfined"));
-    say(j, "Privileges", rights);
-    say(j, "Labels", docker_pairs(s->labels, s->n_labels));
-    say(j, "Isolation", json_string("default"));
-    say(j, "Hosts", hosts(s));
-    say(j, "Mounts", mounts(app, s));
-    say(j, "Secrets", contents(app, s, false));
-    say(j, "Configs", contents(app, s, true));
+    set_unless_empty(dns, "Nameservers", docker_texts(s->dns, s->n_dns));
+    set_unless_empty(dns, "Search", docker_texts(s->dns_search, s->n_dns_search));
+    set_unless_empty(dns, "Options", docker_texts(s->dns_options, s->n_dns_options));
+    set_unless_empty(j, "DNSConfig", dns);
+    set_unless_empty(privileges, "NoNewPrivileges",
+                     json_boolean(!s->new_privileges && !s->privileged));
+    if (s->seccomp_unconfined)
+        set_unless_empty(privileges, "Seccomp", json_pack("{s:s}", "Mode", "unconfined"));
+    set_unless_empty(j, "Privileges", privileges);
+    set_unless_empty(j, "Labels", docker_pairs(s->labels, s->n_labels));
+    set_unless_empty(j, "Isolation", json_string("default"));
+    set_unless_empty(j, "Hosts", hosts(s));
+    set_unless_empty(j, "Mounts", mounts(app, s));
+    set_unless_empty(j, "Secrets", contents(app, s, false));
+    set_unless_empty(j, "Configs", contents(app, s, true));
     return j;
 }
 
@@ -144,15 +146,15 @@ static json_t *resources(const Orlop__Service *s) {
     const Orlop__Resources *r = s->resources;
     json_t *j = need(json_object()), *limits = need(json_object()), *reserved = need(json_object());
     if (r) {
-        say(limits, "NanoCPUs", number(r->cpu_limit_millis * 1000000));
-        say(limits, "MemoryBytes", number(r->memory_limit_bytes));
-        say(limits, "Pids", number(r->pids_limit));
-        say(reserved, "NanoCPUs", number(r->cpu_reservation_millis * 1000000));
-        say(reserved, "MemoryBytes", number(r->memory_reservation_bytes));
+        set_unless_empty(limits, "NanoCPUs", number(r->cpu_limit_millis * 1000000));
+        set_unless_empty(limits, "MemoryBytes", number(r->memory_limit_bytes));
+        set_unless_empty(limits, "Pids", number(r->pids_limit));
+        set_unless_empty(reserved, "NanoCPUs", number(r->cpu_reservation_millis * 1000000));
+        set_unless_empty(reserved, "MemoryBytes", number(r->memory_reservation_bytes));
     }
-    say(reserved, "GenericResources", generic_resources(s));
-    say(j, "Limits", limits);
-    say(j, "Reservations", reserved);
+    set_unless_empty(reserved, "GenericResources", generic_resources(s));
+    set_unless_empty(j, "Limits", limits);
+    set_unless_empty(j, "Reservations", reserved);
     return j;
 }
 
@@ -162,9 +164,9 @@ static json_t *restart(const Orlop__RestartPolicy *r) {
         need(json_pack("{s:s}", "Condition",
                        words[r && (size_t) r->condition < array_len(words) ? r->condition : 0]));
     if (!r) return j;
-    say(j, "Delay", nanoseconds(r->delay_ms));
-    say(j, "Window", nanoseconds(r->window_ms));
-    say(j, "MaxAttempts", number(r->max_attempts));
+    set_unless_empty(j, "Delay", nanoseconds(r->delay_ms));
+    set_unless_empty(j, "Window", nanoseconds(r->window_ms));
+    set_unless_empty(j, "MaxAttempts", number(r->max_attempts));
     return j;
 }
 
@@ -175,30 +177,31 @@ static json_t *placement(const Orlop__Placement *p) {
     for (size_t i = 0; i < p->n_spread; i++)
         create_push(preferences,
                     json_pack("{s:{s:s}}", "Spread", "SpreadDescriptor", p->spread[i]));
-    say(j, "Constraints", docker_texts(p->constraints, p->n_constraints));
-    say(j, "Preferences", preferences);
-    say(j, "MaxReplicas", number(p->max_replicas_per_node));
+    set_unless_empty(j, "Constraints", docker_texts(p->constraints, p->n_constraints));
+    set_unless_empty(j, "Preferences", preferences);
+    set_unless_empty(j, "MaxReplicas", number(p->max_replicas_per_node));
     return j;
 }
 
-/* Without the one that a service gets because it has named none. */
-static json_t *networks(const Orlop__App *app, const Orlop__Service *s, bool made) {
+/* Omits the implicit network of a service that listed none. */
+static json_t *networks(const Orlop__App *app, const Orlop__Service *s, bool api_created) {
     json_t *list = need(json_array());
     if (*s->network_mode) create_push(list, json_pack("{s:s}", "Target", s->network_mode));
     for (size_t i = 0; i < s->n_networks; i++)
         for (size_t k = 0; k < app->n_networks; k++) {
             const Orlop__Network *n = app->networks[k];
             if (!str_eq(n->key, s->networks[i]->network) ||
-                (made && !n->external && s->n_networks == 1 && !s->networks[i]->n_aliases))
+                (api_created && !n->external && s->n_networks == 1 && !s->networks[i]->n_aliases))
                 continue;
-            json_t *one = need(json_pack("{s:s}", "Target", made ? n->key : n->name));
-            say(one, "Aliases", docker_texts(s->networks[i]->aliases, s->networks[i]->n_aliases));
+            json_t *one = need(json_pack("{s:s}", "Target", api_created ? n->key : n->name));
+            set_unless_empty(one, "Aliases",
+                             docker_texts(s->networks[i]->aliases, s->networks[i]->n_aliases));
             create_push(list, one);
         }
     return list;
 }
 
-static uint64_t forced(const Orlop__Service *s) {
+static uint64_t force_update_count(const Orlop__Service *s) {
     uint64_t n = 0;
     for (size_t i = 0; i < s->n_annotations; i++)
         if (str_eq(s->annotations[i]->key, SWARM_FORCED))
@@ -206,17 +209,18 @@ static uint64_t forced(const Orlop__Service *s) {
     return n;
 }
 
-static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool made) {
-    static const Orlop__TaskInfo nobody = ORLOP__TASK_INFO__INIT;
+static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool api_created) {
+    static const Orlop__TaskInfo no_task = ORLOP__TASK_INFO__INIT;
     const struct docker_related around = {.app = app};
-    json_auto_t *fields = docker_render(F_CONFIG | F_HOST, &nobody, s, &around);
+    json_auto_t *fields = docker_render(F_CONFIG | F_HOST, &no_task, s, &around);
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, fields), "Resources",
         resources(s), "RestartPolicy", restart(s->restart), "Placement", placement(s->placement),
-        "ForceUpdate", number(forced(s)), "Runtime", "container"));
-    say(j, "Networks", networks(app, s, made));
+        "ForceUpdate", number(force_update_count(s)), "Runtime", "container"));
+    set_unless_empty(j, "Networks", networks(app, s, api_created));
     if (s->logging)
-        say(j, "LogDriver",
+        set_unless_empty(
+            j, "LogDriver",
             json_pack("{s:s, s:O}", "Name", s->logging->driver, "Options",
                       json_object_get(json_object_get(fields, "LogConfig"), "Config")));
     return j;
@@ -255,22 +259,23 @@ static json_t *endpoint(const Orlop__Service *s) {
                               "TargetPort", (int) p->target, "PublishedPort", (int) p->published,
                               "PublishMode", p->host ? "host" : "ingress"));
     }
-    say(j, "Ports", ports);
+    set_unless_empty(j, "Ports", ports);
     return j;
 }
 
 json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s) {
-    bool made = swarm_made(s->service_labels, s->n_service_labels);
+    bool api_created = swarm_made(s->service_labels, s->n_service_labels);
     json_t *labels = docker_pairs(s->service_labels, s->n_service_labels);
     (void) json_object_del(labels, SWARM_MADE);
     (void) json_object_del(labels, SWARM_CREATED);
-    if (!made) create_set(labels, SWARM_STACK, json_string(app->name));
-    json_t *j = need(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o}", "Name",
-        made ? json_string(s->name) : json_sprintf("%s_%s", app->name, s->name), "Labels", labels,
-        "TaskTemplate", task(app, s, made), "Mode", mode(s), "EndpointSpec", endpoint(s)));
-    say(j, "UpdateConfig", update(s->update));
-    say(j, "RollbackConfig", update(s->rollback));
+    if (!api_created) create_set(labels, SWARM_STACK, json_string(app->name));
+    json_t *j = need(
+        json_pack("{s:o, s:o, s:o, s:o, s:o}", "Name",
+                  api_created ? json_string(s->name) : json_sprintf("%s_%s", app->name, s->name),
+                  "Labels", labels, "TaskTemplate", task(app, s, api_created), "Mode", mode(s),
+                  "EndpointSpec", endpoint(s)));
+    set_unless_empty(j, "UpdateConfig", update(s->update));
+    set_unless_empty(j, "RollbackConfig", update(s->rollback));
     swarm_add_sent(j, s);
     return j;
 }

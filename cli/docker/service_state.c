@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "service.h"
 
-/* To Swarm a task runs once it is healthy, and proxies send requests to what runs. */
+/* Swarm reports "running" only once a task is healthy, and proxies route requests by that state. */
 static const char *state_of(const Orlop__TaskStatus *s) {
     static const char *const words[] = {
         [ORLOP__TASK_STATE__TASK_STATE_UNSET] = "new", [ORLOP__TASK_STATE__PENDING] = "pending",
@@ -17,9 +17,9 @@ static const char *state_of(const Orlop__TaskStatus *s) {
         [ORLOP__TASK_STATE__STOPPING] = "running",     [ORLOP__TASK_STATE__COMPLETE] = "complete",
         [ORLOP__TASK_STATE__FAILED] = "failed",        [ORLOP__TASK_STATE__SHUTDOWN] = "shutdown",
         [ORLOP__TASK_STATE__REJECTED] = "rejected",    [ORLOP__TASK_STATE__ORPHANED] = "orphaned"};
-    bool well =
+    bool healthy =
         s->health == ORLOP__HEALTH__HEALTH_NONE || s->health == ORLOP__HEALTH__HEALTH_HEALTHY;
-    if (s->state == ORLOP__TASK_STATE__RUNNING && !well) return "starting";
+    if (s->state == ORLOP__TASK_STATE__RUNNING && !healthy) return "starting";
     return (size_t) s->state < array_len(words) ? words[s->state] : "new";
 }
 
@@ -43,7 +43,7 @@ static json_t *counts(const Orlop__ServiceStatus *now, bool job) {
                      (int) now->replicas - completed, "CompletedTasks", completed);
 }
 
-/* They are outside their networks' subnets. */
+/* Virtual IPs lie outside their networks' subnets, hence /32. */
 static json_t *virtual_ips(const Orlop__ServiceStatus *now) {
     json_t *list = need(json_array());
     char id[DOCKER_ID_MAX];
@@ -77,7 +77,8 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
                                docker_stamp(updated_unix_ms), "Spec", spec, "Endpoint", "Spec",
                                endpoint, "Ports", json_object_get(endpoint, "Ports")));
     create_set(j, "CreatedAt", docker_stamp(swarm_created_ms(s)));
-    /* Clients tell the runs of a job apart by this; here those of an earlier run are not up to date. */
+    /* Clients use JobIteration to tell a job's runs apart. It is constant here; the tasks of
+     * earlier runs are reported as not up to date instead. */
     if (is_job(spec))
         create_set(j, "JobStatus", json_pack("{s:{s:i}}", "JobIteration", "Index", 0));
     if (now && now->n_vips)
@@ -92,15 +93,15 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
 
 /* --- a task ------------------------------------------------------------------------------------ */
 
-/* Once an update has failed, Orlop's current tasks are those of the revision before it. `Spec` is that one's, too, unless the
- * update is paused. */
+/* After a failed update, Orlop's current tasks are those of the previous revision. `Spec` shows
+ * that revision too, unless the update is paused. */
 bool swarm_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service) {
     const char *state = schema_text(json_object_get(service, "UpdateStatus"), "State");
     if (!str_eq(state, "paused")) return t->current;
     return (json_int_t) t->revision == schema_integer(json_object_get(service, "Version"), "Index");
 }
 
-static const char *trouble_of(const Orlop__TaskInfo *t, const Orlop__TaskStatus *s) {
+static const char *task_error(const Orlop__TaskInfo *t, const Orlop__TaskStatus *s) {
     if (*t->unknown) return t->unknown;
     if (*t->waiting) return t->waiting;
     if (s->state == ORLOP__TASK_STATE__COMPLETE || s->state == ORLOP__TASK_STATE__SHUTDOWN)
@@ -115,7 +116,7 @@ static json_t *status(const Orlop__TaskInfo *t) {
     int64_t since_ms = container_has_ended(t) ? s->ended_unix_ms : s->started_unix_ms;
     json_t *j = need(json_pack("{s:o, s:s, s:s}", "Timestamp",
                                docker_stamp(since_ms ? since_ms : t->created_unix_ms), "State",
-                               state_of(s), "Err", trouble_of(t, s)));
+                               state_of(s), "Err", task_error(t, s)));
     create_set(j, "Message", json_string(state_of(s)));
     if (s->started_unix_ms)
         create_set(j, "ContainerStatus",
@@ -159,11 +160,11 @@ json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
                        schema_text(service, "ID"), "NodeID", t->node, "Status", status(t),
                        "DesiredState", desired, "NetworksAttachments", attachments(t, networks)));
     create_set(j, "UpdatedAt", json_incref(swarm_get(j, "Status.Timestamp")));
-    /* By this clients put the newest of a slot first. */
+    /* Clients sort a slot's tasks by version. */
     create_set(j, "Version", json_pack("{s:I}", "Index", (json_int_t) t->created_unix_ms));
     if (json_object_get(mode, "Replicated")) create_set(j, "Slot", json_integer(t->slot));
     if (json_object_get(mode, "ReplicatedJob"))
-        create_set(j, "Slot", json_integer(t->slot - 1)); /* as Swarm counts these */
+        create_set(j, "Slot", json_integer(t->slot - 1)); /* Swarm's job slots start at 0 */
     if (is_job(spec)) create_set(j, "JobIteration", json_pack("{s:i}", "Index", 0));
     return j;
 }

@@ -18,7 +18,7 @@ int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret)
             *ret = (struct docker_tar_entry){
                 .type = m.type, .mode = m.mode, .size = m.size, .mtime_s = m.mtime};
             memcpy(ret->link, m.link, sizeof ret->link - 1);
-            str_make_printable(ret->link, ""); /* JSON has UTF-8 alone */
+            str_make_printable(ret->link, ""); /* JSON requires valid UTF-8 */
             return 0;
         }
         if (m.size > INT32_MAX) return -EINVAL;
@@ -29,7 +29,7 @@ int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret)
     return -EAGAIN;
 }
 
-/* Go's os.FileMode: what a file is stands in the highest bits. */
+/* Converts to Go's os.FileMode, which has the file type in the highest bits. */
 static uint32_t go_mode(const struct docker_tar_entry *m) {
     static const struct {
         char type;

@@ -18,20 +18,20 @@ const struct schema docker_connect_schema[] = {
 const struct schema docker_disconnect_schema[] = {
     {"Container", SCHEMA_TEXT, NULL}, {"Force", SCHEMA_FLAG, NULL}, {0}};
 
-/* What `create` would make of BODY, which is taken, in the place of APP. */
-static int make_like(const Orlop__App *app, json_t *body, struct arena *a, Orlop__App **ret,
-                     struct err *err) {
-    const struct docker_create_options wish = {.container = app->services[0]->name,
-                                               .app = app->name};
+/* Converts BODY as a create request with APP's names and image. Takes ownership of BODY. */
+static int convert_as_create(const Orlop__App *app, json_t *body, struct arena *a, Orlop__App **ret,
+                             struct err *err) {
+    const struct docker_create_options options = {.container = app->services[0]->name,
+                                                  .app = app->name};
     json_auto_t *warnings = need(json_array());
     create_set(need(body), "Image", json_string(app->services[0]->image));
-    int r = docker_create(body, &wish, a, ret, warnings, err);
+    int r = docker_create(body, &options, a, ret, warnings, err);
     json_decref(body);
     return r;
 }
 
-/* The share of the processors is said in one way or the other: in that of FROM, if it says any. */
-static void take_cpus(json_t *to, const json_t *from) {
+/* NanoCpus and CpuQuota are mutually exclusive. The one that FROM sets replaces the other. */
+static void merge_cpu_limit(json_t *to, const json_t *from) {
     static const char *const keys[] = {"NanoCpus", "CpuQuota", "CpuPeriod"};
     if (schema_integer(from, "CpuQuota")) (void) json_object_del(to, "NanoCpus");
     if (schema_integer(from, "NanoCpus")) (void) json_object_del(to, "CpuQuota");
@@ -46,15 +46,15 @@ int docker_update_limits(Orlop__App *app, json_t *body, struct arena *a, struct 
     Orlop__App *made = NULL;
     json_t *host = docker_render(F_LIMIT, NULL, s, NULL), *sent = docker_sent(s), *v;
     const char *key;
-    take_cpus(host, sent);
-    take_cpus(host, body);
-    if (sent) take_cpus(sent, body);
+    merge_cpu_limit(host, sent);
+    merge_cpu_limit(host, body);
+    if (sent) merge_cpu_limit(sent, body);
     if (sent) docker_keep_sent(s, sent, a);
     json_decref(sent);
     json_object_foreach(body, key, v) {
         if (!create_is_default(v)) create_set(host, key, json_incref(v));
     }
-    int r = make_like(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
+    int r = convert_as_create(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
     if (r < 0) return r;
     s->resources = made->services[0]->resources;
     if (*schema_text(json_object_get(body, "RestartPolicy"), "Name"))
@@ -66,31 +66,31 @@ int docker_update_limits(Orlop__App *app, json_t *body, struct arena *a, struct 
     return 0;
 }
 
-/* NULL: APP is not in that one. */
-static Orlop__Network **find(Orlop__App *app, const char *name) {
+static Orlop__Network **find_network(Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_networks; i++)
         if (str_eq(app->networks[i]->name, name)) return &app->networks[i];
     return NULL;
 }
 
-static void *longer(struct arena *a, const void *list, size_t n) {
+static void *copy_with_extra_slot(struct arena *a, const void *list, size_t n) {
     void *more = need(arena_alloc(a, (n + 1) * sizeof(void *)));
     return n ? memcpy(more, list, n * sizeof(void *)) : more;
 }
 
-static bool has_link(const Orlop__Service *s, const char *name) {
+static bool has_interface(const Orlop__Service *s, const char *name) {
     for (size_t i = 0; i < s->n_networks; i++)
         if (str_eq(s->networks[i]->interface_name, name)) return true;
     return false;
 }
 
-/* A link that is there keeps its name, whichever others come and go. */
-static void name_links(Orlop__Service *s, struct arena *a) {
+/* An existing interface must keep its name when other networks are connected or disconnected. */
+static void pin_interface_names(Orlop__Service *s, struct arena *a) {
     char name[16];
     for (size_t i = 0; i < s->n_networks; i++)
         for (unsigned k = 0; !*s->networks[i]->interface_name; k++) {
             snprintf(name, sizeof name, "eth%u", k);
-            if (!has_link(s, name)) s->networks[i]->interface_name = need(arena_strdup(a, name));
+            if (!has_interface(s, name))
+                s->networks[i]->interface_name = need(arena_strdup(a, name));
         }
 }
 
@@ -101,21 +101,22 @@ int docker_update_connect(Orlop__App *app, const char *network, json_t *endpoint
     if (*s->network_mode && !str_eq(s->network_mode, "none"))
         return err_say(err, -EINVAL, "container %s has network mode %s and cannot join a network",
                        s->container_name, s->network_mode);
-    if (find(app, network))
+    if (find_network(app, network))
         return err_say(err, -EEXIST, "endpoint with name %s already exists in network %s",
                        s->container_name, network);
     if (!str_is_utf8(network, strlen(network)))
         return err_say(err, -ENOENT, "invalid network name");
-    int r = make_like(app,
-                      json_pack("{s:{s:s}, s:{s:{s:O?}}}", "HostConfig", "NetworkMode", network,
-                                "NetworkingConfig", "EndpointsConfig", network, endpoint),
-                      a, &made, err);
+    int r =
+        convert_as_create(app,
+                          json_pack("{s:{s:s}, s:{s:{s:O?}}}", "HostConfig", "NetworkMode", network,
+                                    "NetworkingConfig", "EndpointsConfig", network, endpoint),
+                          a, &made, err);
     if (r < 0) return r;
     if (!made->n_networks)
         return err_say(err, -EINVAL, "cannot connect a container to network %s", network);
-    app->networks = longer(a, app->networks, app->n_networks);
+    app->networks = copy_with_extra_slot(a, app->networks, app->n_networks);
     app->networks[app->n_networks++] = made->networks[0];
-    s->networks = longer(a, s->networks, s->n_networks);
+    s->networks = copy_with_extra_slot(a, s->networks, s->n_networks);
     s->networks[s->n_networks++] = made->services[0]->networks[0];
     s->network_mode = made->services[0]->network_mode;
     for (size_t i = 0; i < made->services[0]->n_external_links; i++) {
@@ -128,19 +129,19 @@ int docker_update_connect(Orlop__App *app, const char *network, json_t *endpoint
             create_add_pair(&s->external_links, &s->n_external_links, link->key, link->value, a);
     }
     docker_keep_options(s, made->networks[0]->key, endpoint, a);
-    name_links(s, a);
+    pin_interface_names(s, a);
     return 0;
 }
 
 int docker_update_disconnect(Orlop__App *app, const char *network, struct arena *a,
                              struct err *err) {
     Orlop__Service *s = app->services[0];
-    Orlop__Network **at = find(app, network);
+    Orlop__Network **at = find_network(app, network);
     size_t n = 0;
     if (!at)
         return err_say(err, -EINVAL, "container %s is not connected to network %s",
                        s->container_name, network);
-    name_links(s, a);
+    pin_interface_names(s, a);
     for (size_t i = 0; i < s->n_networks; i++)
         if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
     s->n_networks = n;
