@@ -58,12 +58,12 @@ static void put_line(const struct exposition_column *c, const struct exposition_
         buf_printf(out, " %" PRId64 "\n", value);
 }
 
-static void put_head(const struct exposition_column *c, struct buf *out) {
+static void put_metric_header(const struct exposition_column *c, struct buf *out) {
     while (!c->help) c--;
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", c->name, c->help, c->name, c->type);
 }
 
-/* False: OUT is full before its end. */
+/* Returns false if OUT filled up before the end of the column. */
 static bool put_column(const struct exposition_table *t, struct exposition_cursor *at,
                        struct buf *out) {
     const struct exposition_column *c = &t->columns[at->column];
@@ -72,7 +72,7 @@ static bool put_column(const struct exposition_table *t, struct exposition_curso
     for (; at->row; at->row = at->row->next) {
         if (out->len >= EXPOSITION_PIECE) return false;
         if (at->row->values[c->at] < 0) continue;
-        if (!at->headed) put_head(c, out);
+        if (!at->headed) put_metric_header(c, out);
         at->headed = true;
         put_line(c, at->row, out);
     }

@@ -11,7 +11,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/fanout/gather.h"
 
-/* A step that has just ended may be read by some nodes and not yet by others: their sum would dip. */
+/* The newest step is left out until all nodes have sampled it; otherwise the sum would dip. */
 enum { HISTORY_SETTLE_MS = 2000, HISTORY_SILENT_MAX = 1000 };
 
 struct history_call {
@@ -22,25 +22,26 @@ struct history_call {
     size_t n_silent;
 };
 
-/* Nodes know a tenant by its name, which another one may have had within the hour. */
-static void narrow_to_own_time(struct sched *s, Orlop__UsageHistoryRequest *q) {
+/* Nodes identify a tenant by name, and a removed tenant may have had that name within the last
+ * hour. */
+static void clamp_to_tenant_age(struct sched *s, Orlop__UsageHistoryRequest *q) {
     int64_t age_s = (sched_now_ms(s) - scope_since_ms(s, q->app)) / 1000 + 1;
     if (age_s < (q->seconds ? q->seconds : SERIES_POINTS * SERIES_STEP_MS / 1000))
         q->seconds = (uint32_t) age_s;
 }
 
-static void begin_sums(struct gather *g) {
+static void init_sums(struct gather *g) {
     struct history_call *h = g->ctx;
     uint32_t step_ms = series_step_ms();
     uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
     series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
                 series_points(h->request, step_ms));
     h->of_nodes = *h->request;
-    narrow_to_own_time(g->sched, &h->of_nodes);
+    clamp_to_tenant_age(g->sched, &h->of_nodes);
 }
 
-/* A tenant hears of no node that has nothing of its own. */
-static bool concerns(const struct state *s, const char *node, const char *app) {
+/* A tenant must not learn about nodes that run none of its tasks. */
+static bool node_is_visible(const struct state *s, const char *node, const char *app) {
     const struct node *n = state_node(s, node);
     const struct tenant_id tenant = tenant_of(app);
     if (!tenant.set || !n) return n != NULL;
@@ -50,27 +51,28 @@ static bool concerns(const struct state *s, const char *node, const char *app) {
     return false;
 }
 
-/* What has left a node is in its history, too, so no series is known to be invented. But a plain node does not take the
- * room of all: it adds as many as it has tasks, and some. */
-static size_t most_with(const struct sched *s, const char *node, size_t before) {
+/* A node's history includes tasks that have left it, so forged series cannot be detected. To keep
+ * an untrusted node from filling the response, it may add one series per task, plus a margin. */
+static size_t series_limit_for(const struct sched *s, const char *node, size_t before) {
     const struct node *n = state_node(&s->state, node);
-    size_t most = before + SERIES_MAX / 8;
+    size_t limit = before + SERIES_MAX / 8;
     if (forward_is_trusted(s, node)) return SERIES_MAX;
     if (n)
-        list_each (it, &n->tasks) most++;
-    return most < SERIES_MAX ? most : SERIES_MAX;
+        list_each (it, &n->tasks) limit++;
+    return limit < SERIES_MAX ? limit : SERIES_MAX;
 }
 
-static void history_heard(struct gather *g, const char *node, const void *message) {
+static void on_node_history(struct gather *g, const char *node, const void *message) {
     struct history_call *h = g->ctx;
     const Orlop__UsageHistoryAnswer *m = message;
-    h->sums.most = most_with(g->sched, node, h->sums.answer.n_series);
+    h->sums.most = series_limit_for(g->sched, node, h->sums.answer.n_series);
     if (m && m->n_series <= SERIES_MAX && series_merge(&h->sums, m, node)) return;
-    if (h->n_silent < HISTORY_SILENT_MAX && concerns(&g->sched->state, node, h->request->app))
+    if (h->n_silent < HISTORY_SILENT_MAX &&
+        node_is_visible(&g->sched->state, node, h->request->app))
         h->silent[h->n_silent++] = arena_strdup(&g->arena, node);
 }
 
-static void history_answer(struct gather *g) {
+static void respond_history(struct gather *g) {
     struct history_call *h = g->ctx;
     h->sums.answer.silent_nodes = h->silent;
     h->sums.answer.n_silent_nodes = h->n_silent;
@@ -98,8 +100,8 @@ static int check_history(const struct state *s, const Orlop__UsageHistoryRequest
 }
 
 void api__usage_history(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct gather_ops ops = {sizeof(struct history_call), history_heard,
-                                          history_answer, history_fini};
+    static const struct gather_ops ops = {sizeof(struct history_call), on_node_history,
+                                          respond_history, history_fini};
     Orlop__UsageHistoryRequest q = *(const Orlop__UsageHistoryRequest *) (const void *) req;
     struct err why = {0};
     const char *node;
@@ -113,7 +115,7 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
     pb_forget_unknown(&q.base);
     h->request = arena_copy(&g->arena, &q.base);
     if (h->request)
-        begin_sums(g);
+        init_sums(g);
     else
         g->arena.exhausted = true;
     if (*q.node) gather_add(g, q.node);

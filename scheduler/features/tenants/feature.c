@@ -16,7 +16,7 @@
 #include "state/tenants.h"
 #include "state/untrusted.h"
 
-static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant) {
+static Orlop__Tenant *current_usage(struct sched *s, struct arena *a, const char *tenant) {
     struct quota_use u;
     Orlop__Tenant *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
@@ -32,7 +32,7 @@ static Orlop__Tenant *used(struct sched *s, struct arena *a, const char *tenant)
     return m;
 }
 
-/* With what applies where nobody has said anything. */
+/* Returns a copy of T with defaults for its unset limits. */
 static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
     Orlop__Tenant *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
@@ -42,7 +42,7 @@ static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
     return m;
 }
 
-/* It has such containers, or would get them at a restart. */
+/* Whether A has plain containers, or would start some after a restart. */
 static bool shares_a_kernel(const struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -50,7 +50,7 @@ static bool shares_a_kernel(const struct app *a) {
         const struct spec_service *wanted = rule_wanted(svc);
         const struct spec_service *newest = wanted ? spec_find(a->spec, svc->name) : NULL;
         if (wanted && !microvm_wanted(wanted->def)) return true;
-        if (newest && !microvm_wanted(newest->def)) return true; /* its update may be tried again */
+        if (newest && !microvm_wanted(newest->def)) return true; /* its update may be retried */
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->holds && !microvm_wanted(t->def->def)) return true;
@@ -84,7 +84,7 @@ static Orlop__TenantInfo *describe(struct sched *s, struct arena *a, const Orlop
     if (!m) return NULL;
     orlop__tenant_info__init(m);
     m->wanted = wanted(a, t);
-    m->used = used(s, a, t->name);
+    m->used = current_usage(s, a, t->name);
     m->image_bytes = agents_image_bytes(s->agents, t->name);
     return m->wanted && m->used && add_names(&s->state, a, m) == 0 ? m : NULL;
 }

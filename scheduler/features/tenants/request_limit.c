@@ -31,11 +31,11 @@ static void start_second(struct limiter *l, int64_t now_ns) {
     l->second = second;
 }
 
-/* Never more than can be saved up. */
+/* Caps the cost at the burst size, or a large request could never be admitted. */
 static uint32_t cost_of(const struct scope *q, bool changes, uint32_t limit) {
     uint64_t cost = (changes ? REQUEST_LIMIT_WRITE_COST : 1) + q->len / REQUEST_LIMIT_BYTES;
-    uint64_t most = (uint64_t) limit * REQUEST_LIMIT_BURST_S;
-    return (uint32_t) (cost < most ? cost : most);
+    uint64_t burst = (uint64_t) limit * REQUEST_LIMIT_BURST_S;
+    return (uint32_t) (cost < burst ? cost : burst);
 }
 
 int request_limit_admit(struct sched *s, const struct scope *q, bool changes, struct err *why) {

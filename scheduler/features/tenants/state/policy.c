@@ -20,18 +20,20 @@
 enum {
     TENANT_FILES_BYTES = 4 << 10,
     TENANT_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 8,
-    TENANTS_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 4 * 3, /* of all: administrators have room */
+    /* All tenants; the rest is for administrators. */
+    TENANTS_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 4 * 3,
     TENANTS_CONTENTS_MAX = STATE_CONTENTS_MAX / 4 * 3,
 };
 
 /* --- only on the leader ---------------------------------------------------------------------- */
 
-/* In a pool that nobody has chosen, nodes make every network, also in the place of their own neighbours. */
-static bool takes_from_nodes(const struct state *s, const char *tenant, const Orlop__Network *def,
-                             uint32_t subnet, uint32_t len) {
+/* With the default pool, nodes create every network, even one that hides their own LAN. So a new
+ * subnet must not overlap a network that a node can already reach. */
+static bool shadows_node_network(const struct state *s, const char *tenant,
+                                 const Orlop__Network *def, uint32_t subnet, uint32_t len) {
     const struct network *n = state_network_named(s, tenant, def->name);
-    bool is_there = def->external || (n && !n->retired && net_is_compatible(s, n, def));
-    return !s->pools.chosen && !is_there && net_is_reached(s, subnet, len);
+    bool exists = def->external || (n && !n->retired && net_is_compatible(s, n, def));
+    return !s->pools.chosen && !exists && net_is_reached(s, subnet, len);
 }
 
 /* A freely chosen subnet could capture traffic that the node or another tenant's task sends elsewhere. */
@@ -51,7 +53,7 @@ static int admit_subnets(const struct state *s, const Orlop__App *a, struct err 
                            "tenant %s must not have a subnet larger than /%d: all tenants share %s",
                            a->tenant, NET_SUBNET_PREFIX,
                            pools_cidr(p->networks, p->networks_len, pool));
-        if (takes_from_nodes(s, a->tenant, a->networks[i], subnet, len))
+        if (shadows_node_network(s, a->tenant, a->networks[i], subnet, len))
             return err_say(why, -EADDRINUSE, "subnet %s is taken: choose another one, or none",
                            a->networks[i]->subnet);
     }
@@ -75,7 +77,8 @@ static int admit_request(const struct state *s, Orlop__Entry__WhatCase what, con
 
 /* --- also in apply --------------------------------------------------------------------------- */
 
-/* A swap writes its revision, or the one of before, any time after that was admitted. */
+/* Checked again because a swap writes its revision, or restores the previous one, long after
+ * admission. */
 static int check_isolations(const struct state *s, const struct app *a, const Orlop__App *app,
                             struct err *why) {
     int r = 0;
@@ -87,7 +90,8 @@ static int check_isolations(const struct state *s, const struct app *a, const Or
     return r;
 }
 
-/* The name is kept with its placeholders, in TENANT_FULL_MAX bytes: cut within one, it names no volume. */
+/* Names are stored with their placeholders in TENANT_FULL_MAX bytes. A name truncated inside a
+ * placeholder would match no volume. */
 static int check_volume_names(const Orlop__App *a, struct err *why) {
     for (size_t i = 0; i < a->n_volumes; i++)
         if (strlen(tenant_bare(a->volumes[i]->name)) > CHECK_RESOURCE_NAME_MAX)
@@ -98,8 +102,9 @@ static int check_volume_names(const Orlop__App *a, struct err *why) {
     return 0;
 }
 
-/* The scheduler has added names, sizes and ports since the app was checked. Each later change of it checks it again. */
-static int check_readable(const struct spec *p, struct err *why) {
+/* The scheduler has added names, sizes and ports since validation. The result must be valid too,
+ * because every later change validates it again. */
+static int revalidate_spec(const struct spec *p, struct err *why) {
     if (!*p->app->tenant) return 0;
     int e = check_volume_names(p->app, why);
     if (e < 0 || (e = check_app_kept(p->app, why)) == 0) return e;
@@ -107,7 +112,7 @@ static int check_readable(const struct spec *p, struct err *why) {
 }
 
 static int check_shares(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    int e = check_readable(q->spec, why);
+    int e = revalidate_spec(q->spec, why);
     if (!e) e = quota_bytes_check_logins(s, q, why);
     if (!e) e = quota_net_check(s, q->app, q->spec, q->oneoff, why);
     return e ? e : quota_counts_check(s, q, why);
@@ -121,7 +126,7 @@ static int check_network_count(const struct state *s, const char *tenant, struct
     return 0;
 }
 
-/* What is stored already stays, however much it is. */
+/* Limits only additions. Existing secrets and configs are kept even above the limit. */
 static int check_secret(const struct state *s, const char *tenant, size_t more, struct err *why) {
     size_t own = more, all = more, n = 0;
     void *value;

@@ -32,8 +32,8 @@ static void add_service(const struct state *s, struct quota_use *u, const Orlop_
             quota_add(&u->volumes, 1, replicas);
 }
 
-/* One for each replica counts as so many. */
-static uint64_t count(const Orlop__App *a, const Orlop__Volume *v, size_t nodes) {
+/* A volume whose name has the slot placeholder counts once per replica. */
+static uint64_t count_volume_instances(const Orlop__App *a, const Orlop__Volume *v, size_t nodes) {
     uint64_t n = 0;
     if (v->external || !template_has(v->name, TEMPLATE_TASK_SLOT)) return !v->external;
     for (size_t i = 0; i < a->n_services; i++) {
@@ -48,8 +48,8 @@ static uint64_t count(const Orlop__App *a, const Orlop__Volume *v, size_t nodes)
     return n;
 }
 
-/* By older rules named volumes count as the files say. */
-static bool counts_files(const struct state *s) {
+/* Older state versions count the volumes that manifests declare, instead of those on nodes. */
+static bool counts_declared_volumes(const struct state *s) {
     return s->rules < RULES_VOLUMES_ON_NODES;
 }
 
@@ -57,8 +57,8 @@ static void add_app(const struct state *s, struct quota_use *u, const Orlop__App
     size_t nodes = map_len(&s->nodes);
     u->apps++;
     for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes);
-    for (size_t i = 0; counts_files(s) && i < a->n_volumes; i++) {
-        uint64_t n = count(a, a->volumes[i], nodes);
+    for (size_t i = 0; counts_declared_volumes(s) && i < a->n_volumes; i++) {
+        uint64_t n = count_volume_instances(a, a->volumes[i], nodes);
         u->volumes += n;
         quota_add(&u->disk_bytes, quota_disk_of_volume(a, a->volumes[i], n, nodes), 1);
     }
@@ -71,19 +71,19 @@ static bool has_volume(const struct spec *p, const char *name) {
     return false;
 }
 
-/* P may not be sealed yet. */
+/* Searches the manifest directly, because P may not be sealed yet. */
 static const Orlop__Service *find_service(const struct spec *p, const char *name) {
     for (size_t i = 0; i < p->app->n_services; i++)
         if (str_eq(p->app->services[i]->name, name)) return p->app->services[i];
     return NULL;
 }
 
-/* P: its revision, of which it uses what its app has, too. */
+/* P is the one-off's revision. Volumes that it shares with its app are not counted twice. */
 static void add_oneoff(struct quota_use *u, const struct app *a, const struct spec *p,
                        const char *service) {
     const Orlop__Service *d = find_service(p, service);
     if (d) add_service(a->state, u, d, 1);
-    for (size_t i = 0; counts_files(a->state) && i < p->app->n_volumes; i++) {
+    for (size_t i = 0; counts_declared_volumes(a->state) && i < p->app->n_volumes; i++) {
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
         u->volumes++;
@@ -124,7 +124,7 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
         ret->networks += str_eq(list_entry(it, struct network, app_link)->tenant, tenant);
 }
 
-/* What has no limit has no place in a sum. */
+/* A service needs a limit for each resource that has a quota, or its usage cannot be summed. */
 static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orlop__Service *d,
                         struct err *why) {
     const Orlop__Resources *r = d->resources;
@@ -143,17 +143,17 @@ static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orl
                    d->oneoff ? d->oneoff->service : d->name, what, t->name, what);
 }
 
-/* What would be wanted, and what there is already. */
+/* A tenant's usage after a proposed change (`wants`) and before it (`has`). */
 struct balance {
     const Orlop__Tenant *t;
     struct quota_use wants, has;
-    struct quota_lingering left;        /* of what it has */
-    struct quota_volumes volumes, next; /* likewise; of what would be wanted */
+    struct quota_lingering left;        /* the lingering part of `has` */
+    struct quota_volumes volumes, next; /* before and after the change */
     uint32_t rules;
-    uint64_t yielded_bytes; /* of the disk: they go, as far as that is needed */
-    bool adds_nothing;      /* is enough, also above a quota */
-    /* A service or the volumes do. An equal sum is no excuse then: what is given up for it stays for a while, so each such change
-     * would begin with more than the last. */
+    uint64_t yielded_bytes; /* disk space of old job runs, which can be reclaimed */
+    bool adds_nothing;      /* allow unchanged or lower usage, even over quota */
+    /* A service or the volumes grow. An unchanged total is then not exempt: the resources that are
+     * given up linger for a while, so repeating such changes would raise the real usage. */
     bool grows;
 };
 
@@ -163,16 +163,17 @@ struct line {
     uint64_t wants, may, has;
     uint64_t unit;
     const char *unit_name;
-    bool is_held; /* also by what nothing wants any more */
+    bool is_held; /* lingering containers count towards it */
 };
 
-static double shown(const struct line *l, uint64_t n) {
+static double in_display_units(const struct line *l, uint64_t n) {
     uint64_t whole = n / l->unit;
     return l->unit == 1000 ? (double) n / 1000 : (double) whole;
 }
 
-/* What takes of it, besides what its apps want: "" or a clause. */
-static void name_left(const struct balance *b, const struct line *l, char *ret, size_t size) {
+/* Writes a clause for the error message about usage beyond the apps' desired state, or "". */
+static void describe_leftovers(const struct balance *b, const struct line *l, char *ret,
+                               size_t size) {
     char name[STATE_NAME_MAX], more[32] = "";
     const struct quota_lingering *left = &b->left;
     bool disk = str_eq(l->what, "disk"), volumes = str_eq(l->what, "volumes");
@@ -197,18 +198,19 @@ static void name_left(const struct balance *b, const struct line *l, char *ret, 
                  state_task_name(left->one, name), more);
 }
 
-static int too_much(const struct balance *b, const struct line *l, struct err *why) {
+static int report_exceeded(const struct balance *b, const struct line *l, struct err *why) {
     char by[STATE_NAME_MAX + 64];
-    name_left(b, l, by, sizeof by);
+    describe_leftovers(b, l, by, sizeof by);
     return err_say(why, -EDQUOT,
                    "this would exceed the quota of %s of tenant %s: %.10g of %.10g%s; %.10g%s in "
                    "use%s",
-                   l->what, b->t->name, shown(l, l->wants), shown(l, l->may), l->unit_name,
-                   shown(l, l->has), l->unit_name, by);
+                   l->what, b->t->name, in_display_units(l, l->wants), in_display_units(l, l->may),
+                   l->unit_name, in_display_units(l, l->has), l->unit_name, by);
 }
 
-/* Volumes outlive their apps: who has too much of them can still update what needs no more. */
-static uint64_t unless_fewer(bool forgiven, uint64_t wants, uint64_t has) {
+/* If FORGIVEN, usage that does not grow counts as 0. Volumes outlive their apps, so a tenant that
+ * has too many must still be able to update. */
+static uint64_t zero_if_not_growing(bool forgiven, uint64_t wants, uint64_t has) {
     return forgiven && wants <= has ? 0 : wants;
 }
 
@@ -225,7 +227,7 @@ static int check_copies(const struct balance *b, struct err *why) {
                    shares_all(STATE_HOMES_MAX));
 }
 
-static int compare(const struct balance *b, struct err *why) {
+static int check_balance(const struct balance *b, struct err *why) {
     const struct quota_use *u = &b->wants, *has = &b->has;
     const Orlop__Tenant *t = b->t;
     bool by_nodes = b->rules >= RULES_VOLUMES_ON_NODES;
@@ -234,43 +236,43 @@ static int compare(const struct balance *b, struct err *why) {
     const struct line lines[] = {
         {"cpus", u->cpu_millis, t->cpu_millis, has->cpu_millis, 1000, "", true},
         {"memory", u->memory_bytes, t->memory_bytes, has->memory_bytes, 1 << 20, " MiB", true},
-        {"disk", unless_fewer(disk_stays, u->disk_bytes, has->disk_bytes), t->disk_bytes,
+        {"disk", zero_if_not_growing(disk_stays, u->disk_bytes, has->disk_bytes), t->disk_bytes,
          has->disk_bytes, 1 << 20, " MiB", true},
         {"tasks", u->tasks, t->tasks, has->tasks, 1, "", true},
-        {"volumes", unless_fewer(volumes_stay, u->volumes, has->volumes), t->volumes, has->volumes,
-         1, "", false},
+        {"volumes", zero_if_not_growing(volumes_stay, u->volumes, has->volumes), t->volumes,
+         has->volumes, 1, "", false},
         {"ports", u->ports, t->ports, has->ports, 1, "", false},
         {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
         {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
-        {"routes times replicas", unless_fewer(true, u->routed, has->routed), QUOTA_ROUTED_MAX,
-         has->routed, 1, "", false},
+        {"routes times replicas", zero_if_not_growing(true, u->routed, has->routed),
+         QUOTA_ROUTED_MAX, has->routed, 1, "", false},
     };
     for (const struct line *l = lines; l < lines + array_len(lines); l++)
-        if (l->may && unless_fewer(b->adds_nothing && !b->grows, l->wants, l->has) > l->may)
-            return too_much(b, l, why);
+        if (l->may && zero_if_not_growing(b->adds_nothing && !b->grows, l->wants, l->has) > l->may)
+            return report_exceeded(b, l, why);
     return 0;
 }
 
-static void add_left(struct quota_use *u, const struct quota_lingering *l) {
+static void add_lingering(struct quota_use *u, const struct quota_lingering *l) {
     quota_add(&u->tasks, l->tasks, 1);
     quota_add(&u->cpu_millis, l->cpu_millis, 1);
     quota_add(&u->memory_bytes, l->memory_bytes, 1);
     quota_add(&u->disk_bytes, l->disk_bytes, 1);
 }
 
-static bool is_more(const struct quota_use *a, const struct quota_use *b) {
+static bool exceeds_any(const struct quota_use *a, const struct quota_use *b) {
     return a->tasks > b->tasks || a->cpu_millis > b->cpu_millis ||
            a->memory_bytes > b->memory_bytes || a->disk_bytes > b->disk_bytes;
 }
 
-static struct quota_use of_one_replica(const struct quota_use *u) {
+static struct quota_use per_replica(const struct quota_use *u) {
     if (!u->tasks) return *u;
     return (struct quota_use){.cpu_millis = u->cpu_millis / u->tasks,
                               .memory_bytes = u->memory_bytes / u->tasks,
                               .disk_bytes = u->disk_bytes / u->tasks};
 }
 
-/* A service of APP, or each of its replicas, is to have more than OLD (NULL: nothing) gives it. */
+/* Whether a service of APP needs more than in OLD (may be NULL), in total or per replica. */
 static bool grows(const struct state *s, const struct app *old, const Orlop__App *app) {
     size_t nodes = map_len(&s->nodes);
     for (size_t i = 0; i < app->n_services; i++) {
@@ -279,15 +281,15 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
         struct quota_use before = {0}, after = {0};
         if (was) add_service(s, &before, was->def, nodes);
         add_service(s, &after, app->services[i], nodes);
-        if (is_more(&after, &before)) return true;
-        before = of_one_replica(&before);
-        after = of_one_replica(&after);
-        if (s->rules >= RULES_LARGER_IS_MORE && is_more(&after, &before)) return true;
+        if (exceeds_any(&after, &before)) return true;
+        before = per_replica(&before);
+        after = per_replica(&after);
+        if (s->rules >= RULES_LARGER_IS_MORE && exceeds_any(&after, &before)) return true;
     }
     return false;
 }
 
-/* The same of published ports. */
+/* Whether a service of APP publishes more ports than in OLD. */
 static bool publishes_more(const struct app *old, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++) {
         const struct spec_service *was =
@@ -297,11 +299,11 @@ static bool publishes_more(const struct app *old, const Orlop__App *app) {
     return false;
 }
 
-/* Add the named volumes that quota_sum has not. */
+/* Adds the named volumes that quota_sum() omits. */
 static int add_volumes(const struct state *s, const char *tenant, struct quota_change next,
                        struct quota_use *u, struct quota_volumes *ret) {
     int r = 0;
-    if (counts_files(s))
+    if (counts_declared_volumes(s))
         *ret = quota_disk_left(s, tenant, next.oneoff ? NULL : next.app);
     else
         r = quota_volumes_count(s, tenant, next, ret);
@@ -311,26 +313,27 @@ static int add_volumes(const struct state *s, const char *tenant, struct quota_c
     return 0;
 }
 
-static int sum_all(const struct state *s, const char *tenant, struct balance *b) {
+static int sum_current_usage(const struct state *s, const char *tenant, struct balance *b) {
     quota_sum(s, tenant, NULL, &b->has);
     quota_lingering(s, tenant, NULL, false, &b->left);
-    add_left(&b->has, &b->left);
+    add_lingering(&b->has, &b->left);
     b->has.ports += quota_lingering_ports(s, tenant, NULL);
     return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
 }
 
 int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) {
     struct balance b = {0};
-    int r = sum_all(s, tenant, &b);
+    int r = sum_current_usage(s, tenant, &b);
     if (!r) *ret = b.has;
     return r;
 }
 
-/* B wants what its apps do, with the change NEXT. */
-static int weigh(const struct state *s, struct balance *b, struct quota_change next, bool more,
-                 struct err *why) {
+/* B->wants must hold the apps' desired state after NEXT. Adds volumes and lingering containers,
+ * then checks the quotas. */
+static int check_change(const struct state *s, struct balance *b, struct quota_change next,
+                        bool more, struct err *why) {
     struct quota_lingering left;
-    int r = sum_all(s, b->t->name, b);
+    int r = sum_current_usage(s, b->t->name, b);
     b->rules = s->rules;
     if (!r && s->rules >= RULES_SHARES) {
         r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
@@ -338,9 +341,9 @@ static int weigh(const struct state *s, struct balance *b, struct quota_change n
             b->grows |= b->next.bytes > b->volumes.bytes;
         quota_lingering(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
         left.disk_bytes -= b->yielded_bytes;
-        add_left(&b->wants, &left);
+        add_lingering(&b->wants, &left);
     }
-    if (!r) r = compare(b, why);
+    if (!r) r = check_balance(b, why);
     return r ? r : check_copies(b, why);
 }
 
@@ -361,17 +364,19 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
     uint64_t kept_ports = publishes_more(old, app) ? quota_lingering_ports(s, t->name, app) : 0;
     b.wants.ports += kept_ports;
-    /* Whose quota was lowered gets below it step by step: with fewer replicas, and no more of anything. */
+    /* A tenant whose quota was lowered may approach it in steps: allow a change that has fewer
+     * replicas and increases nothing. */
     if (!more && !kept_ports && s->rules >= RULES_LESS_IS_ALLOWED) {
         struct balance less = {.t = t, .wants = b.wants, .adds_nothing = true};
         struct quota_use before = {0};
         quota_sum(s, t->name, NULL, &before);
-        if (b.wants.tasks < before.tasks && weigh(s, &less, next, true, NULL) == 0) return 0;
+        if (b.wants.tasks < before.tasks && check_change(s, &less, next, true, NULL) == 0) return 0;
     }
-    return weigh(s, &b, next, more, why);
+    return check_change(s, &b, next, more, why);
 }
 
-/* What the ended runs of the job have that OF is a run of. Else its history would keep it from running, for ever. */
+/* Returns the disk usage of the finished runs of OF's job. It counts as reclaimable, or a job's
+ * history could block its next run forever. */
 static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
     uint64_t bytes = 0;
     void *svc;
@@ -409,10 +414,10 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     add_oneoff(&b.wants, a, p, service);
     if (d->n_ports) b.wants.ports += quota_lingering_ports(s, t->name, NULL);
     b.yielded_bytes = history_bytes(a, d->oneoff);
-    return weigh(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
+    return check_change(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
 }
 
-/* Until its app is there, nothing else counts the files of a clone's containers. */
+/* Counts the root file systems of a clone, which nothing else counts until its app exists. */
 static void add_staged(struct quota_use *u, const char *of, const Orlop__Swap *w) {
     if (w->kind != ORLOP__SWAP__KIND__CLONE || w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
         !tenant_same(of, w->app))
@@ -431,7 +436,7 @@ int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err 
     add_staged(&b.wants, next->app, next);
     for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
         add_staged(&b.wants, next->app, w);
-    return weigh(s, &b, (struct quota_change){.swap = next}, true, why);
+    return check_change(s, &b, (struct quota_change){.swap = next}, true, why);
 }
 
 int quota_check_place(const struct task *t, const struct node *n, struct err *why) {
@@ -440,13 +445,13 @@ int quota_check_place(const struct task *t, const struct node *n, struct err *wh
     struct balance b = {
         .t = state_tenant(s, t->spec->app->tenant), .rules = s->rules, .adds_nothing = true};
     if (!b.t || !b.t->disk_bytes || s->rules < RULES_ENDED_COUNT) return 0;
-    if (!n->up)
-        return err_say(why, -EHOSTDOWN, "node %s is down", n->name); /* it would not count */
+    if (!n->up) /* Usage on a node that is down would not be counted. */
+        return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
     placed->node = (struct node *) (uintptr_t) n;
     int r = quota_all(s, b.t->name, &b.wants);
     placed->node = NULL;
-    if (!r) r = sum_all(s, b.t->name, &b);
-    return r ? r : compare(&b, why);
+    if (!r) r = sum_current_usage(s, b.t->name, &b);
+    return r ? r : check_balance(&b, why);
 }
 
 int quota_check_back(struct service *svc, struct err *why) {
@@ -459,11 +464,11 @@ int quota_check_back(struct service *svc, struct err *why) {
     if (r < 0) return r;
     struct balance then = b;
     svc->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
-    r = sum_all(s, t->name, &then);
+    r = sum_current_usage(s, t->name, &then);
     svc->update.phase = phase;
-    if (!r) r = sum_all(s, t->name, &b);
+    if (!r) r = sum_current_usage(s, t->name, &b);
     b.wants = then.has;
     b.next = then.volumes;
-    if (!r) r = compare(&b, why);
+    if (!r) r = check_balance(&b, why);
     return r ? r : check_copies(&b, why);
 }

@@ -10,13 +10,15 @@
 #include "scheduler/state/shares.h"
 #include "tenants.h"
 
-enum { SHORT_ADDRESS = 16 }; /* a node's list has room for LIMIT_PORTS with one of this length */
+/* A node's port list fits LIMIT_PORTS entries with addresses of this length. Longer ones count
+ * twice. */
+enum { SHORT_ADDRESS = 16 };
 
 struct counts {
     size_t ports, services, templates, periodic;
 };
 
-static void add(struct counts *to, struct counts more) {
+static void add_counts(struct counts *to, struct counts more) {
     to->ports += more.ports;
     to->services += more.services;
     to->templates += more.templates;
@@ -36,9 +38,10 @@ static size_t templates_in(const struct spec *p, const char *service) {
     return d ? d->n_templates : 0;
 }
 
-/* Until its update is done, a service of A (NULL: a new app) keeps what it may go back to. */
-static size_t most_of(const struct app *a, const struct spec *p, const char *service,
-                      size_t (*in)(const struct spec *p, const char *service)) {
+/* Until its update completes, a service also holds the resources of the revision that it may roll
+ * back to. A is NULL for a new app. */
+static size_t max_over_revisions(const struct app *a, const struct spec *p, const char *service,
+                                 size_t (*in)(const struct spec *p, const char *service)) {
     const struct service *svc = a ? map_get(&a->services, service) : NULL;
     size_t n = in(p, service), now = svc && p != a->spec ? in(a->spec, service) : 0;
     size_t before = svc ? in(svc->update.good, service) : 0;
@@ -46,57 +49,60 @@ static size_t most_of(const struct app *a, const struct spec *p, const char *ser
     return before > n ? before : n;
 }
 
-static struct counts of_revision(const struct app *a, const struct spec *p) {
+static struct counts count_revision(const struct app *a, const struct spec *p) {
     struct counts c = {.services = p->app->n_services};
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *d = p->app->services[i];
-        c.ports += most_of(a, p, d->name, ports_in);
-        c.templates += most_of(a, p, d->name, templates_in);
+        c.ports += max_over_revisions(a, p, d->name, ports_in);
+        c.templates += max_over_revisions(a, p, d->name, templates_in);
         c.periodic += d->schedule || d->autoscale;
     }
     return c;
 }
 
-static struct counts of_oneoff(const struct spec *p, const char *service, bool over) {
+static struct counts count_oneoff(const struct spec *p, const char *service, bool over) {
     return (struct counts){over ? 0 : ports_in(p, service), 1, p->n_templates, 0};
 }
 
-static struct counts of_oneoffs(const struct app *a) {
+static struct counts count_oneoffs(const struct app *a) {
     struct counts c = {0};
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (svc->oneoff) add(&c, of_oneoff(svc->oneoff, svc->name, rule_oneoff_over(svc)));
+        if (svc->oneoff)
+            add_counts(&c, count_oneoff(svc->oneoff, svc->name, rule_oneoff_over(svc)));
     }
     return c;
 }
 
-static int refuse(const char *tenant, size_t n, const char *what, size_t most, struct err *why) {
-    return err_say(why, -EDQUOT, "tenant %s would have %zu %s; at most %zu", tenant, n, what, most);
+static int refuse(const char *tenant, size_t n, const char *what, size_t limit, struct err *why) {
+    return err_say(why, -EDQUOT, "tenant %s would have %zu %s; at most %zu", tenant, n, what,
+                   limit);
 }
 
-/* A quota of ports, which quota.c holds it to, may give it more than the share. */
+/* An explicit port quota, which quota.c enforces, can exceed the tenant's default share. */
 static int check_ports(const Orlop__Tenant *t, size_t own, size_t all, struct err *why) {
-    size_t most = t->ports > shares_one(LIMIT_PORTS) ? t->ports : shares_one(LIMIT_PORTS);
-    if (own > most) return refuse(t->name, own, "published ports", most, why);
+    size_t limit = t->ports > shares_one(LIMIT_PORTS) ? t->ports : shares_one(LIMIT_PORTS);
+    if (own > limit) return refuse(t->name, own, "published ports", limit, why);
     if (all <= shares_all(LIMIT_PORTS)) return 0;
     return err_say(why, -ENOSPC,
                    "the limit of %zu published ports for all tenants together is reached",
                    shares_all(LIMIT_PORTS));
 }
 
-static bool brings_a_service(const struct quota_nodes *q) {
+static bool adds_service(const struct quota_nodes *q) {
     for (size_t i = 0; q->app && i < q->spec->app->n_services; i++)
         if (!map_get(&q->app->services, q->spec->app->services[i]->name)) return true;
     return !q->app;
 }
 
-/* What is being removed counts for no other number, and stays while its containers take their time to end. */
-static int check_leaving(const struct state *s, const struct quota_nodes *q, const char *tenant,
-                         struct err *why) {
+/* Bounds the apps and services that are being removed. No other limit counts them, and they remain
+ * until their containers have stopped. */
+static int check_pending_removals(const struct state *s, const struct quota_nodes *q,
+                                  const char *tenant, struct err *why) {
     size_t apps = 1, removed = 0;
     void *app, *svc;
-    if (q->oneoff || !brings_a_service(q)) return 0;
+    if (q->oneoff || !adds_service(q)) return 0;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
@@ -113,19 +119,19 @@ static int check_leaving(const struct state *s, const struct quota_nodes *q, con
 
 int quota_counts_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
     const Orlop__Tenant *t = state_tenant(s, q->spec->app->tenant);
-    int r = t ? check_leaving(s, q, t->name, why) : 0;
+    int r = t ? check_pending_removals(s, q, t->name, why) : 0;
     if (!t || r < 0) return r;
     const struct counts next =
-        q->oneoff ? of_oneoff(q->spec, q->oneoff, false) : of_revision(q->app, q->spec);
+        q->oneoff ? count_oneoff(q->spec, q->oneoff, false) : count_revision(q->app, q->spec);
     struct counts was = {0}, own = next, all = next;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!*a->spec->app->tenant) continue;
-        struct counts is = of_oneoffs(a);
-        add(a == q->app && !q->oneoff ? &was : &is, of_revision(a, a->spec));
-        add(&all, is);
-        if (str_eq(a->spec->app->tenant, t->name)) add(&own, is);
+        struct counts is = count_oneoffs(a);
+        add_counts(a == q->app && !q->oneoff ? &was : &is, count_revision(a, a->spec));
+        add_counts(&all, is);
+        if (str_eq(a->spec->app->tenant, t->name)) add_counts(&own, is);
     }
     if (next.services > was.services && own.services > QUOTA_SERVICES_MAX)
         return refuse(t->name, own.services, "services, including those of `orlop run`",

@@ -20,25 +20,26 @@ uint64_t quota_disk_default(const struct state *s, const char *tenant) {
 }
 
 int quota_disk_limit(const struct state *s, struct spec *p) {
-    const uint64_t usual = quota_disk_default(s, p->app->tenant);
-    if (!usual) return 0;
+    const uint64_t default_bytes = quota_disk_default(s, p->app->tenant);
+    if (!default_bytes) return 0;
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *d = p->app->services[i];
         if (!d->resources) {
             if (!(d->resources = arena_alloc(&p->arena, sizeof *d->resources))) return -ENOMEM;
             orlop__resources__init(d->resources);
         }
-        if (!d->resources->root_bytes) d->resources->root_bytes = usual;
+        if (!d->resources->root_bytes) d->resources->root_bytes = default_bytes;
     }
     for (size_t i = 0; i < p->app->n_volumes; i++) {
         Orlop__Volume *v = p->app->volumes[i];
-        if (!v->external && !v->n_options && !v->size_bytes) v->size_bytes = usual;
+        if (!v->external && !v->n_options && !v->size_bytes) v->size_bytes = default_bytes;
     }
     return 0;
 }
 
-/* However small its limit, a file goes on to the end of a line, for 256 KiB, and has an index. */
-static uint64_t logs(const struct state *s, const Orlop__Logging *l) {
+/* A log file counts as at least 1 MiB: it can exceed its limit by up to 256 KiB to finish a line,
+ * and it has an index. */
+static uint64_t log_bytes(const struct state *s, const Orlop__Logging *l) {
     const uint64_t least = s->rules >= RULES_SMALL_LOGS ? 1 << 20 : 0;
     uint64_t each = l && l->max_size_bytes ? l->max_size_bytes : DEFAULT_LOG_BYTES;
     if (l && str_eq(l->driver, "none")) return 0;
@@ -46,19 +47,20 @@ static uint64_t logs(const struct state *s, const Orlop__Logging *l) {
                      l && l->max_files ? l->max_files : DEFAULT_LOG_FILES);
 }
 
-/* A container's anonymous volumes share the room of its root; a machine's are disks of that size. */
+/* A container's anonymous volumes share its root's limit. Those of a micro-VM are separate disks of
+ * that size. */
 uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
     uint64_t root = d->resources ? d->resources->root_bytes : 0, disks = 1;
     for (size_t i = 0; microvm_wanted(d) && i < d->n_mounts; i++)
         disks += d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*d->mounts[i]->source;
-    uint64_t bytes = root ? logs(s, d->logging) : 0;
+    uint64_t bytes = root ? log_bytes(s, d->logging) : 0;
     quota_add(&bytes, root, disks);
     if (root && d->suspend_after_ms && !d->oneoff && s->rules >= RULES_SUSPEND)
         quota_add(&bytes, microvm_bytes(d), 1); /* its saved memory */
     return bytes;
 }
 
-/* Each node has its own of what a global service uses. */
+/* A global service has a copy of the volume on every node. */
 uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint64_t n,
                               size_t nodes) {
     for (size_t i = 0; i < a->n_services; i++) {
@@ -71,18 +73,19 @@ uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint6
     return quota_mul(v->size_bytes, n);
 }
 
-static bool has(const struct spec *p, const char *volume) {
+static bool declares_volume(const struct spec *p, const char *volume) {
     for (size_t i = 0; i < p->app->n_volumes; i++)
         if (!p->app->volumes[i]->external && volname_is(p, p->app->volumes[i], volume)) return true;
     return false;
 }
 
-static bool app_has(const struct app *a, const char *volume) {
+static bool app_declares_volume(const struct app *a, const char *volume) {
     void *value;
-    if (has(a->spec, volume)) return true;
+    if (declares_volume(a->spec, volume)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc) && has(svc->oneoff, volume))
+        if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc) &&
+            declares_volume(svc->oneoff, volume))
             return true;
     }
     return false;
@@ -91,11 +94,12 @@ static bool app_has(const struct app *a, const char *volume) {
 static bool is_wanted(const struct state *s, const char *volume, const Orlop__App *next) {
     const struct spec p = {.app = (Orlop__App *) (uintptr_t) next};
     void *value;
-    if (next && has(&p, volume)) return true;
+    if (next && declares_volume(&p, volume)) return true;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing || !tenant_same(a->name, volume)) continue;
-        if (!(next && str_eq(a->spec->app->name, next->name)) && app_has(a, volume)) return true;
+        if (!(next && str_eq(a->spec->app->name, next->name)) && app_declares_volume(a, volume))
+            return true;
     }
     return false;
 }

@@ -6,14 +6,15 @@
 #include "quota_math.h"
 #include "scheduler/state/rules.h"
 
-/* What a service has a place for: so many replicas, each with so much. */
+/* A service's allowance: its slots up to `last`, and the resources of each. */
 struct places {
     uint32_t last;
-    bool each_node; /* and the slot of each node */
+    bool each_node; /* also one slot per node, for a global service */
     uint64_t cpu_millis, memory_bytes, disk_bytes;
 };
 
-static void widen(struct places *p, const struct state *s, const Orlop__Service *d, uint32_t last) {
+static void raise_allowance(struct places *p, const struct state *s, const Orlop__Service *d,
+                            uint32_t last) {
     const Orlop__Resources *r = d->resources;
     uint64_t disk_bytes = quota_disk_of_task(s, d);
     if (last > p->last) p->last = last;
@@ -22,8 +23,9 @@ static void widen(struct places *p, const struct state *s, const Orlop__Service 
     if (disk_bytes > p->disk_bytes) p->disk_bytes = disk_bytes;
 }
 
-/* As the newest revision says, also while an older one serves in its place; and as NEXT will. */
-static struct places places_of(const struct service *svc, const Orlop__App *next) {
+/* The allowance is the larger of NEXT's and the newest revision's, even while an older revision is
+ * serving. */
+static struct places allowance_of(const struct service *svc, const Orlop__App *next) {
     const struct state *s = svc->app->state;
     struct places p = {0};
     const bool gaps_count = s->rules >= RULES_SHARES_HOLD;
@@ -31,47 +33,49 @@ static struct places places_of(const struct service *svc, const Orlop__App *next
     bool is_wanted = !svc->removed && !svc->app->removing && !rule_oneoff_over(svc);
     const struct spec_service *w = is_wanted ? spec_find(state_newest_spec(svc), svc->name) : NULL;
     p.each_node = w && rule_slots_are_nodes(svc);
-    if (w) widen(&p, s, w->def, p.each_node ? 0 : rule_replicas(svc));
+    if (w) raise_allowance(&p, s, w->def, p.each_node ? 0 : rule_replicas(svc));
     if (rule_reverted_def(svc))
-        widen(&p, s, rule_reverted_def(svc)->def, 0); /* add_back counts that */
+        raise_allowance(&p, s, rule_reverted_def(svc)->def,
+                        0); /* counted by add_rollback_excess() */
     for (size_t i = 0; next && i < next->n_services; i++) {
         const Orlop__Service *d = next->services[i];
         if (!str_eq(d->name, svc->name)) continue;
         bool everywhere = quota_is_global(d) && d->replicas;
         p.each_node |= everywhere && gaps_count;
-        widen(&p, s, d, everywhere ? last_node : d->replicas);
+        raise_allowance(&p, s, d, everywhere ? last_node : d->replicas);
     }
     return p;
 }
 
-static void add(struct quota_lingering *l, const struct task *t, uint64_t tasks,
-                uint64_t cpu_millis, uint64_t memory_bytes) {
+static void add_task_usage(struct quota_lingering *l, const struct task *t, uint64_t tasks,
+                           uint64_t cpu_millis, uint64_t memory_bytes) {
     if (!tasks && !cpu_millis && !memory_bytes) return;
     l->tasks += tasks;
     l->cpu_millis += cpu_millis;
     quota_add(&l->memory_bytes, memory_bytes, 1);
     quota_add(&l->disk_bytes, quota_disk_of_task(t->service->app->state, t->def->def), tasks);
-    if (!l->n++ || strcmp(t->id, l->one->id) < 0) l->one = t; /* the same one on all schedulers */
+    if (!l->n++ || strcmp(t->id, l->one->id) < 0) l->one = t; /* deterministic choice */
 }
 
-static uint64_t beyond(uint64_t has, uint64_t may) {
+static uint64_t excess(uint64_t has, uint64_t may) {
     return has > may ? has - may : 0;
 }
 
-static bool is_there(const struct task *t) {
+static bool occupies_resources(const struct task *t) {
     return (!rule_final(t) || t->holds) && (!t->node || t->node->up);
 }
 
 bool quota_lingering_no_place(const struct task *t) {
-    enum { PLACES = 3 };
+    enum { CONTAINERS_PER_REPLICA = 3 };
     size_t n = 0;
-    for (const struct task *o = t->older; o; o = o->older) n += o->holds && is_there(o);
-    return n >= PLACES && t->service->app->owner.set;
+    for (const struct task *o = t->older; o; o = o->older) n += o->holds && occupies_resources(o);
+    return n >= CONTAINERS_PER_REPLICA && t->service->app->owner.set;
 }
 
-/* Each replica that is wanted will be as BACK says, whether it is there yet or not. */
-static void add_back(struct quota_lingering *l, const struct service *svc,
-                     const Orlop__Service *back, const Orlop__App *next) {
+/* After a rollback every desired replica has the definition BACK, whether it exists yet or not.
+ * Adds what that needs beyond the newest definition. */
+static void add_rollback_excess(struct quota_lingering *l, const struct service *svc,
+                                const Orlop__Service *back, const Orlop__App *next) {
     const struct state *s = svc->app->state;
     const Orlop__App *app = next ? next : svc->app->spec->app;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -79,23 +83,24 @@ static void add_back(struct quota_lingering *l, const struct service *svc,
         struct places is = {0}, counted = {0};
         if (!str_eq(d->name, svc->name)) continue;
         uint64_t n = quota_replicas(d, map_len(&s->nodes));
-        widen(&is, s, back, 0);
-        widen(&counted, s, d, 0);
-        quota_add(&l->cpu_millis, beyond(is.cpu_millis, counted.cpu_millis), n);
-        quota_add(&l->memory_bytes, beyond(is.memory_bytes, counted.memory_bytes), n);
-        quota_add(&l->disk_bytes, beyond(is.disk_bytes, counted.disk_bytes), n);
+        raise_allowance(&is, s, back, 0);
+        raise_allowance(&counted, s, d, 0);
+        quota_add(&l->cpu_millis, excess(is.cpu_millis, counted.cpu_millis), n);
+        quota_add(&l->memory_bytes, excess(is.memory_bytes, counted.memory_bytes), n);
+        quota_add(&l->disk_bytes, excess(is.disk_bytes, counted.disk_bytes), n);
     }
 }
 
 uint64_t quota_lingering_files(const struct service *svc) {
     const struct task *t = rule_oneoff_over(svc) ? state_newest(svc, 1) : NULL;
-    if (!t || !t->node || !t->node->up || is_there(t) ||
+    if (!t || !t->node || !t->node->up || occupies_resources(t) ||
         !state_version_at_least(svc, RULES_ENDED_COUNT))
         return 0;
     return quota_disk_of_task(svc->app->state, t->def->def);
 }
 
-/* A node keeps root and logs of a task for as long as the state has it: a smaller limit removes no data. */
+/* A node keeps a task's root and logs while the task is in the state, and lowering a limit frees no
+ * data. */
 static void add_larger_files(struct quota_lingering *l, const struct task *t,
                              struct places *counted) {
     uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
@@ -105,18 +110,18 @@ static void add_larger_files(struct quota_lingering *l, const struct task *t,
     if (!l->larger || strcmp(t->id, l->larger->id) < 0) l->larger = t;
 }
 
-/* True: T has more than was COUNTED for its replica. */
+/* Returns true if T needs more than was already COUNTED for its replica. */
 static bool add_larger(struct quota_lingering *l, const struct task *t, const Orlop__Resources *r,
                        struct places *counted) {
-    uint64_t cpu = beyond(r->cpu_limit_millis, counted->cpu_millis);
-    uint64_t memory = beyond(r->memory_limit_bytes, counted->memory_bytes);
-    add(l, t, 0, cpu, memory);
+    uint64_t cpu = excess(r->cpu_limit_millis, counted->cpu_millis);
+    uint64_t memory = excess(r->memory_limit_bytes, counted->memory_bytes);
+    add_task_usage(l, t, 0, cpu, memory);
     counted->cpu_millis += cpu;
     counted->memory_bytes += memory;
     return cpu || memory;
 }
 
-/* The tasks of one slot, from T, its newest. */
+/* Counts the tasks of one slot. T is the newest. */
 static void add_slot(struct quota_lingering *l, const struct task *t, struct places p, bool piles) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const bool is_wanted =
@@ -126,12 +131,13 @@ static void add_slot(struct quota_lingering *l, const struct task *t, struct pla
     for (; t; t = t->older) {
         const Orlop__Resources *r = t->def->def->resources ? t->def->def->resources : &none;
         bool has_place = is_wanted && (!has_newest || rule_lives(t) || !has_ending);
-        if (is_there(t) && !has_place) {
-            if (!piles || is_wanted) add(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
+        if (occupies_resources(t) && !has_place) {
+            if (!piles || is_wanted)
+                add_task_usage(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
             continue;
         }
         if (is_wanted && !piles && largest) add_larger_files(l, t, &p);
-        if (!is_there(t)) continue;
+        if (!occupies_resources(t)) continue;
         has_ending |= has_newest && !rule_lives(t);
         has_newest = true;
         if (!piles && (largest || !has_larger)) has_larger = add_larger(l, t, r, &p);
@@ -140,8 +146,9 @@ static void add_slot(struct quota_lingering *l, const struct task *t, struct pla
 
 static void add_service(struct quota_lingering *l, const struct service *svc,
                         const Orlop__App *next, bool piles) {
-    const struct places p = places_of(svc, next);
-    if (!piles && rule_reverted_def(svc)) add_back(l, svc, rule_reverted_def(svc)->def, next);
+    const struct places p = allowance_of(svc, next);
+    if (!piles && rule_reverted_def(svc))
+        add_rollback_excess(l, svc, rule_reverted_def(svc)->def, next);
     if (!piles && quota_lingering_files(svc)) {
         quota_add(&l->disk_bytes, quota_lingering_files(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
@@ -165,14 +172,14 @@ void quota_lingering(const struct state *s, const char *tenant, const Orlop__App
     }
 }
 
-/* Of A, as APP has its services. */
-static uint64_t kept_ports(const struct app *a, const Orlop__App *app) {
+/* Counts the ports that A's rollback revisions publish beyond those of APP. */
+static uint64_t rollback_ports(const struct app *a, const Orlop__App *app) {
     uint64_t n = 0;
     for (size_t i = 0; i < app->n_services; i++) {
         const struct service *svc = map_get(&a->services, app->services[i]->name);
         const struct spec_service *back =
             svc && svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
-        if (back) n += beyond(back->def->n_ports, app->services[i]->n_ports);
+        if (back) n += excess(back->def->n_ports, app->services[i]->n_ports);
     }
     return n;
 }
@@ -185,7 +192,7 @@ uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const 
         const struct app *a = value;
         const Orlop__App *app = a->spec->app;
         if (str_eq(app->tenant, tenant))
-            n += kept_ports(a, next && str_eq(app->name, next->name) ? next : app);
+            n += rollback_ports(a, next && str_eq(app->name, next->name) ? next : app);
     }
     return n;
 }

@@ -10,25 +10,26 @@
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/volname.h"
 
-/* One real name. */
+/* One volume, by its expanded name. */
 struct row {
-    uint64_t size_bytes; /* the largest that is wanted */
-    size_t copies;       /* that are on nodes */
-    size_t fills;        /* that a swap makes where there is none */
+    uint64_t size_bytes; /* the largest requested size */
+    size_t copies;       /* existing copies on nodes */
+    size_t fills;        /* new copies that swaps will create */
     bool wanted, everywhere;
-    bool lacks_home; /* a replica wants it, and may come to a node that has no copy */
+    bool lacks_home; /* a replica may be placed on a node without a copy */
 };
 
 struct count {
     const struct state *s;
     struct arena arena;
     struct map rows;
-    /* First a sum that takes no name for another's. Only where that is small enough are the names gone through. */
+    /* The first pass computes an upper bound without expanding names. The exact pass by name runs
+     * only if that bound is small enough. */
     bool by_name;
     struct quota_volumes sum;
 };
 
-static void add(struct count *c, uint64_t copies, uint64_t size_bytes) {
+static void add_copies(struct count *c, uint64_t copies, uint64_t size_bytes) {
     c->sum.copies += copies;
     quota_add(&c->sum.bytes, size_bytes, copies);
 }
@@ -42,9 +43,9 @@ static struct row *row_of(struct count *c, const char *name) {
 
 /* --- what apps want -------------------------------------------------------------------------- */
 
-/* D: the service that mounts it; NULL: it is only declared. */
-static int want(struct count *c, const char *name, const Orlop__Volume *v,
-                const Orlop__Service *d) {
+/* D is the service that mounts the volume, or NULL if it is only declared. */
+static int mark_wanted(struct count *c, const char *name, const Orlop__Volume *v,
+                       const Orlop__Service *d) {
     struct row *r = row_of(c, name);
     if (!r) return -ENOMEM;
     r->wanted = true;
@@ -54,7 +55,7 @@ static int want(struct count *c, const char *name, const Orlop__Volume *v,
     return 0;
 }
 
-/* Of a global service a slot is a node's number. */
+/* For a global service, the slot is the node's number. */
 static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Service *d) {
     char name[TEMPLATE_VOLUME_MAX];
     bool each = template_has(v->name, TEMPLATE_TASK_SLOT);
@@ -64,25 +65,25 @@ static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Se
     if (!replicas) return 0;
     if (!c->by_name) {
         c->sum.n += each ? replicas : 1;
-        add(c, each || quota_is_global(d) ? replicas : 1, v->size_bytes);
+        add_copies(c, each || quota_is_global(d) ? replicas : 1, v->size_bytes);
     } else if (each && quota_is_global(d)) {
         for (size_t i = 0; !r && map_next(&c->s->nodes, &i, NULL, &node);)
-            r = want(c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
+            r = mark_wanted(c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
     } else {
         for (uint32_t slot = 1; !r && slot <= (each ? replicas : 1); slot++)
-            r = want(c, volname_of(v, d, slot, name), v, d);
+            r = mark_wanted(c, volname_of(v, d, slot, name), v, d);
     }
     return r;
 }
 
 static int want_declared(struct count *c, const Orlop__Volume *v) {
-    if (c->by_name) return want(c, v->name, v, NULL);
+    if (c->by_name) return mark_wanted(c, v->name, v, NULL);
     c->sum.n++;
-    add(c, 1, v->size_bytes);
+    add_copies(c, 1, v->size_bytes);
     return 0;
 }
 
-/* ONLY: what this service of A mounts; NULL: all of A. */
+/* Counts the volumes that the service ONLY mounts, or all volumes of A if ONLY is NULL. */
 static int want_app(struct count *c, const Orlop__App *a, const Orlop__Service *only) {
     struct map own = {0};
     int r = 0;
@@ -113,9 +114,9 @@ static int want_oneoffs(struct count *c, const struct app *a) {
     return r;
 }
 
-/* A service of A that has gone back mounts what it did then, with as many replicas as APP wants. A global one is still
- * on each node with its own. */
-static int want_back(struct count *c, const struct app *a, const Orlop__App *app) {
+/* A rolled-back service mounts the volumes of its old revision, with APP's replica count. If it was
+ * global, it still has a copy on every node. */
+static int want_rolled_back(struct count *c, const struct app *a, const Orlop__App *app) {
     int r = 0;
     for (size_t i = 0; !r && i < app->n_services; i++) {
         const struct service *svc = map_get(&a->services, app->services[i]->name);
@@ -131,7 +132,8 @@ static int want_back(struct count *c, const struct app *a, const Orlop__App *app
     return r;
 }
 
-/* A rollback or a clone also makes volumes that no replica mounts. A move leaves as many as there are. */
+/* A rollback or clone also creates volumes that no replica mounts. A move does not change their
+ * number. */
 static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w) {
     char own[TENANT_FULL_MAX];
     if (!c->by_name || w->kind == ORLOP__SWAP__KIND__MOVE || w->back ||
@@ -144,7 +146,7 @@ static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w
         struct row *r = row_of(c, f->place->volume);
         if (!r) return -ENOMEM;
         r->wanted = true;
-        /* One whose node is away takes the place of that copy. */
+        /* A fill for a copy on an unavailable node replaces that copy. */
         r->fills += !*f->awaited && !locality_is_on(c->s, f->place->volume, f->node);
         if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
     }
@@ -161,7 +163,7 @@ static int want_all(struct count *c, const char *tenant, struct quota_change nex
         bool replaced = next.app && !next.oneoff && str_eq(app->name, next.app->name);
         if (!replaced) r = want_app(c, app, NULL);
         if (!r) r = want_oneoffs(c, a);
-        if (!r) r = want_back(c, a, replaced ? next.app : app);
+        if (!r) r = want_rolled_back(c, a, replaced ? next.app : app);
     }
     const Orlop__Swap *w;
     for (size_t i = 0; !r && (w = snaps_next_swap(c->s, &i));) r = want_filled(c, tenant, w);
@@ -178,7 +180,7 @@ static int add_home(struct count *c, const char *key, const struct home *h) {
     if (!r) return -ENOMEM;
     r->copies++;
     if (!key[len]) r->lacks_home = false;
-    add(c, 1, h->size_bytes > r->size_bytes ? h->size_bytes : r->size_bytes);
+    add_copies(c, 1, h->size_bytes > r->size_bytes ? h->size_bytes : r->size_bytes);
     if (!r->wanted) c->sum.one = quota_first_of(c->sum.one, key);
     if (!r->wanted && h->size_bytes) c->sum.sized = quota_first_of(c->sum.sized, key);
     if (r->wanted && h->size_bytes > r->size_bytes)
@@ -209,18 +211,18 @@ static void add_missing(struct count *c) {
         const struct row *r = value;
         c->sum.n++;
         if (r->copies < nodes && r->everywhere)
-            add(c, nodes - r->copies, r->size_bytes);
+            add_copies(c, nodes - r->copies, r->size_bytes);
         else if (r->fills)
-            add(c, r->fills, r->size_bytes);
+            add_copies(c, r->fills, r->size_bytes);
         else if (!r->copies || (r->copies < nodes && r->lacks_home))
-            add(c, 1, r->size_bytes);
+            add_copies(c, 1, r->size_bytes);
     }
 }
 
 int quota_volumes_count(const struct state *s, const char *tenant, struct quota_change next,
                         struct quota_volumes *ret) {
     struct count c = {.s = s};
-    arena_init(&c.arena, SIZE_MAX / 2); /* bounded by the homes and by the first sum */
+    arena_init(&c.arena, SIZE_MAX / 2); /* bounded by the known copies and the first pass */
     int r = want_all(&c, tenant, next);
     c.by_name = c.sum.n <= STATE_HOMES_MAX;
     if (c.by_name) c.sum = (struct quota_volumes){0};

@@ -24,7 +24,7 @@ struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
     char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
     char egress[EGRESS_POLICY_MAX], app[CHECK_NAME_MAX + 1];
-    char *hosts[]; /* and behind them their texts */
+    char *hosts[]; /* the strings follow the array */
 };
 
 int tenants_name_volumes(const struct state *s, struct spec *p) {
@@ -83,9 +83,9 @@ int tenants_images(const Orlop__App *app, char *const *only, size_t n_only, tena
     int r = 0;
     for (size_t i = 0; r == 0 && i < app->n_services; i++) {
         const Orlop__Service *d = app->services[i];
-        bool meant = n_only == 0;
-        for (size_t k = 0; k < n_only; k++) meant |= str_eq(only[k], d->name);
-        if (!meant) continue;
+        bool selected = n_only == 0;
+        for (size_t k = 0; k < n_only; k++) selected |= str_eq(only[k], d->name);
+        if (!selected) continue;
         r = ask(ctx, d, d->image, d->image_digest, why);
         for (size_t k = 0; r == 0 && k < d->n_mounts; k++)
             if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__IMAGE)
@@ -111,7 +111,7 @@ int tenants_pin(const Orlop__App *app, char *const *only, size_t n_only, struct 
 
 /* --- writes ---------------------------------------------------------------------------------- */
 
-static int check(const Orlop__Tenant *m, struct err *why) {
+static int validate_tenant(const Orlop__Tenant *m, struct err *why) {
     if (!check_is_app_name(m->name))
         return err_say(why, -EINVAL,
                        "invalid tenant name \"%.80s\": use lower-case letters, digits, - and _",
@@ -146,14 +146,14 @@ static struct tenant *new_tenant(const Orlop__Tenant *m) {
 }
 
 int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
-    int r = check(m, why);
+    int r = validate_tenant(m, why);
     if (r < 0) return r;
     struct tenant *old = map_get(&s->tenants, m->name);
     if (!old && map_len(&s->tenants) >= TENANTS_MAX)
         return err_say(why, -ENOSPC, "the limit of %d tenants is reached", TENANTS_MAX);
     struct tenant *t = new_tenant(m);
     if (!t) return -ENOMEM;
-    const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* without a newer version's fields */
+    const Orlop__Tenant fresh = ORLOP__TENANT__INIT; /* drops unknown fields from newer versions */
     snprintf(t->name, sizeof t->name, "%s", m->name);
     snprintf(t->isolation, sizeof t->isolation, "%s", m->isolation);
     snprintf(t->cpuset, sizeof t->cpuset, "%s", m->cpuset);
@@ -173,7 +173,7 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
     return r;
 }
 
-/* Nodes hear what its networks may now. */
+/* Marks the tenant's networks as changed, so that nodes receive its new limits and policy. */
 static void touch_networks(struct state *s, const char *tenant) {
     struct network *n;
     for (size_t i = 0; (n = index_next(&s->networks, &i));)
@@ -195,7 +195,7 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     return tenants_restore(s, &m, why);
 }
 
-/* The next tenant of its name would find them. */
+/* Leftover volumes would be visible to a later tenant with the same name. */
 static int check_volumes(const struct state *s, const char *name, struct err *why) {
     char own[TENANT_FULL_MAX];
     const char *volume, *first = NULL;
@@ -203,11 +203,12 @@ static int check_volumes(const struct state *s, const char *name, struct err *wh
     for (size_t i = 0; s->rules >= RULES_TENANT_IS_EMPTY && map_next(&s->homes, &i, &volume, NULL);)
         if (tenant_same(own, volume) && (!first || strcmp(volume, first) < 0)) first = volume;
     if (!first) return 0;
-    snprintf(own, sizeof own, "%.*s", (int) strcspn(first, "/"), first); /* of a copy: locality.h */
+    /* Strip the suffix that identifies a copy (locality.h). */
+    snprintf(own, sizeof own, "%.*s", (int) strcspn(first, "/"), first);
     return state_tenant_in_use(why, name, "volumes", "volume rm", own);
 }
 
-/* -EBUSY: something of it is left. */
+/* Returns -EBUSY if the tenant still owns anything. */
 static int check_empty(const struct state *s, const char *name, struct err *why) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
