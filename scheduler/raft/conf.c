@@ -17,7 +17,7 @@ struct cursor {
     size_t left;
 };
 
-static bool take(struct cursor *c, void *ret, size_t n) {
+static bool read_bytes(struct cursor *c, void *ret, size_t n) {
     if (c->left < n) return false;
     memcpy(ret, c->at, n);
     c->at += n;
@@ -25,16 +25,16 @@ static bool take(struct cursor *c, void *ret, size_t n) {
     return true;
 }
 
-static int take_server(struct cursor *c, struct raft_configuration *conf) {
+static int read_server(struct cursor *c, struct raft_configuration *conf) {
     uint64_t id;
     uint8_t role;
-    if (!take(c, &id, sizeof id)) return -EBADMSG;
+    if (!read_bytes(c, &id, sizeof id)) return -EBADMSG;
     const char *address = (const char *) c->at;
     size_t len = strnlen(address, c->left);
     if (len == c->left) return -EBADMSG;
     c->at += len + 1;
     c->left -= len + 1;
-    if (!take(c, &role, sizeof role)) return -EBADMSG;
+    if (!read_bytes(c, &role, sizeof role)) return -EBADMSG;
     int r = raft_configuration_add(conf, id, address, role);
     return r == 0 ? 0 : r == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
 }
@@ -44,10 +44,11 @@ int conf_decode(const struct raft_buffer *from, struct raft_configuration *ret) 
     uint8_t format;
     uint64_t n;
     raft_configuration_init(ret);
-    if (!take(&c, &format, sizeof format) || format != FORMAT || !take(&c, &n, sizeof n))
+    if (!read_bytes(&c, &format, sizeof format) || format != FORMAT ||
+        !read_bytes(&c, &n, sizeof n))
         return -EBADMSG;
     int r = 0;
-    for (uint64_t i = 0; r == 0 && i < n; i++) r = take_server(&c, ret);
+    for (uint64_t i = 0; r == 0 && i < n; i++) r = read_server(&c, ret);
     if (r < 0) raft_configuration_close(ret);
     return r;
 }
@@ -72,7 +73,7 @@ int conf_copy(const struct raft_configuration *from, struct raft_configuration *
     return 0;
 }
 
-/* --- at each index --------------------------------------------------------------------------- */
+/* --- configuration history ------------------------------------------------------------------- */
 
 static void drop_changes_from(struct conf_history *h, uint64_t index) {
     while (h->n && h->v[h->n - 1].index >= index) {
@@ -81,7 +82,7 @@ static void drop_changes_from(struct conf_history *h, uint64_t index) {
     }
 }
 
-/* TAKES conf, also on failure. */
+/* Takes ownership of CONF, even on failure. */
 static int add_change(struct conf_history *h, uint64_t index, struct raft_configuration *conf) {
     if (vec_push(h, (struct conf_change){index, *conf}) < 0) {
         raft_configuration_close(conf);

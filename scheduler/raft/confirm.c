@@ -44,8 +44,8 @@ void confirm_note(struct confirm *c, uint64_t round, uint64_t id) {
     c->said[c->n_said++] = id;
 }
 
-/* Who is told may ask again. */
-static void tell(struct list *questions, int status) {
+/* Detaches the list first, because a callback may add a new request. */
+static void run_callbacks(struct list *questions, int status) {
     struct list due;
     list_init(&due);
     list_move_all(&due, questions);
@@ -58,10 +58,10 @@ static void tell(struct list *questions, int status) {
 }
 
 void confirm_end(struct confirm *c, int status) {
-    tell(&c->asked, status);
+    run_callbacks(&c->asked, status);
 }
 
 void confirm_end_all(struct confirm *c, int status) {
     confirm_end(c, status);
-    tell(&c->waiting, status);
+    run_callbacks(&c->waiting, status);
 }

@@ -20,7 +20,7 @@ void libraft_finish(struct raft *raft) {
     (void) raft;
 }
 
-/* The versions that 0.22 reads out of the length of what 0.15 sends. */
+/* The message versions that C-Raft 0.22 would infer from the length of 0.15's messages. */
 struct libraft_extra libraft_extra(const struct raft_message *m) {
     bool vote = m->type == RAFT_IO_REQUEST_VOTE || m->type == RAFT_IO_REQUEST_VOTE_RESULT;
     return (struct libraft_extra){
@@ -37,12 +37,13 @@ void libraft_set_extra(struct raft_message *m, const struct libraft_extra *e) {
 
 #else
 
-/* It would refuse entries, as it is told of no room on the disk. */
+/* Orlop reports no disk capacity to C-Raft, so the default threshold would reject all entries. */
 void libraft_configure(struct raft *raft) {
     raft_set_capacity_threshold(raft, 0);
 }
 
-/* One entry a call: the first is written at once, the others together behind it. */
+/* 0.22 accepts one entry per call. The first is written immediately, and the rest in one batch
+ * after it. */
 int libraft_apply(struct raft *raft, struct raft_apply *reqs, const struct raft_buffer *bufs,
                   unsigned n, raft_apply_cb cb) {
     for (unsigned i = 0; i < n; i++) {
@@ -53,7 +54,8 @@ int libraft_apply(struct raft *raft, struct raft_apply *reqs, const struct raft_
     return 0;
 }
 
-/* RAFT's requests are a ring of {next, previous}; a transfer's type has no public name. */
+/* Runs the callbacks of completed requests. C-Raft keeps them in a circular list of {next,
+ * previous}. The type of a transfer has no public constant. */
 void libraft_finish(struct raft *raft) {
     void **ring = raft->legacy.requests;
     while (ring[0] != (void *) ring) {
@@ -72,7 +74,7 @@ void libraft_finish(struct raft *raft) {
     }
 }
 
-/* `version` is the first member of each. */
+/* `version` is the first member of every message type. */
 struct libraft_extra libraft_extra(const struct raft_message *m) {
     struct libraft_extra e = {.version = m->request_vote.version};
     if (m->type == RAFT_REQUEST_VOTE_RESULT) {

@@ -12,8 +12,8 @@
 #include "proto/base/mem.h"
 #include "runtime/linux/work_thread.h"
 
-enum { ROOM_MS = 1000 };
-enum job { WRITE = 1, SAVE, READ, MAKE_ROOM };
+enum { DISK_FULL_RETRY_MS = 1000 };
+enum job { WRITE = 1, SAVE, READ, PREALLOCATE };
 
 enum kind { APPEND = 1, INSTALL, GET };
 
@@ -34,7 +34,7 @@ struct raftio_request {
     struct raft_buffer state;
 };
 
-static void go_on(struct raftio *io);
+static void schedule_next_job(struct raftio *io);
 
 /* --- the thread ------------------------------------------------------------------------------ */
 
@@ -58,30 +58,30 @@ static int read_snapshot(struct raftio *io) {
     return raftlog_read(io->log.dirfd, b, &q->state);
 }
 
-/* The thread hardly computes, and everybody waits for it: on a busy machine each of its turns would cost
- * milliseconds. Without the right to it stays like others. */
-static void go_first(struct raftio *io) {
+/* This thread uses little CPU, but every write waits for it, and on a busy machine each wakeup
+ * would take milliseconds. Without CAP_SYS_NICE it keeps the normal priority. */
+static void raise_priority(struct raftio *io) {
     enum { NICE = -10 };
     if (!io->goes_first) (void) !setpriority(PRIO_PROCESS, (id_t) gettid(), NICE);
     io->goes_first = true;
 }
 
-static void run(void *ctx) {
+static void run_job(void *ctx) {
     struct raftio *io = ctx;
-    go_first(io);
+    raise_priority(io);
     io->err = (struct err){0};
     if (io->job == WRITE) io->status = write_entries(io);
     if (io->job == SAVE) io->status = raftlog_save_step(&io->log, &io->save, &io->err);
     if (io->job == READ) io->status = read_snapshot(io);
-    if (io->job != MAKE_ROOM && io->job != SAVE) return;
-    /* Also behind a snapshot, whose log is new and has none. */
-    if (io->job == MAKE_ROOM || io->status == 0)
+    if (io->job != PREALLOCATE && io->job != SAVE) return;
+    /* A snapshot rewrites the log, so the new file needs preallocation too. */
+    if (io->job == PREALLOCATE || io->status == 0)
         io->found_full = storelog_preallocate(&io->log.file, RAFTLOG_ROOM) < 0;
 }
 
-/* --- answers --------------------------------------------------------------------------------- */
+/* --- completion ------------------------------------------------------------------------------ */
 
-static void tell_written(struct raftio *io) {
+static void complete_appends(struct raftio *io) {
     while (!list_empty(&io->writing)) {
         struct raftio_request *q = list_entry(io->writing.next, struct raftio_request, node);
         list_del(&q->node);
@@ -96,7 +96,7 @@ static void tell_written(struct raftio *io) {
 static void end_save(struct raftio *io, int status) {
     struct raftio_request *q = io->saving;
     raftlog_save_stop(&io->save);
-    raft_free(io->save.base.conf.base); /* of one that was not written */
+    raft_free(io->save.base.conf.base); /* still set if the snapshot was not written */
     io->saving = NULL;
     if (q->kind == INSTALL && status == 0) io->written_term = q->save.base.term;
     if (q->kind == INSTALL) io->installing = false;
@@ -104,14 +104,14 @@ static void end_save(struct raftio *io, int status) {
     mem_free(q);
 }
 
-/* Without room it begins again later: C-Raft 0.22 knows no snapshot that fails. */
-static void tell_saved(struct raftio *io) {
+/* On a full disk the snapshot is retried later, because C-Raft 0.22 cannot handle a failed one. */
+static void complete_save_step(struct raftio *io) {
     if (io->status == 0) {
         end_save(io, 0);
     } else if (io->status < 0) {
         if (!io->save_ms)
             log_warn("log.snapshot", "err=\"%s\" next=\"retry every second\"", io->err.text);
-        io->save_ms = clock_mono_ms() + ROOM_MS;
+        io->save_ms = clock_mono_ms() + DISK_FULL_RETRY_MS;
     }
 }
 
@@ -134,7 +134,7 @@ static struct raft_snapshot *make_snapshot(const struct raftlog_base *b,
     return s;
 }
 
-static void tell_read(struct raftio *io) {
+static void complete_read(struct raftio *io) {
     struct raftio_request *q = io->reading;
     struct raft_snapshot *s = io->status == 0 ? make_snapshot(&q->base, &q->state) : NULL;
     io->reading = NULL;
@@ -146,7 +146,7 @@ static void tell_read(struct raftio *io) {
     mem_free(q);
 }
 
-static void after(void *ctx) {
+static void on_job_done(void *ctx) {
     struct raftio *io = ctx;
     int job = io->job;
     bool no_room = job == SAVE && (io->status == -ENOSPC || io->status == -EDQUOT);
@@ -155,20 +155,20 @@ static void after(void *ctx) {
         return;
     }
     io->is_long = io->log.file.end > RAFTLOG_LONG;
-    if (job == MAKE_ROOM || (job == SAVE && io->status == 0)) {
+    if (job == PREALLOCATE || (job == SAVE && io->status == 0)) {
         io->full = io->found_full;
         io->full_ms = clock_mono_ms();
     }
-    if (job == WRITE) tell_written(io);
-    if (job == SAVE) tell_saved(io);
-    if (job == READ) tell_read(io);
-    io->busy = false; /* what C-Raft asks for meanwhile comes next */
-    go_on(io);
+    if (job == WRITE) complete_appends(io);
+    if (job == SAVE) complete_save_step(io);
+    if (job == READ) complete_read(io);
+    io->busy = false; /* only now, so that requests from the callbacks were queued */
+    schedule_next_job(io);
 }
 
-/* --- what comes next ------------------------------------------------------------------------- */
+/* --- scheduling ------------------------------------------------------------------------------ */
 
-static void begin(struct raftio *io, enum job job) {
+static void start_job(struct raftio *io, enum job job) {
     io->job = (int) job;
     io->status = 0;
     io->busy = true;
@@ -183,15 +183,16 @@ static void begin_save(struct raftio *io, struct raftio_request *q) {
     io->save_behind = q->kind == INSTALL ? 0 : io->appends;
 }
 
-/* Others may have committed entries that are still to be written here: a snapshot waits for all that were asked for
- * before it, or the log would end before it, or with entries that have been replaced. */
-static bool is_due(const struct raftio *io) {
+/* A majority can commit entries that are not yet on this disk. A snapshot therefore waits for all
+ * earlier appends. Otherwise the log could end before the snapshot, or with entries that have since
+ * been replaced. */
+static bool save_is_due(const struct raftio *io) {
     return io->saving && !io->closed && !io->save_behind &&
            (!io->save_ms || clock_mono_ms() >= io->save_ms);
 }
 
-/* All entries that wait, up to the next request of another kind. */
-static bool take_entries(struct raftio *io) {
+/* Batches the queued appends, up to the first request of another kind. */
+static bool dequeue_appends(struct raftio *io) {
     while (!list_empty(&io->queue)) {
         struct list *n = io->queue.next;
         if (list_entry(n, struct raftio_request, node)->kind != APPEND) break;
@@ -201,13 +202,13 @@ static bool take_entries(struct raftio *io) {
     return !list_empty(&io->writing);
 }
 
-/* A snapshot that takes the place of the log: what was asked for behind it waits. */
+/* Installing a snapshot replaces the log, so later requests must wait. */
 static bool is_installing(const struct raftio *io) {
     return io->saving && io->save.trailing == 0;
 }
 
-/* Behind a snapshot that was not written. */
-static void cancel(struct raftio_request *q) {
+/* Cancels a request that was queued behind an unwritten snapshot. */
+static void cancel_request(struct raftio_request *q) {
     if (q->kind == APPEND) q->appended(q->append, RAFT_CANCELED);
     if (q->kind == GET) q->got(q->get, NULL, RAFT_CANCELED);
     if (q->kind == INSTALL) q->put_done(q->put, RAFT_CANCELED);
@@ -224,18 +225,18 @@ void raftio_abandon(struct raftio *io) {
 
 static void finish_close(struct raftio *io) {
     void (*closed)(void *) = io->closed;
-    io->busy = true; /* for ever */
+    io->busy = true; /* no further job may start */
     if (io->saving) end_save(io, RAFT_CANCELED);
     while (!list_empty(&io->queue)) {
         struct list *n = io->queue.next;
         list_del(n);
-        cancel(list_entry(n, struct raftio_request, node));
+        cancel_request(list_entry(n, struct raftio_request, node));
     }
     raftio_abandon(io);
     closed(io->closed_ctx);
 }
 
-static void go_on(struct raftio *io) {
+static void schedule_next_job(struct raftio *io) {
     if (io->busy) return;
     struct raftio_request *first =
         list_empty(&io->queue) ? NULL : list_entry(io->queue.next, struct raftio_request, node);
@@ -245,55 +246,55 @@ static void go_on(struct raftio *io) {
         first = NULL;
     }
     if (first && (first->kind == INSTALL || is_installing(io))) first = NULL;
-    io->save_turn = !io->save_turn; /* one after the other */
-    if (is_due(io) && (!first || io->save_turn)) {
-        begin(io, SAVE);
-    } else if (first && first->kind == APPEND && take_entries(io)) {
-        begin(io, WRITE);
+    io->save_turn = !io->save_turn; /* alternate snapshot steps and other requests */
+    if (save_is_due(io) && (!first || io->save_turn)) {
+        start_job(io, SAVE);
+    } else if (first && first->kind == APPEND && dequeue_appends(io)) {
+        start_job(io, WRITE);
     } else if (first && first->kind == GET) {
         list_del(&first->node);
         io->reading = first;
-        begin(io, READ);
+        start_job(io, READ);
     } else if (io->closed) {
         finish_close(io);
     } else if (!io->full && io->log.file.size - io->log.file.end < RAFTLOG_ROOM / 4 * 3) {
-        begin(io, MAKE_ROOM);
+        start_job(io, PREALLOCATE);
     }
 }
 
 void raftio_tick(struct raftio *io) {
-    if (clock_mono_ms() - io->full_ms >= ROOM_MS) io->full = false;
-    go_on(io);
+    if (clock_mono_ms() - io->full_ms >= DISK_FULL_RETRY_MS) io->full = false;
+    schedule_next_job(io);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static int add(struct raftio *io, const struct raftio_request *request) {
+static int submit_request(struct raftio *io, const struct raftio_request *request) {
     struct raftio_request *q = mem_dup(request, sizeof *request);
     if (!q) return RAFT_NOMEM;
     if (q->put && q->kind != INSTALL)
         begin_save(io, q);
     else
         list_add_tail(&io->queue, &q->node);
-    go_on(io);
+    schedule_next_job(io);
     return 0;
 }
 
 int raftio_append(struct raftio *io, struct raft_io_append *req, const struct raft_entry *entries,
                   unsigned n, raft_io_append_cb cb) {
-    int r = add(io, &(struct raftio_request){.kind = APPEND,
-                                             .first = io->next,
-                                             .entries = entries,
-                                             .n = n,
-                                             .append = req,
-                                             .appended = cb});
+    int r = submit_request(io, &(struct raftio_request){.kind = APPEND,
+                                                        .first = io->next,
+                                                        .entries = entries,
+                                                        .n = n,
+                                                        .append = req,
+                                                        .appended = cb});
     if (r == 0) io->next += n;
     if (r == 0) io->appends++;
     return r;
 }
 
-/* Nothing is written for it: the entries that come next take the place of those on the disk. Until they do,
- * a start finds them as if nobody had asked. */
+/* Writes nothing: the next append supersedes the entries on disk. A restart before that finds the
+ * log as if it had not been truncated. */
 int raftio_truncate(struct raft_io *face, raft_index from) {
     struct raftio *io = face->impl;
     if (from < io->next) io->next = from;
@@ -311,7 +312,7 @@ int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put
         .fd = -1};
     int r = raft_configuration_encode(&s->configuration, &q.save.base.conf);
     if (r != 0) return r;
-    r = add(io, &q);
+    r = submit_request(io, &q);
     if (r != 0) {
         raft_free(q.save.base.conf.base);
         return r;
@@ -324,7 +325,7 @@ int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put
 }
 
 int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb) {
-    return add(face->impl, &(struct raftio_request){.kind = GET, .get = req, .got = cb});
+    return submit_request(face->impl, &(struct raftio_request){.kind = GET, .get = req, .got = cb});
 }
 
 int raftio_load(struct raftio *io, struct raft_snapshot **snapshot, raft_index *start,
@@ -352,7 +353,7 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
     io->snapshot_index = io->log.newest.index;
     io->snapshot_term = io->log.newest.term;
     io->written_term = io->found.n ? io->found.entries[io->found.n - 1].term : io->log.newest.term;
-    r = work_thread_new(loop, run, after, io, &io->lane);
+    r = work_thread_new(loop, run_job, on_job_done, io, &io->lane);
     if (r == 0) return 0;
     raftlog_found_fini(&io->found);
     raftlog_close(&io->log);
@@ -362,5 +363,5 @@ int raftio_open(struct raftio *io, uv_loop_t *loop, int dirfd, struct strv *said
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx) {
     io->closed = closed;
     io->closed_ctx = ctx;
-    go_on(io);
+    schedule_next_job(io);
 }

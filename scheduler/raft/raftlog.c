@@ -16,10 +16,10 @@
 #include "raftlog_records.h"
 
 enum {
-    RECORD_BYTES = 16 * RAFTLOG_MIB, /* from there on a new one begins */
-    SPARE_BYTES = 1 * RAFTLOG_MIB,   /* of memory that is kept for the next record */
-    KEEP_BYTES = 8 * RAFTLOG_MIB,    /* of entries that a snapshot makes needless */
-    PIECE_BYTES = 4 * RAFTLOG_MIB,   /* of a snapshot, then others may write */
+    RECORD_BYTES = 16 * RAFTLOG_MIB, /* a new record starts at this size */
+    SPARE_BYTES = 1 * RAFTLOG_MIB,   /* largest buffer kept for the next record */
+    KEEP_BYTES = 8 * RAFTLOG_MIB,    /* limit on old entries kept after a snapshot */
+    PIECE_BYTES = 4 * RAFTLOG_MIB,   /* snapshot bytes written between appends */
 };
 
 static const char new_snapshot[] = "snapshot.new";
@@ -97,7 +97,7 @@ int raftlog_sync(struct raftlog *l, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot write %s", raftlog_name) : 0;
 }
 
-static int add_one(struct raftlog *l, uint64_t idx, const struct raft_entry *e, struct err *err) {
+static int add_entry(struct raftlog *l, uint64_t idx, const struct raft_entry *e, struct err *err) {
     int r = 0;
     if (l->record.len && (idx != l->next || l->record.len + e->buf.len > RECORD_BYTES))
         r = raftlog_sync(l, err);
@@ -115,7 +115,7 @@ static int add_one(struct raftlog *l, uint64_t idx, const struct raft_entry *e, 
 int raftlog_add(struct raftlog *l, uint64_t first, const struct raft_entry *entries, unsigned n,
                 struct err *err) {
     int r = 0;
-    for (unsigned i = 0; r == 0 && i < n; i++) r = add_one(l, first + i, &entries[i], err);
+    for (unsigned i = 0; r == 0 && i < n; i++) r = add_entry(l, first + i, &entries[i], err);
     return r;
 }
 
@@ -147,8 +147,8 @@ void raftlog_save_stop(struct raftlog_save *s) {
     s->at = 0;
 }
 
-/* 1: there is more. */
-static int write_piece(const struct raftlog *l, struct raftlog_save *s) {
+/* Returns 1 if more remains to be written. */
+static int write_snapshot_chunk(const struct raftlog *l, struct raftlog_save *s) {
     if (s->fd < 0)
         s->fd = openat(l->dirfd, new_snapshot,
                        O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -161,7 +161,7 @@ static int write_piece(const struct raftlog *l, struct raftlog_save *s) {
     return s->at < s->state.len;
 }
 
-/* The record from which on IDX and all behind it can be read. */
+/* Returns the record at which to start reading to get IDX and all later entries. */
 static size_t record_with(const struct raftlog *l, uint64_t idx) {
     size_t i = l->n_marks;
     if (idx >= l->next) return i;
@@ -169,8 +169,8 @@ static size_t record_with(const struct raftlog *l, uint64_t idx) {
     return i ? i - 1 : 0;
 }
 
-/* What stays in front of the snapshot's end: all since the one before, so that this one may be damaged; fewer
- * where they are large. */
+/* Chooses the first record to keep. It prefers all entries since the previous snapshot, so that a
+ * damaged new snapshot is recoverable, but keeps fewer if they exceed KEEP_BYTES. */
 static size_t first_kept(const struct raftlog *l, uint64_t idx, unsigned trailing) {
     uint64_t since = l->newest.index + 1, wanted = idx > trailing ? idx - trailing + 1 : 1;
     const uint64_t from[] = {since < wanted ? since : wanted, wanted, idx + 1};
@@ -205,9 +205,9 @@ static int add_tail(const struct raftlog *l, uint64_t from, struct buf *file) {
     return buf_add(file, data, n);
 }
 
-/* `log` anew: it goes on from B. From then on B counts. */
-static int go_on_from(struct raftlog *l, struct raftlog_base *b, unsigned trailing,
-                      struct err *err) {
+/* Rewrites `log` with B as its base. This is the commit point of the snapshot. */
+static int compact_log(struct raftlog *l, struct raftlog_base *b, unsigned trailing,
+                       struct err *err) {
     size_t kept = trailing ? first_kept(l, b->index, trailing) : l->n_marks;
     uint64_t start = kept < l->n_marks ? l->marks[kept].first : b->index + 1;
     uint64_t from = kept < l->n_marks ? l->marks[kept].at : l->file.end;
@@ -236,15 +236,15 @@ static int go_on_from(struct raftlog *l, struct raftlog_base *b, unsigned traili
 
 int raftlog_save_step(struct raftlog *l, struct raftlog_save *s, struct err *err) {
     char name[64];
-    int r = write_piece(l, s);
+    int r = write_snapshot_chunk(l, s);
     if (r > 0) return r;
     raftlog_snapshot_name(&s->base, name);
     if (r == 0 && renameat(l->dirfd, new_snapshot, l->dirfd, name) < 0) r = -errno;
-    if (r == 0 && fsync(l->dirfd) < 0) r = -errno; /* before `log` names it */
+    if (r == 0 && fsync(l->dirfd) < 0) r = -errno; /* must be durable before `log` refers to it */
     r = r < 0 ? err_set(err, r, "cannot write %s", name)
-              : go_on_from(l, &s->base, s->trailing, err);
+              : compact_log(l, &s->base, s->trailing, err);
     raftlog_save_stop(s);
-    if (r < 0) (void) unlinkat(l->dirfd, new_snapshot, 0); /* room for others */
-    if (r != -EIO) raftlog_sweep(l); /* or `log` may name the new one already */
+    if (r < 0) (void) unlinkat(l->dirfd, new_snapshot, 0); /* free the disk space */
+    if (r != -EIO) raftlog_sweep(l); /* after -EIO, `log` may refer to the new snapshot */
     return r;
 }

@@ -15,10 +15,10 @@
 struct load {
     struct raftlog *l;
     struct raftlog_found *found;
-    uint64_t at; /* of the next record */
+    uint64_t at; /* file offset of the next record */
 };
 
-/* Entries from number N on; what was read together is freed together. */
+/* Drops the entries from position N on. A batch is freed with its first entry. */
 static void drop_from(struct raftlog_found *f, size_t n) {
     for (; f->n > n; f->n--) {
         void *batch = f->entries[f->n - 1].batch;
@@ -101,9 +101,10 @@ static int load_record(void *ctx, const uint8_t *data, size_t len, struct err *e
                          : 0;
 }
 
-/* The newest snapshot is damaged: is all there that the one before does not have? */
-static int go_back(struct raftlog *l, struct raftlog_found *f, const char *name, struct strv *said,
-                   struct err *err) {
+/* The newest snapshot is damaged. The previous one is usable if the log has all entries after
+ * it. */
+static int fall_back_to_previous_snapshot(struct raftlog *l, struct raftlog_found *f,
+                                          const char *name, struct strv *said, struct err *err) {
     char aside[96];
     int r = f->n && f->start <= l->before.index + 1 ? 0 : -EBADMSG;
     if (r == 0 && l->before.index) r = raftlog_read(l->dirfd, &l->before, &f->state);
@@ -128,11 +129,11 @@ static int load_snapshot(struct raftlog *l, struct raftlog_found *f, struct strv
     if (!l->newest.index) return 0;
     raftlog_snapshot_name(&l->newest, name);
     int r = raftlog_read(l->dirfd, &l->newest, &f->state);
-    if (r == -EBADMSG || r == -ENOENT) return go_back(l, f, name, said, err);
+    if (r == -EBADMSG || r == -ENOENT) return fall_back_to_previous_snapshot(l, f, name, said, err);
     return r < 0 ? err_set(err, r, "cannot read %s", name) : 0;
 }
 
-static int check_ends(const struct raftlog *l, struct raftlog_found *f, struct err *err) {
+static int check_log_bounds(const struct raftlog *l, struct raftlog_found *f, struct err *err) {
     if (!f->start) f->start = l->newest.index + 1;
     if (f->start > l->newest.index + 1)
         return err_say(err, -EBADMSG,
@@ -143,7 +144,7 @@ static int check_ends(const struct raftlog *l, struct raftlog_found *f, struct e
     return 0;
 }
 
-static int say_torn(const struct raftlog *l, uint64_t torn, struct strv *said) {
+static int report_torn_write(const struct raftlog *l, uint64_t torn, struct strv *said) {
     auto_free char *text =
         torn ? mem_printf("%s: discarded the last write, which was cut short by a power loss or a "
                           "kill (%" PRIu64 " bytes at offset %" PRIu64 ", never acknowledged)",
@@ -161,10 +162,10 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
     buf_init(&l->record, STORELOG_RECORD_MAX);
     int r = raftlog_exists(dirfd) ? 0 : err_set(err, -ENOENT, "cannot open %s", raftlog_name);
     if (r == 0) r = storelog_open(&l->file, dirfd, raftlog_name, load_record, &x, &torn, err);
-    if (r == 0 && say_torn(l, torn, said) < 0)
+    if (r == 0 && report_torn_write(l, torn, said) < 0)
         r = err_set(err, -ENOMEM, "cannot read %s", raftlog_name);
     if (r == 0) r = load_snapshot(l, ret, said, err);
-    if (r == 0) r = check_ends(l, ret, err);
+    if (r == 0) r = check_log_bounds(l, ret, err);
     if (r < 0) {
         raftlog_found_fini(ret);
         raftlog_close(l);
@@ -172,11 +173,11 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
     }
     l->next = ret->start + ret->n;
     raftlog_sweep(l);
-    (void) !storelog_preallocate(&l->file, RAFTLOG_ROOM); /* a full disk has what is there */
+    (void) !storelog_preallocate(&l->file, RAFTLOG_ROOM); /* best effort on a full disk */
     return 0;
 }
 
-static bool is_named(const struct raftlog *l, const char *file) {
+static bool is_referenced(const struct raftlog *l, const char *file) {
     char newest[64], before[64];
     raftlog_snapshot_name(&l->newest, newest);
     raftlog_snapshot_name(&l->before, before);
@@ -186,7 +187,7 @@ static bool is_named(const struct raftlog *l, const char *file) {
 void raftlog_sweep(const struct raftlog *l) {
     DIR *d = fd_entries(l->dirfd);
     for (struct dirent *e; d && (e = readdir(d));)
-        if (str_starts(e->d_name, "snapshot") && !is_named(l, e->d_name))
-            (void) unlinkat(l->dirfd, e->d_name, 0); /* the next one does it, too */
+        if (str_starts(e->d_name, "snapshot") && !is_referenced(l, e->d_name))
+            (void) unlinkat(l->dirfd, e->d_name, 0); /* the next sweep retries */
     if (d) closedir(d);
 }

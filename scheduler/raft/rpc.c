@@ -9,7 +9,7 @@
 
 enum { WORD = 8, HEAD_BUDGET = 8 << 20, PAYLOAD_MIN = 4096 };
 
-/* --- out ------------------------------------------------------------------------------------- */
+/* --- encoding -------------------------------------------------------------------------------- */
 
 int rpc_pack(Orlop__RaftMessage *m, struct rpc_out *ret) {
     size_t n = orlop__raft_message__get_packed_size(m);
@@ -172,10 +172,10 @@ size_t rpc_read(struct rpc_out *o, uint8_t *to, size_t n) {
     size_t done = 0, size;
     const uint8_t *p;
     while (done < n && piece_of(o, &p, &size)) {
-        size_t take = size - o->at < n - done ? size - o->at : n - done;
-        if (take) memcpy(to + done, p + o->at, take);
-        done += take;
-        o->at += take;
+        size_t n_copy = size - o->at < n - done ? size - o->at : n - done;
+        if (n_copy) memcpy(to + done, p + o->at, n_copy);
+        done += n_copy;
+        o->at += n_copy;
         if (o->at < size) break;
         o->piece++;
         o->at = 0;
@@ -188,7 +188,7 @@ void rpc_out_fini(struct rpc_out *o) {
     *o = (struct rpc_out){0};
 }
 
-/* --- in -------------------------------------------------------------------------------------- */
+/* --- decoding -------------------------------------------------------------------------------- */
 
 void rpc_in_init(struct rpc_in *in) {
     *in = (struct rpc_in){0};
@@ -202,7 +202,7 @@ void rpc_in_fini(struct rpc_in *in) {
     rpc_in_init(in);
 }
 
-/* What C-Raft relies on. Its own entries are whole words long, as are ours. */
+/* Checks what C-Raft assumes. Both its entries and Orlop's are multiples of 8 bytes long. */
 static bool append_ok(const Orlop__RaftMessage *m) {
     const Orlop__RaftAppend *a = m->append;
     uint64_t sum = 0;
@@ -234,7 +234,7 @@ static bool message_ok(const Orlop__RaftMessage *m) {
     return m->payload == 0;
 }
 
-static void take(const uint8_t **data, size_t *len, uint8_t *to, size_t *have, size_t want) {
+static void copy_input(const uint8_t **data, size_t *len, uint8_t *to, size_t *have, size_t want) {
     size_t n = want - *have < *len ? want - *have : *len;
     if (n) memcpy(to + *have, *data, n);
     *have += n;
@@ -251,11 +251,11 @@ static int begin_head(struct rpc_in *in) {
 }
 
 static int take_head(struct rpc_in *in, const uint8_t **data, size_t *len) {
-    take(data, len, in->prefix, &in->prefix_len, RPC_PREFIX);
+    copy_input(data, len, in->prefix, &in->prefix_len, RPC_PREFIX);
     if (in->prefix_len < RPC_PREFIX) return 0;
     int r = in->head ? 0 : begin_head(in);
     if (r < 0) return r;
-    take(data, len, in->head, &in->head_len, in->head_size);
+    copy_input(data, len, in->head, &in->head_len, in->head_size);
     if (in->head_len < in->head_size) return 0;
     in->message =
         arena_unpack(&in->arena, &orlop__raft_message__descriptor, in->head, in->head_len);
@@ -282,7 +282,7 @@ int rpc_take(struct rpc_in *in, const uint8_t **data, size_t *len) {
     size_t left = in->message->payload - in->payload_len;
     size_t n = left < *len ? left : *len;
     if (n && grow(in, in->payload_len + n) < 0) return -ENOMEM;
-    take(data, len, in->payload, &in->payload_len, in->payload_len + n);
+    copy_input(data, len, in->payload, &in->payload_len, in->payload_len + n);
     return in->payload_len == in->message->payload;
 }
 

@@ -10,7 +10,8 @@
 #include "scheduler/raft/legacy/convert.h"
 #include "store_internal.h"
 
-/* Who cannot store a term or a vote takes no part any more: what is held for a start is for this, too. */
+/* A member that cannot store its term or vote must stop, so on a full disk this uses the space
+ * reserved for startup. */
 static int save_term(struct store *s, const struct term *t) {
     struct err err = {0};
     int r = term_save(&s->term, t, &err);
@@ -23,7 +24,8 @@ static int save_term(struct store *s, const struct term *t) {
     return 0;
 }
 
-/* What a joined member stores first is the term that it hears: from then on its directory counts. */
+/* A joining member's first write is the term that it receives. Its directory is marked as
+ * initialized then. */
 int store__set_term(struct raft_io *io, raft_term term) {
     struct store *s = container_of(io, struct store, io);
     struct err err = {0};
@@ -38,7 +40,7 @@ int store__set_vote(struct raft_io *io, raft_id id) {
     return save_term(s, &(struct term){.term = s->term.now.term, .vote = id});
 }
 
-/* Its disk has entries from now on, and a start that finds none is to be refused. */
+/* Records that the log has entries, so that a later start rejects an empty log. */
 void store__note_entries(struct store *s) {
     if (!s->no_entry || !s->disk.written_term) return;
     struct err err = {0};
@@ -47,15 +49,16 @@ void store__note_entries(struct store *s) {
     s->no_entry = false;
 }
 
-/* --- the log's begin ------------------------------------------------------------------------- */
+/* --- opening the log ------------------------------------------------------------------------- */
 
-/* An entry that says that we are the only member, behind all that the log has. */
-static int go_on_alone(struct store *s, struct strv *said, struct err *err) {
+/* Appends a configuration entry that makes this scheduler the only member. */
+static int append_single_member_config(struct store *s, struct strv *said, struct err *err) {
     struct raftlog log;
     struct raftlog_found found;
     struct raft_configuration conf;
     struct raft_entry e = {.type = RAFT_CHANGE};
-    /* A Raft of one leads in the term that it finds, which may have been another member's. */
+    /* Start a new term. A single member leads in the stored term without an election, and that term
+     * may have had another leader. */
     int r = term_save(&s->term, &(struct term){.term = s->term.now.term + 1}, err);
     if (r == 0) r = raftlog_open(&log, s->dirfd, &found, said, err);
     if (r < 0) return r;
@@ -82,8 +85,8 @@ static int make_empty(int dirfd, struct err *err) {
     return r;
 }
 
-/* What would let a vote be given twice, or entries be written in the place of others. */
-static int check_found(const struct store *s, struct err *err) {
+/* Rejects a state in which this member could vote twice, or overwrite entries. */
+static int check_loaded_log(const struct store *s, struct err *err) {
     uint64_t last = s->disk.written_term;
     if (!last && !s->no_entry)
         return err_say(err, -EBADMSG,
@@ -101,8 +104,8 @@ static void on_failed(void *ctx, const struct err *err) {
 }
 
 int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err) {
-    struct strv said = {0}; /* what was lost or made up for */
-    bool founds = fresh && !s->no_entry;
+    struct strv said = {0}; /* damage and repairs to log */
+    bool bootstraps = fresh && !s->no_entry;
     int r = 0;
     s->recovering = !fresh && datadir_is_recovering(s->dirfd);
     if (fresh)
@@ -110,14 +113,14 @@ int store__open_files(struct store *s, const char *dir, bool fresh, struct err *
     else if (!raftlog_exists(s->dirfd))
         r = convert_old_log(s->dirfd, s->no_entry, &said, err);
     if (r == 0) r = term_open(&s->term, s->dirfd, &said, err);
-    if (r == 0 && (founds || s->recovering)) r = go_on_alone(s, &said, err);
-    if (r == 0 && founds) r = datadir_ready(s->dirfd, err);
+    if (r == 0 && (bootstraps || s->recovering)) r = append_single_member_config(s, &said, err);
+    if (r == 0 && bootstraps) r = datadir_ready(s->dirfd, err);
     if (r == 0) r = raftio_open(&s->disk, s->loop, s->dirfd, &said, on_failed, s, err);
     if (r == 0) convert_clean(s->dirfd);
     for (size_t i = 0; i < said.n; i++)
         log_warn("log.damage", "dir=\"%s\" what=\"%s\"", dir, said.v[i]);
     strv_fini(&said);
-    if (r == 0) r = check_found(s, err);
+    if (r == 0) r = check_loaded_log(s, err);
     return r < 0 ? err_wrap(err, r, "the log in %s", dir) : 0;
 }
 

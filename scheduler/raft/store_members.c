@@ -29,26 +29,26 @@ static size_t voters(const struct store *s) {
 
 /* --- confirmations --------------------------------------------------------------------------- */
 
-/* It opens a stream that was refused, too: followers have nothing else to say to each other. */
-static void send_plain(struct store *s, uint64_t to, Orlop__RaftMessage *m) {
+/* This also reopens a stream that was refused, since followers exchange no other messages. */
+static void send_control_message(struct store *s, uint64_t to, Orlop__RaftMessage *m) {
     struct rpc_out out;
     m->term = s->raft.current_term;
     if (rpc_pack(m, &out) == 0) transport_send(&s->links, to, &out, NULL);
 }
 
-static void ask_voters(struct store *s) {
+static void request_confirmations(struct store *s) {
     Orlop__RaftMessage m = ORLOP__RAFT_MESSAGE__INIT;
     m.what_case = ORLOP__RAFT_MESSAGE__WHAT_CONFIRM;
     m.confirm = s->confirm.round;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role == RAFT_VOTER && v->id != s->id && !confirm_has(&s->confirm, v->id))
-            send_plain(s, v->id, &m);
+            send_control_message(s, v->id, &m);
     }
 }
 
-/* How many of today's voters have said that they know of no newer term. */
-static size_t count_said(const struct store *s) {
+/* Counts the current voters that have confirmed that they know no newer term. */
+static size_t count_confirmations(const struct store *s) {
     size_t n = 0;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
@@ -57,15 +57,16 @@ static size_t count_said(const struct store *s) {
     return n;
 }
 
-/* `leading` follows only at the end of the turn in which C-Raft has learnt of a newer term. */
+/* `leading` is updated only at the end of the loop iteration in which C-Raft sees a newer term. */
 static bool still_leads(const struct store *s) {
     return s->leading && s->raft.state == RAFT_LEADER;
 }
 
-static void settle_confirm(struct store *s) {
-    while (still_leads(s) && confirm_is_open(&s->confirm) && count_said(s) > voters(s) / 2) {
+static void complete_confirmed_rounds(struct store *s) {
+    while (still_leads(s) && confirm_is_open(&s->confirm) &&
+           count_confirmations(s) > voters(s) / 2) {
         confirm_end(&s->confirm, 0);
-        if (confirm_begin(&s->confirm)) ask_voters(s);
+        if (confirm_begin(&s->confirm)) request_confirmations(s);
     }
 }
 
@@ -73,8 +74,8 @@ int store_confirm(struct store *s, confirm_cb cb, void *ctx) {
     if (s->closing || !s->leading) return -EAGAIN;
     int r = confirm_request(&s->confirm, cb, ctx);
     if (r < 0) return r;
-    if (confirm_begin(&s->confirm)) ask_voters(s);
-    store__wake(s); /* a Raft of one, or of one voter, has its answer in the next turn */
+    if (confirm_begin(&s->confirm)) request_confirmations(s);
+    store__wake(s); /* a single voter confirms in the next loop iteration */
     return 0;
 }
 
@@ -83,39 +84,39 @@ void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessag
         Orlop__RaftMessage a = ORLOP__RAFT_MESSAGE__INIT;
         a.what_case = ORLOP__RAFT_MESSAGE__WHAT_CONFIRMED;
         a.confirmed = m->confirm;
-        send_plain(s, from, &a);
+        send_control_message(s, from, &a);
     } else if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_CONFIRMED && s->leading) {
         if (m->term > s->raft.current_term)
             confirm_end_all(&s->confirm, -EAGAIN);
         else
             confirm_note(&s->confirm, m->confirmed, from);
-        settle_confirm(s);
+        complete_confirmed_rounds(s);
     }
 }
 
 /* --- time ------------------------------------------------------------------------------------ */
 
-static bool majority_is_heard(const struct store *s, int64_t now) {
+static bool majority_is_reachable(const struct store *s, int64_t now) {
     size_t n = 0;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
-        int64_t heard = v->id == s->id ? now : transport_last_seen_ms(&s->links, v->id);
-        n += v->role == RAFT_VOTER && heard && now - heard < STORE__ELECTION_MAX_MS;
+        int64_t last_seen_ms = v->id == s->id ? now : transport_last_seen_ms(&s->links, v->id);
+        n += v->role == RAFT_VOTER && last_seen_ms && now - last_seen_ms < STORE__ELECTION_MAX_MS;
     }
     return n > voters(s) / 2;
 }
 
-/* A vote is on the disk before it is given. Where that takes longer than an election may, each vote comes too
- * late: so the longer none succeeds, the more time the next one has. */
-static void pace_elections(struct store *s) {
-    enum { PATIENCE_MS = 2000 };
+/* A vote is synced to disk before it is sent. If that takes longer than the election timeout, every
+ * vote arrives too late. So the timeout grows with the time without a leader. */
+static void adapt_election_timeout(struct store *s) {
+    enum { BACKOFF_AFTER_MS = 2000 };
     raft_id leader = 0;
     const char *address;
     int64_t now = clock_mono_ms();
     raft_leader(&s->raft, &leader, &address);
-    if (leader || !majority_is_heard(s, now)) s->led_ms = now;
+    if (leader || !majority_is_reachable(s, now)) s->led_ms = now;
     unsigned ms = STORE__ELECTION_MS;
-    for (int64_t t = now - s->led_ms; t > PATIENCE_MS && ms < STORE__ELECTION_MAX_MS; t /= 2)
+    for (int64_t t = now - s->led_ms; t > BACKOFF_AFTER_MS && ms < STORE__ELECTION_MAX_MS; t /= 2)
         ms *= 2;
     if (ms == s->election_ms) return;
     s->election_ms = ms;
@@ -124,32 +125,33 @@ static void pace_elections(struct store *s) {
 
 static void on_tick(void *ctx) {
     struct store *s = ctx;
-    if (s->closing) return; /* closed, raft has freed who its members are */
+    if (s->closing) return; /* C-Raft frees its configuration on close */
     raftio_tick(&s->disk);
     if (s->retired) return;
-    pace_elections(s);
+    adapt_election_timeout(s);
     store__settle(s);
-    /* C-Raft 0.15 stands for election with what is not on its disk, and forgets that it was being written. */
+    /* C-Raft 0.15 would start an election with unwritten entries, and forget the pending write. */
     if (!store__is_writing(s)) s->on_tick(&s->io);
     libraft_finish(&s->raft);
-    if (s->closing) return; /* by who was called back */
+    if (s->closing) return; /* a callback closed the store */
     if (is_alone(s)) return;
-    if (confirm_is_open(&s->confirm)) ask_voters(s); /* a question may have been lost */
+    if (confirm_is_open(&s->confirm)) request_confirmations(s); /* a request may have been lost */
     if (++s->ticks % STORE__ALIVE_TICKS) return;
     Orlop__RaftMessage m = ORLOP__RAFT_MESSAGE__INIT;
     m.no_room = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
     for (unsigned i = 0; i < conf_of(s)->n; i++)
-        if (conf_of(s)->servers[i].id != s->id) send_plain(s, conf_of(s)->servers[i].id, &m);
+        if (conf_of(s)->servers[i].id != s->id)
+            send_control_message(s, conf_of(s)->servers[i].id, &m);
 }
 
-static void keep_pace(struct store *s) {
+static void update_tick_interval(struct store *s) {
     unsigned ms = is_alone(s) ? STORE__ALONE_MS : STORE__HEARTBEAT_MS;
     if (ms == s->pace_ms || !s->on_tick) return;
     s->pace_ms = ms;
     timer_repeat(&s->tick, s->loop, ms, ms, on_tick, s);
 }
 
-static int start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_recv_cb recv) {
+static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_recv_cb recv) {
     struct store *s = container_of(io, struct store, io);
     (void) ms;
     s->on_tick = tick;
@@ -157,11 +159,11 @@ static int start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_
     return 0;
 }
 
-/* Not the same row of numbers in each member: they would stand for election together. */
+/* Members need different random sequences, or they would start elections simultaneously. */
 static int random_between(struct raft_io *io, int min, int max) {
     uint32_t v = 0;
     (void) io;
-    (void) !getrandom(&v, sizeof v, 0); /* 4 bytes never come short */
+    (void) !getrandom(&v, sizeof v, 0); /* small reads are never short */
     return max > min ? min + (int) (v % (uint32_t) (max - min)) : min;
 }
 
@@ -175,7 +177,7 @@ static void on_changed(struct raft_change *req, int status) {
     if (cb) cb(s->change_ctx, r);
 }
 
-static int change(struct store *s, enum store_change what, uint64_t id) {
+static int submit_change(struct store *s, enum store_change what, uint64_t id) {
     switch (what) {
     case STORE_ADD:
         return raft_add(&s->raft, &s->change, id, conf_address(id).text, on_changed);
@@ -195,7 +197,7 @@ int store_change(struct store *s, enum store_change what, uint64_t id, store_cha
     if (s->change_cb) return -EBUSY;
     s->change_cb = cb;
     s->change_ctx = ctx;
-    int r = change(s, what, id);
+    int r = submit_change(s, what, id);
     if (r == 0) return 0;
     s->change_cb = NULL;
     log_debug("raft.change", "member=%lu what=%d error=\"%s\"", (unsigned long) id, (int) what,
@@ -210,7 +212,7 @@ static void on_transferred(struct raft_transfer *req) {
     if (cb) cb(s->transfer_ctx);
 }
 
-/* TO 0: the one that has most of the log. */
+/* If TO is 0, C-Raft chooses the most up-to-date voter. */
 static int transfer(struct store *s, uint64_t to, void (*cb)(void *ctx), void *ctx) {
     if (s->closing || !s->leading) return -EAGAIN;
     if (s->transfer_cb) return -EBUSY;
@@ -219,7 +221,7 @@ static int transfer(struct store *s, uint64_t to, void (*cb)(void *ctx), void *c
     int r = raft_transfer(&s->raft, &s->transfer, to, on_transferred);
     if (r == 0) return 0;
     s->transfer_cb = NULL;
-    return r == RAFT_NOTLEADER ? -EAGAIN : -ENOENT; /* also while another one is under way */
+    return r == RAFT_NOTLEADER ? -EAGAIN : -ENOENT; /* also during another transfer */
 }
 
 int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
@@ -267,7 +269,7 @@ bool store__yield(struct store *s) {
     return false;
 }
 
-/* --- what others see ------------------------------------------------------------------------- */
+/* --- connections and status ------------------------------------------------------------------ */
 
 void store_connect(struct store *s, uint64_t id, struct bus_conn *conn) {
     if (!s->closing) transport_connect(&s->links, id, conn);
@@ -290,12 +292,12 @@ void store_get_view(struct store *s, struct store_view *ret) {
     for (unsigned i = 0; i < conf_of(s)->n && ret->n < STORE_MEMBERS_MAX; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         struct store_member *m = &ret->members[ret->n++];
-        int64_t heard = transport_last_seen_ms(&s->links, v->id);
+        int64_t last_seen_ms = transport_last_seen_ms(&s->links, v->id);
         m->id = v->id;
         m->role = v->role == RAFT_VOTER     ? STORE_VOTER
                   : v->role == RAFT_STANDBY ? STORE_LEARNER
                                             : STORE_NEW;
-        m->silent_ms = v->id == s->id ? 0 : heard ? now - heard : INT64_MAX;
+        m->silent_ms = v->id == s->id ? 0 : last_seen_ms ? now - last_seen_ms : INT64_MAX;
         m->heard = m->silent_ms < STORE_SILENT_MS;
     }
 }
@@ -313,7 +315,7 @@ uint64_t store_id(const struct store *s) {
 void store__init_members(struct store *s) {
     transport_init(&s->links, s->id, store__deliver, s);
     confirm_init(&s->confirm);
-    s->io.start = start;
+    s->io.start = io_start;
     s->io.send = store__send;
     s->io.random = random_between;
 }
@@ -330,8 +332,8 @@ void store__set_times(struct store *s) {
 void store__turn(struct store *s) {
     store__settle(s);
     transport_turn(&s->links);
-    keep_pace(s);
-    settle_confirm(s);
+    update_tick_interval(s);
+    complete_confirmed_rounds(s);
 }
 
 void store__follow(struct store *s) {

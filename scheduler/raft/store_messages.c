@@ -8,46 +8,48 @@
 #include "proto/base/mem.h"
 #include "store_internal.h"
 
-enum { FOLLOWER_RESERVE_BYTES = STORE_RESERVE_BYTES / 2 }; /* a leader refuses before that */
+enum { FOLLOWER_RESERVE_BYTES = STORE_RESERVE_BYTES / 2 }; /* below the leader's threshold */
 
 bool store__is_writing(const struct store *s) {
     return s->raft.state == RAFT_FOLLOWER && (s->disk.appends || s->disk.installing);
 }
 
-/* --- how much of the leader's log we have ------------------------------------------------------ */
+/* --- the matched part of the log --------------------------------------------------------------- */
 
-/* A follower may have entries behind those that its leader has compared: of another leader, and to go.
- * C-Raft 0.15 answers with the end of its log all the same, which is right only when the leader's own
- * last entry was compared. So it is said no further than was vouched for. */
-static void vouch(struct store *s, uint64_t term, uint64_t idx) {
+/* A follower can have stale entries from an earlier leader after those that the current leader has
+ * matched. C-Raft 0.15 still reports the end of its log, which is correct only if the leader's last
+ * entry was matched. So the matched index is tracked here, and responses are clamped to it. */
+static void record_matched_index(struct store *s, uint64_t term, uint64_t idx) {
     if (term < s->vouched_term) return;
     if (term > s->vouched_term) s->vouched = 0;
     s->vouched_term = term;
     if (idx > s->vouched) s->vouched = idx;
 }
 
-static void bound_answer(struct store *s, struct raft_append_entries_result *r) {
+static void clamp_append_response(struct store *s, struct raft_append_entries_result *r) {
     if (s->offering) s->answered = true;
     if (r->rejected) return;
-    if (s->offering && r->term == s->offered_term) vouch(s, r->term, s->offered);
+    if (s->offering && r->term == s->offered_term) record_matched_index(s, r->term, s->offered);
     uint64_t known = r->term == s->vouched_term ? s->vouched : 0;
-    /* To a message of an earlier term 0.15 answers with entries that are still being written, and its refusal of index 0
-     * reads as consent. */
+    /* For a message of an earlier term, 0.15 reports entries that are still being written, and a
+     * rejection of index 0 looks like success. */
     if (s->offering && r->term != s->offered_term) known = 0;
     if (r->last_log_index > known) r->last_log_index = known;
 }
 
-/* What is neither refused nor answered at once is being written. */
-static void offer(struct store *s, struct raft_message *m, uint64_t term, uint64_t last) {
+/* If C-Raft does not respond during the call, it has accepted the data and is writing it. */
+static void deliver_leader_message(struct store *s, struct raft_message *m, uint64_t term,
+                                   uint64_t last) {
     s->offered = last;
     s->offered_term = term;
     s->offering = true;
     s->answered = false;
-    /* It would take a change of the members back by itself, and 0.15 crashes where a snapshot has the one before. */
+    /* Keep C-Raft from rolling back a membership change itself: 0.15 crashes if the previous
+     * configuration is only in a snapshot. */
     if (term >= s->raft.current_term) s->raft.configuration_uncommitted_index = 0;
     s->on_message(&s->io, m);
     s->offering = false;
-    if (!s->answered) vouch(s, term, last);
+    if (!s->answered) record_matched_index(s, term, last);
 }
 
 /* --- as a follower --------------------------------------------------------------------------- */
@@ -62,8 +64,8 @@ static bool has_room_for(struct store *s, size_t bytes) {
     return true;
 }
 
-/* What our snapshot has is committed, so the leader has the same. C-Raft does not find those entries any more: it would
- * refuse them for ever, or add them behind its last one. */
+/* Entries in the local snapshot are committed, so they match the leader's. C-Raft no longer finds
+ * them in its log, and would reject them forever or append them at the end. */
 static void skip_what_the_snapshot_has(struct store *s, struct raft_message *m) {
     struct raft_append_entries *a = &m->append_entries;
     if (a->prev_log_index >= s->disk.snapshot_index) return;
@@ -78,28 +80,29 @@ static void skip_what_the_snapshot_has(struct store *s, struct raft_message *m) 
     a->prev_log_term = s->disk.snapshot_term;
 }
 
-/* On a full disk, and while a snapshot is installed, we go on hearing the leader but take no entries: it sends them again. */
-static void take_entries(struct store *s, struct raft_message *m, size_t bytes) {
+/* On a full disk, or while a snapshot is installed, the message counts as a heartbeat and its
+ * entries are dropped. The leader resends them. */
+static void handle_append(struct store *s, struct raft_message *m, size_t bytes) {
     struct raft_append_entries *a = &m->append_entries;
     if (a->term >= s->raft.current_term) skip_what_the_snapshot_has(s, m);
     if (a->n_entries && (s->disk.installing || s->held.type || !has_room_for(s, bytes)))
         rpc_drop_entries(m);
-    if (s->disk.installing) a->leader_commit = 0; /* the state is not the snapshot's yet */
-    offer(s, m, a->term, a->prev_log_index + a->n_entries);
+    if (s->disk.installing) a->leader_commit = 0; /* the snapshot is not restored yet */
+    deliver_leader_message(s, m, a->term, a->prev_log_index + a->n_entries);
 }
 
 /* A leader's snapshot waits until nothing else is being written: 0.15 would drop it and 0.22 crash. */
-static void take_held_snapshot(struct store *s) {
+static void install_held_snapshot(struct store *s) {
     if (!s->held.type || s->disk.appends || s->disk.installing || s->disk.saving) return;
     struct raft_message m = s->held;
     const struct conf_address address = conf_address(m.server_id);
     s->held.type = 0;
     m.server_address = address.text;
-    offer(s, &m, m.install_snapshot.term, m.install_snapshot.last_index);
+    deliver_leader_message(s, &m, m.install_snapshot.term, m.install_snapshot.last_index);
 }
 
-/* The members are those of the log's last entry that names them, committed or not (conf.h). */
-static void take_members(struct store *s) {
+/* The configuration is the last one in the log, whether committed or not (conf.h). */
+static void sync_configuration(struct store *s) {
     struct raft *raft = &s->raft;
     struct raft_configuration conf;
     if (raft->state != RAFT_FOLLOWER || !s->confs.n) return;
@@ -114,21 +117,23 @@ static void take_members(struct store *s) {
 
 void store__settle(struct store *s) {
     if (s->closing) return;
-    take_held_snapshot(s);
-    take_members(s);
+    install_held_snapshot(s);
+    sync_configuration(s);
 }
 
 /* --- elections ------------------------------------------------------------------------------- */
 
-/* 0.15 gives the member that it hands over to its vote also when another one has got it. */
+/* During a leadership transfer, 0.15 votes for the target even if it has already voted for another
+ * member. */
 static bool has_voted_for_another(const struct store *s, const struct raft_request_vote *v) {
     return !v->pre_vote && v->term == s->raft.current_term && s->raft.voted_for &&
            s->raft.voted_for != v->candidate_id;
 }
 
-/* Who is asked for its vote has one: the entry that says so may not have come yet, and where the second voter is the one
- * that lacks it, nobody could ever lead again. C-Raft refuses, and takes the last leader for the present one. */
-static void vote(struct store *s, struct raft_message *m) {
+/* A member that is asked to vote must act as a voter, because its promotion entry may not have
+ * arrived yet. If it is the second voter, no leader could ever be elected otherwise. C-Raft would
+ * refuse, and would consider the last leader still active. */
+static void handle_vote_request(struct store *s, struct raft_message *m) {
     struct raft *raft = &s->raft;
     struct raft_server *self = NULL;
     for (unsigned i = 0; i < raft->configuration.n; i++)
@@ -147,9 +152,10 @@ static void vote(struct store *s, struct raft_message *m) {
 
 /* --- as the leader --------------------------------------------------------------------------- */
 
-static void take_answer(struct store *s, struct raft_message *m) {
+static void handle_append_response(struct store *s, struct raft_message *m) {
     struct raft_append_entries_result *r = &m->append_entries_result;
-    /* It cannot have what its snapshot, still under way, is to bring: not a reason to send another. */
+    /* Rejections are expected while the follower's snapshot is in transit, and must not trigger
+     * another one. */
     if (r->rejected && transport_sends_snapshot(&s->links, m->server_id)) r->rejected = UINT64_MAX;
     /* 0.15 commits the last entry on our disk when a majority has it, also one of an earlier term, which another
      * leader may still replace (figure 8 of Raft's paper). */
@@ -169,21 +175,21 @@ void store__deliver(void *ctx, uint64_t from, struct rpc_in *in) {
     int r = rpc_decode(in, from, address.text, &m);
     if (r == -ENOMSG) store__take_confirm(s, from, w);
     if (r < 0) return;
-    take_members(s);
+    sync_configuration(s);
     switch ((int) m.type) {
     case RPC_APPEND:
         if (w->term >= s->raft.current_term) s->leader_heard_ms = uv_now(s->loop);
-        take_entries(s, &m, w->payload);
+        handle_append(s, &m, w->payload);
         break;
     case RPC_SNAPSHOT:
         rpc_free(&s->held);
         s->held = m;
         break;
     case RPC_APPENDED:
-        take_answer(s, &m);
+        handle_append_response(s, &m);
         break;
     case RPC_VOTE:
-        if (!has_voted_for_another(s, &m.request_vote)) vote(s, &m);
+        if (!has_voted_for_another(s, &m.request_vote)) handle_vote_request(s, &m);
         break;
     default:
         if ((int) m.type != RPC_TIMEOUT_NOW || !store__is_writing(s)) s->on_message(&s->io, &m);
@@ -196,11 +202,12 @@ int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_
     struct store *s = container_of(io, struct store, io);
     struct rpc_out out;
     struct raft_message right = *m;
-    if ((int) m->type == RPC_APPENDED) bound_answer(s, &right.append_entries_result);
-    /* A pre-vote is refused in the term that it asks for: who has the longest log would never hear of a newer one. */
+    if ((int) m->type == RPC_APPENDED) clamp_append_response(s, &right.append_entries_result);
+    /* C-Raft rejects a pre-vote with the requested term, so the member with the longest log would
+     * never learn of a newer term. */
     if ((int) m->type == RPC_VOTED && m->request_vote_result.term < s->raft.current_term)
         right.request_vote_result.term = s->raft.current_term;
-    /* 0.22 gives a snapshot that is newer than it had expected the term of the older one. */
+    /* If the snapshot is newer than 0.22 expected, it sends it with the older snapshot's term. */
     if ((int) m->type == RPC_SNAPSHOT) right.install_snapshot.last_term = s->disk.read_term;
     int r = rpc_encode(&right, &out);
     if (r < 0) {

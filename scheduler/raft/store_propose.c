@@ -17,7 +17,7 @@ enum {
     REFILL_BYTES = 4 * RAFTLOG_ROOM, /* with this much free, the log keeps preallocating */
 };
 
-static void finish(struct store *s, struct list *from, int status, uint64_t idx) {
+static void complete_first(struct store *s, struct list *from, int status, uint64_t idx) {
     struct proposal *p = list_entry(from->next, struct proposal, in_queue);
     list_del(&p->in_queue);
     s->queued--;
@@ -26,8 +26,8 @@ static void finish(struct store *s, struct list *from, int status, uint64_t idx)
     mem_free(p);
 }
 
-static void finish_all(struct store *s, struct list *from, int status) {
-    while (!list_empty(from)) finish(s, from, status, 0);
+static void complete_all(struct store *s, struct list *from, int status) {
+    while (!list_empty(from)) complete_first(s, from, status, 0);
 }
 
 enum { WORD = 8 };
@@ -43,7 +43,7 @@ static void entry_fill(uint8_t *entry, const uint8_t *data, size_t len) {
     if (len) memcpy(entry + WORD, data, len);
 }
 
-/* The bytes inside; a length that does not fit is of a damaged entry, which applies as nothing. */
+/* Returns the payload. An invalid length means a damaged entry, which is applied as empty. */
 static const uint8_t *entry_data(const struct raft_buffer *buf, size_t *ret_len) {
     uint64_t head = 0;
     if (buf->len >= WORD) memcpy(&head, buf->base, sizeof head);
@@ -51,8 +51,8 @@ static const uint8_t *entry_data(const struct raft_buffer *buf, size_t *ret_len)
     return (const uint8_t *) buf->base + (buf->len >= WORD ? WORD : 0);
 }
 
-/* An entry that is applied once we do not lead any more may be another leader's in the place of ours: 0.22
- * tells who waits only after it has applied what the new leader has sent. */
+/* After a loss of leadership, the entry at IDX may be the new leader's instead of the proposed one.
+ * 0.22 applies the new leader's entries before it fails the pending requests. */
 static bool is_in_flight(const struct store *s, uint64_t idx) {
     return s->in_flight && idx >= s->flight_idx && !list_empty(&s->flight) &&
            s->raft.state == RAFT_LEADER && s->raft.current_term == s->flight_term;
@@ -70,7 +70,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     if (is_in_flight(s, idx)) {
         ensure(idx == s->flight_idx);
         s->flight_idx++;
-        finish(s, &s->flight, 0, idx);
+        complete_first(s, &s->flight, 0, idx);
     }
     return 0;
 }
@@ -98,7 +98,7 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
     return 0;
 }
 
-/* On success raft gives BUF's memory to us. */
+/* On success, this function owns BUF's memory. */
 static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf) {
     struct store *s = fsm->data;
     struct snapshot_frame frame;
@@ -129,18 +129,18 @@ static void on_applied(struct raft_apply *req, int status, void *result) {
     if (status == 0) return;
     if (!s->closing && status != RAFT_LEADERSHIPLOST) store__fail(raft_strerror(status));
     s->in_flight = false;
-    finish_all(s, &s->flight, -ECONNABORTED);
+    complete_all(s, &s->flight, -ECONNABORTED);
     pump_later(s);
 }
 
-/* Of a full disk there is what the log has ahead of it: for the vital ones. */
-static void refuse_queue(struct store *s) {
+/* On a full disk, the log's preallocated space is reserved for vital proposals. */
+static void reject_nonvital(struct store *s) {
     struct list vital;
     list_init(&vital);
     while (!list_empty(&s->queue)) {
         struct proposal *p = list_entry(s->queue.next, struct proposal, in_queue);
         if (!p->vital || p->len > s->vital_left) {
-            finish(s, &s->queue, -ENOSPC, 0);
+            complete_first(s, &s->queue, -ENOSPC, 0);
             continue;
         }
         s->vital_left -= p->len;
@@ -170,11 +170,11 @@ static unsigned take_batch(struct store *s, struct raft_buffer *bufs) {
     return n;
 }
 
-static void give_batch(struct store *s) {
+static void submit_batch(struct store *s) {
     struct raft_buffer bufs[STORE__BATCH_MAX];
     unsigned n = take_batch(s, bufs);
     if (n == 0) {
-        finish_all(s, &s->queue, -ENOMEM);
+        complete_all(s, &s->queue, -ENOMEM);
         return;
     }
     s->in_flight = true;
@@ -186,7 +186,7 @@ static void give_batch(struct store *s) {
     if (r != RAFT_NOTLEADER) store__fail(raft_strerror(r));
     s->in_flight = false;
     for (unsigned i = 0; i < n; i++) raft_free(bufs[i].base);
-    finish_all(s, &s->flight, -ECONNABORTED);
+    complete_all(s, &s->flight, -ECONNABORTED);
 }
 
 void store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
@@ -217,8 +217,8 @@ static void on_pump(uv_idle_t *h) {
     bool peers_full = store__needs_full_peer(s);
     if (!peers_full && (!full || !datadir_is_full(s->dirfd, REFILL_BYTES)))
         s->vital_left = STORE__VITAL_BYTES;
-    if (full || peers_full) refuse_queue(s);
-    if (!list_empty(&s->queue)) give_batch(s);
+    if (full || peers_full) reject_nonvital(s);
+    if (!list_empty(&s->queue)) submit_batch(s);
 }
 
 void store__next_batch(struct store *s) {
@@ -227,7 +227,7 @@ void store__next_batch(struct store *s) {
 }
 
 void store__abort_proposals(struct store *s, struct list *which) {
-    finish_all(s, which, -ECONNABORTED);
+    complete_all(s, which, -ECONNABORTED);
 }
 
 void store__init_proposals(struct store *s) {

@@ -10,7 +10,7 @@
 
 enum { CHUNK = 128 << 10 };
 
-/* A message that waits; in `done`: one whose callback waits. */
+/* A queued message. In `done`, it waits for its callback to run. */
 struct parcel {
     struct list link;
     struct rpc_out out;
@@ -19,18 +19,18 @@ struct parcel {
     int status;
 };
 
-/* A stream that we send on. */
+/* An outbound stream and its queue. */
 struct way {
     struct links *links;
-    struct bus_stream *stream; /* NULL: none */
+    struct bus_stream *stream; /* NULL if not open */
     struct list queue;
     size_t queued;
-    bool ends; /* behind its last parcel: it was for a snapshot */
+    bool ends; /* close after the last message: a snapshot stream */
 };
 
 struct inlet {
     struct list link;
-    struct peer *peer; /* NULL: not wanted any more */
+    struct peer *peer; /* NULL once the peer is closed */
     struct bus_stream *stream;
     struct rpc_in in;
 };
@@ -54,7 +54,7 @@ void transport_init(struct links *l, uint64_t self,
     list_init(&l->done);
 }
 
-static struct peer *find(const struct links *l, uint64_t id) {
+static struct peer *find_peer(const struct links *l, uint64_t id) {
     list_each (it, &l->peers) {
         struct peer *p = list_entry(it, struct peer, link);
         if (p->id == id) return p;
@@ -62,8 +62,8 @@ static struct peer *find(const struct links *l, uint64_t id) {
     return NULL;
 }
 
-static struct peer *find_or_make(struct links *l, uint64_t id) {
-    struct peer *p = find(l, id);
+static struct peer *find_or_create_peer(struct links *l, uint64_t id) {
+    struct peer *p = find_peer(l, id);
     if (p) return p;
     p = mem_zalloc(sizeof *p);
     if (!p) return NULL;
@@ -76,9 +76,9 @@ static struct peer *find_or_make(struct links *l, uint64_t id) {
     return p;
 }
 
-/* --- out ------------------------------------------------------------------------------------- */
+/* --- sending --------------------------------------------------------------------------------- */
 
-static void finish(struct links *l, struct parcel *p, int status) {
+static void complete_message(struct links *l, struct parcel *p, int status) {
     list_del(&p->link);
     p->status = status;
     list_add_tail(&l->done, &p->link);
@@ -86,24 +86,24 @@ static void finish(struct links *l, struct parcel *p, int status) {
 
 static void fail_queue(struct way *w, int status) {
     while (!list_empty(&w->queue))
-        finish(w->links, list_entry(w->queue.next, struct parcel, link), status);
+        complete_message(w->links, list_entry(w->queue.next, struct parcel, link), status);
     w->queued = 0;
 }
 
-/* Nothing of the stream comes back to W. */
-static void drop_way(struct way *w, int status) {
-    static const struct bus_stream_ops nobody = {0};
+/* Detaches the stream's callbacks first, so that none of them reaches W. */
+static void close_outbound(struct way *w, int status) {
+    static const struct bus_stream_ops no_callbacks = {0};
     if (w->stream) {
-        bus_stream_accept(w->stream, &nobody, NULL);
+        bus_stream_accept(w->stream, &no_callbacks, NULL);
         bus_cancel(w->stream);
     }
     w->stream = NULL;
     fail_queue(w, status);
 }
 
-/* As much of the first parcel as the stream takes now. */
+/* Sends as much of P as the stream accepts now. */
 static int send_first(struct way *w, struct parcel *p) {
-    static uint8_t chunk[CHUNK]; /* of the loop's thread */
+    static uint8_t chunk[CHUNK]; /* event loop only */
     while (p->left) {
         size_t n = p->left < sizeof chunk ? p->left : sizeof chunk;
         if (!bus_may_send(w->stream, n)) return -EAGAIN;
@@ -115,27 +115,27 @@ static int send_first(struct way *w, struct parcel *p) {
     return 0;
 }
 
-static void pump(struct way *w) {
+static void flush_queue(struct way *w) {
     while (w->stream && !list_empty(&w->queue)) {
         struct parcel *p = list_entry(w->queue.next, struct parcel, link);
         int r = send_first(w, p);
         if (r == -EAGAIN) return;
         if (r < 0) {
-            drop_way(w, RAFT_NOCONNECTION);
+            close_outbound(w, RAFT_NOCONNECTION);
             return;
         }
         w->queued -= p->out.size;
-        finish(w->links, p, 0);
+        complete_message(w->links, p, 0);
     }
     if (w->stream && w->ends) bus_end(w->stream);
 }
 
 static void on_writable(void *ctx, struct bus_stream *stream) {
     (void) stream;
-    pump(ctx);
+    flush_queue(ctx);
 }
 
-static void on_way_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_outbound_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct way *w = ctx;
     (void) stream;
     if (err->code) log_debug("raft.link", "why=\"%s\"", err->text);
@@ -143,49 +143,50 @@ static void on_way_closed(void *ctx, struct bus_stream *stream, const struct err
     fail_queue(w, RAFT_NOCONNECTION);
 }
 
-static const struct bus_stream_ops way_ops = {.writable = on_writable, .closed = on_way_closed};
+static const struct bus_stream_ops outbound_ops = {.writable = on_writable,
+                                                   .closed = on_outbound_closed};
 
-static int open_way(struct peer *p, struct way *w) {
+static int open_outbound(struct peer *p, struct way *w) {
     Orlop__RaftOpen open = ORLOP__RAFT_OPEN__INIT;
     open.from = p->links->self;
     if (!p->conn) return -ENOTCONN;
-    int r = bus_request_pb(p->conn, ORLOP__METHOD__RAFT, &open.base, &way_ops, w, &w->stream);
+    int r = bus_request_pb(p->conn, ORLOP__METHOD__RAFT, &open.base, &outbound_ops, w, &w->stream);
     if (r == 0 && !w->ends) bus_stream_urgent(w->stream);
     return r;
 }
 
 void transport_connect(struct links *l, uint64_t id, struct bus_conn *conn) {
-    struct peer *p = conn ? find_or_make(l, id) : find(l, id);
+    struct peer *p = conn ? find_or_create_peer(l, id) : find_peer(l, id);
     if (!p) return;
     if (p->conn) {
-        drop_way(&p->all, RAFT_NOCONNECTION);
-        drop_way(&p->snapshot, RAFT_NOCONNECTION);
+        close_outbound(&p->all, RAFT_NOCONNECTION);
+        close_outbound(&p->snapshot, RAFT_NOCONNECTION);
     }
     p->conn = conn;
-    (void) open_way(p, &p->all); /* if not, the connection breaks, or the next send tries again */
+    (void) open_outbound(p, &p->all); /* on failure, the next send retries */
 }
 
-/* The way of a message of this size to P; NULL: there is none now. */
-static struct way *way_for(struct peer *p, const struct rpc_out *out) {
+/* Returns the stream for OUT, opening it if needed, or NULL if none is available. */
+static struct way *outbound_for(struct peer *p, const struct rpc_out *out) {
     struct way *w = out->snapshot.base ? &p->snapshot : &p->all;
     if (w->stream) return w->ends ? NULL : w; /* one snapshot at a time */
-    return open_way(p, w) == 0 ? w : NULL;
+    return open_outbound(p, w) == 0 ? w : NULL;
 }
 
 void transport_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_io_send *req) {
     struct parcel *n = mem_zalloc(sizeof *n);
-    ensure(n); /* its callback could not be called */
+    ensure(n); /* without it, the callback could not be queued */
     *n = (struct parcel){.out = *out, .left = out->size, .req = req};
-    struct peer *p = find(l, to);
-    struct way *w = p ? way_for(p, out) : NULL;
+    struct peer *p = find_peer(l, to);
+    struct way *w = p ? outbound_for(p, out) : NULL;
     bool full = w && !list_empty(&w->queue) && w->queued + out->size > TRANSPORT_QUEUE_BYTES;
     if (!w || full) {
-        finish(l, n, RAFT_NOCONNECTION);
+        complete_message(l, n, RAFT_NOCONNECTION);
         return;
     }
     w->queued += out->size;
     list_add_tail(&w->queue, &n->link);
-    pump(w);
+    flush_queue(w);
 }
 
 void transport_turn(struct links *l) {
@@ -201,7 +202,7 @@ void transport_turn(struct links *l) {
     }
 }
 
-/* --- in -------------------------------------------------------------------------------------- */
+/* --- receiving ------------------------------------------------------------------------------- */
 
 static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
     struct inlet *i = ctx;
@@ -226,7 +227,7 @@ static void on_end(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-static void on_inlet_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_inbound_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct inlet *i = ctx;
     (void) stream;
     (void) err;
@@ -240,8 +241,8 @@ static void on_inlet_closed(void *ctx, struct bus_stream *stream, const struct e
 
 void transport_accept(struct links *l, uint64_t from, struct bus_stream *stream) {
     static const struct bus_stream_ops ops = {
-        .data = on_data, .end = on_end, .closed = on_inlet_closed};
-    struct peer *p = find_or_make(l, from);
+        .data = on_data, .end = on_end, .closed = on_inbound_closed};
+    struct peer *p = find_or_create_peer(l, from);
     struct inlet *i = p && p->n_inlets < TRANSPORT_INBOUND_MAX ? mem_zalloc(sizeof *i) : NULL;
     if (!i) {
         bus_fail(stream, -EBUSY, "too many Raft streams from member %lu", (unsigned long) from);
@@ -255,11 +256,11 @@ void transport_accept(struct links *l, uint64_t from, struct bus_stream *stream)
     bus_stream_accept(stream, &ops, i);
 }
 
-/* --- the end --------------------------------------------------------------------------------- */
+/* --- shutdown and status --------------------------------------------------------------------- */
 
 static void close_peer(struct peer *p) {
-    drop_way(&p->all, RAFT_CANCELED);
-    drop_way(&p->snapshot, RAFT_CANCELED);
+    close_outbound(&p->all, RAFT_CANCELED);
+    close_outbound(&p->snapshot, RAFT_CANCELED);
     list_each_safe (it, &p->inlets) {
         struct inlet *i = list_entry(it, struct inlet, link);
         list_del(&i->link);
@@ -279,21 +280,21 @@ void transport_close(struct links *l) {
 }
 
 bool transport_is_up(const struct links *l, uint64_t id) {
-    const struct peer *p = find(l, id);
+    const struct peer *p = find_peer(l, id);
     return p && p->conn && p->all.stream;
 }
 
 bool transport_sends_snapshot(const struct links *l, uint64_t id) {
-    const struct peer *p = find(l, id);
+    const struct peer *p = find_peer(l, id);
     return p && p->snapshot.stream;
 }
 
 int64_t transport_last_seen_ms(const struct links *l, uint64_t id) {
-    const struct peer *p = find(l, id);
+    const struct peer *p = find_peer(l, id);
     return p ? p->heard_ms : 0;
 }
 
 bool transport_has_room(const struct links *l, uint64_t id) {
-    const struct peer *p = find(l, id);
+    const struct peer *p = find_peer(l, id);
     return p && !p->no_room;
 }

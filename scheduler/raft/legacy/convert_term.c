@@ -17,7 +17,7 @@ struct file {
     uint64_t magic, term, vote, hash;
 };
 
-struct metadata { /* raft's */
+struct metadata { /* C-Raft's format */
     uint64_t format, version, term, vote;
 };
 
@@ -25,8 +25,8 @@ static uint64_t hash_of(const struct file *f) {
     return str_hash(f, offsetof(struct file, hash));
 }
 
-/* 1 = read; 0 = it is not there; -EBADMSG. */
-static int load_ours(int dirfd, struct term *ret) {
+/* Returns 1 if the file was read, 0 if it is missing, or -EBADMSG if it is damaged. */
+static int load_orlop_term(int dirfd, struct term *ret) {
     auto_free char *data = NULL;
     size_t size;
     struct file f;
@@ -40,8 +40,8 @@ static int load_ours(int dirfd, struct term *ret) {
     return 1;
 }
 
-/* Metadata I of raft, as raft wants it: 1; 0 = it is not there; -EBADMSG. */
-static int load_one(int dirfd, int i, struct metadata *ret) {
+/* Reads C-Raft's metadata file I. Returns like load_orlop_term(). */
+static int load_metadata_file(int dirfd, int i, struct metadata *ret) {
     auto_free char *data = NULL;
     size_t size;
     int r = fd_read_file(dirfd, metadata_name[i], METADATA_MAX, &data, &size);
@@ -49,14 +49,14 @@ static int load_one(int dirfd, int i, struct metadata *ret) {
     if (r < 0) return r == -EFBIG ? -EBADMSG : r;
     if (size != sizeof *ret) return -EBADMSG;
     memcpy(ret, data, sizeof *ret);
-    bool mine = ret->version % 2 == (i == 0);
-    return ret->format == FORMAT && ret->version && ret->term && mine ? 1 : -EBADMSG;
+    bool parity_matches = ret->version % 2 == (i == 0);
+    return ret->format == FORMAT && ret->version && ret->term && parity_matches ? 1 : -EBADMSG;
 }
 
-/* Raft writes them in turn, so that their versions are neighbours. */
-static int load_raft(int dirfd, struct term *ret) {
+/* C-Raft writes the two files alternately, so their versions must be consecutive. */
+static int load_raft_metadata(int dirfd, struct term *ret) {
     struct metadata m[2] = {0};
-    int r[2] = {load_one(dirfd, 0, &m[0]), load_one(dirfd, 1, &m[1])};
+    int r[2] = {load_metadata_file(dirfd, 0, &m[0]), load_metadata_file(dirfd, 1, &m[1])};
     if (r[0] < 0) return r[0];
     if (r[1] < 0) return r[1];
     const struct metadata *last = &m[m[1].version > m[0].version];
@@ -70,7 +70,7 @@ static int load_raft(int dirfd, struct term *ret) {
 
 int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) {
     struct term ours = {0}, theirs = {0};
-    int have_ours = load_ours(dirfd, &ours), have_theirs = load_raft(dirfd, &theirs);
+    int have_ours = load_orlop_term(dirfd, &ours), have_theirs = load_raft_metadata(dirfd, &theirs);
     int r = 0;
     if (have_ours < 0 && have_ours != -EBADMSG)
         return err_set(err, have_ours, "cannot read %s", file_name);
