@@ -77,7 +77,7 @@ static const char *challenge_type(const struct acme_client *t) {
     return *t->order->dns.provider ? "dns-01" : "http-01";
 }
 
-/* In the last response, which is an authorization. */
+/* Searches the last response, which must be an authorization. */
 static json_t *find_challenge(const struct acme_client *t) {
     const json_t *all = json_object_get(t->json, "challenges");
     for (size_t i = 0; i < json_array_size(all); i++) {
@@ -125,7 +125,7 @@ static bool authorize(struct acme_client *t, int solver, const char *url) {
 
 /* --- the order ------------------------------------------------------------------------------- */
 
-/* Without a subject, where no long name would fit. */
+/* The CSR has no subject, because a long hostname would not fit in the common name. */
 static bool write_signing_request(const char *pem, const char *host, struct buf *out) {
     char names[ROUTE_HOST_MAX + 16];
     auto_key EVP_PKEY *key = cert__parse_key(pem);
@@ -173,8 +173,8 @@ static bool create_order(struct acme_client *t, const json_t *directory) {
     return post_order(t, directory, NULL);
 }
 
-static bool order_one(struct acme_client *t, const json_t *directory, int solver, const char *key,
-                      char ret[static ROUTE_PEM_MAX]) {
+static bool order_certificate(struct acme_client *t, const json_t *directory, int solver,
+                              const char *key, char ret[static ROUTE_PEM_MAX]) {
     char order_url[ACME_URL_MAX];
     if (!log_in(t, directory) || !create_order(t, directory)) return false;
     memcpy(order_url, t->location, sizeof order_url);
@@ -218,7 +218,7 @@ void acme_get(const struct acme_order *order, int solver, struct acme_result *re
     if (ok && order->renewal_info)
         ok = fetch_window(&t, directory, ret);
     else if (ok)
-        ok = cert_new_key(&key, &err) == 0 ? order_one(&t, directory, solver, key, ret->pem)
+        ok = cert_new_key(&key, &err) == 0 ? order_certificate(&t, directory, solver, key, ret->pem)
                                            : acme_fail(&t, "%s", err.text);
     if (ok) *ret->refusal = 0; /* the error of a request that was retried */
     if (ok || t.status >= 400) ret->retry_after_s = t.retry_after_s;

@@ -51,7 +51,7 @@ static size_t on_acme_body(char *data, size_t one, size_t n, void *ctx) {
     return buf_add(ctx, data, one * n) == 0 ? one * n : 0;
 }
 
-static void keep_header(const struct acme_client *t, const char *name,
+static void copy_header(const struct acme_client *t, const char *name,
                         char ret[static ACME_URL_MAX]) {
     struct curl_header *h = NULL;
     bool has = curl_easy_header(t->curl, name, 0, CURLH_HEADER, -1, &h) == CURLHE_OK;
@@ -62,7 +62,7 @@ static void keep_header(const struct acme_client *t, const char *name,
 static uint32_t read_retry_after(const struct acme_client *t) {
     char text[ACME_URL_MAX];
     uint64_t seconds = 0;
-    keep_header(t, "Retry-After", text);
+    copy_header(t, "Retry-After", text);
     if (*text && str_to_u64(text, UINT64_MAX, &seconds) < 0) {
         int64_t left = (int64_t) curl_getdate(text, NULL) - clock_unix_ms() / 1000;
         seconds = left > 0 ? (uint64_t) left : 0;
@@ -112,19 +112,19 @@ static bool exchange(struct acme_client *t, const char *url, const char *body) {
         return acme_fail(t, "the ACME server does not respond: %s",
                          *why ? why : curl_easy_strerror(code));
     (void) curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &t->status);
-    keep_header(t, "Replay-Nonce", t->nonce);
-    keep_header(t, "Location", t->location);
+    copy_header(t, "Replay-Nonce", t->nonce);
+    copy_header(t, "Location", t->location);
     t->retry_after_s = read_retry_after(t);
     t->transient = t->status >= 500 || t->status == 408 || (t->status == 429 && t->retry_after_s);
     t->json = json_loadb(buf_str(&t->body), t->body.len, 0, NULL);
     return true;
 }
 
-static bool is_granted(struct acme_client *t) {
+static bool check_success(struct acme_client *t) {
     return t->status / 100 == 2 || acme_refused(t, t->json);
 }
 
-static bool keep_url(struct acme_client *t, const char *url, char ret[static ACME_URL_MAX]) {
+static bool copy_url(struct acme_client *t, const char *url, char ret[static ACME_URL_MAX]) {
     if (!str_empty(url) && snprintf(ret, ACME_URL_MAX, "%s", url) < ACME_URL_MAX) return true;
     return acme_fail(t, "invalid ACME response: a URL is missing");
 }
@@ -142,15 +142,15 @@ static bool wait_to_retry(struct acme_client *t, unsigned n) {
 
 bool acme_fetch(struct acme_client *t, const char *url) {
     char own[ACME_URL_MAX];
-    if (!keep_url(t, url, own)) return false;
-    for (unsigned retries = 0; !exchange(t, own, NULL) || !is_granted(t); retries++)
+    if (!copy_url(t, url, own)) return false;
+    for (unsigned retries = 0; !exchange(t, own, NULL) || !check_success(t); retries++)
         if (!wait_to_retry(t, retries)) return false;
     return true;
 }
 
 /* --- signatures: RFC 7515 -------------------------------------------------------------------- */
 
-/* Of the first LEN bytes at TEXT, as its two numbers. */
+/* Signs LEN bytes of TEXT. RET receives the concatenated R and S values. */
 static bool sign_es256(const char *pem, const char *text, size_t len,
                        uint8_t ret[static 2 * ES256_HALF]) {
     auto_key EVP_PKEY *key = cert__parse_key(pem);
@@ -175,7 +175,7 @@ static bool add_encoded(struct buf *out, const json_t *j) {
     return n && n <= sizeof text;
 }
 
-static json_t *protected_of(const struct acme_client *t, const char *url) {
+static json_t *protected_header(const struct acme_client *t, const char *url) {
     char jwk[ROUTE_CERT_JWK_MAX], thumbprint[ROUTE_CERT_THUMBPRINT_MAX];
     if (route_cert_account(t->order->account_key, jwk, thumbprint, NULL) < 0) return NULL;
     return json_pack("{ssssssso}", "alg", "ES256", "nonce", t->nonce, "url", url,
@@ -186,7 +186,7 @@ static json_t *protected_of(const struct acme_client *t, const char *url) {
 static bool write_request(const struct acme_client *t, const char *url, const json_t *payload,
                           struct buf *out) {
     uint8_t signature[2 * ES256_HALF];
-    json_t *head = protected_of(t, url);
+    json_t *head = protected_header(t, url);
     struct buf b;
     buf_init(&b, ACME_BODY_MAX);
     bool ok = add_encoded(&b, head);
@@ -232,20 +232,20 @@ json_t *acme_account_binding(const struct acme_client *t, const char *url) {
 
 static bool post_once(struct acme_client *t, const char *url, const json_t *payload) {
     struct buf request;
-    if (!*t->nonce && !(exchange(t, t->nonce_url, NULL) && is_granted(t))) return false;
+    if (!*t->nonce && !(exchange(t, t->nonce_url, NULL) && check_success(t))) return false;
     buf_init(&request, ACME_BODY_MAX);
     bool ok = write_request(t, url, payload, &request)
                   ? exchange(t, url, request.data)
                   : acme_fail(t, "a request to the ACME server cannot be signed");
     buf_fini(&request);
-    return ok && is_granted(t);
+    return ok && check_success(t);
 }
 
 /* A badNonce error carries a new nonce, so it is retried immediately. */
 bool acme_post(struct acme_client *t, const char *url, json_t *payload) {
     char own[ACME_URL_MAX];
     unsigned nonces = 0, retries = 0;
-    bool ok = keep_url(t, url, own);
+    bool ok = copy_url(t, url, own);
     t->repeated = false;
     while (ok && !post_once(t, own, payload))
         ok = acme_error_is(t, "badNonce") ? ++nonces < ACME_NONCE_TRIES

@@ -24,7 +24,8 @@ int fetch_network_has(const char *network, const char *host) {
     return !strchr(host, '/') && parse(host, &address) && cidr_contains(&net, &address);
 }
 
-/* 64:ff9b::/96: on machines without IPv4 every registry that has nothing else is reached so. */
+/* On an IPv6-only machine, IPv4-only registries are reached through the NAT64 prefix
+ * 64:ff9b::/96. */
 static bool is_nat64(const struct in6_addr *a) {
     static const unsigned char prefix[12] = {0, 0x64, 0xff, 0x9b};
     return memcmp(a->s6_addr, prefix, sizeof prefix) == 0;

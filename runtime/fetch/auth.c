@@ -12,8 +12,8 @@
 
 enum { TOKEN_MAX = 32 << 10, TOKEN_ANSWER_MAX = 64 << 10 };
 
-/* Secrets do not stay in memory that others get. */
-static void forget(char *s) {
+/* Wipes S, so that a later allocation does not contain the secret. */
+static void free_secret(char *s) {
     if (s) explicit_bzero(s, strlen(s));
     mem_free(s);
 }
@@ -25,7 +25,7 @@ void auth_init(struct auth *a, const struct fetch_login *login, const char *repo
 }
 
 void auth_fini(struct auth *a) {
-    forget(steal_ptr(&a->value));
+    free_secret(steal_ptr(&a->value));
     pthread_mutex_destroy(&a->mutex);
 }
 
@@ -40,7 +40,7 @@ int auth_value(struct auth *a, char **ret, unsigned *ret_number) {
 
 /* --- logins ---------------------------------------------------------------------------------- */
 
-static char *basic(const struct fetch_login *l) {
+static char *basic_auth_value(const struct fetch_login *l) {
     auto_free char *pair = mem_printf("%s:%s", l->user, l->password);
     size_t n = pair ? strlen(pair) : 0;
     auto_free unsigned char *text = mem_alloc(n * 4 / 3 + 8);
@@ -52,8 +52,8 @@ static char *basic(const struct fetch_login *l) {
 
 /* --- tokens ---------------------------------------------------------------------------------- */
 
-/* It goes into a header: no line of it may end early. */
-static bool is_plain(const char *s) {
+/* The token goes into a header, so control characters could inject another one. */
+static bool is_header_safe(const char *s) {
     for (; *s; s++)
         if (*s <= ' ' || *s > '~') return false;
     return true;
@@ -67,7 +67,7 @@ int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
     if (json_is_object(doc)) r = image__json_string(doc, "token", &token, err);
     if (r == 0 && str_empty(token)) r = image__json_string(doc, "access_token", &token, err);
     if (r < 0) return r;
-    if (str_empty(token) || strlen(token) > TOKEN_MAX || !is_plain(token))
+    if (str_empty(token) || strlen(token) > TOKEN_MAX || !is_header_safe(token))
         return err_say(err, -EBADMSG, "the token server's response has no token");
     *ret = mem_strdup(token);
     return *ret ? 0 : err_set(err, -ENOMEM, "token");
@@ -80,7 +80,7 @@ static int on_token(void *ctx, const struct fetch_response *a, const char *data,
     return err_say(err, -EBADMSG, "the token server's response is too large");
 }
 
-/* service=...&scope=..., for a query or a FORM, which has one scope with blanks in it. */
+/* Builds "service=...&scope=...". A query repeats `scope`; a FORM has one, separated by spaces. */
 static char *scope_query(const struct auth *a, const struct fetch_challenge *c, bool form) {
     auto_free char *service = http_escape(c->service);
     auto_free char *name = http_escape(a->repository);
@@ -88,14 +88,13 @@ static char *scope_query(const struct auth *a, const struct fetch_challenge *c, 
     if (!service || !name || !from) return NULL;
     const char *also = !*from ? "" : form ? "%20repository%3A" : "&scope=repository%3A";
     const char *key = *service ? "service=" : "", *and = *service ? "&" : "";
-    if (!*name)
-        return mem_printf("%s%s", key, service); /* any repository: does it take the login? */
+    if (!*name) return mem_printf("%s%s", key, service); /* only checking the credentials */
     return mem_printf("%s%s%sscope=repository%%3A%s%%3Apull%s%s%s%s", key, service, and, name,
                       a->push ? "%2Cpush" : "", also, from, *from ? "%3Apull" : "");
 }
 
-/* A refresh token is sent as a form; the answer to a password in one differs from server to server, to one
- * in the header it does not. */
+/* Only a refresh token is sent as a form. Servers differ in how they handle a password in a form,
+ * so that goes into the Authorization header. */
 static char *refresh_form(const char *query, const struct fetch_login *l) {
     auto_free char *token = http_escape(l->token);
     return token ? mem_printf("grant_type=refresh_token&client_id=orlop&%s&refresh_token=%s", query,
@@ -112,7 +111,7 @@ static int check_realm(const struct auth *a, const struct fetch_response *refuse
     if (!str_starts(c->realm, "https://") && !str_starts(c->realm, "http://"))
         return err_say(err, -EBADMSG, "%s requires a token, but names no token server",
                        refused->host);
-    /* On loopback nobody listens in; for an insecure registry the machine's owner has said so. */
+    /* Plain HTTP is allowed on loopback, and for registries that are configured as insecure. */
     bool clear = str_starts(c->realm, "http://") && !http_is_loopback(c->realm) && !a->in_clear;
     if (clear && has_login(a))
         return err_say(
@@ -122,8 +121,8 @@ static int check_realm(const struct auth *a, const struct fetch_response *refuse
     return 0;
 }
 
-static int ask(struct auth *a, struct http *h, const struct fetch_challenge *c,
-               struct fetch_response *answer, struct buf *body, struct err *err) {
+static int request_token(struct auth *a, struct http *h, const struct fetch_challenge *c,
+                         struct fetch_response *answer, struct buf *body, struct err *err) {
     bool login = has_login(a), refresh = login && *a->login->token;
     auto_free char *query = scope_query(a, c, refresh);
     if (!query) return err_set(err, -ENOMEM, "token");
@@ -131,52 +130,52 @@ static int ask(struct auth *a, struct http *h, const struct fetch_challenge *c,
         refresh ? mem_strdup(c->realm)
                 : mem_printf("%s%c%s", c->realm, strchr(c->realm, '?') ? '&' : '?', query);
     char *form = refresh ? refresh_form(query, a->login) : NULL;
-    char *header = login && !refresh ? basic(a->login) : NULL;
+    char *header = login && !refresh ? basic_auth_value(a->login) : NULL;
     const struct http_call call = {
         .url = url, .authorization = header, .form = form, .take = on_token, .ctx = body};
     int r = !url || (refresh && !form) || (login && !refresh && !header)
                 ? err_set(err, -ENOMEM, "token")
                 : http_do(h, &call, answer, err);
-    forget(form);
-    forget(header);
+    free_secret(form);
+    free_secret(header);
     return r;
 }
 
-/* Whoever is asked too much, or has trouble of its own, says nothing about a login. */
-static bool is_busy(long status) {
+/* A rate limit or server error does not mean that the credentials are wrong. */
+static bool is_transient(long status) {
     return status == 408 || status == 429 || status >= 500;
 }
 
-static int take_token(struct auth *a, struct http *h, const struct fetch_response *refused,
-                      const struct fetch_challenge *c, struct fetch_response *answer,
-                      struct err *err) {
+static int obtain_token(struct auth *a, struct http *h, const struct fetch_response *refused,
+                        const struct fetch_challenge *c, struct fetch_response *answer,
+                        struct err *err) {
     struct buf body;
     char *token = NULL;
     int r = check_realm(a, refused, c, err);
     if (r < 0) return r;
     buf_init(&body, TOKEN_ANSWER_MAX);
-    r = ask(a, h, c, answer, &body, err);
-    if (r == 0 && answer->status != 200 && a->from && !is_busy(answer->status)) {
-        a->from = NULL; /* this login may not read there */
+    r = request_token(a, h, c, answer, &body, err);
+    if (r == 0 && answer->status != 200 && a->from && !is_transient(answer->status)) {
+        a->from = NULL; /* retry without access to the mount source */
         buf_reset(&body);
-        r = ask(a, h, c, answer, &body, err);
+        r = request_token(a, h, c, answer, &body, err);
     }
-    if (r == 0 && answer->status != 200 && has_login(a) && !is_busy(answer->status)) {
+    if (r == 0 && answer->status != 200 && has_login(a) && !is_transient(answer->status)) {
         a->login_refused = true;
         buf_reset(&body);
-        r = ask(a, h, c, answer, &body, err);
+        r = request_token(a, h, c, answer, &body, err);
     }
-    if (r == 0 && is_busy(answer->status))
+    if (r == 0 && is_transient(answer->status))
         r = err_say(err, -EIO, "%s, the token server of %s, returned HTTP %ld", answer->host,
                     refused->host, answer->status);
     if (r == 0 && answer->status != 200) r = -EACCES;
     if (r == 0) r = auth_read_token(buf_str(&body), body.len, &token, err);
     if (r == 0) {
-        forget(a->value);
+        free_secret(a->value);
         a->value = mem_printf("Bearer %s", token);
         if (!a->value) r = err_set(err, -ENOMEM, "token");
     }
-    forget(token);
+    free_secret(token);
     if (body.data) explicit_bzero(body.data, body.len);
     buf_fini(&body);
     return r;
@@ -186,12 +185,12 @@ static int renew(struct auth *a, struct http *h, const struct fetch_response *re
                  struct fetch_response *ret, struct err *err) {
     struct fetch_challenge c;
     fetch_challenge_parse(refused->challenge, &c);
-    if (c.bearer) return take_token(a, h, refused, &c, ret, err);
-    bool tried =
-        a->value && str_starts(a->value, "Basic "); /* after a weak token it may be asked for */
+    if (c.bearer) return obtain_token(a, h, refused, &c, ret, err);
+    /* A Basic challenge can follow a Bearer token. */
+    bool tried = a->value && str_starts(a->value, "Basic ");
     if (!c.basic || !has_login(a) || tried || *a->login->token) return -EACCES;
-    forget(a->value);
-    a->value = basic(a->login);
+    free_secret(a->value);
+    a->value = basic_auth_value(a->login);
     return a->value ? 0 : err_set(err, -ENOMEM, "login");
 }
 
@@ -199,7 +198,9 @@ int auth_renew(struct auth *a, struct http *h, const struct fetch_response *refu
                unsigned number, struct fetch_response *ret, struct err *err) {
     pthread_mutex_lock(&a->mutex);
     int r = a->number == number ? renew(a, h, refused, ret, err)
-                                : 0; /* else another thread has done it */
+                                /* If the number has changed, another thread has already renewed
+                                 * it. */
+                                : 0;
     if (r == 0 && a->number == number) a->number++;
     if (r == -EACCES && (!a->value || str_starts(a->value, "Basic ")))
         a->login_refused |= has_login(a);

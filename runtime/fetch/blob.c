@@ -12,17 +12,17 @@
 #include "proto/base/mem.h"
 #include "runtime/image/digest.h"
 
-/* A connection that brought less than this, or not the end, was in vain: who sends a byte at a time is not
- * asked for ever. */
+/* An attempt resets the retry count only if it downloads PROGRESS_BYTES, so a server that trickles
+ * data is not retried forever. */
 enum { PROGRESS_BYTES = 1 << 20, CHUNK = 128 << 10 };
 
 struct load {
     const struct fetch_blob *blob;
     int fd;
-    struct image_hash hash; /* of the DONE first bytes, which are in the file */
-    uint64_t done, from;    /* from: where the present request began */
-    uint64_t skip;          /* bytes still to come that are there already */
-    bool begun;             /* its answer */
+    struct image_hash hash; /* of the first DONE bytes of the file */
+    uint64_t done, from;    /* FROM: the offset of the current request */
+    uint64_t skip;          /* response bytes to discard, because the file has them */
+    bool begun;             /* the response has started */
     int64_t said_ms;
     void (*say)(void *ctx, uint64_t bytes);
     void *ctx;
@@ -36,8 +36,8 @@ static int restart(struct load *l, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot start a layer download") : 0;
 }
 
-/* What an earlier pull has left. */
-static int take_up(struct load *l, struct err *err) {
+/* Hashes the data that an earlier pull left in the file. */
+static int resume_partial(struct load *l, struct err *err) {
     struct stat st;
     if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     int r = image__hash_init(&l->hash);
@@ -60,31 +60,32 @@ static int write_all(int fd, const char *data, size_t n, uint64_t at, struct err
     return r < 0 ? err_set(err, r, "cannot write to the image store") : 0;
 }
 
-/* Some answer a Range with all of it, some with another part. */
-static int begin_answer(struct load *l, const struct fetch_response *a, struct err *err) {
+/* Some servers ignore Range and send the whole blob, and some send the wrong range. */
+static int check_response_range(struct load *l, const struct fetch_response *a, struct err *err) {
     l->begun = true;
     l->skip = a->status == 200 ? l->from : 0;
     if (a->status != 206 || a->from == l->from) return 0;
     return err_say(err, -EBADMSG, "%s returned the wrong byte range of a layer", a->host);
 }
 
-static void tell(struct load *l) {
+static void report_progress(struct load *l) {
     int64_t now = clock_mono_ms();
     if (now - l->said_ms < FETCH_PROGRESS_MS) return;
     l->said_ms = now;
     l->say(l->ctx, l->done);
 }
 
-/* A cache may fetch all of a large layer before it gives the first byte: who waits for us hears that we live. */
-static void on_time(void *ctx, uint64_t sent) {
+/* A cache may fetch a whole layer before it sends the first byte. Progress reports keep the agent
+ * from timing out meanwhile. */
+static void on_tick(void *ctx, uint64_t sent) {
     (void) sent;
-    tell(ctx);
+    report_progress(ctx);
 }
 
 static int on_bytes(void *ctx, const struct fetch_response *a, const char *data, size_t n,
                     struct err *err) {
     struct load *l = ctx;
-    int r = l->begun ? 0 : begin_answer(l, a, err);
+    int r = l->begun ? 0 : check_response_range(l, a, err);
     if (r < 0) return r;
     size_t skip = n < l->skip ? n : (size_t) l->skip;
     l->skip -= skip;
@@ -97,11 +98,11 @@ static int on_bytes(void *ctx, const struct fetch_response *a, const char *data,
     if (r == 0) r = image__hash_add(&l->hash, data, n);
     if (r < 0) return r;
     l->done += n;
-    tell(l);
+    report_progress(l);
     return 0;
 }
 
-static int ask(struct load *l, struct registry_conn *line, struct err *err) {
+static int request_range(struct load *l, struct registry_conn *line, struct err *err) {
     char what[96];
     const char *type = l->blob->type;
     (void) snprintf(what, sizeof what, "%s/sha256:%s", *type ? "manifests" : "blobs", l->blob->hex);
@@ -109,7 +110,7 @@ static int ask(struct load *l, struct registry_conn *line, struct err *err) {
                              .from = l->done,
                              .to = l->blob->size - 1,
                              .large = true,
-                             .sent = on_time,
+                             .sent = on_tick,
                              .take = on_bytes,
                              .ctx = l};
     l->from = l->done;
@@ -122,14 +123,14 @@ static int ask(struct load *l, struct registry_conn *line, struct err *err) {
     return r;
 }
 
-static int load_rest(struct load *l, struct registry_conn *line, struct err *err) {
-    bool anew = false; /* once: else a part and a 416 could take turns for ever */
+static int download_remainder(struct load *l, struct registry_conn *line, struct err *err) {
+    bool restarted = false; /* only once, or partial responses and 416 could alternate forever */
     while (l->done < l->blob->size) {
         uint64_t before = l->done;
-        int r = ask(l, line, err);
+        int r = request_range(l, line, err);
         if (r == 0) break;
-        if (line->answer.status == 416 && before && !anew) { /* it has no parts to give */
-            anew = true;
+        if (line->answer.status == 416 && before && !restarted) { /* ranges are not supported */
+            restarted = true;
             r = restart(l, err);
             if (r < 0) return r;
             continue;
@@ -140,7 +141,7 @@ static int load_rest(struct load *l, struct registry_conn *line, struct err *err
     return 0;
 }
 
-static int check(struct load *l, struct err *err) {
+static int verify_digest(struct load *l, struct err *err) {
     char hex[IMAGE_HEX_MAX];
     int r = image__hash_end(&l->hash, hex);
     if (r < 0) return err_set(err, r, "cannot hash a layer");
@@ -153,13 +154,13 @@ int fetch_blob(struct registry_conn *line, const struct fetch_blob *b, int fd,
                void (*say)(void *ctx, uint64_t bytes), void *ctx, struct err *err) {
     struct load l = {.blob = b, .fd = fd, .say = say, .ctx = ctx};
     line->tries = 0;
-    int r = take_up(&l, err);
+    int r = resume_partial(&l, err);
     bool old = l.done > 0;
-    if (r == 0) r = load_rest(&l, line, err);
-    if (r == 0) r = check(&l, err);
-    if (r == -EBADMSG && old && restart(&l, err) == 0) { /* what was there may have been damaged */
-        r = load_rest(&l, line, err);
-        if (r == 0) r = check(&l, err);
+    if (r == 0) r = download_remainder(&l, line, err);
+    if (r == 0) r = verify_digest(&l, err);
+    if (r == -EBADMSG && old && restart(&l, err) == 0) { /* the resumed data may be corrupt */
+        r = download_remainder(&l, line, err);
+        if (r == 0) r = verify_digest(&l, err);
     }
     image__hash_fini(&l.hash);
     return r;

@@ -25,7 +25,7 @@ struct upload {
     int control; /* the agent hangs up to cancel */
     struct registry_conn line;
     const struct fetch_image *object;
-    char *id; /* escaped; NULL: it has not begun */
+    char *id; /* URL-escaped; NULL before the upload starts */
     unsigned n_parts;
     struct buf parts; /* as XML */
 };
@@ -45,7 +45,7 @@ bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
 }
 
 /* A completion can fail with 200. The message of a 403 is omitted, because it may quote the signed request. */
-static int judge_answer(const struct fetch_response *a, struct err *err) {
+static int check_response(const struct fetch_response *a, struct err *err) {
     char code[64] = "", detail[256] = "";
     const char *lead = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
@@ -71,9 +71,10 @@ static long status_for_retry(const struct fetch_response *a) {
     return a->status;
 }
 
-/* QUERY is in the form in which it is signed: older libcurls do not bring it into that. HEX: NULL for CALL's text. */
-static int ask_bucket(struct upload *u, const char *query, struct http_call call, const char *hex,
-                      struct err *err) {
+/* QUERY must be in canonical form, because older libcurl versions sign it as is. HEX is the body's
+ * SHA-256, or NULL to hash CALL's text. */
+static int send_signed_request(struct upload *u, const char *query, struct http_call call,
+                               const char *hex, struct err *err) {
     struct registry_conn *l = &u->line;
     char own_hex[IMAGE_HEX_MAX];
     auto_free char *url = mem_printf("%s?%s%s", u->object->url, query, u->id ? u->id : "");
@@ -87,7 +88,7 @@ static int ask_bucket(struct upload *u, const char *query, struct http_call call
     for (unsigned tries = 1;; tries++) {
         int r = http_do(l->http, &call, &l->answer, err);
         int code = r;
-        if (r == 0) r = judge_answer(&l->answer, err);
+        if (r == 0) r = check_response(&l->answer, err);
         int64_t pause_ms =
             r == 0 ? -1
                    : fetch_pause_ms(&l->options.patience, tries, code, status_for_retry(&l->answer),
@@ -102,7 +103,7 @@ static int begin_upload(struct upload *u, struct err *err) {
     char id[1024];
     const struct http_call call = {
         .method = "POST", .text = "", .type = "application/octet-stream"};
-    int r = ask_bucket(u, "uploads=", call, NULL, err);
+    int r = send_signed_request(u, "uploads=", call, NULL, err);
     if (r < 0) return r;
     if (!bucket_element(u->line.answer.text, "UploadId", id, sizeof id))
         return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
@@ -138,7 +139,7 @@ static int put_part(struct upload *u, const struct fetch_blob *b, int fd, struct
     if (++u->n_parts > FETCH_PARTS_MAX)
         return err_say(err, -EFBIG, "the upload has too many parts");
     (void) snprintf(query, sizeof query, "partNumber=%u&uploadId=", u->n_parts);
-    int r = ask_bucket(
+    int r = send_signed_request(
         u, query,
         (struct http_call){.method = "PUT", .body = fd, .size = b->size, .headers = headers},
         b->hex, err);
@@ -158,14 +159,14 @@ static int complete_upload(struct upload *u, struct err *err) {
                                    .size = u->parts.len,
                                    .type = "application/xml",
                                    .padded = true};
-    int r = ask_bucket(u, "uploadId=", call, NULL, err);
+    int r = send_signed_request(u, "uploadId=", call, NULL, err);
     if (r < 0 || strstr(u->line.answer.text, "<CompleteMultipartUploadResult")) return r;
     return err_say(err, -EBADMSG, "%s did not confirm that the upload is complete",
                    u->line.answer.host);
 }
 
-/* 1: it is complete. */
-static int take_order(struct upload *u, int control, struct err *err) {
+/* Returns 1 when the upload is complete. */
+static int handle_agent_request(struct upload *u, int control, struct err *err) {
     struct fetch_blob b;
     auto_fd int fd = -1;
     if (helper_recv(control, &b, sizeof b, &fd) <= 0)
@@ -185,12 +186,12 @@ void bucket_serve(int control, struct registry *r) {
     buf_init(&u->parts, (size_t) FETCH_PARTS_MAX * 256);
     int e = begin_upload(u, &a.err);
     for (; e == 0 && helper_send(control, &a, sizeof a, -1) == 0; a.kind = FETCH_LOADED)
-        e = take_order(u, control, &a.err);
+        e = handle_agent_request(u, control, &a.err);
     u->line.options.patience.tries = 0;
-    if (e <= 0 && u->id) { /* or its parts stay, and are paid for */
+    if (e <= 0 && u->id) { /* abort, or the parts remain and are billed */
         struct err ignored;
-        ask_bucket(u, "uploadId=", (struct http_call){.method = "DELETE", .text = ""}, NULL,
-                   &ignored);
+        send_signed_request(u, "uploadId=", (struct http_call){.method = "DELETE", .text = ""},
+                            NULL, &ignored);
     }
     a.kind = e > 0 ? FETCH_LOADED : FETCH_FAILED;
     a.err.code = e > 0 ? 0 : e;

@@ -14,7 +14,7 @@
 #define BEGIN "-----BEGIN CERTIFICATE-----"
 #define END "-----END CERTIFICATE-----"
 
-enum { LINE = 48 }; /* bytes: 64 letters */
+enum { LINE = 48 }; /* bytes per 64-character line */
 
 static int write_pem(int fd, const unsigned char *der, size_t n) {
     char line[LINE / 3 * 4 + 2];
@@ -28,16 +28,16 @@ static int write_pem(int fd, const unsigned char *der, size_t n) {
     return r < 0 ? r : fd_write_all(fd, END "\n", sizeof END);
 }
 
-/* Its length, with what may stand behind it left out; 0: it is none. */
-static size_t length_of(const unsigned char *der, size_t n) {
+/* Returns the length without trailing data, or 0 if DER is not a certificate. */
+static size_t certificate_length(const unsigned char *der, size_t n) {
     const unsigned char *end = der;
     X509 *x = d2i_X509(NULL, &end, (long) n);
     X509_free(x);
     return x ? (size_t) (end - der) : 0;
 }
 
-/* What stands between the lines, into DER, which has room for it. */
-static size_t decode(char *from, const char *to, unsigned char *der) {
+/* Decodes the base64 between the PEM markers. DER must be large enough. */
+static size_t decode_pem_body(char *from, const char *to, unsigned char *der) {
     size_t n = 0;
     for (const char *c = from; c < to; c++)
         if (!strchr(" \t\r\n", *c)) from[n++] = *c;
@@ -47,7 +47,7 @@ static size_t decode(char *from, const char *to, unsigned char *der) {
 }
 
 int fetch_certificates(char **text, size_t n, int fd) {
-    size_t whole = length_of((const unsigned char *) *text, n);
+    size_t whole = certificate_length((const unsigned char *) *text, n);
     int r = whole ? write_pem(fd, (const unsigned char *) *text, whole) : text_to_utf8(text, &n);
     if (r < 0 || whole) return r < 0 ? r : 1;
     auto_free unsigned char *der = mem_alloc(n + 1);
@@ -57,8 +57,8 @@ int fetch_certificates(char **text, size_t n, int fd) {
          at = end + 1) {
         char *from = at + sizeof BEGIN - 1, *next;
         while ((next = strstr(from, BEGIN)) && next < end)
-            from = next + sizeof BEGIN - 1; /* half of one */
-        size_t len = length_of(der, decode(from, end, der));
+            from = next + sizeof BEGIN - 1; /* skip a truncated certificate */
+        size_t len = certificate_length(der, decode_pem_body(from, end, der));
         if (!len) continue;
         r = write_pem(fd, der, len);
         if (r < 0) return r;

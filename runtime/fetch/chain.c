@@ -11,8 +11,8 @@
 
 enum { CHAIN_MAX = 32 };
 
-/* BODY is of a message Certificate; TLS 1.3 has added a context and extensions. Whether its lengths add up is left to
- * OpenSSL. */
+/* BODY is a TLS Certificate message, to which TLS 1.3 adds a context and extensions. OpenSSL
+ * validates the lengths later. */
 static bool is_cheap_chain(const uint8_t *body, size_t len, bool tls13) {
     size_t n = 0;
     for (size_t at = (tls13 ? 1 + (size_t) body[0] : 0) + 3; at + 3 <= len; n++) {
@@ -22,7 +22,7 @@ static bool is_cheap_chain(const uint8_t *body, size_t len, bool tls13) {
     return n <= CHAIN_MAX && !cert__has_own_curve(body, len);
 }
 
-/* It cannot refuse, so it spoils the message, as in proto/bus/tls.c. */
+/* This callback cannot reject a message, so it corrupts it, as in proto/bus/tls.c. */
 static void on_message(int sent, int version, int type, const void *message, size_t len, SSL *ssl,
                        void *why) {
     uint8_t *m = (uint8_t *) (uintptr_t) message;
@@ -44,7 +44,7 @@ static CURLcode on_context(CURL *curl, void *context, void *why) {
     (void) curl;
     SSL_CTX_set_msg_callback(context, on_message);
     SSL_CTX_set_msg_callback_arg(context, why);
-#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message could not look into it */
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message() cannot inspect compressed chains */
     SSL_CTX_set_options(context, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
 #endif
     return CURLE_OK;
@@ -52,15 +52,15 @@ static CURLcode on_context(CURL *curl, void *context, void *why) {
 
 static bool has_openssl;
 
-/* Once: libcurl writes its answer into static memory. */
-static void look_at_library(void) {
+/* Runs once, because curl_version_info() writes to static memory. */
+static void detect_openssl(void) {
     const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
     has_openssl = library && str_starts(library, "OpenSSL/");
 }
 
 void fetch_guard_chains(CURL *curl, struct err *why) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, look_at_library);
+    pthread_once(&once, detect_openssl);
     if (!has_openssl) return;
     (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_context);
     (void) curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, why);

@@ -10,8 +10,9 @@ static const char *skip(const char *s, const char *what) {
     return s + strspn(s, what);
 }
 
-/* The value at S, quoted or not, into RET (SIZE > 0): "" when it does not fit. Returns what is behind it. */
-static const char *value(const char *s, char *ret, size_t size) {
+/* Copies the optionally quoted value at S to RET (SIZE > 0), or "" if it is too long. Returns the
+ * position after it. */
+static const char *parse_value(const char *s, char *ret, size_t size) {
     bool quoted = *s == '"';
     size_t n = 0;
     if (quoted) s++;
@@ -31,24 +32,24 @@ static bool is_word(const char *s, size_t n, const char *word) {
 void fetch_challenge_parse(const char *text, struct fetch_challenge *ret) {
     static const char blank[] = " \t";
     char other[8];
-    bool ours = false; /* parameters are those of the first Bearer */
+    bool in_bearer = false; /* inside the first Bearer challenge */
     *ret = (struct fetch_challenge){0};
     for (const char *s = skip(text, " \t,="); *s; s = skip(s, " \t,=")) {
         size_t n = strcspn(s, " \t,=");
         const char *next = skip(s + n, blank);
         if (*next != '=') { /* a scheme */
-            ours = is_word(s, n, "Bearer") && !ret->bearer;
-            ret->bearer |= ours;
+            in_bearer = is_word(s, n, "Bearer") && !ret->bearer;
+            ret->bearer |= in_bearer;
             ret->basic |= is_word(s, n, "Basic");
             s = next;
             continue;
         }
         next = skip(next + 1, blank);
-        if (ours && is_word(s, n, "realm"))
-            s = value(next, ret->realm, sizeof ret->realm);
-        else if (ours && is_word(s, n, "service"))
-            s = value(next, ret->service, sizeof ret->service);
+        if (in_bearer && is_word(s, n, "realm"))
+            s = parse_value(next, ret->realm, sizeof ret->realm);
+        else if (in_bearer && is_word(s, n, "service"))
+            s = parse_value(next, ret->service, sizeof ret->service);
         else
-            s = value(next, other, sizeof other);
+            s = parse_value(next, other, sizeof other);
     }
 }

@@ -11,7 +11,7 @@
 
 enum { LOOPBACK_NET = 127, LINK_LOCAL_NET = 0xa9fe };
 
-/* HOST without its port; an address in brackets with them. */
+/* Strips the port. An IPv6 address keeps its brackets. */
 static void bare_host(const char *host, char ret[static FETCH_HOST_MAX]) {
     const char *end = *host == '[' ? strchr(host, ']') : NULL;
     size_t n = end ? (size_t) (end - host) + 1 : strcspn(host, ":");
@@ -38,15 +38,15 @@ static bool is_insecure(const struct fetch_settings *s, const char *host) {
     return fetch_is_loopback(host);
 }
 
-/* Itself, not the network that it is in. */
-static bool is_named(const struct fetch_settings *s, const char *registry) {
+/* Whether insecure-registries lists REGISTRY itself, and not only its network. */
+static bool is_listed_by_name(const struct fetch_settings *s, const char *registry) {
     for (size_t i = 0; i < s->insecure.n; i++)
         if (strcasecmp(s->insecure.v[i], registry) == 0) return true;
     return false;
 }
 
-static void add(struct fetch_endpoint *ret, size_t *n, const char *scheme, const char *host,
-                bool mirror, bool insecure) {
+static void add_endpoint(struct fetch_endpoint *ret, size_t *n, const char *scheme,
+                         const char *host, bool mirror, bool insecure) {
     if (*n == FETCH_ENDPOINTS_MAX || strlen(host) >= FETCH_HOST_MAX) return;
     struct fetch_endpoint *e = &ret[(*n)++];
     *e = (struct fetch_endpoint){.mirror = mirror, .insecure = insecure};
@@ -54,14 +54,14 @@ static void add(struct fetch_endpoint *ret, size_t *n, const char *scheme, const
     (void) snprintf(e->host, sizeof e->host, "%s", host);
 }
 
-/* URL, perhaps with the API's path and a name behind it. */
+/* URL may end with "/v2" and a repository prefix. */
 static void add_mirror(const struct fetch_settings *s, const char *url, struct fetch_endpoint *ret,
                        size_t *n) {
     const char *host = strstr(url, "://") + 3, *api = strstr(host + strcspn(host, "/"), "/v2");
     char bare[FETCH_HOST_MAX];
     if (api && api[3] && api[3] != '/') api = NULL;
     (void) snprintf(bare, sizeof bare, "%.*s", (int) strcspn(host, "/"), host);
-    add(ret, n, "", bare, true, is_insecure(s, bare));
+    add_endpoint(ret, n, "", bare, true, is_insecure(s, bare));
     struct fetch_endpoint *e = &ret[*n - 1];
     (void) snprintf(e->url, sizeof e->url, "%.*s", (int) (api ? (size_t) (api - url) : strlen(url)),
                     url);
@@ -77,12 +77,12 @@ size_t fetch_endpoints(const struct fetch_settings *s, const char *registry,
     for (size_t i = 0; i < s->mirrors.n && n < FETCH_ENDPOINTS_MAX - 2; i++)
         if (strcasecmp(s->mirrored.v[i], registry) == 0) add_mirror(s, s->mirrors.v[i], ret, &n);
     if (str_eq(registry, "docker.io")) {
-        add(ret, &n, "https://", "registry-1.docker.io", false, false);
+        add_endpoint(ret, &n, "https://", "registry-1.docker.io", false, false);
         return n;
     }
-    add(ret, &n, "https://", registry, false, insecure);
-    if (insecure) add(ret, &n, "http://", registry, false, true);
-    for (size_t i = 0; i < n; i++) ret[i].named = !ret[i].mirror && is_named(s, registry);
+    add_endpoint(ret, &n, "https://", registry, false, insecure);
+    if (insecure) add_endpoint(ret, &n, "http://", registry, false, true);
+    for (size_t i = 0; i < n; i++) ret[i].named = !ret[i].mirror && is_listed_by_name(s, registry);
     return n;
 }
 

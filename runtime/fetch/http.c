@@ -24,23 +24,23 @@ struct http {
     const struct http_options *o;
     CURL *curl;
     char why[CURL_ERROR_SIZE];
-    char afar[FETCH_HOST_MAX]; /* the registry, once it has answered from another machine */
+    char afar[FETCH_HOST_MAX]; /* the registry's host, once it is known to be remote */
 
-    /* Of the call under way: */
+    /* State of the current call: */
     const struct http_call *call;
     struct fetch_response *answer;
-    struct err err; /* what take() said, or another callback */
-    bool looked;    /* the answer has its headers */
+    struct err err; /* the error of take() or another callback */
+    bool looked;    /* the response headers have been read */
     bool elsewhere; /* the host is not the registry's */
-    bool barred;    /* its address is none for us */
-    bool proxied;   /* the address is a proxy's, which the machine itself has chosen */
+    bool barred;    /* the address is forbidden */
+    bool proxied;   /* connecting to the node's configured proxy */
     size_t refusal;
-    uint64_t given; /* of the body */
+    uint64_t given; /* request body bytes sent */
     curl_off_t moved;
     int64_t moved_ms;
 };
 
-/* --- the answer ------------------------------------------------------------------------------ */
+/* --- the response ---------------------------------------------------------------------------- */
 
 static const char *header(CURL *c, const char *name, size_t i) {
     struct curl_header *h = NULL;
@@ -52,7 +52,7 @@ static void copy_header(CURL *c, const char *name, char *ret, size_t size) {
     (void) snprintf(ret, size, "%s", v ? v : "");
 }
 
-static void look(struct http *h) {
+static void read_response_headers(struct http *h) {
     struct fetch_response *a = h->answer;
     curl_off_t wait = 0;
     size_t at = 0;
@@ -74,7 +74,7 @@ static void look(struct http *h) {
 
 static void keep_text(struct fetch_response *a, const char *data, size_t n) {
     size_t have = strlen(a->text), room = sizeof a->text - 1 - have;
-    memcpy(a->text + have, data, n < room ? n : room); /* zeroed before: NUL is behind it */
+    memcpy(a->text + have, data, n < room ? n : room); /* the buffer was zeroed */
 }
 
 static bool is_white_space(const char *data, size_t n) {
@@ -85,8 +85,8 @@ static bool is_white_space(const char *data, size_t n) {
 static size_t on_body(char *data, size_t one, size_t n, void *ctx) {
     struct http *h = ctx;
     if (!h->looked) {
-        look(h);
-        h->moved_ms = clock_mono_ms(); /* what it has worked before is no slowness */
+        read_response_headers(h);
+        h->moved_ms = clock_mono_ms(); /* the stall timeout starts with the body */
     }
     bool wanted = h->answer->status == 200 || h->answer->status == 206;
     if (wanted && h->call->take) {
@@ -99,12 +99,13 @@ static size_t on_body(char *data, size_t one, size_t n, void *ctx) {
     else
         keep_text(h->answer, data, n);
     h->refusal += n;
-    return h->refusal > REFUSAL_MAX ? 0 : n * one; /* what it still wants to say is not needed */
+    return h->refusal > REFUSAL_MAX ? 0 : n * one; /* abort an overlong error body */
 }
 
-/* --- where it goes --------------------------------------------------------------------------- */
+/* --- destination checks ---------------------------------------------------------------------- */
 
-/* Over loopback, past every firewall: the machine's own programs hear it as if it came from them. Nothing is sent. */
+/* Traffic to one of the node's own addresses bypasses firewalls, and looks local to its services.
+ * This test sends no packet. */
 static bool is_own_address(const struct sockaddr *a, socklen_t len) {
     union {
         struct sockaddr any;
@@ -118,7 +119,8 @@ static bool is_own_address(const struct sockaddr *a, socklen_t len) {
     auto_fd int fd = socket(a->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (len > sizeof to) return true;
     memcpy(&to, a, len);
-    /* Not by the source: that of a secondary address is the primary one. This option takes all of ours, and no others. */
+    /* IP_MULTICAST_IF accepts exactly the local addresses. Comparing with the source address would
+     * miss secondary addresses, whose source is the primary one. */
     if (a->sa_family == AF_INET)
         return setsockopt(fd, IPPROTO_IP, IP_MULTICAST_IF, &to.in.sin_addr,
                           sizeof to.in.sin_addr) == 0;
@@ -126,14 +128,15 @@ static bool is_own_address(const struct sockaddr *a, socklen_t len) {
     return IN6_ARE_ADDR_EQUAL(&to.in6.sin6_addr, &from.in6.sin6_addr);
 }
 
-static bool bars(const struct http *h, const struct sockaddr *a, socklen_t len) {
+static bool is_forbidden_address(const struct http *h, const struct sockaddr *a, socklen_t len) {
     if (h->o->foreign) return !fetch_may_connect(a, FETCH_INTERNET) || is_own_address(a, len);
     return (h->elsewhere || str_eq(h->afar, h->o->host)) &&
            !fetch_may_connect(a, fetch_is_loopback(h->o->host) ? FETCH_MACHINE : FETCH_NETWORK);
 }
 
-/* Its owner says what its name means, and may say loopback when it sends us on to another port. */
-static void note_afar(struct http *h) {
+/* Guards against DNS rebinding: a remote registry could redirect to another port, and resolve its
+ * name to loopback. */
+static void record_remote_registry(struct http *h) {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *a = NULL;
     char *ip = NULL;
@@ -148,27 +151,27 @@ static void note_afar(struct http *h) {
 static curl_socket_t on_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *a) {
     struct http *h = ctx;
     (void) purpose;
-    h->barred = !h->proxied && bars(h, &a->addr, a->addrlen);
+    h->barred = !h->proxied && is_forbidden_address(h, &a->addr, a->addrlen);
     if (h->barred) return CURL_SOCKET_BAD;
     return socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
 }
 
-/* What a name means to a proxy is its own to say; HOST may be an address. */
-static bool bars_behind_proxy(const struct http *h, const char *host) {
+/* The proxy resolves names itself, so only a literal address can be checked. */
+static bool is_forbidden_via_proxy(const struct http *h, const char *host) {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *a = NULL;
     char bare[FETCH_HOST_MAX];
     size_t n = strlen(host), brackets = n > 2 && *host == '[';
     (void) snprintf(bare, sizeof bare, "%.*s", (int) (n - 2 * brackets), host + brackets);
     if (!h->proxied || getaddrinfo(bare, NULL, &hints, &a) != 0) return false;
-    bool barred = bars(h, a->ai_addr, a->ai_addrlen);
+    bool barred = is_forbidden_address(h, a->ai_addr, a->ai_addrlen);
     freeaddrinfo(a);
     return barred;
 }
 
-struct place { /* scheme, host and port, always with the port */
+struct place { /* an origin; the port is always set */
     char scheme[8], host[FETCH_HOST_MAX], port[8];
-    char shown[FETCH_HOST_MAX]; /* to people: without a port that is the usual one */
+    char shown[FETCH_HOST_MAX]; /* for messages: omits a default port */
 };
 
 static void copy_part(CURLU *u, CURLUPart part, unsigned flags, char *ret, size_t size) {
@@ -178,7 +181,7 @@ static void copy_part(CURLU *u, CURLUPart part, unsigned flags, char *ret, size_
     curl_free(v);
 }
 
-static int parse_place(const char *url, struct place *ret) {
+static int parse_origin(const char *url, struct place *ret) {
     CURLU *u = curl_url();
     if (!u) return -ENOMEM;
     int r = curl_url_set(u, CURLUPART_URL, url, 0) == CURLUE_OK ? 0 : -EBADMSG;
@@ -194,19 +197,19 @@ static int parse_place(const char *url, struct place *ret) {
     return r;
 }
 
-static bool same_place(const struct place *a, const struct place *b) {
+static bool same_origin(const struct place *a, const struct place *b) {
     return str_eq(a->scheme, b->scheme) && strcasecmp(a->host, b->host) == 0 &&
            str_eq(a->port, b->port);
 }
 
 bool http_is_loopback(const char *url) {
     struct place p = {0};
-    return parse_place(url, &p) == 0 && fetch_is_loopback(p.host);
+    return parse_origin(url, &p) == 0 && fetch_is_loopback(p.host);
 }
 
 bool http_same_origin(const char *url, const char *other) {
     struct place a = {0}, b = {0};
-    return parse_place(url, &a) == 0 && parse_place(other, &b) == 0 && same_place(&a, &b);
+    return parse_origin(url, &a) == 0 && parse_origin(other, &b) == 0 && same_origin(&a, &b);
 }
 
 int http_follow(char url[static HTTP_URL_MAX], const char *location) {
@@ -226,7 +229,7 @@ int http_follow(char url[static HTTP_URL_MAX], const char *location) {
 
 /* --- one request ----------------------------------------------------------------------------- */
 
-/* As Go has it, which reads HTTP_PROXY, too; libcurl leaves that to CGI. */
+/* Like Go, this also reads upper-case HTTP_PROXY, which libcurl ignores because of CGI. */
 static const char *proxy_of(const char *scheme) {
     static const char *const names[][4] = {{"https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"},
                                            {"HTTP_PROXY", "http_proxy", "all_proxy", "ALL_PROXY"}};
@@ -242,13 +245,13 @@ static const char *no_proxy(void) {
     return str_empty(v) ? getenv("no_proxy") : v;
 }
 
-/* What is on this machine is reached without one. */
+/* Loopback destinations never use a proxy. */
 static void set_proxy(struct http *h, const struct place *p) {
     bool direct = fetch_is_loopback(p->host) || fetch_goes_direct(no_proxy(), p->host, p->port);
     const char *proxy = direct ? "" : proxy_of(p->scheme);
     h->proxied = !str_empty(proxy);
     (void) curl_easy_setopt(h->curl, CURLOPT_PROXY, proxy);
-    (void) curl_easy_setopt(h->curl, CURLOPT_NOPROXY, ""); /* that was it */
+    (void) curl_easy_setopt(h->curl, CURLOPT_NOPROXY, ""); /* NO_PROXY was applied above */
 }
 
 static void set_tls(struct http *h, const struct place *p) {
@@ -257,7 +260,7 @@ static void set_tls(struct http *h, const struct place *p) {
     (void) snprintf(host, sizeof host, "%s:%s", p->host, p->port);
     bool client = *o->trust.client_host &&
                   (str_eq(o->trust.client_host, host) || str_eq(o->trust.client_host, p->host));
-    long check = o->insecure ? 0 : 1; /* of its server for tokens, too, as with Docker */
+    long check = o->insecure ? 0 : 1; /* also for the token server, as in Docker */
     (void) curl_easy_setopt(h->curl, CURLOPT_CAINFO, o->ca_file ? o->ca_file : FETCH_CA_FILE);
     (void) curl_easy_setopt(h->curl, CURLOPT_CAPATH, NULL);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSL_VERIFYPEER, check);
@@ -267,19 +270,20 @@ static void set_tls(struct http *h, const struct place *p) {
     fetch_guard_chains(h->curl, &h->err);
 }
 
-static void set_time(struct http *h) {
+static void set_timeouts(struct http *h) {
     const struct fetch_retry *p = &h->o->patience;
     (void) curl_easy_setopt(h->curl, CURLOPT_NOSIGNAL, 1L);
     (void) curl_easy_setopt(h->curl, CURLOPT_CONNECTTIMEOUT_MS, (long) p->connect_ms);
     (void) curl_easy_setopt(h->curl, CURLOPT_TIMEOUT_MS, h->call->large ? 0L : (long) p->small_ms);
-    /* A long silence is a registry at work, unless nobody is there any more; and routers forget who is silent. */
+    /* Keepalives distinguish a busy registry from a dead one, and keep NAT entries from
+     * expiring. */
     (void) curl_easy_setopt(h->curl, CURLOPT_TCP_KEEPALIVE, 1L);
     (void) curl_easy_setopt(h->curl, CURLOPT_TCP_KEEPIDLE, (long) p->stall_s);
     (void) curl_easy_setopt(h->curl, CURLOPT_TCP_KEEPINTVL, (long) p->stall_s);
 }
 
-/* About once a second. Whoever has all that we send may have minutes of work before the first byte of the answer: a
- * registry that copies a layer, or a cache that has to fetch it first. */
+/* Runs about once a second. After the request is sent, the longer timeout applies until the first
+ * response byte: a registry may need minutes to copy a layer, or a cache to fetch it. */
 static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up,
                        curl_off_t up) {
     struct http *h = ctx;
@@ -287,15 +291,14 @@ static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off
     int64_t now = clock_mono_ms(), since = now - h->moved_ms;
     (void) all_down;
     (void) all_up;
-    if (h->call->sent)
-        h->call->sent(h->call->ctx, h->given); /* who waits for us hears that we live */
+    if (h->call->sent) h->call->sent(h->call->ctx, h->given); /* keeps the agent from timing out */
     if ((down + up - h->moved) * 1000 > FETCH_SLOWEST * since) {
         h->moved = down + up;
         h->moved_ms = now;
         return 0;
     }
-    bool works = (!h->looked || h->call->padded) && h->given == h->call->size;
-    if (since <= (works ? p->wait_ms : p->stall_s * 1000)) return 0;
+    bool server_is_processing = (!h->looked || h->call->padded) && h->given == h->call->size;
+    if (since <= (server_is_processing ? p->wait_ms : p->stall_s * 1000)) return 0;
     return err_say(&h->err, -ETIMEDOUT, "%s has stopped responding", h->answer->host);
 }
 
@@ -310,7 +313,7 @@ static void set_callbacks(struct http *h) {
     (void) curl_easy_setopt(h->curl, CURLOPT_XFERINFODATA, h);
 }
 
-/* --- a body ---------------------------------------------------------------------------------- */
+/* --- the request body ------------------------------------------------------------------------ */
 
 static size_t on_read(char *to, size_t one, size_t n, void *ctx) {
     struct http *h = ctx;
@@ -330,7 +333,7 @@ static size_t on_read(char *to, size_t one, size_t n, void *ctx) {
     return (size_t) got;
 }
 
-/* A connection that broke before the registry had answered is tried once more by libcurl. */
+/* libcurl rewinds the body to retry once if the connection broke before the response. */
 static int on_seek(void *ctx, curl_off_t to, int from) {
     struct http *h = ctx;
     if (from != SEEK_SET) return CURL_SEEKFUNC_CANTSEEK;
@@ -351,7 +354,7 @@ static void set_body(struct http *h) {
 static void set_request(struct http *h, const char *url, const struct place *p) {
     const struct http_call *c = h->call;
     char range[48];
-    curl_easy_reset(h->curl); /* connections stay */
+    curl_easy_reset(h->curl); /* keeps open connections */
     (void) curl_easy_setopt(h->curl, CURLOPT_URL, url);
     (void) curl_easy_setopt(h->curl, CURLOPT_PROTOCOLS_STR, "http,https");
     (void) curl_easy_setopt(h->curl, CURLOPT_HTTP_VERSION, (long) CURL_HTTP_VERSION_1_1);
@@ -366,7 +369,7 @@ static void set_request(struct http *h, const char *url, const struct place *p) 
     }
     set_proxy(h, p);
     set_tls(h, p);
-    set_time(h);
+    set_timeouts(h);
     set_callbacks(h);
     if (c->method) set_body(h);
 }
@@ -379,12 +382,13 @@ static void set_signer(struct http *h, const struct http_signer *s) {
     (void) curl_easy_setopt(h->curl, CURLOPT_PASSWORD, s->secret_key);
 }
 
-/* LOGIN: this is who it is for. */
+/* LOGIN is true if the request goes to the origin that the credentials are for. */
 static int add_headers(struct http *h, bool login, struct curl_slist **ret) {
     const char *const parts[][2] = {
         {"Accept: ", h->call->accept},
         {"Content-Type: ", h->call->type},
-        /* Or it waits for a second. S3 answers it, and libcurl 7 would sign the header that it leaves out. */
+        /* Disable Expect, or libcurl waits a second. S3 handles it, and libcurl 7 would sign the
+         * omitted header. */
         {"Expect:", h->call->method && !h->call->signer ? "" : NULL},
         {"x-amz-content-sha256: ", h->call->signer ? h->call->signer->hex : NULL},
         {"Authorization: ", login ? h->call->authorization : NULL}};
@@ -403,7 +407,7 @@ static int add_headers(struct http *h, bool login, struct curl_slist **ret) {
     return curl_easy_setopt(h->curl, CURLOPT_HTTPHEADER, *ret) == CURLE_OK ? 0 : -ENOMEM;
 }
 
-static int say_refused(const struct http *h, const char *host, struct err *err) {
+static int connect_error(const struct http *h, const char *host, struct err *err) {
     long os = 0;
     (void) curl_easy_getinfo(h->curl, CURLINFO_OS_ERRNO, &os);
     if (h->barred && !h->elsewhere && h->o->foreign)
@@ -422,7 +426,7 @@ static int say_refused(const struct http *h, const char *host, struct err *err) 
     return err_say(err, -ECONNREFUSED, "%s does not respond: %s", host, why);
 }
 
-static int say_untrusted(const struct http *h, const char *host, struct err *err) {
+static int certificate_error(const struct http *h, const char *host, struct err *err) {
     const char *missing = h->o->trust.missing_cas;
     if (*missing)
         return err_say(
@@ -440,8 +444,8 @@ static int say_untrusted(const struct http *h, const char *host, struct err *err
         host, h->why, h->o->host);
 }
 
-/* The proxy was asked for a way to HOST, and has none. */
-static int say_broken(const struct http *h, CURLcode code, const char *host, struct err *err) {
+/* Also covers a proxy that rejected the CONNECT to HOST. */
+static int transfer_error(const struct http *h, CURLcode code, const char *host, struct err *err) {
     long status = 0;
     (void) curl_easy_getinfo(h->curl, CURLINFO_HTTP_CONNECTCODE, &status);
     if (status == 407)
@@ -453,7 +457,8 @@ static int say_broken(const struct http *h, CURLcode code, const char *host, str
                    *h->why ? h->why : curl_easy_strerror(code));
 }
 
-static int say_why(const struct http *h, CURLcode code, const char *host, struct err *err) {
+static int translate_curl_error(const struct http *h, CURLcode code, const char *host,
+                                struct err *err) {
     switch ((int) code) {
     case CURLE_COULDNT_RESOLVE_HOST:
         return err_say(err, -EHOSTUNREACH,
@@ -461,13 +466,13 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
     case CURLE_COULDNT_RESOLVE_PROXY:
         return err_say(err, -EHOSTUNREACH, "cannot resolve the proxy in HTTPS_PROXY or HTTP_PROXY");
     case CURLE_COULDNT_CONNECT:
-        return say_refused(h, host, err);
+        return connect_error(h, host, err);
     case CURLE_OPERATION_TIMEDOUT:
         return err_say(err, -ETIMEDOUT, "%s has stopped responding", host);
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_SSL_ISSUER_ERROR:
-        return say_untrusted(h, host, err);
+        return certificate_error(h, host, err);
     case CURLE_SSL_CONNECT_ERROR:
         return err_say(err, -EPROTO, "TLS handshake with %s failed: %.80s%s", host, h->why,
                        h->o->insecure ? ""
@@ -475,8 +480,8 @@ static int say_why(const struct http *h, CURLcode code, const char *host, struct
                                         "/etc/orlop/registries.json");
     case CURLE_OUT_OF_MEMORY:
         return err_set(err, -ENOMEM, "cannot send a request to %s", host);
-    default: /* cut off, in one of many ways */
-        return say_broken(h, code, host, err);
+    default: /* one of many connection errors */
+        return transfer_error(h, code, host, err);
     }
 }
 
@@ -497,17 +502,17 @@ static int perform(struct http *h, const char *url, const struct place *p, bool 
     set_request(h, url, p);
     if (login && h->call->signer) set_signer(h, h->call->signer);
     int r = add_headers(h, login, &headers);
-    h->barred = bars_behind_proxy(h, p->host);
+    h->barred = is_forbidden_via_proxy(h, p->host);
     CURLcode code = r < 0       ? CURLE_OUT_OF_MEMORY
                     : h->barred ? CURLE_COULDNT_CONNECT
                                 : curl_easy_perform(h->curl);
-    if (!h->looked && code == CURLE_OK) look(h);
-    note_afar(h);
+    if (!h->looked && code == CURLE_OK) read_response_headers(h);
+    record_remote_registry(h);
     if (h->err.code < 0) {
         r = h->err.code;
         if (err) *err = h->err;
     } else if (code != CURLE_OK && h->refusal <= REFUSAL_MAX)
-        r = say_why(h, code, p->shown, err);
+        r = translate_curl_error(h, code, p->shown, err);
     (void) curl_easy_setopt(h->curl, CURLOPT_HTTPHEADER, NULL);
     curl_slist_free_all(headers);
     return r;
@@ -519,19 +524,20 @@ static bool is_redirect(const struct fetch_response *a) {
            *a->location;
 }
 
-/* The next place; 1: what is only for the first one stays behind from here on. */
+/* Advances URL and P to the redirect's target. Returns 1 if the origin changed, so that credentials
+ * must no longer be sent. */
 static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place *p,
                     struct err *err) {
     struct place before = *p;
     int r = http_follow(url, h->answer->location);
-    if (r == 0) r = parse_place(url, p);
+    if (r == 0) r = parse_origin(url, p);
     if (r == -ENOMEM) return err_set(err, r, "cannot follow a redirect");
     if (r < 0 || !(str_eq(p->scheme, "https") || str_eq(p->scheme, "http")))
         return err_say(err, -EBADMSG, "%s redirects to an invalid or non-HTTP URL", before.shown);
     if (str_eq(before.scheme, "https") && str_eq(p->scheme, "http"))
         return err_say(err, -EBADMSG, "%s redirects from https to http, to %s: refused",
                        before.host, p->host);
-    return !same_place(&before, p);
+    return !same_origin(&before, p);
 }
 
 static bool is_registry(const struct http *h, const struct place *p) {
@@ -546,7 +552,7 @@ int http_do(struct http *h, const struct http_call *c, struct fetch_response *re
     auto_free char *url = mem_alloc(HTTP_URL_MAX);
     if (!url) return err_set(err, -ENOMEM, "cannot send a registry request");
     if ((size_t) snprintf(url, HTTP_URL_MAX, "%s", c->url) >= HTTP_URL_MAX ||
-        parse_place(url, &p) < 0)
+        parse_origin(url, &p) < 0)
         return err_say(err, -EBADMSG, "invalid URL for %s", h->o->host);
     h->call = c;
     h->answer = ret;

@@ -23,7 +23,7 @@
 #include "runtime/fetch/settings.h"
 #include "runtime/fetch/webhook.h"
 
-static bool agent_is_there(void) {
+static bool parent_is_connected(void) {
     char c;
     return recv(HELPER_CONTROL, &c, 1, MSG_PEEK | MSG_DONTWAIT) > 0 || errno == EAGAIN;
 }
@@ -34,7 +34,7 @@ struct hosts {
     struct fetch_trust *trust;
 };
 
-static int furnish(void *ctx, int root, struct err *err) {
+static int populate_root(void *ctx, int root, struct err *err) {
     const struct hosts *h = ctx;
     return fetch_populate_root(root, h->e, h->n, h->trust, err);
 }
@@ -45,15 +45,15 @@ static int confine(const struct fetch_endpoint *e, size_t n, struct fetch_trust 
     const struct confinement c = {
         .calls =
             (const char *const[]){
-                /* files: names and certificates in its root, the parts that it is given */
+                /* files: resolver settings, certificates and the descriptors that it receives */
                 "access", "close", "dup", "faccessat", "faccessat2", "fcntl", "fstat", "ftruncate",
                 "lseek", "newfstatat", "open", "openat", "pread64", "pwrite64", "read", "readlink",
                 "readv", "stat", "statx", "write", "writev",
-                /* sockets; which ones is the network's to say */
+                /* sockets; `.network` restricts which ones */
                 "bind", "connect", "eventfd2", "getpeername", "getsockname", "getsockopt", "ioctl",
                 "pipe2", "poll", "ppoll", "recvfrom", "recvmmsg", "recvmsg", "select", "pselect6",
                 "sendmmsg", "sendmsg", "sendto", "setsockopt", "shutdown", "socketpair",
-                /* memory, threads, time, its own end */
+                /* memory, threads, time, exit */
                 "brk", "clock_gettime", "clock_nanosleep", "exit", "exit_group", "futex", "getegid",
                 "geteuid", "getgid", "getpid", "getrandom", "gettid", "gettimeofday", "getuid",
                 "madvise", "mmap", "mprotect", "mremap", "munmap", "prlimit64", "restart_syscall",
@@ -61,18 +61,18 @@ static int confine(const struct fetch_endpoint *e, size_t n, struct fetch_trust 
                 "sched_yield", "set_robust_list", "sigaltstack", "sysinfo", "tgkill", "uname",
                 NULL},
         .network = true,
-        .furnish = furnish,
+        .furnish = populate_root,
         .ctx = &hosts};
     if (curl_global_init(CURL_GLOBAL_ALL) != CURLE_OK) return err_set(err, -ENOMEM, "libcurl");
     return confine_self(&c, err);
 }
 
-static int prepare(struct registry *r, const struct fetch_image *image, struct err *err) {
-    static struct fetch_settings settings; /* with the logins of mirrors, to the end */
+static int setup_registry(struct registry *r, const struct fetch_image *image, struct err *err) {
+    static struct fetch_settings settings; /* endpoints point to its mirror credentials */
     int e = fetch_settings_read(&settings, err);
     if (e < 0) return e;
     r->patience = fetch_retry_default;
-    const char *test = getenv("ORLOP_TEST_PAUSE_MS"); /* tests stop registries */
+    const char *test = getenv("ORLOP_TEST_PAUSE_MS"); /* shortens retries in tests */
     uint32_t pause_ms;
     if (test && str_to_u32(test, UINT16_MAX, &pause_ms) == 0) r->patience.pause_ms = pause_ms;
     r->n = fetch_endpoints(&settings, image->registry, r->endpoints);
@@ -104,9 +104,9 @@ int main(int argc, char *argv[]) {
     int manifest;
     bool webhook = argc == 2 && str_eq(argv[1], "webhook");
     bool acme = argc == 2 && str_eq(argv[1], "acme");
-    /* Not to be looked into: it knows a password. */
+    /* Not dumpable, because the process holds credentials. */
     if ((argc != 1 && !webhook && !acme) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
-        prctl(PR_SET_DUMPABLE, 0) < 0 || !agent_is_there()) {
+        prctl(PR_SET_DUMPABLE, 0) < 0 || !parent_is_connected()) {
         (void) fputs("orlop-fetch is started by `orlop agent`\n", stderr);
         return 2;
     }
@@ -114,7 +114,7 @@ int main(int argc, char *argv[]) {
     if (webhook) _exit(webhook_serve(HELPER_CONTROL, confine));
     if (acme) return serve_acme();
     if (helper_recv(HELPER_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
-    int r = prepare(&registry, &image, &err);
+    int r = setup_registry(&registry, &image, &err);
     if (r < 0) {
         struct fetch_reply a = {.kind = FETCH_FAILED, .err = err};
         a.err.code = r;
@@ -124,5 +124,5 @@ int main(int argc, char *argv[]) {
         bucket_serve(HELPER_CONTROL, &registry);
     else
         fetch_serve(HELPER_CONTROL, &registry, manifest, true);
-    _exit(0); /* threads go with it */
+    _exit(0); /* also ends the transfer threads */
 }

@@ -9,39 +9,39 @@
 #include "runtime/fetch/address.h"
 #include "runtime/fetch/endpoint.h"
 
-static bool has_name(const char *one, const char *host) {
+static bool domain_matches(const char *entry, const char *host) {
     size_t n = strlen(host);
-    if (str_starts(one, "*.")) one++;
-    bool below = *one == '.';
-    size_t want = strlen(one);
-    if (!below && strcasecmp(one, host) == 0) return true;
-    return want && n > want && strcasecmp(host + n - want, one) == 0 &&
+    if (str_starts(entry, "*.")) entry++;
+    bool below = *entry == '.';
+    size_t want = strlen(entry);
+    if (!below && strcasecmp(entry, host) == 0) return true;
+    return want && n > want && strcasecmp(host + n - want, entry) == 0 &&
            (below || host[n - want - 1] == '.');
 }
 
-/* What is behind the last colon, unless ONE is an address with more of them; NULL: it has none. */
-static char *port_of(char *one) {
-    char *colon = strrchr(one, ':');
-    bool port = colon && (strchr(one, ':') == colon || colon[-1] == ']');
+/* Returns the colon before ENTRY's port, or NULL. A bare IPv6 address has no port. */
+static char *port_of(char *entry) {
+    char *colon = strrchr(entry, ':');
+    bool port = colon && (strchr(entry, ':') == colon || colon[-1] == ']');
     return port ? colon : NULL;
 }
 
-static bool goes_direct(char *one, const char *host, const char *port) {
-    char *colon = port_of(one);
-    if (str_eq(one, "*")) return true;
+static bool goes_direct(char *entry, const char *host, const char *port) {
+    char *colon = port_of(entry);
+    if (str_eq(entry, "*")) return true;
     if (colon && !str_eq(colon + 1, port)) return false;
     if (colon) *colon = 0;
-    int there = fetch_network_has(one, host);
-    return there < 0 ? has_name(one, host) : there;
+    int there = fetch_network_has(entry, host);
+    return there < 0 ? domain_matches(entry, host) : there;
 }
 
 bool fetch_goes_direct(const char *list, const char *host, const char *port) {
     static const char between[] = ", \t\r\n";
     for (const char *at = list ? list : ""; *(at += strspn(at, between));) {
-        char one[FETCH_HOST_MAX];
+        char entry[FETCH_HOST_MAX];
         size_t n = strcspn(at, between);
-        (void) snprintf(one, sizeof one, "%.*s", (int) n, at);
-        if (n < sizeof one && goes_direct(one, host, port)) return true;
+        (void) snprintf(entry, sizeof entry, "%.*s", (int) n, at);
+        if (n < sizeof entry && goes_direct(entry, host, port)) return true;
         at += n;
     }
     return false;

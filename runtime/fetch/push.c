@@ -20,7 +20,7 @@ struct push {
     int64_t said_ms;
     void (*say)(void *ctx, uint64_t bytes);
     void *ctx;
-    char url[HTTP_URL_MAX]; /* where the upload goes on */
+    char url[HTTP_URL_MAX]; /* the current upload location */
 };
 
 static void on_sent(void *ctx, uint64_t bytes) {
@@ -31,29 +31,29 @@ static void on_sent(void *ctx, uint64_t bytes) {
     p->say(p->ctx, bytes);
 }
 
-static int cause(const struct push *p, struct err *err) {
+static int response_error(const struct push *p, struct err *err) {
     const struct fetch_login *l = &p->line->registry->image->login;
     return registry_error_push(&p->line->answer, p->line->registry->image,
                                *l->user || *l->token ? CAUSE_LOGIN : CAUSE_NO_LOGIN, err);
 }
 
-/* Each answer may send us to another address; one without leaves us where we are. */
-static int take_location(struct push *p, struct err *err) {
+/* Each response may change the upload URL. Without a Location header it stays the same. */
+static int follow_location(struct push *p, struct err *err) {
     const char *to = p->line->answer.location;
     int r = *to ? http_follow(p->url, to) : 0;
     return r < 0 ? err_say(err, r, "%s returned an invalid upload location", p->line->answer.host)
                  : 0;
 }
 
-/* The specification has a number for each step; registries answer with another of the 2xx (Amazon's with 201 for
- * what has only arrived), and mean the same. */
+/* Accepts any 2xx. The specification prescribes a status for each step, but registries deviate:
+ * Amazon's returns 201 for data that is not committed yet. */
 static int send_step(struct push *p, const char *url, struct http_call *call, struct err *err) {
     int r = registry_send(p->line, url, call, err);
     if (r < 0) return r;
-    return http_is_success(p->line->answer.status) ? 0 : cause(p, err);
+    return http_is_success(p->line->answer.status) ? 0 : response_error(p, err);
 }
 
-static int begin(struct push *p, const char *query, struct err *err) {
+static int start_upload(struct push *p, const char *query, struct err *err) {
     const struct registry *r = p->line->registry;
     struct http_call post = {.method = "POST"};
     const char *base = r->endpoints[atomic_load(&r->at)].url;
@@ -64,23 +64,24 @@ static int begin(struct push *p, const char *query, struct err *err) {
     if (e < 0 || (*query && p->line->answer.status == 201)) return e;
     if (!*p->line->answer.location)
         return err_say(err, -EBADMSG, "%s returned no upload location", p->line->answer.host);
-    return take_location(p, err);
+    return follow_location(p, err);
 }
 
-/* 201: it is there now. Who will not has begun an upload, or refuses, whatever for. */
-static int mount_or_begin(struct push *p, bool *ret_mounted, struct err *err) {
+/* 201 means that the blob was mounted. A registry that declines either starts an upload instead, or
+ * returns an error. */
+static int mount_or_start_upload(struct push *p, bool *ret_mounted, struct err *err) {
     const char *other = p->line->registry->image->from;
     auto_free char *from = http_escape(other);
     auto_free char *query =
         mem_printf("?mount=sha256%%3A%s&from=%s", p->blob->hex, from ? from : "");
     if (!from || !query) return err_set(err, -ENOMEM, "cannot push a layer");
-    int r = *other ? begin(p, query, err) : -ENOENT;
+    int r = *other ? start_upload(p, query, err) : -ENOENT;
     *ret_mounted = r == 0 && p->line->answer.status == 201;
     bool refused = !*other || (r < 0 && p->line->answer.status >= 400);
-    return refused ? begin(p, "", err) : r;
+    return refused ? start_upload(p, "", err) : r;
 }
 
-static int give(struct push *p, struct err *err) {
+static int upload_data(struct push *p, struct err *err) {
     struct http_call patch = {.method = "PATCH",
                               .type = "application/octet-stream",
                               .body = p->fd,
@@ -89,11 +90,11 @@ static int give(struct push *p, struct err *err) {
                               .sent = on_sent,
                               .ctx = p};
     int r = send_step(p, p->url, &patch, err);
-    return r < 0 ? r : take_location(p, err);
+    return r < 0 ? r : follow_location(p, err);
 }
 
-/* A registry that keeps its blobs elsewhere may copy all of a large one now. */
-static int finish(struct push *p, struct err *err) {
+/* This can be slow, because a registry may copy the whole blob to its storage now. */
+static int commit_upload(struct push *p, struct err *err) {
     struct http_call put = {.method = "PUT", .large = true};
     auto_free char *url = mem_printf("%s%cdigest=sha256%%3A%s", p->url,
                                      strchr(p->url, '?') ? '&' : '?', p->blob->hex);
@@ -101,16 +102,16 @@ static int finish(struct push *p, struct err *err) {
 }
 
 static int push_layer(struct push *p, bool *ret_was_there, struct err *err) {
-    struct http_call look = {.head = true};
+    struct http_call probe = {.head = true};
     char what[96];
     snprintf(what, sizeof what, "blobs/sha256:%s", p->blob->hex);
-    int r = registry_send(p->line, what, &look, err);
+    int r = registry_send(p->line, what, &probe, err);
     *ret_was_there = r == 0 && p->line->answer.status == 200;
     if (r < 0 || *ret_was_there) return r;
-    r = mount_or_begin(p, ret_was_there, err);
+    r = mount_or_start_upload(p, ret_was_there, err);
     if (r < 0 || *ret_was_there) return r;
-    r = give(p, err);
-    return r < 0 ? r : finish(p, err);
+    r = upload_data(p, err);
+    return r < 0 ? r : commit_upload(p, err);
 }
 
 static int put_manifest(struct push *p, struct http_call *put, struct err *err) {
@@ -121,7 +122,8 @@ static int put_manifest(struct push *p, struct http_call *put, struct err *err) 
     return send_step(p, what, put, err);
 }
 
-/* Old ones know Docker's types alone. What an index names keeps its digest, so its type too. */
+/* Old registries accept only Docker media types. A manifest inside an index cannot be converted,
+ * because its digest must not change. */
 static bool refuses_oci(const struct push *p) {
     static const char *const words[] = {"MANIFEST_INVALID", "TAG_INVALID", "UNSUPPORTED"};
     const struct fetch_response *a = &p->line->answer;
@@ -145,14 +147,14 @@ static int push_as_docker(struct push *p, struct err *err) {
     return r < 0 ? r : image__hash_bytes(docker, strlen(docker), p->blob->hex);
 }
 
-/* Last of all: with it the image is there. */
+/* The manifest is pushed last, because it makes the image visible. */
 static int push_manifest(struct push *p, struct err *err) {
     struct http_call put = {.type = p->blob->type, .body = p->fd, .size = p->blob->size};
     int r = put_manifest(p, &put, err);
     if (r == 0 || !refuses_oci(p) || p->blob->size > IMAGE_JSON_MAX) return r;
     struct err why = {0};
     int again = push_as_docker(p, &why);
-    if (again == -ENOTSUP) return r; /* it cannot be said in Docker's words */
+    if (again == -ENOTSUP) return r; /* there is no Docker equivalent */
     if (err) *err = why;
     return again;
 }

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "runtime/fetch/registry_error.h"
 
-enum { LOGINS_MAX = 3 }; /* tried for one request */
+enum { LOGINS_MAX = 3 }; /* authentication attempts per request */
 
 void registry_init(struct registry *r, const struct fetch_image *image) {
     size_t n = 0;
@@ -44,9 +44,9 @@ void registry_conn_fini(struct registry_conn *l) {
     l->http = NULL;
 }
 
-/* --- one place ------------------------------------------------------------------------------- */
+/* --- one endpoint ---------------------------------------------------------------------------- */
 
-static bool is_good(const struct fetch_response *a) {
+static bool has_content(const struct fetch_response *a) {
     return a->status == 200 || a->status == 206;
 }
 
@@ -56,16 +56,18 @@ static enum cause_login login_of(const struct registry *r, size_t i) {
     return r->auth[i].login_refused ? CAUSE_LOGIN_REFUSED : CAUSE_LOGIN;
 }
 
-/* Not a mirror that has nothing for us, nor a port for TLS, which has a 400 for who speaks without. */
-static void hear(struct registry *r, size_t i, const struct fetch_response *a) {
+/* Records that the endpoint works. An error from a mirror does not count, nor the 400 with which a
+ * TLS port rejects plain HTTP. */
+static void record_contact(struct registry *r, size_t i, const struct fetch_response *a) {
     const struct fetch_endpoint *e = &r->endpoints[i];
-    bool deaf = a->status == 400 && !strstr(a->type, "json") && str_starts(e->url, "http://");
-    if (a->status && !a->elsewhere && !deaf && (!e->mirror || is_good(a)))
+    bool expects_tls =
+        a->status == 400 && !strstr(a->type, "json") && str_starts(e->url, "http://");
+    if (a->status && !a->elsewhere && !expects_tls && (!e->mirror || has_content(a)))
         atomic_store(&r->spoke[i], true);
 }
 
-static int ask_with_login(struct registry_conn *l, size_t at, struct http_call *call,
-                          struct err *err) {
+static int request_with_auth(struct registry_conn *l, size_t at, struct http_call *call,
+                             struct err *err) {
     struct auth *auth = &l->registry->auth[at];
     for (int i = 0;; i++) {
         char *value = NULL;
@@ -77,57 +79,61 @@ static int ask_with_login(struct registry_conn *l, size_t at, struct http_call *
         call->authorization = NULL;
         if (value) explicit_bzero(value, strlen(value));
         mem_free(value);
-        hear(l->registry, at, &l->answer);
-        /* Whom the registry sends us to does not say where its login goes. */
+        record_contact(l->registry, at, &l->answer);
+        /* Ignore challenges from redirect targets: they must not choose where credentials go. */
         if (r < 0 || l->answer.status != 401 || l->answer.elsewhere || i == LOGINS_MAX) return r;
         auto_free struct fetch_response *refusal = mem_dup(&l->answer, sizeof l->answer);
         if (!refusal) return err_set(err, -ENOMEM, "cannot send a registry request");
         r = auth_renew(auth, l->http, refusal, number, &l->answer, err);
         if (r == -EACCES || r == -EBADMSG) l->answer = *refusal;
-        if (r == -EACCES) return *err->text ? r : 0; /* the 401 says it */
+        if (r == -EACCES) return *err->text ? r : 0; /* the caller reports the 401 */
         if (r < 0) return r;
     }
 }
 
-/* A mirror is the machine's own choice, and so is a registry that its settings name. */
-static void set_place(struct registry_conn *l, const struct fetch_endpoint *e) {
+/* Mirrors and registries in the node's configuration are exempt from tenants' address
+ * restrictions. */
+static void select_endpoint(struct registry_conn *l, const struct fetch_endpoint *e) {
     bool own = e->mirror || e->named || l->registry->trust.named;
     memcpy(l->options.host, e->host, sizeof l->options.host);
     l->options.insecure = e->insecure;
     l->options.foreign = l->registry->image->foreign && !own;
 }
 
-/* WHAT of the image; NULL: is a registry there? */
-static int ask_endpoint(struct registry_conn *l, size_t i, const char *what, struct http_call *call,
-                        struct err *err) {
+/* WHAT is a path below the repository, or NULL to ping the registry. */
+static int request_endpoint(struct registry_conn *l, size_t i, const char *what,
+                            struct http_call *call, struct err *err) {
     struct registry *r = l->registry;
     const struct fetch_endpoint *e = &r->endpoints[i];
     auto_free char *url = what ? mem_printf("%s/v2/%s/%s", e->url, r->repository[i], what)
                                : mem_printf("%s/v2/", e->url);
     if (!url) return err_set(err, -ENOMEM, "cannot send a registry request");
-    set_place(l, e);
+    select_endpoint(l, e);
     call->url = url;
     *err = (struct err){0};
-    int code = ask_with_login(l, i, call, err);
+    int code = request_with_auth(l, i, call, err);
     call->url = NULL;
-    if (code < 0 || is_good(&l->answer)) return code;
+    if (code < 0 || has_content(&l->answer)) return code;
     return r->image->mode == FETCH_PULL
                ? registry_error(&l->answer, r->image, login_of(r, i), err)
                : registry_error_push(&l->answer, r->image, login_of(r, i), err);
 }
 
-/* --- the next one ---------------------------------------------------------------------------- */
+/* --- fallback and retries -------------------------------------------------------------------- */
 
-static bool is_silent(int code, const struct fetch_response *a) {
+static bool got_no_response(int code, const struct fetch_response *a) {
     return a->status == 0 &&
            (code == -EPROTO || code == -ECONNREFUSED || code == -ECONNRESET || code == -ETIMEDOUT);
 }
 
-/* What a mirror lacks, its registry has. Who has never answered over TLS may speak without, where that is allowed. */
-static bool try_next(const struct registry *r, size_t i, int code, const struct fetch_response *a) {
+/* A mirror falls back to its registry. An insecure registry falls back to plain HTTP only if it has
+ * never responded over TLS. */
+static bool should_fall_back(const struct registry *r, size_t i, int code,
+                             const struct fetch_response *a) {
     if (i + 1 >= r->n || code == -ENOMEM) return false;
-    if (r->endpoints[i].mirror) return !is_good(a); /* else some of it may have been taken */
-    return is_silent(code, a) && !atomic_load(&r->spoke[i]);
+    /* After a 200 or 206, data may have been consumed. */
+    if (r->endpoints[i].mirror) return !has_content(a);
+    return got_no_response(code, a) && !atomic_load(&r->spoke[i]);
 }
 
 int registry_request(struct registry_conn *l, const char *what, struct http_call *call,
@@ -136,20 +142,20 @@ int registry_request(struct registry_conn *l, const char *what, struct http_call
     struct err own, over_tls = {0};
     if (!err) err = &own;
     for (size_t i = atomic_load(&r->at);; i++) {
-        int code = ask_endpoint(l, i, what, call, err);
+        int code = request_endpoint(l, i, what, call, err);
         if (code == 0) atomic_store(&r->at, i);
-        /* Without TLS nobody is there either: it had a bad moment, and what it was counts. */
+        /* Plain HTTP failed too, so report the TLS error, which may be transient. */
         if (code < 0 && over_tls.code < 0 && !atomic_load(&r->spoke[i])) {
             *err = over_tls;
             l->answer = (struct fetch_response){0};
             return err->code;
         }
-        if (code == 0 || !try_next(r, i, code, &l->answer)) return code;
+        if (code == 0 || !should_fall_back(r, i, code, &l->answer)) return code;
         over_tls = r->endpoints[i].mirror ? (struct err){0} : *err;
     }
 }
 
-static bool has_spoken(const struct registry *r) {
+static bool has_responded(const struct registry *r) {
     for (size_t i = 0; i < r->n; i++)
         if (atomic_load(&r->spoke[i])) return true;
     return false;
@@ -158,9 +164,10 @@ static bool has_spoken(const struct registry *r) {
 int registry_retry(struct registry_conn *l, int code, const struct err *err) {
     struct registry *r = l->registry;
     bool refused = l->answer.status >= 400;
-    /* Addresses that a registry gives out for its blobs hold for minutes: it gives another one. */
+    /* Blob URLs expire after minutes, so an error from a redirect target is retried to get a new
+     * one. */
     long status = refused && l->answer.elsewhere ? 500 : l->answer.status;
-    if (code == -ECONNREFUSED && !has_spoken(r)) return code;
+    if (code == -ECONNREFUSED && !has_responded(r)) return code;
     int64_t pause = fetch_pause_ms(&r->patience, ++l->tries, refused ? 0 : code, status,
                                    l->answer.retry_after_s);
     if (pause < 0) return code;
@@ -177,11 +184,11 @@ static int send_to(struct registry_conn *l, size_t i, const char *url, struct ht
     struct registry *r = l->registry;
     const struct fetch_endpoint *e = &r->endpoints[i];
     bool own = http_same_origin(url, e->url);
-    set_place(l, e);
+    select_endpoint(l, e);
     call->url = url;
     *err = (struct err){0};
-    /* Where a registry sends uploads elsewhere, the address itself is the permission. */
-    int code = own ? ask_with_login(l, i, call, err) : http_do(l->http, call, &l->answer, err);
+    /* An upload URL at another origin is presigned, and gets no credentials. */
+    int code = own ? request_with_auth(l, i, call, err) : http_do(l->http, call, &l->answer, err);
     call->url = NULL;
     return code;
 }
@@ -198,8 +205,10 @@ int registry_ping(struct registry_conn *l, struct err *err) {
                 return err_say(err, -EACCES,
                                "%s rejected the credentials: user or password is wrong",
                                r->image->registry);
-        if (code == 0 || !has_spoken(r))
-            return code; /* people wait for it, and may have mistyped */
+        if (code == 0 || !has_responded(r))
+            /* Fail fast if nothing responds: the user is waiting, and may have mistyped the
+             * host. */
+            return code;
     } while (registry_retry(l, code, err) == 0);
     return code;
 }

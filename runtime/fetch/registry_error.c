@@ -7,11 +7,11 @@
 
 #include "runtime/image/json.h"
 
-enum { SAID_MAX = 100 };
+enum { MESSAGE_MAX = 100 };
 
-/* "message" of the first of its errors, ": " before it; "" when it says none. Its own words often are the cause: a
- * token that has run out, an image that a policy bars. */
-static void said(const struct fetch_response *a, char ret[static SAID_MAX]) {
+/* Writes ": " and the message of the registry's first error, or "". It often gives the real cause,
+ * such as an expired token or a policy. */
+static void extract_message(const struct fetch_response *a, char ret[static MESSAGE_MAX]) {
     const char *message = NULL;
     json_t *list = NULL;
     *ret = 0;
@@ -21,14 +21,14 @@ static void said(const struct fetch_response *a, char ret[static SAID_MAX]) {
     if (!json_is_object(first) || image__json_string(first, "message", &message, NULL) < 0 ||
         str_empty(message))
         return;
-    (void) snprintf(ret, SAID_MAX, ": %s", message);
+    (void) snprintf(ret, MESSAGE_MAX, ": %s", message);
     str_make_printable(ret, "");
 }
 
-static int refused(const struct fetch_response *a, const struct fetch_image *i,
-                   enum cause_login login, struct err *err) {
-    char why[SAID_MAX];
-    said(a, why);
+static int access_denied_error(const struct fetch_response *a, const struct fetch_image *i,
+                               enum cause_login login, struct err *err) {
+    char why[MESSAGE_MAX];
+    extract_message(a, why);
     switch (login) {
     case CAUSE_NO_LOGIN:
         return err_say(err, -EACCES,
@@ -48,17 +48,18 @@ static int refused(const struct fetch_response *a, const struct fetch_image *i,
         i->registry, i->repository, i->registry, why);
 }
 
-static int missing(const struct fetch_response *a, const struct fetch_image *i, struct err *err) {
-    char why[SAID_MAX];
-    said(a, why);
+static int not_found_error(const struct fetch_response *a, const struct fetch_image *i,
+                           struct err *err) {
+    char why[MESSAGE_MAX];
+    extract_message(a, why);
     if (*i->hex)
         return err_say(err, -ENOENT, "%s has no image sha256:%.12s of %s (any more)%s", i->registry,
                        i->hex, i->repository, why);
     return err_say(err, -ENOENT, "%s has no %s:%s%s", i->registry, i->repository, i->tag, why);
 }
 
-static int limited(const struct fetch_response *a, const struct fetch_image *i,
-                   enum cause_login login, struct err *err) {
+static int rate_limit_error(const struct fetch_response *a, const struct fetch_image *i,
+                            enum cause_login login, struct err *err) {
     char when[64] = "for up to a few hours";
     if (a->retry_after_s > 0)
         (void) snprintf(when, sizeof when, "for %lld minutes",
@@ -71,12 +72,12 @@ static int limited(const struct fetch_response *a, const struct fetch_image *i,
 
 int registry_error(const struct fetch_response *a, const struct fetch_image *i,
                    enum cause_login login, struct err *err) {
-    char why[SAID_MAX];
+    char why[MESSAGE_MAX];
     if (a->elsewhere)
         return err_say(err, -EIO, "%s, where %s stores its images, returned HTTP %ld", a->host,
                        i->registry, a->status);
     if (a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html")))
-        return refused(a, i, login, err);
+        return access_denied_error(a, i, login, err);
     if (a->status == 407)
         return err_say(err, -EACCES, "the proxy in HTTPS_PROXY requires valid credentials");
     if (str_starts(a->type, "text/html") && a->status < 500)
@@ -84,17 +85,17 @@ int registry_error(const struct fetch_response *a, const struct fetch_image *i,
                        "%s returned a web page (HTTP %ld): it is not a registry, or a proxy "
                        "intercepted the request",
                        a->host, a->status);
-    if (a->status == 404) return missing(a, i, err);
-    if (a->status == 429) return limited(a, i, login, err);
-    said(a, why);
+    if (a->status == 404) return not_found_error(a, i, err);
+    if (a->status == 429) return rate_limit_error(a, i, login, err);
+    extract_message(a, why);
     return err_say(err, -EIO, "%s returned HTTP %ld%s", a->host, a->status, why);
 }
 
 int registry_error_push(const struct fetch_response *a, const struct fetch_image *i,
                         enum cause_login login, struct err *err) {
-    char why[SAID_MAX];
+    char why[MESSAGE_MAX];
     bool refused = a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html"));
-    said(a, why);
+    extract_message(a, why);
     if (refused && login == CAUSE_NO_LOGIN)
         return err_say(err, -EACCES, "%s requires credentials: `orlop login %s`", i->registry,
                        i->registry);

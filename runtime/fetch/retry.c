@@ -14,15 +14,15 @@ const struct fetch_retry fetch_retry_default = {
     .stall_s = 30,
 };
 
-/* What may pass by itself. Who refuses, or is not who he should be, will do so again. */
-static bool may_pass(int code, long status) {
+/* Authorization and certificate errors are permanent, and are not retried. */
+static bool is_transient(int code, long status) {
     if (code == 0) return status == 429 || status == 408 || status >= 500;
     return code == -ETIMEDOUT || code == -ECONNRESET || code == -ECONNREFUSED;
 }
 
 int64_t fetch_pause_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
                        int64_t retry_after_s) {
-    if (!may_pass(code, status) || tries >= p->tries) return -1;
+    if (!is_transient(code, status) || tries >= p->tries) return -1;
     if (retry_after_s > p->wait_ms / 1000) return -1;
     if (retry_after_s > 0) return retry_after_s * 1000;
     return backoff_nth(tries ? tries - 1 : 0, p->pause_ms, p->wait_ms);

@@ -28,22 +28,22 @@ struct job {
     struct registry_conn line;
 };
 
-/* The agent may have hung up: then nobody needs it any more. */
-static void say(const struct server *s, const struct fetch_reply *a) {
+/* Ignores errors: if the agent has disconnected, the reply is not needed. */
+static void send_reply(const struct server *s, const struct fetch_reply *a) {
     (void) !helper_send(s->control, a, sizeof *a, -1);
 }
 
-static void say_failed(const struct server *s, const char *hex, int code, const struct err *err) {
+static void send_failure(const struct server *s, const char *hex, int code, const struct err *err) {
     struct fetch_reply a = {.kind = FETCH_FAILED, .err = *err};
     a.err.code = code;
     if (code == -EBADMSG) (void) snprintf(a.hex, sizeof a.hex, "%s", hex);
-    say(s, &a);
+    send_reply(s, &a);
 }
 
 static void on_waiting(void *ctx, const char *why) {
     struct fetch_reply a = {.kind = FETCH_WAITING};
     (void) snprintf(a.err.text, sizeof a.err.text, "%s", why);
-    say(ctx, &a);
+    send_reply(ctx, &a);
 }
 
 /* --- blobs ----------------------------------------------------------------------------------- */
@@ -52,7 +52,7 @@ static void on_bytes(void *ctx, uint64_t bytes) {
     const struct job *j = ctx;
     struct fetch_reply a = {.kind = FETCH_BYTES, .bytes = bytes};
     memcpy(a.hex, j->blob.hex, sizeof a.hex);
-    say(j->server, &a);
+    send_reply(j->server, &a);
 }
 
 static void job_end(struct job *j) {
@@ -66,7 +66,7 @@ static void job_end(struct job *j) {
     pthread_mutex_unlock(&s->mutex);
 }
 
-static void *run(void *ctx) {
+static void *transfer_thread(void *ctx) {
     struct job *j = ctx;
     struct err err = {0};
     int r = registry_conn_init(&j->line, j->server->registry);
@@ -76,17 +76,17 @@ static void *run(void *ctx) {
         r = push ? push_blob(&j->line, &j->blob, j->fd, on_bytes, j, &was_there, &err)
                  : fetch_blob(&j->line, &j->blob, j->fd, on_bytes, j, &err);
     if (r < 0)
-        say_failed(j->server, j->blob.hex, r, &err);
+        send_failure(j->server, j->blob.hex, r, &err);
     else {
         struct fetch_reply a = {.kind = FETCH_LOADED, .bytes = was_there ? 0 : j->blob.size};
         memcpy(a.hex, j->blob.hex, sizeof a.hex);
-        say(j->server, &a);
+        send_reply(j->server, &a);
     }
     job_end(j);
     return NULL;
 }
 
-static int begin(struct server *s, const struct fetch_blob *b, int fd) {
+static int start_transfer(struct server *s, const struct fetch_blob *b, int fd) {
     pthread_t thread;
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) return -ENOMEM;
@@ -94,21 +94,21 @@ static int begin(struct server *s, const struct fetch_blob *b, int fd) {
     pthread_mutex_lock(&s->mutex);
     s->threads++;
     pthread_mutex_unlock(&s->mutex);
-    int r = -pthread_create(&thread, NULL, run, j);
+    int r = -pthread_create(&thread, NULL, transfer_thread, j);
     if (r < 0)
-        job_end(j); /* with FD */
+        job_end(j); /* closes FD */
     else
         (void) pthread_detach(thread);
     return r;
 }
 
-static void take_orders(struct server *s) {
+static void serve_blob_requests(struct server *s) {
     struct fetch_blob b;
     struct err err = {0};
     int fd;
     while (helper_recv(s->control, &b, sizeof b, &fd) > 0) {
-        int r = fd < 0 ? -EPROTO : begin(s, &b, fd);
-        if (r < 0) say_failed(s, b.hex, r, (err_set(&err, r, "cannot transfer a layer"), &err));
+        int r = fd < 0 ? -EPROTO : start_transfer(s, &b, fd);
+        if (r < 0) send_failure(s, b.hex, r, (err_set(&err, r, "cannot transfer a layer"), &err));
     }
 }
 
@@ -122,7 +122,8 @@ static void wait_for_threads(struct server *s) {
 
 /* --- the manifest ---------------------------------------------------------------------------- */
 
-static int find(struct server *s, int manifest, struct fetch_reply *ret, struct err *err) {
+static int resolve_or_ping(struct server *s, int manifest, struct fetch_reply *ret,
+                           struct err *err) {
     auto_free struct registry_conn *l = mem_zalloc(sizeof *l);
     int r = l ? registry_conn_init(l, s->registry) : -ENOMEM;
     if (r < 0) return err_set(err, r, "cannot send a registry request");
@@ -141,11 +142,11 @@ void fetch_serve(int control, struct registry *r, int manifest, bool abandon) {
     pthread_cond_init(&s.less, NULL);
     r->waiting = on_waiting;
     r->ctx = &s;
-    int e = find(&s, manifest, &found, &err);
+    int e = resolve_or_ping(&s, manifest, &found, &err);
     if (e < 0)
-        say_failed(&s, "", e, &err);
+        send_failure(&s, "", e, &err);
     else
-        say(&s, &found);
-    take_orders(&s);
+        send_reply(&s, &found);
+    serve_blob_requests(&s);
     if (!abandon) wait_for_threads(&s);
 }

@@ -26,7 +26,7 @@ void fetch_settings_fini(struct fetch_settings *s) {
     *s = (struct fetch_settings){0};
 }
 
-/* ONE without blanks around it, and without a "/" at its end. mem_free. */
+/* Strips surrounding whitespace and a trailing "/". The caller frees the result. */
 static char *trim(const char *one) {
     one += strspn(one, " \t\r\n");
     size_t n = strlen(one);
@@ -39,7 +39,7 @@ static char *trim(const char *one) {
 static int check_mirror(const char *one, struct err *err) {
     if (!str_starts(one, "https://") && !str_starts(one, "http://"))
         return err_set(err, -EINVAL, "mirror \"%.80s\" does not begin with https://", one);
-    if (strpbrk(one, "?#@")) /* it may be a password: it is not said */
+    if (strpbrk(one, "?#@")) /* do not print the URL: it may contain a password */
         return err_set(err, -EINVAL, "a mirror URL must have only a host and a path");
     if (strlen(one) >= FETCH_HOST_MAX)
         return err_set(err, -EINVAL, "mirror \"%.80s...\" is too long", one);
@@ -77,7 +77,7 @@ static int read_mirrors(struct fetch_settings *s, const json_t *doc, struct err 
     return 0;
 }
 
-/* --- insecure ones --------------------------------------------------------------------------- */
+/* --- insecure registries --------------------------------------------------------------------- */
 
 /* "host", "host:5000", "[::1]:5000" */
 static bool is_host(const char *one) {
@@ -90,7 +90,8 @@ static bool is_host(const char *one) {
     return !*end || (digits && digits <= PORT_DIGITS && !end[1 + digits]);
 }
 
-/* Whoever writes one means a registry that does not work without: one that says nothing is no help. */
+/* Rejects an invalid entry. Ignoring it would leave the registry unusable without an
+ * explanation. */
 static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err *err) {
     struct strv all = {0};
     int r = image__json_strv(doc, "insecure-registries", &all, err);
@@ -99,7 +100,7 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
         if (!one) r = err_set(err, -ENOMEM, "insecure-registries");
         if (r < 0 || !*one) continue;
         const char *scheme = strstr(one, "://"),
-                   *host = scheme ? scheme + 3 : one; /* Docker takes it, too */
+                   *host = scheme ? scheme + 3 : one; /* Docker also accepts a scheme */
         if (!is_host(host) && fetch_network_has(host, "") < 0)
             r = err_set(err, -EINVAL,
                         "insecure-registries: \"%.80s\" is invalid: use \"host\", \"host:5000\" or "
@@ -114,8 +115,8 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
 
 /* --- logins ---------------------------------------------------------------------------------- */
 
-static int copy(const json_t *entry, const char *key, char ret[static FETCH_SECRET_MAX],
-                struct err *err) {
+static int copy_credential(const json_t *entry, const char *key, char ret[static FETCH_SECRET_MAX],
+                           struct err *err) {
     const char *s = NULL;
     int r = image__json_string(entry, key, &s, err);
     if (r < 0) return r;
@@ -130,8 +131,8 @@ static int read_login(struct fetch_mirror_login *l, const char *host, const json
     if (strlen(host) >= sizeof l->host || !json_is_object(entry))
         return err_set(err, -EINVAL, "must be an object");
     memcpy(l->host, host, strlen(host) + 1);
-    int r = copy(entry, "username", l->login.user, err);
-    return r < 0 ? r : copy(entry, "password", l->login.password, err);
+    int r = copy_credential(entry, "username", l->login.user, err);
+    return r < 0 ? r : copy_credential(entry, "password", l->login.password, err);
 }
 
 static int read_logins(struct fetch_settings *s, const json_t *doc, struct err *err) {
@@ -168,9 +169,9 @@ static int check_keys(json_t *doc, struct err *err) {
     json_t *value;
     if (!json_is_object(doc)) return err_set(err, -EINVAL, "must be an object");
     json_object_foreach(doc, key, value) {
-        bool is = false;
-        for (size_t i = 0; i < array_len(known); i++) is |= str_eq(key, known[i]);
-        if (!is)
+        bool is_known = false;
+        for (size_t i = 0; i < array_len(known); i++) is_known |= str_eq(key, known[i]);
+        if (!is_known)
             return err_set(err, -EINVAL,
                            "unknown key \"%.60s\": use registry-mirrors, insecure-registries, "
                            "mirrors, auths or share-with-tenants",
@@ -194,7 +195,7 @@ int fetch_settings_parse(char **text, size_t n, const char *path, struct fetch_s
     if (text_to_utf8(text, &n) < 0) return err_set(err, -ENOMEM, "%s", path);
     if (strspn(*text, " \t\r\n") == n) return 0;
     auto_json json_t *doc = json_loadb(*text, n, JSON_DECODE_ANY, &e);
-    if (!doc) /* without a word of it: there may be passwords */
+    if (!doc) /* do not quote the file: it may contain passwords */
         return err_set(err, -EINVAL, "%s is not valid JSON: see line %d, column %d", path, e.line,
                        e.column);
     int r = json_is_null(doc) ? 0 : read_all(&s, doc, err);

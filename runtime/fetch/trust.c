@@ -17,13 +17,13 @@
 
 enum { FILE_MAX = 8 << 20 };
 
-static const char *setting(const char *name, const char *usual) {
+static const char *env_or_default(const char *name, const char *fallback) {
     const char *own = getenv(name);
-    return str_empty(own) ? usual : own;
+    return str_empty(own) ? fallback : own;
 }
 
-/* Append FROM to TO in ROOT; one that is not there is nothing. */
-static int append(int dir, const char *from, int root, const char *to, struct err *err) {
+/* Appends the file FROM to TO in ROOT. A missing file is ignored. */
+static int append_file(int dir, const char *from, int root, const char *to, struct err *err) {
     auto_free char *text = NULL;
     size_t n = 0;
     int r = fd_read_file(dir, from, FILE_MAX, &text, &n);
@@ -35,18 +35,18 @@ static int append(int dir, const char *from, int root, const char *to, struct er
 }
 
 /* X.cert goes with X.key. */
-static int take_pair(int dir, const char *cert, int root, struct err *err) {
+static int copy_client_pair(int dir, const char *cert, int root, struct err *err) {
     size_t n = strlen(cert) - strlen(".cert");
     auto_free char *key = mem_printf("%.*s.key", (int) n, cert);
     if (!key) return err_set(err, -ENOMEM, "certificates");
     if (faccessat(dir, key, F_OK, 0) < 0)
         return err_set(err, -EINVAL, "certs.d: %.80s has no %.80s beside it", cert, key);
-    int r = append(dir, cert, root, &FETCH_CERT_FILE[1], err);
-    return r < 0 ? r : append(dir, key, root, &FETCH_KEY_FILE[1], err);
+    int r = append_file(dir, cert, root, &FETCH_CERT_FILE[1], err);
+    return r < 0 ? r : append_file(dir, key, root, &FETCH_KEY_FILE[1], err);
 }
 
-/* One bad file would make the good ones beside it count for nothing. */
-static int take_ca(int dir, const char *path, const char *name, int root, struct fetch_trust *t,
+/* Copies only valid certificates, because one bad entry would make the whole bundle unusable. */
+static int copy_ca(int dir, const char *path, const char *name, int root, struct fetch_trust *t,
                    struct err *err) {
     auto_free char *text = NULL;
     size_t n = 0;
@@ -59,31 +59,32 @@ static int take_ca(int dir, const char *path, const char *name, int root, struct
     return r < 0 ? err_set(err, r, "cannot read %s/%s", path, name) : 0;
 }
 
-static int take_certificates(DIR *d, const char *path, const struct fetch_endpoint *to, int root,
+static int copy_certificates(DIR *d, const char *path, const struct fetch_endpoint *to, int root,
                              struct fetch_trust *t, struct err *err) {
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;) {
         if (*e->d_name == '.') continue;
         if (str_ends(e->d_name, ".crt"))
-            r = take_ca(dirfd(d), path, e->d_name, root, t, err);
+            r = copy_ca(dirfd(d), path, e->d_name, root, t, err);
         else if (str_ends(e->d_name, ".cert") && !*t->client_host && !to->withheld) {
             memcpy(t->client_host, to->host, strlen(to->host) + 1);
-            r = take_pair(dirfd(d), e->d_name, root, err);
+            r = copy_client_pair(dirfd(d), e->d_name, root, err);
         }
     }
     return r;
 }
 
-static int look_in_certs_dirs(const struct fetch_endpoint *e, int root, struct fetch_trust *t,
-                              struct err *err) {
-    const char *dirs = setting("ORLOP_CERTS_DIRS", "/etc/containers/certs.d:/etc/docker/certs.d");
+static int scan_certs_dirs(const struct fetch_endpoint *e, int root, struct fetch_trust *t,
+                           struct err *err) {
+    const char *dirs =
+        env_or_default("ORLOP_CERTS_DIRS", "/etc/containers/certs.d:/etc/docker/certs.d");
     int r = 0;
     for (const char *at = dirs; *at && r == 0;) {
         size_t n = strcspn(at, ":");
         auto_free char *path = mem_printf("%.*s/%s", (int) n, at, e->host);
         if (!path) return err_set(err, -ENOMEM, "certificates");
         DIR *d = opendir(path);
-        if (d) r = take_certificates(d, path, e, root, t, err);
+        if (d) r = copy_certificates(d, path, e, root, t, err);
         t->named |= d && !e->mirror;
         if (d) closedir(d);
         at += n + (at[n] == ':');
@@ -100,16 +101,15 @@ int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, stru
     int old = AT_FDCWD, r = 0;
     for (size_t i = 0; r == 0 && i < array_len(names); i++) {
         auto_free char *from = mem_printf("/%s", names[i]);
-        r = from ? append(old, from, root, names[i], err) : err_set(err, -ENOMEM, "settings");
+        r = from ? append_file(old, from, root, names[i], err) : err_set(err, -ENOMEM, "settings");
     }
     const char *found = ca_bundle_find("");
-    const char *cas = setting("SSL_CERT_FILE", found ? found : CA_BUNDLE_DEFAULT);
+    const char *cas = env_or_default("SSL_CERT_FILE", found ? found : CA_BUNDLE_DEFAULT);
     *ret = (struct fetch_trust){0};
     if (faccessat(old, cas, F_OK, 0) < 0)
         (void) snprintf(ret->missing_cas, sizeof ret->missing_cas, "%s", cas);
-    if (r == 0) r = append(old, cas, root, &FETCH_CA_FILE[1], err);
+    if (r == 0) r = append_file(old, cas, root, &FETCH_CA_FILE[1], err);
     for (size_t i = 0; r == 0 && i < n; i++)
-        if (i == 0 || !str_eq(e[i].host, e[i - 1].host))
-            r = look_in_certs_dirs(&e[i], root, ret, err);
+        if (i == 0 || !str_eq(e[i].host, e[i - 1].host)) r = scan_certs_dirs(&e[i], root, ret, err);
     return r;
 }

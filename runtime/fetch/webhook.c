@@ -19,14 +19,15 @@ static void post_once(struct http *h, const struct webhook_post *p, struct webho
                                    .headers = headers,
                                    .stays = true};
     int r = http_do(h, &call, &answer, &ret->err);
-    if (r == -EPROTO) /* without the advice that is for registries */
+    if (r == -EPROTO) /* replace the registry-specific advice */
         (void) err_say(&ret->err, r, "TLS handshake with %s failed", answer.host);
     if (r < 0) return;
     ret->status = (int32_t) answer.status;
     ret->retry_after_s = answer.retry_after_s;
 }
 
-static int open_way(const char *url, webhook_confine confine, struct http **ret, struct err *err) {
+static int open_confined_client(const char *url, webhook_confine confine, struct http **ret,
+                                struct err *err) {
     static struct http_options options;
     struct fetch_endpoint to = {0};
     int len;
@@ -46,7 +47,7 @@ int webhook_serve(int control, webhook_confine confine) {
     int none, r = 0;
     while (r == 0 && helper_recv(control, &post, sizeof post, &none) > 0) {
         struct webhook_result result = {0};
-        if (!h) r = open_way(post.url, confine, &h, &result.err);
+        if (!h) r = open_confined_client(post.url, confine, &h, &result.err);
         if (r == 0) post_once(h, &post, &result);
         if (helper_send(control, &result, sizeof result, -1) < 0) r = -EPIPE;
     }

@@ -12,10 +12,10 @@
 struct walk {
     struct image_store *store;
     struct image_pieces pieces;
-    struct map seen; /* hex */
+    struct map seen; /* keyed by hex digest */
 };
 
-static int add(struct walk *w, const struct image_piece *p, struct err *err) {
+static int add_piece(struct walk *w, const struct image_piece *p, struct err *err) {
     struct image_pieces *all = &w->pieces;
     if (all->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
@@ -23,8 +23,8 @@ static int add(struct walk *w, const struct image_piece *p, struct err *err) {
     return vec_push(all, *p) < 0 ? err_set(err, -ENOMEM, "cannot list an image") : 0;
 }
 
-/* 1: it is new. */
-static int see(struct walk *w, const char *hex, struct err *err) {
+/* Returns 1 if HEX was not seen before. */
+static int mark_seen(struct walk *w, const char *hex, struct err *err) {
     if (map_get(&w->seen, hex)) return 0;
     int r = map_set(&w->seen, hex, w);
     return r < 0 ? err_set(err, r, "cannot list an image") : 1;
@@ -33,7 +33,7 @@ static int see(struct walk *w, const char *hex, struct err *err) {
 static int visit(struct walk *w, const struct image_descriptor *d, bool document, int depth,
                  struct err *err);
 
-static int visit_below(struct walk *w, struct image_piece *p, int depth, struct err *err) {
+static int visit_children(struct walk *w, struct image_piece *p, int depth, struct err *err) {
     auto_free char *text = NULL;
     size_t n = 0;
     struct image_document doc = {0};
@@ -56,10 +56,10 @@ static int visit(struct walk *w, const struct image_descriptor *d, bool document
     struct image_piece p = {.size = d->size, .document = document};
     memcpy(p.hex, d->hex, sizeof p.hex);
     memcpy(p.type, d->type, sizeof p.type);
-    int r = see(w, d->hex, err);
+    int r = mark_seen(w, d->hex, err);
     if (r <= 0) return r;
-    r = document ? visit_below(w, &p, depth, err) : 0;
-    return r < 0 ? r : add(w, &p, err);
+    r = document ? visit_children(w, &p, depth, err) : 0;
+    return r < 0 ? r : add_piece(w, &p, err);
 }
 
 int image__blobs_list(struct image_store *s, const char *hex, struct image_pieces *ret,

@@ -6,7 +6,7 @@
 #include "proto/base/log.h"
 #include "runtime/image/query.h"
 
-/* All platforms came earlier. */
+/* Whether an earlier pull stored all platforms of the index HEX. */
 static bool has_index(const struct image_index *x, const char *hex) {
     for (size_t i = 0; i < x->n; i++)
         if (*hex && str_eq(x->v[i].index, hex)) return true;
@@ -15,7 +15,7 @@ static bool has_index(const struct image_index *x, const char *hex) {
 
 static int add_found(struct image_index *x, const struct image_index *found) {
     int r = 0;
-    bool known = found->n && has_index(x, found->v[0].index); /* they are of one pull */
+    bool known = found->n && has_index(x, found->v[0].index); /* all entries come from one pull */
     for (size_t i = 0; r == 0 && i < found->n; i++) {
         struct image_entry e = found->v[i];
         if (e.if_known && !known) *e.index = 0;
@@ -31,7 +31,7 @@ static bool has_found(const struct image_index *x, const struct image_index *fou
     return true;
 }
 
-/* The images exist from the moment when the index is saved. Under mutex. */
+/* Saving the index is the commit point. The caller holds the mutex. */
 static int publish(struct image_store *s, const struct image_index *found, struct err *err) {
     struct image_index x = {0};
     int r = image__index_copy(&s->index, &x);
@@ -42,7 +42,7 @@ static int publish(struct image_store *s, const struct image_index *found, struc
     return r;
 }
 
-/* One look and one change: a removal between them would leave names of an image without blobs. */
+/* Checks and publishes under one lock. A removal in between would leave names without blobs. */
 int image__import_names(struct image_store *s, const struct image_index *found, struct err *err) {
     pthread_mutex_lock(&s->mutex);
     int r = has_found(&s->index, found) ? publish(s, found, err) : -ENOENT;
@@ -59,7 +59,7 @@ int image__import_commit(struct image_stage *g, const struct image_index *found,
     if (r == 0) r = publish(s, found, err);
     pthread_mutex_unlock(&s->mutex);
     if (r == 0) return image__info(s, found->v[0].hex, false, ret, err);
-    /* What it has to leave, the next removal or the next open takes. */
+    /* If this fails, the next removal or the next open collects the garbage. */
     if (image__gc(s, NULL, NULL) < 0) log_debug("image.gc", "import=failed");
     return r;
 }

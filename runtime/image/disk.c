@@ -25,8 +25,8 @@ struct seal {
 static int open_disk(struct image_store *s, const char *hex) {
     int fd = openat(s->disks, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return -errno;
-    (void) flock(fd, LOCK_SH |
-                         LOCK_NB); /* in use (quota.c); a machine that has it must hold up nobody */
+    /* Marks the disk as in use (quota.c). A micro-VM's own lock must not block the agent. */
+    (void) flock(fd, LOCK_SH | LOCK_NB);
     return fd;
 }
 
@@ -46,7 +46,7 @@ static int hash_bytes(int fd, off_t size, struct image_hash *h) {
     return 0;
 }
 
-/* Of the first SIZE bytes of FD. */
+/* Computes the digest trailer for the first SIZE bytes of FD. */
 static int make_seal(int fd, off_t size, struct seal *ret) {
     struct image_hash h = {0};
     char hex[IMAGE_HEX_MAX];
@@ -62,39 +62,39 @@ static int make_seal(int fd, off_t size, struct seal *ret) {
 
 static int seal(int fd) {
     struct seal own;
-    off_t size = lseek(fd, 0, SEEK_END); /* where the next line writes */
+    off_t size = lseek(fd, 0, SEEK_END); /* also positions the write below */
     int r = size < 0 ? -errno : make_seal(fd, size, &own);
     return r < 0 ? r : fd_write_all(fd, &own, sizeof own);
 }
 
-/* 0: as it was written; -EBADMSG. */
+/* Returns -EBADMSG if the disk is corrupt. */
 static int check_seal(int fd) {
-    struct seal own, there;
+    struct seal own, stored;
     struct stat st;
     if (fstat(fd, &st) < 0) return -errno;
     off_t size = st.st_size - SEAL_BYTES;
-    if (size <= 0 || pread(fd, &there, sizeof there, size) != sizeof there) return -EBADMSG;
+    if (size <= 0 || pread(fd, &stored, sizeof stored, size) != sizeof stored) return -EBADMSG;
     int r = make_seal(fd, size, &own);
-    if (r < 0) return r == -EIO ? -EBADMSG : r; /* the disk below does not give it back */
-    return memcmp(&own, &there, sizeof own) == 0 ? 0 : -EBADMSG;
+    if (r < 0) return r == -EIO ? -EBADMSG : r; /* treat a read error as corruption */
+    return memcmp(&own, &stored, sizeof own) == 0 ? 0 : -EBADMSG;
 }
 
 /* --- the disk --- */
 
-/* Whole on the disk before it has its name. */
-static int make(struct image_store *s, const char *hex, int root, const struct image_quota *share,
-                struct err *err) {
+/* The file is synced before it is renamed into place. */
+static int build_disk(struct image_store *s, const char *hex, int root,
+                      const struct image_quota *share, struct err *err) {
     struct image_stage g = {.dir = -1};
     int r = image__stage_open(s, &g, err);
     auto_fd int all =
-        openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be a path */
+        openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be O_PATH */
     if (r == 0 && all < 0) r = err_set(err, -errno, "cannot open the image's files");
     if (r == 0 && share) r = image__quota_evict_disks(s, share, hex, err);
     if (r == 0 && (r = image__quota_disk_limit(s, hex, &g.room)) < 0)
         (void) err_set(err, r, "cannot measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
-        r = err_say(err, -EFBIG, /* for good */
+        r = err_say(err, -EFBIG, /* not retried */
                     "a tenant's image must not take more than %llu MiB as a disk; sparse files "
                     "count at full size",
                     (unsigned long long) (g.room >> 20));
@@ -113,9 +113,9 @@ static int make(struct image_store *s, const char *hex, int root, const struct i
 
 static bool is_checked(struct image_store *s, const char *hex) {
     pthread_mutex_lock(&s->mutex);
-    bool is = strv_has(&s->checked, hex);
+    bool verified = strv_has(&s->checked, hex);
     pthread_mutex_unlock(&s->mutex);
-    return is;
+    return verified;
 }
 
 static int note_checked(struct image_store *s, const char *hex) {
@@ -125,19 +125,20 @@ static int note_checked(struct image_store *s, const char *hex) {
     return r;
 }
 
-/* There is one, and it is as it was written. */
+/* Ensures that the disk exists and is intact. */
 static int check_or_make(struct image_store *s, const char *hex, int root,
                          const struct image_quota *share, struct err *err) {
     auto_fd int fd = open_disk(s, hex);
     int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
     if (r == -EBADMSG)
         log_warn("image.disk", "image=%s err=\"checksum mismatch\" next=\"rebuild\"", hex);
-    if (r == -ENOENT || r == -EBADMSG) r = make(s, hex, root, share, err);
+    if (r == -ENOENT || r == -EBADMSG) r = build_disk(s, hex, root, share, err);
     if (r == 0) r = note_checked(s, hex);
     return r < 0 && !err->code ? err_set(err, r, "cannot verify the image's disk") : r;
 }
 
-/* One at a time for each image. Not under ingest: it takes as long as the image's owner likes. */
+/* Serializes builds per image. They do not hold the `ingest` lock, because the image's owner
+ * controls how long they take. */
 struct image_maker {
     struct list node;
     const char *hex;
@@ -149,8 +150,8 @@ static bool is_being_made(const struct image_store *s, const char *hex) {
     return false;
 }
 
-static int make_alone(struct image_store *s, const char *hex, int root,
-                      const struct image_quota *share, struct err *err) {
+static int check_or_make_exclusively(struct image_store *s, const char *hex, int root,
+                                     const struct image_quota *share, struct err *err) {
     struct image_maker self = {.hex = hex};
     pthread_mutex_lock(&s->mutex);
     while (is_being_made(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
@@ -172,7 +173,7 @@ static int open_or_make(struct image_store *s, const char *hex, int root,
     (void) snprintf(held, sizeof held, "sha256:%s", hex);
     int r = image_hold(s, held, err);
     if (r < 0) return r;
-    fd = make_alone(s, hex, root, share, err);
+    fd = check_or_make_exclusively(s, hex, root, share, err);
     if (fd == 0) fd = open_disk(s, hex);
     image_release(s, held);
     return fd < 0 ? err_wrap(err, fd, "the image's disk") : fd;
@@ -184,7 +185,7 @@ int image_disk(struct image_store *s, const char *digest, int root, const struct
     int r = image__store_find(s, digest, &e, NULL, err);
     if (r < 0) return r;
     bool is_new = share && share->bytes && !image__quota_has_disk(s, share, e.hex);
-    /* One that is there takes as much of the share as one that is made. */
+    /* An existing disk counts towards the quota just like a new one. */
     if (is_new && faccessat(s->disks, e.hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
         r = image__quota_evict_disks(s, share, e.hex, err);
     auto_fd int fd = r < 0 ? r : open_or_make(s, e.hex, root, share, err);

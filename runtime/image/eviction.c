@@ -5,14 +5,14 @@
 
 enum {
     FULL_PERCENT = 85,
-    SOON_MS = 3600 * 1000, /* who has just pulled it may not have deployed it yet */
-    USUAL_MS = 7 * 24 * 3600 * 1000,
+    MIN_IDLE_MS = 3600 * 1000, /* a freshly pulled image may not be deployed yet */
+    DEFAULT_IDLE_MS = 7 * 24 * 3600 * 1000,
 };
 
 size_t image__evict_next(const struct garbage_image *v, size_t n) {
     size_t oldest = n;
     for (size_t i = 0; i < n; i++) {
-        if (v[i].used || !v[i].pulled || v[i].idle_ms < SOON_MS) continue;
+        if (v[i].used || !v[i].pulled || v[i].idle_ms < MIN_IDLE_MS) continue;
         if (oldest == n || v[i].idle_ms > v[oldest].idle_ms) oldest = i;
     }
     return oldest;
@@ -20,10 +20,10 @@ size_t image__evict_next(const struct garbage_image *v, size_t n) {
 
 uint64_t image__evict_excess(uint64_t total, uint64_t available) {
     const uint64_t used = total > available ? total - available : 0;
-    const uint64_t most = total / 100 * FULL_PERCENT;
-    return used > most ? used - most : 0;
+    const uint64_t limit = total / 100 * FULL_PERCENT;
+    return used > limit ? used - limit : 0;
 }
 
 uint64_t image_garbage_ms(uint64_t excess_bytes) {
-    return excess_bytes ? SOON_MS : USUAL_MS;
+    return excess_bytes ? MIN_IDLE_MS : DEFAULT_IDLE_MS;
 }

@@ -28,10 +28,10 @@ struct image_export {
     struct image_store *store;
     struct strv held; /* digests */
     struct buf documents[DOCUMENTS];
-    struct part *parts; /* the documents first, as many as there are */
+    struct part *parts; /* documents first, then blobs */
     size_t n_documents, n, cap, at;
-    uint64_t done; /* of the part, with header and padding */
-    int fd;        /* of the blob */
+    uint64_t done; /* bytes read of the current part, including its header */
+    int fd;        /* the current blob */
     uint8_t header[TAR_BLOCK];
 };
 
@@ -51,7 +51,7 @@ static int open_part(struct image_export *e, struct err *err) {
     return e->fd < 0 ? e->fd : 0;
 }
 
-/* From byte AT of the part's content. */
+/* AT is an offset in the current part's content. */
 static ssize_t read_content(const struct image_export *e, void *buf, size_t n, uint64_t at,
                             struct err *err) {
     const char *text = text_of(e);
@@ -65,7 +65,7 @@ static ssize_t read_content(const struct image_export *e, void *buf, size_t n, u
     return got;
 }
 
-/* With header and padding. */
+/* Returns the part's size in the archive, including header and padding. */
 static uint64_t part_end(const struct part *p) {
     return TAR_BLOCK + p->size + tar_padding(p->size);
 }
@@ -93,7 +93,7 @@ static ssize_t read_part(struct image_export *e, uint8_t *buf, size_t n, struct 
     return got;
 }
 
-/* Behind the last part: the end marker, two empty blocks. */
+/* Reads the end-of-archive marker, two empty blocks. */
 static ssize_t read_end(struct image_export *e, uint8_t *buf, size_t n) {
     if (n > 2 * TAR_BLOCK - e->done) n = 2 * TAR_BLOCK - (size_t) e->done;
     memset(buf, 0, n);
@@ -117,9 +117,9 @@ ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct er
     return (ssize_t) have;
 }
 
-/* ---- what belongs to it ---- */
+/* ---- contents ---- */
 
-/* Images may share layers; a member is there once. */
+/* Images may share layers, so each blob is added only once. */
 static int add_blob(struct image_export *e, const char *hex, uint64_t size) {
     for (size_t i = e->n_documents; i < e->n; i++)
         if (str_eq(e->parts[i].hex, hex)) return 0;
@@ -129,14 +129,14 @@ static int add_blob(struct image_export *e, const char *hex, uint64_t size) {
     return 0;
 }
 
-static void separate(struct buf *list) {
+static void add_separator(struct buf *list) {
     if (list->len && list->data[list->len - 1] != '[') buf_putc(list, ',');
 }
 
-/* M: the manifest, or the index of all platforms. NAME NULL: the image has none there. */
-static void name_in_index(struct image_export *e, const struct image_piece *m, const char *name) {
+/* M is a manifest, or a multi-platform index. NAME may be NULL. */
+static void add_index_entry(struct image_export *e, const struct image_piece *m, const char *name) {
     struct buf *b = &e->documents[1];
-    separate(b);
+    add_separator(b);
     buf_printf(b, "{\"mediaType\":\"%s\",\"digest\":\"sha256:%s\",\"size\":%llu", m->type, m->hex,
                (unsigned long long) m->size);
     if (name)
@@ -147,10 +147,10 @@ static void name_in_index(struct image_export *e, const struct image_piece *m, c
     buf_putc(b, '}');
 }
 
-static void name_for_docker(struct image_export *e, const struct image_manifest *m,
-                            const char *name) {
+static void add_docker_entry(struct image_export *e, const struct image_manifest *m,
+                             const char *name) {
     struct buf *b = &e->documents[2];
-    separate(b);
+    add_separator(b);
     buf_printf(b, "{\"Config\":\"blobs/sha256/%s\",\"RepoTags\":[", m->config.hex);
     if (name) buf_printf(b, "\"%s\"", image_name_short(name));
     buf_puts(b, "],\"Layers\":[");
@@ -159,12 +159,13 @@ static void name_for_docker(struct image_export *e, const struct image_manifest 
     buf_puts(b, "]}");
 }
 
-/* Those of other platforms stay behind when another machine's store asks. */
+/* Adds ROOT and all blobs that it refers to. For a transfer between nodes ROOT is a manifest, so
+ * other platforms are omitted. */
 static int add_pieces(struct image_export *e, const char *root, const char *name, struct err *err) {
     struct image_pieces p = {0};
     int r = image__blobs_list(e->store, root, &p, err);
     if (r < 0) return r;
-    name_in_index(e, &p.v[p.n - 1], name);
+    add_index_entry(e, &p.v[p.n - 1], name);
     for (size_t i = p.n; r == 0 && i-- > 0;)
         if ((r = add_blob(e, p.v[i].hex, p.v[i].size)) < 0)
             (void) err_set(err, r, "cannot export the image");
@@ -188,13 +189,13 @@ static int add_image(struct image_export *e, const char *text, bool named, struc
     }
     if (r == 0) r = image__store_manifest(e->store, entry.hex, &m, err);
     if (r < 0) return r;
-    if (named) name_for_docker(e, &m, full);
+    if (named) add_docker_entry(e, &m, full);
     image__manifest_fini(&m);
     r = add_pieces(e, named ? image__root_of(&entry) : entry.hex, named ? full : NULL, err);
     return r;
 }
 
-static int finish(struct image_export *e, struct err *err) {
+static int finish_documents(struct image_export *e, struct err *err) {
     int r = 0;
     buf_puts(&e->documents[0], "{\"imageLayoutVersion\":\"1.0.0\"}");
     buf_puts(&e->documents[1], "]}");
@@ -219,7 +220,7 @@ static int open_all(struct image_store *s, char *const *names, size_t n, bool na
     buf_puts(&e->documents[2], "[");
     int r = e->parts ? 0 : err_set(err, -ENOMEM, "cannot export the image");
     for (size_t i = 0; r == 0 && i < n; i++) r = add_image(e, names[i], named, err);
-    if (r == 0) r = finish(e, err);
+    if (r == 0) r = finish_documents(e, err);
     if (r < 0)
         image_export_close(e);
     else
@@ -227,8 +228,8 @@ static int open_all(struct image_store *s, char *const *names, size_t n, bool na
     return r;
 }
 
-/* FROM bytes were read already, of this store or of another one. */
-static int go_to(struct image_export *e, uint64_t from, struct err *err) {
+/* Resumes at offset FROM. The earlier bytes may have come from another node's store. */
+static int seek_to(struct image_export *e, uint64_t from, struct err *err) {
     for (; e->at < e->n && from >= part_end(&e->parts[e->at]); e->at++)
         from -= part_end(&e->parts[e->at]);
     if (e->at == e->n && from > 2 * TAR_BLOCK)
@@ -245,7 +246,7 @@ int image_export_open(struct image_store *s, const char *digest, uint64_t from,
     snprintf(copy, sizeof copy, "%s", digest);
     int r = open_all(s, names, 1, false, &e, err);
     if (r < 0) return r;
-    r = go_to(e, from, err);
+    r = seek_to(e, from, err);
     if (r < 0)
         image_export_close(e);
     else

@@ -10,7 +10,7 @@
 
 static const char program_name[] = "orlop-fetch";
 
-static int copy(char *to, size_t size, const char *from, const char *what, struct err *err) {
+static int copy_field(char *to, size_t size, const char *from, const char *what, struct err *err) {
     size_t n = from ? strlen(from) : 0;
     if (n >= size) return err_say(err, -EINVAL, "the %s is too long", what);
     if (n) memcpy(to, from, n + 1);
@@ -18,14 +18,14 @@ static int copy(char *to, size_t size, const char *from, const char *what, struc
 }
 
 /* FULL is registry/repository:tag. */
-static int split(const char *full, struct fetch_image *ret, struct err *err) {
+static int split_name(const char *full, struct fetch_image *ret, struct err *err) {
     const char *slash = strchr(full, '/'), *colon = strrchr(full, ':');
     size_t host = (size_t) (slash - full), path = (size_t) (colon - slash) - 1;
     if (host >= sizeof ret->registry || path >= sizeof ret->repository)
         return err_say(err, -EINVAL, "the image's name is too long");
     memcpy(ret->registry, full, host);
     memcpy(ret->repository, slash + 1, path);
-    return copy(ret->tag, sizeof ret->tag, colon + 1, "tag", err);
+    return copy_field(ret->tag, sizeof ret->tag, colon + 1, "tag", err);
 }
 
 int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
@@ -35,12 +35,13 @@ int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *
     memset(ret, 0, sizeof *ret);
     ret->foreign = !str_empty(q->share.tenant);
     int r = image_name_parse(q->name, &full, ret->hex, err);
-    if (r == 0) r = split(full, ret, err);
+    if (r == 0) r = split_name(full, ret, err);
     if (r == 0 && !str_empty(q->digest)) r = image_digest_parse(q->digest, ret->hex, err);
-    if (r == 0) r = copy(ret->platform, sizeof ret->platform, q->platform, "platform", err);
-    if (r == 0) r = copy(l->user, sizeof l->user, q->user, "registry user name", err);
-    if (r == 0) r = copy(l->password, sizeof l->password, q->password, "registry password", err);
-    if (r == 0) r = copy(l->token, sizeof l->token, q->identity_token, "registry token", err);
+    if (r == 0) r = copy_field(ret->platform, sizeof ret->platform, q->platform, "platform", err);
+    if (r == 0) r = copy_field(l->user, sizeof l->user, q->user, "registry user name", err);
+    if (r == 0)
+        r = copy_field(l->password, sizeof l->password, q->password, "registry password", err);
+    if (r == 0) r = copy_field(l->token, sizeof l->token, q->identity_token, "registry token", err);
     if (r == 0) *ret_full = steal_ptr(&full);
     return r;
 }
@@ -68,7 +69,7 @@ static bool is_digest(const char *hex) {
 int image__fetcher_recv(const struct helper *f, struct fetch_reply *ret, struct err *err) {
     int fd;
     int r = helper_recv(f->control, ret, sizeof *ret, &fd);
-    fd_close(&fd); /* it has none to give */
+    fd_close(&fd); /* no descriptor is expected */
     if (r < 0) return err_set(err, r, "cannot receive from %s", program_name);
     if (r == 0)
         return err_say(err, -ECANCELED, "%s exited unexpectedly (possibly low on memory)",

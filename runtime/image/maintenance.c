@@ -70,7 +70,7 @@ static bool is_kept(const struct image_store *s, const struct prune *p, const ch
            image__is_used(s, &p->kept, p->asked->takes, hex);
 }
 
-/* By the time of its config: it came then, or a task was made of it (query.c). */
+/* The config blob's mtime is the time of the pull, or of the last task creation (query.c). */
 static uint64_t unused_ms(struct image_store *s, const char *hex) {
     struct image_manifest m = {0};
     struct stat st;
@@ -88,8 +88,8 @@ static bool is_named(const struct image_index *x, const char *hex) {
     return false;
 }
 
-/* Take the image HEX with all its names. */
-static int drop(struct image_index *x, const char *hex, struct image_removed *out) {
+/* Removes the image HEX and all its names from X. */
+static int drop_image(struct image_index *x, const char *hex, struct image_removed *out) {
     char digest[IMAGE_DIGEST_MAX];
     int r = 0;
     for (size_t i = 0; r == 0 && i < x->n; i++)
@@ -101,22 +101,22 @@ static int drop(struct image_index *x, const char *hex, struct image_removed *ou
     return r;
 }
 
-static int choose(struct image_store *s, const struct prune *p, struct image_index *x,
-                  struct image_removed *out) {
+static int drop_unused(struct image_store *s, const struct prune *p, struct image_index *x,
+                       struct image_removed *out) {
     int r = 0;
     for (size_t i = x->n; r == 0 && i-- > 0;) {
         char hex[IMAGE_HEX_MAX];
-        if (i >= x->n) continue; /* other names of one that has just gone */
+        if (i >= x->n) continue; /* the last removal dropped several names */
         memcpy(hex, x->v[i].hex, sizeof hex);
         if (is_kept(s, p, hex) || (!p->asked->all && is_named(x, hex))) continue;
         if (p->asked->unused_ms && unused_ms(s, hex) < p->asked->unused_ms) continue;
-        r = drop(x, hex, out);
+        r = drop_image(x, hex, out);
     }
     return r;
 }
 
-static int choose_oldest(struct image_store *s, const struct prune *p, struct image_index *x,
-                         struct image_removed *out) {
+static int drop_oldest(struct image_store *s, const struct prune *p, struct image_index *x,
+                       struct image_removed *out) {
     auto_free struct garbage_image *v = mem_array(x->n + 1, sizeof *v);
     if (!v) return -ENOMEM;
     for (size_t i = 0; i < x->n; i++) {
@@ -129,13 +129,14 @@ static int choose_oldest(struct image_store *s, const struct prune *p, struct im
     if (i == x->n) return 0;
     char hex[IMAGE_HEX_MAX];
     memcpy(hex, x->v[i].hex, sizeof hex);
-    return drop(x, hex, out);
+    return drop_image(x, hex, out);
 }
 
 typedef int choose_fn(struct image_store *s, const struct prune *p, struct image_index *x,
                       struct image_removed *out);
 
-/* Remove what CHOSEN takes from the index. Under ingest. 1: there was something. */
+/* Removes the images that CHOSEN drops from the index. The caller holds `ingest`. Returns 1 if any
+ * was removed. */
 static int remove_some(struct image_store *s, const struct prune *p, choose_fn *chosen,
                        struct image_removed *out, struct err *err) {
     const size_t before = out->deleted.n;
@@ -165,11 +166,12 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     struct prune sets;
     int r = prune_init(&sets, p);
     pthread_mutex_lock(&s->ingest);
-    r = r < 0 ? err_set(err, r, "cannot remove images") : remove_some(s, &sets, choose, &out, err);
-    /* One by one: what an image frees, once others share its layers, is known when it is gone. */
+    r = r < 0 ? err_set(err, r, "cannot remove images")
+              : remove_some(s, &sets, drop_unused, &out, err);
+    /* Remove one at a time: with shared layers, the freed space is known only afterwards. */
     bool more = r >= 0;
     while (more && (out.freed_bytes < p->excess_bytes || (p->while_low && image_disk_is_low(s)))) {
-        r = remove_some(s, &sets, choose_oldest, &out, err);
+        r = remove_some(s, &sets, drop_oldest, &out, err);
         more = r > 0;
     }
     pthread_mutex_unlock(&s->ingest);
@@ -191,11 +193,11 @@ uint64_t image_disk_excess(const struct image_store *s) {
 
 /* ---- usage ---- */
 
-/* A blob or a layer: how much it takes, and how many images have it. */
+/* A blob or layer, with its size and the number of images that use it. */
 struct thing {
     uint64_t bytes;
     unsigned images;
-    const struct image_usage *last; /* who counted it last: an image may name one twice */
+    const struct image_usage *last; /* avoids counting it twice for one image */
 };
 
 static uint64_t blob_bytes(const struct image_store *s, const char *hex) {
@@ -208,13 +210,14 @@ static uint64_t layer_bytes(const struct image_store *s, const char *hex) {
     return fd < 0 ? 0 : image__tree_bytes(fd, 0);
 }
 
-static int count(struct map *things, const struct image_usage *u, const char *key, const char *hex,
-                 uint64_t (*bytes)(const struct image_store *s, const char *hex),
-                 const struct image_store *s) {
-    struct thing *t = map_get(things, key);
+static int count_reference(struct map *objects, const struct image_usage *u, const char *key,
+                           const char *hex,
+                           uint64_t (*bytes)(const struct image_store *s, const char *hex),
+                           const struct image_store *s) {
+    struct thing *t = map_get(objects, key);
     if (!t) {
         t = mem_zalloc(sizeof *t);
-        if (!t || map_set(things, key, t) < 0) {
+        if (!t || map_set(objects, key, t) < 0) {
             mem_free(t);
             return -ENOMEM;
         }
@@ -225,44 +228,45 @@ static int count(struct map *things, const struct image_usage *u, const char *ke
     return 0;
 }
 
-/* ADD_TO NULL: it is counted; else its bytes go there. */
-static int one_thing(struct image_store *s, const struct image_usage *u, struct map *things,
-                     struct image_usage *add_to, bool layer, const char *hex) {
+/* The first pass (ADD_TO is NULL) counts references. The second adds the size to ADD_TO. */
+static int account_object(struct image_store *s, const struct image_usage *u, struct map *objects,
+                          struct image_usage *add_to, bool layer, const char *hex) {
     char key[IMAGE_HEX_MAX + 2];
     snprintf(key, sizeof key, "%s%s", layer ? "l" : "b", hex);
-    if (!add_to) return count(things, u, key, hex, layer ? layer_bytes : blob_bytes, s);
-    struct thing *t = map_get(things, key);
+    if (!add_to) return count_reference(objects, u, key, hex, layer ? layer_bytes : blob_bytes, s);
+    struct thing *t = map_get(objects, key);
     if (!t || t->last == u) return 0;
     t->last = u;
     *(t->images > 1 ? &add_to->shared_bytes : &add_to->own_bytes) += t->bytes;
     return 0;
 }
 
-/* What came for other platforms is the image's, too. */
-static int each_piece(struct image_store *s, const struct image_usage *u, struct map *things,
-                      struct image_usage *add_to, const char *root) {
+/* Blobs of other platforms count towards the image too. */
+static int account_blobs(struct image_store *s, const struct image_usage *u, struct map *objects,
+                         struct image_usage *add_to, const char *root) {
     struct image_pieces p = {0};
     int r = image__blobs_list(s, root, &p, NULL);
-    if (r < 0) return r == -ENOMEM ? r : 0; /* a damaged one takes nothing that is known */
+    if (r < 0) return r == -ENOMEM ? r : 0; /* a damaged image counts as empty */
     for (size_t i = 0; r == 0 && i < p.n; i++)
-        r = one_thing(s, u, things, add_to, false, p.v[i].hex);
+        r = account_object(s, u, objects, add_to, false, p.v[i].hex);
     image__blobs_fini(&p);
     return r;
 }
 
-static int each_thing(struct image_store *s, const struct image_index *x,
-                      const struct image_usage *u, struct map *things, struct image_usage *add_to) {
+static int account_image(struct image_store *s, const struct image_index *x,
+                         const struct image_usage *u, struct map *objects,
+                         struct image_usage *add_to) {
     const char *hex = u->digest + PREFIX_LEN;
     struct image_manifest m = {0};
     struct image_config_doc c = {0};
     int r = image__store_config(s, hex, &m, &c, NULL, NULL);
     if (r < 0) return r == -ENOMEM ? r : 0;
-    r = each_piece(s, u, things, add_to, hex);
+    r = account_blobs(s, u, objects, add_to, hex);
     for (size_t i = 0; r == 0 && i < x->n; i++)
         if (str_eq(x->v[i].hex, hex) && *x->v[i].index)
-            r = each_piece(s, u, things, add_to, x->v[i].index);
+            r = account_blobs(s, u, objects, add_to, x->v[i].index);
     for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
-        r = one_thing(s, u, things, add_to, true, c.diff_ids.v[i] + PREFIX_LEN);
+        r = account_object(s, u, objects, add_to, true, c.diff_ids.v[i] + PREFIX_LEN);
     image__manifest_fini(&m);
     image__config_doc_fini(&c);
     return r;
@@ -273,10 +277,10 @@ void image_usage_free(struct image_usage *u, size_t n) {
     mem_free(u);
 }
 
-static uint64_t sum_of(struct map *things) {
+static uint64_t sum_of(struct map *objects) {
     uint64_t sum = 0;
     void *t;
-    for (size_t i = 0; map_next(things, &i, NULL, &t);) {
+    for (size_t i = 0; map_next(objects, &i, NULL, &t);) {
         sum += ((struct thing *) t)->bytes;
         ((struct thing *) t)->last = NULL;
     }
@@ -287,7 +291,7 @@ int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n, 
                 struct err *err) {
     struct image_info *list = NULL;
     struct image_index x = {0};
-    struct map things = {0};
+    struct map objects = {0};
     size_t n = 0;
     void *t;
     int r = image_list(s, &list, &n, err);
@@ -301,12 +305,12 @@ int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n, 
         memcpy(u[i].digest, list[i].digest, sizeof u[i].digest);
         u[i].names = list[i].names;
         list[i].names = (struct strv){0};
-        r = each_thing(s, &x, &u[i], &things, NULL);
+        r = account_image(s, &x, &u[i], &objects, NULL);
     }
-    uint64_t bytes = sum_of(&things);
-    for (size_t i = 0; r == 0 && i < n; i++) r = each_thing(s, &x, &u[i], &things, &u[i]);
-    for (size_t i = 0; map_next(&things, &i, NULL, &t);) mem_free(t);
-    map_fini(&things);
+    uint64_t bytes = sum_of(&objects);
+    for (size_t i = 0; r == 0 && i < n; i++) r = account_image(s, &x, &u[i], &objects, &u[i]);
+    for (size_t i = 0; map_next(&objects, &i, NULL, &t);) mem_free(t);
+    map_fini(&objects);
     image__index_fini(&x);
     for (size_t i = 0; i < n; i++) image_info_fini(&list[i]);
     mem_free(list);

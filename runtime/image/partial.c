@@ -16,7 +16,7 @@
 enum {
     DAY_S = 86400,
     PART_NAME_MAX = IMAGE_HEX_MAX + IMAGE_SOURCE_MAX,
-    TENANT_DIGITS = 8, /* with which all sources of one tenant begin */
+    TENANT_DIGITS = 8, /* the prefix that a tenant's sources share */
 };
 
 int image__part_source(const char *tenant, const char *registry,
@@ -40,10 +40,10 @@ static int open_dir(const struct image_store *s) {
     return fd < 0 ? -errno : fd;
 }
 
-/* An empty folder is not left behind. */
+/* Also removes the directory if it is now empty. */
 static void remove_part(const struct image_store *s, const char *name) {
     auto_fd int dir = open_dir(s);
-    if (dir >= 0) (void) unlinkat(dir, name, 0); /* what stays expires */
+    if (dir >= 0) (void) unlinkat(dir, name, 0); /* on failure, it expires later */
     (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
 }
 
@@ -95,16 +95,16 @@ void image__part_drop(struct image_store *s, struct image_part p) {
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* Those that nobody fills, and that GOES says yes to. */
-static void sweep(struct image_store *s, bool (*goes)(void *ctx, int dir, const char *name),
-                  void *ctx) {
+/* Removes the partial downloads that are not in progress and match SHOULD_REMOVE. */
+static void sweep(struct image_store *s,
+                  bool (*should_remove)(void *ctx, int dir, const char *name), void *ctx) {
     auto_fd int dir = open_dir(s);
     auto_dir DIR *d = dir < 0 ? NULL : fd_entries(dir);
     if (!d) return; /* there are none */
     pthread_mutex_lock(&s->mutex);
     for (struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
         if (strv_has(&s->loading, e->d_name)) continue;
-        if (goes(ctx, dir, e->d_name)) (void) unlinkat(dir, e->d_name, 0);
+        if (should_remove(ctx, dir, e->d_name)) (void) unlinkat(dir, e->d_name, 0);
     }
     (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
     pthread_mutex_unlock(&s->mutex);
@@ -127,7 +127,7 @@ struct leaving {
     void *ctx;
 };
 
-static bool is_left_behind(void *ctx, int dir, const char *name) {
+static bool is_abandoned(void *ctx, int dir, const char *name) {
     const struct leaving *l = ctx;
     const char *dot = strchr(name, '.');
     struct stat st;
@@ -138,5 +138,5 @@ static bool is_left_behind(void *ctx, int dir, const char *name) {
 
 void image__parts_leave(struct image_store *s, const char *source,
                         bool (*wanted)(void *ctx, const char *name, uint64_t bytes), void *ctx) {
-    sweep(s, is_left_behind, &(struct leaving){source, wanted, ctx});
+    sweep(s, is_abandoned, &(struct leaving){source, wanted, ctx});
 }

@@ -23,7 +23,7 @@ static int own_level(void) {
     return avx512 ? 4 : 3;
 }
 #else
-/* "armv6l" */
+/* Parses a machine name such as "armv6l". */
 static int own_level(void) {
     struct utsname u;
     bool arm = uname(&u) == 0 && str_starts(u.machine, "armv");
@@ -36,7 +36,7 @@ void image__platform_own(struct image_platform *ret) {
     (void) snprintf(ret->arch, sizeof ret->arch, "%s", image__arch());
 }
 
-/* "v3" is 3; "" what people mean by none; anything else -1. */
+/* Returns 3 for "v3", the architecture's default for "", and -1 for anything else. */
 static int level_of(const char *arch, const char *variant) {
     bool arm = str_eq(arch, "arm");
     if (!arm && !str_eq(arch, "amd64")) return -1;
@@ -46,7 +46,7 @@ static int level_of(const char *arch, const char *variant) {
                : -1;
 }
 
-static int take(const char **at, char *ret, size_t size) {
+static int read_component(const char **at, char *ret, size_t size) {
     size_t n = strcspn(*at, "/");
     if (n == 0 || n >= size) return -EINVAL;
     memcpy(ret, *at, n);
@@ -63,8 +63,9 @@ int image__platform_parse(const char *text, struct image_platform *ret, struct e
         *ret = own;
         return 0;
     }
-    if (take(&at, p.os, sizeof p.os) < 0 || take(&at, p.arch, sizeof p.arch) < 0 ||
-        (*at && take(&at, p.variant, sizeof p.variant) < 0) || *at)
+    if (read_component(&at, p.os, sizeof p.os) < 0 ||
+        read_component(&at, p.arch, sizeof p.arch) < 0 ||
+        (*at && read_component(&at, p.variant, sizeof p.variant) < 0) || *at)
         return err_set(err, -EINVAL, "invalid platform \"%.60s\" (example: linux/arm64)", text);
     if (str_eq(p.arch, "x86_64")) memcpy(p.arch, "amd64", sizeof "amd64");
     if (str_eq(p.arch, "aarch64")) memcpy(p.arch, "arm64", sizeof "arm64");
@@ -74,7 +75,7 @@ int image__platform_parse(const char *text, struct image_platform *ret, struct e
     return 0;
 }
 
-/* 0: not for P; the higher the better. */
+/* Returns 0 if D cannot run on P. A higher score is a better match. */
 static int score(const struct image_descriptor *d, const struct image_platform *p) {
     if (!d->has_platform) return ANY_PLATFORM;
     if (!str_eq(d->os, p->os) || !str_eq(d->arch, p->arch)) return 0;
@@ -88,17 +89,17 @@ static int score(const struct image_descriptor *d, const struct image_platform *
 const struct image_descriptor *image__platform_choose(const struct image_index_doc *d,
                                                       const struct image_platform *p) {
     const struct image_descriptor *best = NULL;
-    int most = 0;
+    int best_score = 0;
     for (size_t i = 0; i < d->n; i++) {
         int s = score(&d->entries[i], p);
-        if (s <= most) continue;
-        most = s;
+        if (s <= best_score) continue;
+        best_score = s;
         best = &d->entries[i];
     }
     return best;
 }
 
-static bool listed(const struct image_index_doc *d, size_t i) {
+static bool is_duplicate(const struct image_index_doc *d, size_t i) {
     for (size_t k = 0; k < i; k++)
         if (str_eq(d->entries[k].os, d->entries[i].os) &&
             str_eq(d->entries[k].arch, d->entries[i].arch) &&
@@ -107,46 +108,48 @@ static bool listed(const struct image_index_doc *d, size_t i) {
     return false;
 }
 
-/* "unknown" are attestations of build tools. */
+/* Entries with the OS "unknown" are build attestations. */
 void image__platform_list(const struct image_index_doc *d, char *ret, size_t size) {
     size_t at = 0;
     *ret = 0;
     for (size_t i = 0; i < d->n && at < size; i++) {
         const struct image_descriptor *e = &d->entries[i];
-        if (!*e->os || !*e->arch || str_eq(e->os, "unknown") || listed(d, i)) continue;
+        if (!*e->os || !*e->arch || str_eq(e->os, "unknown") || is_duplicate(d, i)) continue;
         at += (size_t) snprintf(ret + at, size - at, "%s%s/%s%s%s", at ? ", " : "", e->os, e->arch,
                                 *e->variant ? "/" : "", e->variant);
     }
     str_make_printable(ret, "");
 }
 
-/* Whether THERE has the 32-bit kind of P's processor, whose programs that processor may well run. */
-static bool has_sibling(const struct image_platform *p, const char *there) {
+/* Whether AVAILABLE lists the 32-bit counterpart of P's architecture. */
+static bool has_32bit_variant(const struct image_platform *p, const char *available) {
     const char *sibling = str_eq(p->arch, "amd64")   ? "linux/386"
                           : str_eq(p->arch, "arm64") ? "linux/arm"
                                                      : NULL;
-    for (const char *at = there; sibling && (at = strstr(at, sibling)) != NULL;) {
+    for (const char *at = available; sibling && (at = strstr(at, sibling)) != NULL;) {
         at += strlen(sibling);
         if (!*at || *at == ',' || *at == '/') return true;
     }
     return false;
 }
 
-/* Docker takes the sibling's image. Here its first system call would end it: 32-bit calls have other numbers, and
- * some, as socketcall, hide the arguments that the containers' filter looks at. */
-int image__platform_refuse(const struct image_platform *p, const char *there, int code,
+/* Docker falls back to the 32-bit image. Here seccomp would kill it at its first system call:
+ * 32-bit calls have different numbers, and some, such as socketcall, hide their arguments from the
+ * filter. */
+int image__platform_refuse(const struct image_platform *p, const char *available, int code,
                            struct err *err) {
     return err_say(err, code, "there is no image for %s/%s, only for %s%s", p->os, p->arch,
-                   *there ? there : "unknown platforms",
-                   has_sibling(p, there) ? ": the seccomp filter does not allow 32-bit programs"
-                                         : "");
+                   *available ? available : "unknown platforms",
+                   has_32bit_variant(p, available)
+                       ? ": the seccomp filter does not allow 32-bit programs"
+                       : "");
 }
 
 int image__platform_check(const struct image_platform *p, const char *os, const char *arch,
                           int code, struct err *err) {
-    char there[sizeof p->os + sizeof p->arch];
+    char available[sizeof p->os + sizeof p->arch];
     if (str_eq(os, p->os) && str_eq(arch, p->arch)) return 0;
-    (void) snprintf(there, sizeof there, "%.15s/%.15s", os, arch);
-    str_make_printable(there, "");
-    return image__platform_refuse(p, there, code, err);
+    (void) snprintf(available, sizeof available, "%.15s/%.15s", os, arch);
+    str_make_printable(available, "");
+    return image__platform_refuse(p, available, code, err);
 }

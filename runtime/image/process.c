@@ -24,8 +24,8 @@ int image__process_recv(const struct helper *p, struct image_worker_message *ret
     return 1;
 }
 
-/* Its parent passes on how it ended (archive/confine.h). */
-static int check_end(int status, struct err *err) {
+/* The sandbox's parent process reports a signal as 128 + N (archive/confine.h). */
+static int exit_status_error(int status, struct err *err) {
     if (status < 0) return err_set(err, status, "cannot wait for %s", program_name);
     int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     if (code <= 128) return err_say(err, -ECANCELED, "%s exited with code %d", program_name, code);
@@ -35,6 +35,6 @@ static int check_end(int status, struct err *err) {
 
 int image__process_end(struct helper *p, int r, bool done, struct err *err) {
     int status = helper_stop(p, r < 0 || done ? SIGTERM : 0);
-    bool ended = status >= 0 && WIFEXITED(status); /* else it may have left a child for a moment */
-    return r < 0 || (done && ended) ? r : check_end(status, err);
+    bool ended = status >= 0 && WIFEXITED(status); /* if killed, its child may still be running */
+    return r < 0 || (done && ended) ? r : exit_status_error(status, err);
 }

@@ -28,14 +28,14 @@
 
 enum { TICK_MS = 200, PROCESSES_MAX = 4, ROUNDS_MAX = 3 };
 
-/* --- what it is ------------------------------------------------------------------------------ */
+/* --- the manifest ---------------------------------------------------------------------------- */
 
 struct found {
     char hex[IMAGE_HEX_MAX];   /* of the manifest */
-    char first[IMAGE_HEX_MAX]; /* of what its name means: an index, or the same */
+    char first[IMAGE_HEX_MAX]; /* what the name resolves to: an index, or HEX */
     char *text;                /* the manifest */
     size_t n;
-    char *index; /* the text of FIRST; NULL: there is none */
+    char *index; /* the text of FIRST if it is an index, or NULL */
     size_t n_index;
     char platforms[IMAGE_PLATFORMS_MAX]; /* of the index */
 };
@@ -45,9 +45,9 @@ static void found_fini(struct found *f) {
     mem_free(f->index);
 }
 
-/* *RET: the platforms that the index TEXT has, if HEX is of one of them. */
-static bool leads_to(const char *text, size_t n, const char *hex,
-                     char ret[static IMAGE_PLATFORMS_MAX]) {
+/* Whether the index TEXT lists HEX. If so, fills an empty RET with the index's platforms. */
+static bool index_contains(const char *text, size_t n, const char *hex,
+                           char ret[static IMAGE_PLATFORMS_MAX]) {
     struct image_index_doc d = {0};
     bool found = false;
     if (image__index_parse(text, n, "image index", &d, NULL) < 0) return false;
@@ -57,7 +57,8 @@ static bool leads_to(const char *text, size_t n, const char *hex,
     return found;
 }
 
-/* The documents from the digest that was asked for, if one was, to the manifest: each names the next. */
+/* Verifies the chain from the requested digest, if any, to the manifest: each document must list
+ * the next. */
 static int check_documents(int fd, const struct fetch_reply *a, const struct fetch_image *image,
                            struct found *ret, struct err *err) {
     auto_free char *before = NULL;
@@ -69,7 +70,7 @@ static int check_documents(int fd, const struct fetch_reply *a, const struct fet
         int r = n && fd_read_full(fd, text, n) == (ssize_t) n ? 0 : -EBADMSG;
         if (r == 0) r = image__hash_bytes(text, n, ret->hex);
         if (r == 0 && i == 0) memcpy(ret->first, ret->hex, sizeof ret->first);
-        bool asked = i ? leads_to(before, n_before, ret->hex, ret->platforms)
+        bool asked = i ? index_contains(before, n_before, ret->hex, ret->platforms)
                        : !*image->hex || str_eq(image->hex, ret->hex);
         if (r < 0 || !asked) return err_say(err, -EBADMSG, "received another image's manifest");
         if (image->foreign && (r = image__json_admit(text, n, "index or manifest", err)) < 0)
@@ -88,45 +89,45 @@ static int check_documents(int fd, const struct fetch_reply *a, const struct fet
     return 0;
 }
 
-static void say_waiting(const struct image_pull_request *q, const char *why) {
+static void report_waiting(const struct image_pull_request *q, const char *why) {
     struct image_pull_event n = {0};
     if (!q->say) return;
     (void) snprintf(n.waiting, sizeof n.waiting, "%s", *why ? why : " ");
     q->say(q->ctx, &n);
 }
 
-/* 1: CONTROL can be read. 0: the moment is over. */
-static int wait_for(const struct image_pull_request *q, struct pollfd *fds, nfds_t n,
-                    struct err *err) {
+/* Returns 1 if a descriptor is ready, or 0 after TICK_MS. */
+static int poll_unless_cancelled(const struct image_pull_request *q, struct pollfd *fds, nfds_t n,
+                                 struct err *err) {
     if (q->stopped && q->stopped(q->ctx)) return err_say(err, -ECANCELED, "the pull was cancelled");
     int r = poll(fds, n, TICK_MS);
     return r < 0 && errno != EINTR ? err_set(err, -errno, "cannot poll") : r > 0;
 }
 
-static int hear_found(const struct image_pull_request *q, const struct helper *f,
-                      struct fetch_reply *ret, struct err *err) {
+static int await_manifest(const struct image_pull_request *q, const struct helper *f,
+                          struct fetch_reply *ret, struct err *err) {
     struct pollfd p = {.fd = f->control, .events = POLLIN};
     int64_t end = clock_mono_ms() + FETCH_SILENT_MS;
     while (clock_mono_ms() < end) {
-        int r = wait_for(q, &p, 1, err);
+        int r = poll_unless_cancelled(q, &p, 1, err);
         if (r > 0) r = image__fetcher_recv(f, ret, err);
         if (r < 0) return r;
         if (!p.revents) continue;
         if (ret->kind == FETCH_FOUND) return 0;
-        if (ret->kind == FETCH_WAITING) say_waiting(q, ret->err.text);
+        if (ret->kind == FETCH_WAITING) report_waiting(q, ret->err.text);
         end = clock_mono_ms() + FETCH_SILENT_MS;
     }
     return err_say(err, -ETIMEDOUT, "timed out waiting for the manifest");
 }
 
-/* Starts F. RET's text is NULL when the name means what it did: KNOWN. */
-static int find(const struct image_pull_request *q, const struct fetch_image *i, struct helper *f,
-                struct found *ret, struct err *err) {
+/* Starts the fetcher F. RET->text stays NULL if the name still resolves to I->known. */
+static int resolve_manifest(const struct image_pull_request *q, const struct fetch_image *i,
+                            struct helper *f, struct found *ret, struct err *err) {
     struct fetch_reply a = {0};
     auto_fd int fd = memfd_create("manifest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot make a file");
     int r = image__fetcher_start(i, fd, f, err);
-    if (r == 0) r = hear_found(q, f, &a, err);
+    if (r == 0) r = await_manifest(q, f, &a, err);
     if (r < 0) return r;
     if (*i->known && !a.sizes[0]) {
         memcpy(ret->first, i->known, sizeof ret->first);
@@ -136,14 +137,15 @@ static int find(const struct image_pull_request *q, const struct fetch_image *i,
     return check_documents(fd, &a, i, ret, err);
 }
 
-/* --- its blobs ------------------------------------------------------------------------------- */
+/* --- blobs ----------------------------------------------------------------------------------- */
 
 int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
               struct err *err) {
     bool read = kind == PULL_CONFIG || kind == PULL_DOCUMENT;
     for (size_t i = 0; i < p->n; i++) {
         if (!str_eq(p->blobs[i].hex, d->hex)) continue;
-        /* Push and save would follow it, to blobs of the store that this pull has not asked for. */
+        /* Push and save would parse this blob as a document, and follow it to stored blobs that
+         * this pull never fetched. */
         if (kind != PULL_DOCUMENT || p->blobs[i].kind == PULL_DOCUMENT) return 0;
         return err_say(err, -EBADMSG, "blob sha256:%.12s has conflicting descriptors", d->hex);
     }
@@ -173,7 +175,7 @@ static int list_blobs(struct pull *p, const struct found *f, struct err *err) {
     return r;
 }
 
-/* Before a long download finds out. What is unpacked comes on top, and is watched while it does. */
+/* Fails before a long download would. The space for unpacking is checked as it is used. */
 int pull__check_space(const struct pull *p, struct err *err) {
     const struct image_store *s = p->store;
     uint64_t need = 0;
@@ -205,7 +207,8 @@ int pull__charge(struct pull *p, uint64_t bytes, struct err *err) {
     return 0;
 }
 
-/* One that is larger than it is charged for would stay if the pull never comes to it. */
+/* A partial download that exceeds its charged size is dropped now, since the pull may fail before
+ * it reaches that blob. */
 static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
     const struct pull *p = ctx;
     for (size_t i = 0; i < p->n; i++)
@@ -213,9 +216,9 @@ static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
     return false;
 }
 
-/* All blobs are charged now, layers one after the other, as they are unpacked. What the tenant's other pulls have left
- * behind counts for nothing, so it goes. */
-static int begin_share(struct pull *p, struct err *err) {
+/* Blobs are charged up front, and layers one at a time as they are unpacked. Partial downloads of
+ * the tenant's earlier pulls are not charged, so they are removed. */
+static int charge_blobs(struct pull *p, struct err *err) {
     const struct image_quota *share = &p->request->share;
     p->stage.foreign = share->tenant != NULL;
     int r = image__quota_left(p->store, share, &p->room, err);
@@ -227,29 +230,30 @@ static int begin_share(struct pull *p, struct err *err) {
     return r;
 }
 
-/* --- the work -------------------------------------------------------------------------------- */
+/* --- the event loop -------------------------------------------------------------------------- */
 
-static struct pull_blob *loading(struct pull *p, const char *hex) {
+static struct pull_blob *find_loading_blob(struct pull *p, const char *hex) {
     for (size_t i = 0; i < p->n; i++)
         if (p->blobs[i].state == IMAGE_LAYER_LOADING && str_eq(p->blobs[i].hex, hex))
             return &p->blobs[i];
     return NULL;
 }
 
-static int hear_fetcher(struct pull *p, struct err *err) {
+static int handle_fetcher_reply(struct pull *p, struct err *err) {
     struct fetch_reply a;
     int r = image__fetcher_recv(&p->fetcher, &a, err);
-    struct pull_blob *b = loading(p, a.hex);
+    struct pull_blob *b = find_loading_blob(p, a.hex);
     p->heard_ms = clock_mono_ms();
-    if (r < 0 && b) pull__stop(p, b, false); /* it is not what it should be */
+    if (r < 0 && b) pull__stop(p, b, false); /* discard the corrupt download */
     if (r < 0) return r;
-    if (a.kind == FETCH_WAITING) say_waiting(p->request, a.err.text);
+    if (a.kind == FETCH_WAITING) report_waiting(p->request, a.err.text);
     if (a.kind == FETCH_BYTES && b) pull__report(p, b, a.bytes);
     return a.kind == FETCH_LOADED && b ? pull__loaded(p, b, err) : 0;
 }
 
-/* Whoever speaks with the registry may have been taken over by it. */
-static int watch(const struct pull *p, struct err *err) {
+/* A malicious registry may have compromised orlop-fetch, so sizes and timeouts are enforced here
+ * too. */
+static int supervise_fetcher(const struct pull *p, struct err *err) {
     bool waits = false;
     struct stat st;
     for (size_t i = 0; i < p->n; i++) {
@@ -264,7 +268,7 @@ static int watch(const struct pull *p, struct err *err) {
     return image__check_space(&p->store->limits, 2, p->store->tmp, err);
 }
 
-static int wait_for_news(struct pull *p, struct err *err) {
+static int process_events(struct pull *p, struct err *err) {
     struct pollfd fds[PROCESSES_MAX + 1] = {{.fd = p->fetcher.control, .events = POLLIN}};
     struct pull_blob *of[PROCESSES_MAX + 1] = {NULL};
     nfds_t n = 1;
@@ -273,9 +277,9 @@ static int wait_for_news(struct pull *p, struct err *err) {
         fds[n] = (struct pollfd){.fd = p->blobs[i].process.control, .events = POLLIN};
         of[n++] = &p->blobs[i];
     }
-    int r = wait_for(p->request, fds, n, err);
-    if (r >= 0) r = watch(p, err);
-    if (r == 0 && fds[0].revents) r = hear_fetcher(p, err);
+    int r = poll_unless_cancelled(p->request, fds, n, err);
+    if (r >= 0) r = supervise_fetcher(p, err);
+    if (r == 0 && fds[0].revents) r = handle_fetcher_reply(p, err);
     for (nfds_t i = 1; r == 0 && i < n; i++)
         if (fds[i].revents) r = pull__unpacked(p, of[i], err);
     return r;
@@ -288,22 +292,22 @@ static bool is_done(const struct pull *p) {
     return true;
 }
 
-static int bring_all(struct pull *p, struct err *err) {
+static int complete_all_blobs(struct pull *p, struct err *err) {
     p->heard_ms = clock_mono_ms();
     for (;;) {
         int r = 0;
         for (size_t i = 0; r == 0 && i < p->n; i++) r = pull__advance(p, &p->blobs[i], err);
         if (r < 0 || is_done(p)) return r;
-        r = wait_for_news(p, err);
+        r = process_events(p, err);
         if (r < 0) return r;
     }
 }
 
-/* --- the end --------------------------------------------------------------------------------- */
+/* --- commit ---------------------------------------------------------------------------------- */
 
-/* Who wants a digest may want an older one than the tag means now: it takes no other image's name. */
-static bool is_taken(struct image_store *s, const struct image_pull_request *q, const char *full,
-                     const char *hex) {
+/* A pinned digest may be older than the tag's current image, so it must not take over the tag. */
+static bool tag_names_other_image(struct image_store *s, const struct image_pull_request *q,
+                                  const char *full, const char *hex) {
     if (str_empty(q->digest)) return false;
     pthread_mutex_lock(&s->mutex);
     const struct image_entry *e = image__index_by_name(&s->index, full);
@@ -312,7 +316,7 @@ static bool is_taken(struct image_store *s, const struct image_pull_request *q, 
     return taken;
 }
 
-/* All that the index leads to is here: from now on, or since an earlier pull. */
+/* Records the multi-platform index, if this pull or an earlier one stored all of its blobs. */
 static void mark_index(const struct pull *p, const struct found *f, struct image_index *x) {
     for (size_t i = 0; f->index && i < x->n; i++) {
         memcpy(x->v[i].index, f->first, sizeof x->v[i].index);
@@ -327,16 +331,18 @@ static bool is_own_platform(const char *text) {
            str_eq(p.arch, own.arch);
 }
 
-/* A name without tag stands for the index: who asks for that digest again has this image. One that somebody wants for
- * another machine is not what others mean by it. */
+/* Also adds the alias "repository@index-digest", so that a later request for that digest finds this
+ * image. An image for another platform gets no alias. */
 static int add_names(const struct pull *p, const struct fetch_image *i, const char *full,
                      const struct found *f, struct image_index *ret) {
     bool by_digest = strchr(p->request->name, '@') != NULL;
-    bool unnamed = p->request->unnamed || by_digest || is_taken(p->store, p->request, full, f->hex);
+    bool unnamed = p->request->unnamed || by_digest ||
+                   tag_names_other_image(p->store, p->request, full, f->hex);
     const char *name = unnamed ? NULL : full;
     int r = image__index_add(ret, f->hex, f->n, p->manifest.type, name);
     if (r == 0 && name) image__index_set_pulled(ret, name);
-    /* A tenant asks its registry each time, and could make up any number of indexes. */
+    /* Tenants get no aliases: they always query the registry, and could create any number of
+     * indexes. */
     if (r < 0 || str_eq(f->hex, f->first) || p->request->share.tenant) return r;
     auto_free char *alias = mem_printf("%s/%s@sha256:%s", i->registry, i->repository, f->first);
     bool own = is_own_platform(i->platform);
@@ -349,8 +355,9 @@ static int add_names(const struct pull *p, const struct fetch_image *i, const ch
     return r;
 }
 
-/* A removal may have taken a layer that was there when we looked: it is unpacked again. */
-static bool has_all(struct pull *p) {
+/* A concurrent removal may have deleted a layer that existed earlier. Such layers are reset to be
+ * unpacked again, and false is returned. */
+static bool recheck_layers(struct pull *p) {
     bool all = true;
     for (size_t i = 0; i < p->n; i++) {
         if (p->blobs[i].kind != PULL_LAYER) continue;
@@ -361,14 +368,14 @@ static bool has_all(struct pull *p) {
     return all;
 }
 
-/* Until nothing that was counted on is gone. */
-static int bring_and_commit(struct pull *p, const struct image_index *x, struct image_info *ret,
-                            struct err *err) {
+/* Repeats until all layers are present at the commit. */
+static int complete_and_commit(struct pull *p, const struct image_index *x, struct image_info *ret,
+                               struct err *err) {
     for (int i = 0; i < ROUNDS_MAX; i++) {
-        int r = bring_all(p, err);
+        int r = complete_all_blobs(p, err);
         if (r < 0) return r;
         pthread_mutex_lock(&p->store->ingest);
-        bool all = has_all(p);
+        bool all = recheck_layers(p);
         if (all) r = image__quota_commit(&p->stage, &p->request->share, x, ret, err);
         pthread_mutex_unlock(&p->store->ingest);
         if (all) return r;
@@ -376,8 +383,9 @@ static int bring_and_commit(struct pull *p, const struct image_index *x, struct 
     return err_say(err, -EAGAIN, "the image's layers were repeatedly removed during the pull");
 }
 
-/* It and our manifest have come; all else that it leads to is still to come. */
-static int begin_index(struct pull *p, const struct found *f, struct err *err) {
+/* The index and this platform's manifest are already downloaded. Reading them queues the other
+ * blobs. */
+static int stage_index(struct pull *p, const struct found *f, struct err *err) {
     struct image_descriptor index = {.size = f->n_index}, own = {.size = f->n};
     int r = image__stage_document(&p->stage, f->index, f->n_index, index.hex, err);
     memcpy(own.hex, f->hex, sizeof own.hex);
@@ -387,8 +395,8 @@ static int begin_index(struct pull *p, const struct found *f, struct err *err) {
     return r;
 }
 
-static int load(struct pull *p, const struct found *f, const struct image_index *x,
-                struct image_info *ret, struct err *err) {
+static int download_image(struct pull *p, const struct found *f, const struct image_index *x,
+                          struct image_info *ret, struct err *err) {
     char hex[IMAGE_HEX_MAX];
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
@@ -396,12 +404,12 @@ static int load(struct pull *p, const struct found *f, const struct image_index 
     int r = share->tenant ? image__quota_layers(p->store, share, &p->own_layers) : 0;
     r = r < 0 ? err_set(err, r, "cannot list the tenant's layers") : pull__check_space(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
-    if (r == 0) r = begin_share(p, err);
+    if (r == 0) r = charge_blobs(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
-    if (r == 0 && p->request->all_platforms && f->index) r = begin_index(p, f, err);
-    if (r == 0) r = bring_and_commit(p, x, ret, err);
-    (void) helper_stop(&p->fetcher,
-                       SIGTERM); /* it can write the parts that others may have from here on */
+    if (r == 0 && p->request->all_platforms && f->index) r = stage_index(p, f, err);
+    if (r == 0) r = complete_and_commit(p, x, ret, err);
+    /* Stop the fetcher before releasing the partial files, to which it can still write. */
+    (void) helper_stop(&p->fetcher, SIGTERM);
     for (size_t i = 0; i < p->n; i++) pull__stop(p, &p->blobs[i], true);
     image__stage_discard(&p->stage);
     return r;
@@ -414,19 +422,19 @@ static bool has_image(struct image_store *s, const char *hex) {
     return there;
 }
 
-static void say_found(const struct pull *p, const char *hex) {
+static void report_digest(const struct pull *p, const char *hex) {
     struct image_pull_event n = {0};
     (void) snprintf(n.digest, sizeof n.digest, "sha256:%s", hex);
     if (p->request->say) p->request->say(p->request->ctx, &n);
 }
 
-/* It may be here already. -ENOENT, -EBADMSG: it is not, or is damaged. */
-static int take_known(const struct pull *p, const char *hex, const struct image_index *x,
-                      struct image_info *ret, struct err *err) {
+/* Returns -ENOENT if the image is not in the store, or -EBADMSG if it is damaged. */
+static int use_stored_image(const struct pull *p, const char *hex, const struct image_index *x,
+                            struct image_info *ret, struct err *err) {
     struct image_store *s = p->store;
     struct image_info known = {0};
     int r = 0;
-    if (image__info(s, hex, false, &known, NULL) == 0) /* it may have come for another platform */
+    if (image__info(s, hex, false, &known, NULL) == 0) /* it may be for another platform */
         r = image__platform_check(&p->platform, known.os, known.arch, -ENOEXEC, err);
     image_info_fini(&known);
     if (r == 0) r = image__import_names(s, x, err);
@@ -434,25 +442,27 @@ static int take_known(const struct pull *p, const char *hex, const struct image_
     if (r == 0 && p->request->share.tenant) image__quota_keep(s, &p->request->share, ret->digest);
     if (r < 0 || p->request->share.tenant) return r;
     image__quota_adopt(s, hex);
-    (void) utimensat(s->blobs, hex, NULL, 0); /* image_age_ms: better older than not */
+    (void) utimensat(s->blobs, hex, NULL, 0); /* for image_age_ms(); a failure is harmless */
     return 0;
 }
 
-static int bring(struct pull *p, const struct fetch_image *i, const char *full,
-                 const struct found *f, struct image_info *ret, struct err *err) {
+static int obtain_image(struct pull *p, const struct fetch_image *i, const char *full,
+                        const struct found *f, struct image_info *ret, struct err *err) {
     struct image_index x = {0};
-    say_found(p, f->hex);
+    report_digest(p, f->hex);
     int r = list_blobs(p, f, err);
     if (r == 0 && (r = add_names(p, i, full, f, &x)) < 0) (void) err_set(err, r, "image name");
     if (r == 0) {
         struct err why = {0};
-        r = p->request->all_platforms && f->index ? -ENOENT : take_known(p, f->hex, &x, ret, &why);
+        r = p->request->all_platforms && f->index ? -ENOENT
+                                                  : use_stored_image(p, f->hex, &x, ret, &why);
         if (r == -ENOENT || r == -EBADMSG)
-            r = load(p, f, &x, ret, err);
+            r = download_image(p, f, &x, ret, err);
         else if (r < 0)
             (void) err_say(err, r, "%s", why.text);
     }
-    /* Also of an image that was here: the pull that brought it may have been killed before this. */
+    /* Also for a stored image: the pull that fetched it may have been killed before this
+     * cleanup. */
     for (size_t k = 0; r == 0 && k < p->n; k++)
         image__part_drop(p->store, pull__part(p, &p->blobs[k]));
     image__index_fini(&x);
@@ -475,9 +485,9 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     if (r == 0 &&
         (r = image__part_source(q->share.tenant ? q->share.tenant : "", i->registry, p.source)) < 0)
         (void) err_set(err, r, "cannot pull the image");
-    if (r == 0) r = find(q, i, &p.fetcher, &f, err);
+    if (r == 0) r = resolve_manifest(q, i, &p.fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
-    if (r == 0) r = bring(&p, i, full, &f, ret, err);
+    if (r == 0) r = obtain_image(&p, i, full, &f, ret, err);
     if (r == 0) ret->all_platforms = q->all_platforms;
     (void) helper_stop(&p.fetcher, SIGTERM);
     image__manifest_fini(&p.manifest);
@@ -487,9 +497,10 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     return r;
 }
 
-/* What the name means here; HERE: the manifest. The registry is then asked only whether it still does. */
-static void look_up(struct image_store *s, const char *full, struct fetch_image *i,
-                    char here[static IMAGE_HEX_MAX]) {
+/* Sets I->known and HERE (the manifest) from the store, so that the registry only has to confirm
+ * them. */
+static void find_local_digest(struct image_store *s, const char *full, struct fetch_image *i,
+                              char here[static IMAGE_HEX_MAX]) {
     if (*i->hex || *i->platform) return;
     pthread_mutex_lock(&s->mutex);
     const struct image_entry *e = image__index_by_name(&s->index, full);
@@ -498,7 +509,7 @@ static void look_up(struct image_store *s, const char *full, struct fetch_image 
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* The tag has moved to an image that is here already. */
+/* Moves the tag if its new image is already in the store. */
 static int move_name(struct image_store *s, const struct image_pull_request *q,
                      const struct fetch_image *i, const char *full, const struct found *f,
                      struct err *err) {
@@ -522,14 +533,15 @@ int image_resolve_remote(struct image_store *s, const struct image_pull_request 
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "cannot query a registry");
     int r = image__fetcher_name(q, i, &full, err);
-    if (r == 0) look_up(s, full, i, here);
-    if (r == 0) r = find(q, i, &fetcher, &f, err);
+    if (r == 0) find_local_digest(s, full, i, here);
+    if (r == 0) r = resolve_manifest(q, i, &fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
     (void) helper_stop(&fetcher, SIGTERM);
     if (r == 0 && !f.text) memcpy(f.hex, here, sizeof f.hex);
     if (r == 0 && f.text) r = move_name(s, q, i, full, &f, err);
     if (r == 0) (void) snprintf(ret, IMAGE_DIGEST_MAX, "sha256:%s", f.hex);
-    /* Only if it is here. What a tenant's registry says tells nothing of the names of others. */
+    /* Refresh the age of a stored image. A tenant's registry proves nothing about other users'
+     * tags. */
     if (r == 0 && !q->share.tenant) (void) utimensat(s->blobs, f.hex, NULL, 0);
     found_fini(&f);
     return r;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A blob of a pull, on its way:
+/* The states of a blob during a pull:
  *
  *   WAITING --> LOADING --> LOADED --> UNPACKING --> DONE
  *      |                      ^ |
  *      +-- the store has it --+ +-- and it is unpacked --> WAS_HERE
  *
- * The config ends with LOADED -> DONE: then the layers' diff ids are known. So does what is for other machines; a manifest
- * among that brings what it names. */
+ * The config goes directly from LOADED to DONE, which provides the layers' diff IDs. So do the
+ * blobs of other platforms; a manifest among them queues the blobs that it lists. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -22,8 +22,7 @@
 
 void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t bytes) {
     struct image_pull_event n = {.layer = {.state = b->state, .bytes = bytes, .total = b->size}};
-    bool shown =
-        b->kind == PULL_LAYER || b->kind == PULL_KEPT; /* the others are nothing to people */
+    bool shown = b->kind == PULL_LAYER || b->kind == PULL_KEPT; /* progress shows only layers */
     if (!shown || !p->request->say) return;
     (void) snprintf(n.layer.id, sizeof n.layer.id, "%.12s", b->hex);
     p->request->say(p->request->ctx, &n);
@@ -33,12 +32,12 @@ struct image_part pull__part(const struct pull *p, const struct pull_blob *b) {
     return (struct image_part){.hex = b->hex, .source = p->source};
 }
 
-static void become(struct pull *p, struct pull_blob *b, enum image_layer_state state) {
+static void set_state(struct pull *p, struct pull_blob *b, enum image_layer_state state) {
     b->state = state;
     pull__report(p, b, state == IMAGE_LAYER_LOADING ? 0 : b->size);
 }
 
-static unsigned count(const struct pull *p, enum image_layer_state state) {
+static unsigned count_in_state(const struct pull *p, enum image_layer_state state) {
     unsigned n = 0;
     for (size_t i = 0; i < p->n; i++) n += p->blobs[i].state == state;
     return n;
@@ -46,7 +45,7 @@ static unsigned count(const struct pull *p, enum image_layer_state state) {
 
 /* --- loading --------------------------------------------------------------------------------- */
 
-/* Of layers, whoever unpacks them finds out. */
+/* Checks only JSON blobs. Layers are verified when they are unpacked. */
 static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
     auto_free char *text = NULL;
     size_t n;
@@ -54,8 +53,9 @@ static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
     return read && image__store_read(p->store, b->hex, &text, &n, NULL) < 0;
 }
 
-/* A digest is no secret: what the store has by others' logins, a tenant gets from its own registry or not at all. Others
- * may pull for a tenant, so they get nothing private. */
+/* Knowing a digest must not grant access: a tenant reuses only its own layers, and downloads the
+ * rest from its registry. Other pulls may run on a tenant's behalf, so they reuse no private
+ * blobs. */
 bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
     char pair[2 * IMAGE_HEX_MAX];
     (void) snprintf(pair, sizeof pair, "%s/%s", b->hex, diff);
@@ -66,7 +66,7 @@ bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char 
                  : !image__is_private(p->store->blobs, b->hex);
 }
 
-/* A link in our stage keeps it from the garbage. */
+/* Also links the blob into the stage, which protects it from garbage collection. */
 static bool is_in_store(struct pull *p, const struct pull_blob *b) {
     if (!pull__may_skip(p, b, "")) return false;
     auto_fd int fd = openat(p->store->blobs, b->hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -75,30 +75,31 @@ static bool is_in_store(struct pull *p, const struct pull_blob *b) {
            !is_damaged(p, b) && image__stage_link(&p->stage, fd, b->hex) == 0;
 }
 
-/* A stage or the store has this very file, and counts on it: it is never written again. One of another size is let go. */
-static int take_linked(struct pull *p, struct pull_blob *b, uint64_t size, struct err *err) {
+/* The file is hard-linked into a stage or the store, so it must never be written again. It is
+ * discarded if its size is wrong. */
+static int reuse_linked_file(struct pull *p, struct pull_blob *b, uint64_t size, struct err *err) {
     if (size == b->size) return pull__loaded(p, b, err);
     image__part_give(p->store, pull__part(p, b), &b->part, false);
     return 0;
 }
 
-static int begin_load(struct pull *p, struct pull_blob *b, struct err *err) {
-    if (count(p, IMAGE_LAYER_LOADING) >= FETCH_AT_ONCE) return 0;
+static int start_download(struct pull *p, struct pull_blob *b, struct err *err) {
+    if (count_in_state(p, IMAGE_LAYER_LOADING) >= FETCH_AT_ONCE) return 0;
     int r = image__part_take(p->store, pull__part(p, b), &b->part, err);
-    if (r == -EBUSY) return 0; /* another pull brings it */
+    if (r == -EBUSY) return 0; /* another pull is downloading it */
     if (r < 0) return r;
-    if (is_in_store(p, b)) { /* just now */
+    if (is_in_store(p, b)) { /* another pull has just stored it */
         image__part_give(p->store, pull__part(p, b), &b->part, false);
-        become(p, b, IMAGE_LAYER_LOADED);
+        set_state(p, b, IMAGE_LAYER_LOADED);
         return 0;
     }
     struct stat st;
     b->new = true;
     if (fstat(b->part, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
-    if (st.st_nlink > 1) return take_linked(p, b, (uint64_t) st.st_size, err);
-    if (count(p, IMAGE_LAYER_LOADING) == 0)
-        p->heard_ms = clock_mono_ms(); /* it had nothing to say */
-    become(p, b, IMAGE_LAYER_LOADING);
+    if (st.st_nlink > 1) return reuse_linked_file(p, b, (uint64_t) st.st_size, err);
+    if (count_in_state(p, IMAGE_LAYER_LOADING) == 0)
+        p->heard_ms = clock_mono_ms(); /* the fetcher was idle until now */
+    set_state(p, b, IMAGE_LAYER_LOADING);
     struct fetch_blob order = {.size = b->size};
     memcpy(order.hex, b->hex, sizeof order.hex);
     memcpy(order.type, b->type, sizeof order.type);
@@ -114,7 +115,7 @@ int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
     int r = image__stage_link(&p->stage, b->part, b->hex);
     if (r < 0) return err_set(err, r, "cannot store a layer");
     image__part_give(p->store, pull__part(p, b), &b->part, true);
-    become(p, b, IMAGE_LAYER_LOADED);
+    set_state(p, b, IMAGE_LAYER_LOADED);
     return 0;
 }
 
@@ -129,8 +130,8 @@ static int check_config(const struct pull *p, const struct image_config_doc *c, 
     return 0;
 }
 
-/* The same blob may be there twice: it is loaded once, and unpacks to the same. A diff id that no blob is checked against
- * would give the image any layer of the store. */
+/* A blob that is listed twice must have the same diff ID both times. An unverified diff ID would
+ * give the image access to any layer in the store. */
 static int set_diffs(struct pull *p, const struct image_config_doc *c, struct err *err) {
     for (size_t i = 0; i < p->manifest.n_layers; i++) {
         const char *diff = c->diff_ids.v[i] + sizeof "sha256:" - 1;
@@ -144,9 +145,9 @@ static int set_diffs(struct pull *p, const struct image_config_doc *c, struct er
     return 0;
 }
 
-/* mem_free. */
-static int read_text(struct pull *p, const struct pull_blob *b, const char *what, char **ret,
-                     struct err *err) {
+/* The caller frees *RET. */
+static int read_verified(struct pull *p, const struct pull_blob *b, const char *what, char **ret,
+                         struct err *err) {
     auto_free char *text = mem_alloc(b->size + 1);
     char hex[IMAGE_HEX_MAX];
     auto_fd int fd = image__stage_blob(&p->stage, b->hex);
@@ -163,44 +164,44 @@ static int read_text(struct pull *p, const struct pull_blob *b, const char *what
 static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
     auto_free char *text = NULL;
     struct image_config_doc c = {0};
-    int r = read_text(p, b, "image's config", &text, err);
+    int r = read_verified(p, b, "image's config", &text, err);
     if (r < 0) return r;
     if (p->request->share.tenant) r = image__json_admit(text, b->size, "config", err);
     if (r == 0) r = image__config_parse(text, b->size, "image config", &c, err);
     if (r == 0) r = check_config(p, &c, err);
     if (r == 0) r = set_diffs(p, &c, err);
-    if (r == 0) become(p, b, IMAGE_LAYER_DONE);
+    if (r == 0) set_state(p, b, IMAGE_LAYER_DONE);
     image__config_doc_fini(&c);
     return r;
 }
 
-/* --- what is for other machines --------------------------------------------------------------- */
+/* --- other platforms ------------------------------------------------------------------------- */
 
-/* B is no more where it was. */
+/* Invalidates B, because pull__add() may move the array. */
 static int read_document(struct pull *p, struct pull_blob *b, struct err *err) {
     auto_free char *text = NULL;
     struct image_document d = {0};
-    int r = read_text(p, b, "manifest for another platform", &text, err);
+    int r = read_verified(p, b, "manifest for another platform", &text, err);
     if (r == 0) r = image__document_parse(text, b->size, "manifest", &d, err);
     if (r < 0) return r;
-    become(p, b, IMAGE_LAYER_DONE);
+    set_state(p, b, IMAGE_LAYER_DONE);
     enum pull_kind kind = d.is_index ? PULL_DOCUMENT : PULL_KEPT;
     for (size_t i = 0; r == 0 && i < d.n; i++) r = pull__add(p, &d.v[i], kind, err);
     image__document_fini(&d);
     return r < 0 ? r : pull__check_space(p, err);
 }
 
-/* Nobody unpacks it, so its digest is seen here. */
-static int keep(struct pull *p, struct pull_blob *b, struct err *err) {
+/* This blob is never unpacked, so its digest is verified here. */
+static int verify_other_platform(struct pull *p, struct pull_blob *b, struct err *err) {
     int r = b->new ? image__stage_check(&p->stage, b->hex) : 0;
     if (r < 0) return err_set(err, r, "layer sha256:%.12s", b->hex);
-    become(p, b, b->new ? IMAGE_LAYER_DONE : IMAGE_LAYER_WAS_HERE);
+    set_state(p, b, b->new ? IMAGE_LAYER_DONE : IMAGE_LAYER_WAS_HERE);
     return 0;
 }
 
 /* --- unpacking ------------------------------------------------------------------------------- */
 
-static bool is_under_way(const struct pull *p, const char *diff) {
+static bool is_unpacking(const struct pull *p, const char *diff) {
     for (size_t i = 0; i < p->n; i++)
         if (p->blobs[i].state == IMAGE_LAYER_UNPACKING && str_eq(p->blobs[i].diff, diff))
             return true;
@@ -209,19 +210,19 @@ static bool is_under_way(const struct pull *p, const char *diff) {
 
 static int begin_unpack(struct pull *p, struct pull_blob *b, struct err *err) {
     char what[2 * IMAGE_HEX_MAX];
-    if (!p->configured || is_under_way(p, b->diff)) return 0;
+    if (!p->configured || is_unpacking(p, b->diff)) return 0;
     if (!b->new &&pull__may_skip(p, b, b->diff) && image__stage_has_layer(&p->stage, b->diff)) {
-        become(p, b, IMAGE_LAYER_WAS_HERE);
+        set_state(p, b, IMAGE_LAYER_WAS_HERE);
         return 0;
     }
-    if (count(p, IMAGE_LAYER_UNPACKING) >= p->processes_max) return 0;
+    if (count_in_state(p, IMAGE_LAYER_UNPACKING) >= p->processes_max) return 0;
     (void) snprintf(what, sizeof what, "%s/%s", b->hex, b->diff);
     int r = image__process_start(&p->stage, "layer", what, STDIN_FILENO, &b->process, err);
-    if (r == 0) become(p, b, IMAGE_LAYER_UNPACKING);
+    if (r == 0) set_state(p, b, IMAGE_LAYER_UNPACKING);
     return r;
 }
 
-/* One that others have brought counts as well. The tenant's own were charged when they came. */
+/* A layer that another user pulled is charged too. The tenant's own layers are already charged. */
 static uint64_t layer_bytes(struct pull *p, const char *diff) {
     uint64_t staged = image__stage_layer_bytes(&p->stage, diff);
     if (staged) return staged;
@@ -241,13 +242,13 @@ int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err) {
     if (p->room && r == 0) r = pull__charge(p, layer_bytes(p, b->diff), err);
     if (r < 0) return r;
     b->new = false;
-    become(p, b, IMAGE_LAYER_DONE);
+    set_state(p, b, IMAGE_LAYER_DONE);
     return 0;
 }
 
 /* --------------------------------------------------------------------------------------------- */
 
-static int take(struct pull *p, struct pull_blob *b, struct err *err) {
+static int process_downloaded(struct pull *p, struct pull_blob *b, struct err *err) {
     switch (b->kind) {
     case PULL_CONFIG:
         return read_config(p, b, err);
@@ -258,17 +259,17 @@ static int take(struct pull *p, struct pull_blob *b, struct err *err) {
     case PULL_KEPT:
         break;
     }
-    return keep(p, b, err);
+    return verify_other_platform(p, b, err);
 }
 
 int pull__advance(struct pull *p, struct pull_blob *b, struct err *err) {
     switch (b->state) {
     case IMAGE_LAYER_WAITING:
-        if (!is_in_store(p, b)) return begin_load(p, b, err);
+        if (!is_in_store(p, b)) return start_download(p, b, err);
         b->state = IMAGE_LAYER_LOADED;
         return pull__advance(p, b, err);
     case IMAGE_LAYER_LOADED:
-        return take(p, b, err);
+        return process_downloaded(p, b, err);
     case IMAGE_LAYER_LOADING:
     case IMAGE_LAYER_UNPACKING:
     case IMAGE_LAYER_DONE:

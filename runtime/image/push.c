@@ -24,8 +24,8 @@ struct push {
     struct image_pieces pieces;
 };
 
-static void say(const struct push *p, const char *hex, enum image_layer_state state,
-                uint64_t bytes) {
+static void report_progress(const struct push *p, const char *hex, enum image_layer_state state,
+                            uint64_t bytes) {
     struct image_pull_event n = {.layer = {.state = state, .bytes = bytes}};
     for (size_t i = 0; p->request->say && i < p->pieces.n; i++) {
         if (!str_eq(p->pieces.v[i].hex, hex)) continue;
@@ -36,7 +36,7 @@ static void say(const struct push *p, const char *hex, enum image_layer_state st
     }
 }
 
-static int hear(struct push *p, struct fetch_reply *ret, struct err *err) {
+static int receive_reply(struct push *p, struct fetch_reply *ret, struct err *err) {
     struct pollfd f = {.fd = p->fetcher.control, .events = POLLIN};
     const struct image_pull_request *q = p->request;
     for (;;) {
@@ -53,7 +53,7 @@ static int hear(struct push *p, struct fetch_reply *ret, struct err *err) {
     }
 }
 
-/* --- where the registry has some of it -------------------------------------------------------- */
+/* --- cross-repository mounts ------------------------------------------------------------------ */
 
 /* The part between registry and tag or digest; its length is 0 for an image of another registry. */
 static const char *repository_of(const char *name, const char *registry, size_t *ret) {
@@ -79,10 +79,11 @@ static uint64_t common_bytes(const struct push *p, const char *hex) {
     return sum;
 }
 
-/* Of what came from there under other names, as the base of a build: the repository with the most of it. */
-static void find_source(const struct push *p, struct fetch_image *i) {
+/* Among the images pulled from this registry, such as a build's base, picks the repository that
+ * shares the most layer bytes. */
+static void choose_mount_source(const struct push *p, struct fetch_image *i) {
     struct image_index x = {0};
-    uint64_t most = 0;
+    uint64_t best_bytes = 0;
     pthread_mutex_lock(&p->store->mutex);
     int r = image__index_copy(&p->store->index, &x);
     pthread_mutex_unlock(&p->store->mutex);
@@ -93,71 +94,73 @@ static void find_source(const struct push *p, struct fetch_image *i) {
         if (!n || n >= sizeof i->from) continue;
         if (strlen(i->repository) == n && strncmp(from, i->repository, n) == 0) continue;
         uint64_t bytes = common_bytes(p, x.v[k].hex);
-        if (bytes <= most) continue;
-        most = bytes;
+        if (bytes <= best_bytes) continue;
+        best_bytes = bytes;
         (void) snprintf(i->from, sizeof i->from, "%.*s", (int) n, from);
     }
     image__index_fini(&x);
 }
 
-/* --- on the way ------------------------------------------------------------------------------- */
+/* --- uploading -------------------------------------------------------------------------------- */
 
-/* Until the registry has let us in. */
-static int greet(struct push *p, struct fetch_image *i, enum fetch_mode mode, struct err *err) {
+/* Starts the fetcher and waits until it has authenticated. */
+static int connect_registry(struct push *p, struct fetch_image *i, enum fetch_mode mode,
+                            struct err *err) {
     struct fetch_reply a = {0};
     auto_fd int none = memfd_create("manifest", MFD_CLOEXEC);
     i->mode = mode;
     int r = none < 0 ? err_set(err, -errno, "cannot make a file")
                      : image__fetcher_start(i, none, &p->fetcher, err);
-    return r < 0 ? r : hear(p, &a, err);
+    return r < 0 ? r : receive_reply(p, &a, err);
 }
 
-static int order(struct push *p, const struct image_piece *piece, struct err *err) {
+static int start_upload(struct push *p, const struct image_piece *piece, struct err *err) {
     struct fetch_blob b = {.size = piece->size};
     memcpy(b.hex, piece->hex, sizeof b.hex);
     if (piece->document) memcpy(b.type, piece->type, sizeof b.type);
     b.below = piece->document && piece != &p->pieces.v[p->pieces.n - 1];
     auto_fd int fd = image__blob_open(p->store, b.hex, err);
     if (fd < 0) return fd;
-    if (!piece->document) say(p, b.hex, IMAGE_LAYER_WAITING, 0);
+    if (!piece->document) report_progress(p, b.hex, IMAGE_LAYER_WAITING, 0);
     return image__fetcher_load(&p->fetcher, &b, fd, err);
 }
 
-/* Until one is there. */
-static int wait_for_one(struct push *p, struct fetch_reply *ret, struct err *err) {
+/* Waits until any one upload completes. */
+static int await_upload(struct push *p, struct fetch_reply *ret, struct err *err) {
     for (;;) {
-        int r = hear(p, ret, err);
+        int r = receive_reply(p, ret, err);
         if (r < 0) return r;
-        if (ret->kind == FETCH_BYTES) say(p, ret->hex, IMAGE_LAYER_LOADING, ret->bytes);
+        if (ret->kind == FETCH_BYTES) report_progress(p, ret->hex, IMAGE_LAYER_LOADING, ret->bytes);
         if (ret->kind == FETCH_LOADED) return 0;
     }
 }
 
 static int push_blobs(struct push *p, struct err *err) {
     struct fetch_reply a = {0};
-    size_t next = 0, under_way = 0;
+    size_t next = 0, in_flight = 0;
     for (int r = 0;;) {
-        for (; r == 0 && next < p->pieces.n && under_way < FETCH_AT_ONCE; next++) {
+        for (; r == 0 && next < p->pieces.n && in_flight < FETCH_AT_ONCE; next++) {
             if (p->pieces.v[next].document) continue;
-            r = order(p, &p->pieces.v[next], err);
-            under_way++;
+            r = start_upload(p, &p->pieces.v[next], err);
+            in_flight++;
         }
-        if (r < 0 || !under_way) return r;
-        r = wait_for_one(p, &a, err);
+        if (r < 0 || !in_flight) return r;
+        r = await_upload(p, &a, err);
         if (r < 0) return r;
-        say(p, a.hex, a.bytes ? IMAGE_LAYER_DONE : IMAGE_LAYER_WAS_HERE, a.bytes);
-        under_way--;
+        report_progress(p, a.hex, a.bytes ? IMAGE_LAYER_DONE : IMAGE_LAYER_WAS_HERE, a.bytes);
+        in_flight--;
     }
 }
 
-/* Each behind what it names. RET: the digest that the last one has there. */
+/* Each document is pushed after those that it refers to. RET receives the last one's digest in the
+ * registry. */
 static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < p->pieces.n; i++) {
         struct fetch_reply a = {0};
         if (!p->pieces.v[i].document) continue;
-        r = order(p, &p->pieces.v[i], err);
-        if (r == 0) r = wait_for_one(p, &a, err);
+        r = start_upload(p, &p->pieces.v[i], err);
+        if (r == 0) r = await_upload(p, &a, err);
         if (r == 0) memcpy(ret, *a.hex ? a.hex : p->pieces.v[i].hex, IMAGE_HEX_MAX);
     }
     return r;
@@ -166,8 +169,8 @@ static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct
 static int push_held(struct push *p, const struct image_entry *e, struct fetch_image *i,
                      char ret[static IMAGE_HEX_MAX], struct err *err) {
     int r = image__blobs_list(p->store, image__root_of(e), &p->pieces, err);
-    if (r == 0) find_source(p, i);
-    if (r == 0) r = greet(p, i, FETCH_PUSH, err);
+    if (r == 0) choose_mount_source(p, i);
+    if (r == 0) r = connect_registry(p, i, FETCH_PUSH, err);
     if (r == 0) r = push_blobs(p, err);
     return r < 0 ? r : push_documents(p, ret, err);
 }
@@ -186,10 +189,10 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
     (void) snprintf(digest, sizeof digest, "sha256:%s", e.hex);
     if (r == 0) r = image_hold(s, digest, err);
     if (r == 0) {
-        char there[IMAGE_HEX_MAX];
-        r = push_held(&p, &e, i, there, err);
+        char remote_hex[IMAGE_HEX_MAX];
+        r = push_held(&p, &e, i, remote_hex, err);
         if (r == 0) r = image_inspect(s, digest, ret, err);
-        if (r == 0) (void) snprintf(ret->digest, sizeof ret->digest, "sha256:%s", there);
+        if (r == 0) (void) snprintf(ret->digest, sizeof ret->digest, "sha256:%s", remote_hex);
         if (r == 0) ret->all_platforms = *e.index;
         image_release(s, digest);
     }
@@ -206,7 +209,7 @@ int image_try_login(const struct image_pull_request *q, struct err *err) {
     if (!i) return err_set(err, -ENOMEM, "login");
     int r = image__fetcher_name(q, i, &full, err);
     *i->repository = 0;
-    if (r == 0) r = greet(&p, i, FETCH_LOGIN, err);
+    if (r == 0) r = connect_registry(&p, i, FETCH_LOGIN, err);
     explicit_bzero(&i->login, sizeof i->login);
     (void) helper_stop(&p.fetcher, SIGTERM);
     return r;

@@ -21,7 +21,7 @@
 enum { PREFIX_LEN = sizeof "sha256:" - 1, MARK_MAX = IMAGE_TENANT_XATTR_MAX };
 
 static const char mark[] = IMAGE_TENANT_XATTR;
-static const char given_up[] = "@"; /* as a mark: who brought it has shed it */
+static const char released_mark[] = "@"; /* the tenant that pulled the image has released it */
 
 static bool is_limited(const struct image_quota *share) {
     return share->tenant && share->bytes && share->bytes != UINT64_MAX;
@@ -31,9 +31,9 @@ static bool is_limited(const struct image_quota *share) {
 
 struct own {
     char digest[IMAGE_DIGEST_MAX];
-    bool brought, taken, as_disk; /* by this tenant */
+    bool brought, taken, as_disk; /* pulled, used, used as a micro-VM disk by this tenant */
     bool in_use;
-    struct timespec used; /* last: the time of its config (query.c) */
+    struct timespec used; /* last use: the config's mtime (query.c) */
 };
 
 static bool read_mark(const struct image_store *s, const char *hex, char ret[static MARK_MAX]) {
@@ -43,13 +43,13 @@ static bool read_mark(const struct image_store *s, const char *hex, char ret[sta
     return n >= 0;
 }
 
-/* TENANT NULL: as anybody's. */
+/* A NULL TENANT matches any mark. */
 static bool is_marked(const struct image_store *s, const char *hex, const char *tenant) {
-    char whose[MARK_MAX];
-    return read_mark(s, hex, whose) && (!tenant || str_eq(whose, tenant));
+    char owner[MARK_MAX];
+    return read_mark(s, hex, owner) && (!tenant || str_eq(owner, tenant));
 }
 
-/* Entry I is the first of its image, which has no name that people gave. */
+/* Whether entry I is the first one of its image, and that image has no tag. */
 static bool is_first_of_unnamed(const struct image_index *x, size_t i) {
     for (size_t k = 0; k < x->n; k++) {
         bool named = x->v[k].name && !image__is_alias(x->v[k].name);
@@ -67,16 +67,16 @@ static struct timespec last_use(struct image_store *s, const char *hex) {
     return known ? st.st_mtim : (struct timespec){0};
 }
 
-/* Those in use first, then the one that was used last. */
-static int by_worth(const void *left, const void *right) {
+/* Images in use come first, then the most recently used. */
+static int by_retention_priority(const void *left, const void *right) {
     const struct own *a = left, *b = right;
     if (a->in_use != b->in_use) return a->in_use ? -1 : 1;
     if (a->used.tv_sec != b->used.tv_sec) return a->used.tv_sec > b->used.tv_sec ? -1 : 1;
     return (a->used.tv_nsec < b->used.tv_nsec) - (a->used.tv_nsec > b->used.tv_nsec);
 }
 
-/* Is the image HEX here, without a name, and has it come for a tenant? */
-static bool is_of_tenants(struct image_store *s, const char *hex) {
+/* Whether the image HEX is stored, has no tag, and was pulled for a tenant. */
+static bool is_tenant_image(struct image_store *s, const char *hex) {
     pthread_mutex_lock(&s->mutex);
     const struct image_entry *e = image__index_by_hex(&s->index, hex);
     bool unnamed = e && is_first_of_unnamed(&s->index, (size_t) (e - s->index.v));
@@ -102,7 +102,7 @@ static int copy_index(struct image_store *s, struct image_index *ret) {
     return r;
 }
 
-/* Those that count for TENANT. IN_USE may be NULL. *RET: mem_free. */
+/* Lists the images that are charged to TENANT. IN_USE may be NULL. The caller frees *RET. */
 static int list_own(struct image_store *s, const char *tenant, const struct strv *in_use,
                     struct own **ret, size_t *ret_n) {
     struct image_index x = {0};
@@ -122,7 +122,7 @@ static int list_own(struct image_store *s, const char *tenant, const struct strv
     map_fini(&used);
     image__index_fini(&x);
     if (!v) return -ENOMEM;
-    qsort(v, n, sizeof *v, by_worth);
+    qsort(v, n, sizeof *v, by_retention_priority);
     *ret = v;
     *ret_n = n;
     return 0;
@@ -152,14 +152,14 @@ int image__quota_layers(struct image_store *s, const struct image_quota *share, 
     return r;
 }
 
-/* --- what they take -------------------------------------------------------------------------- */
+/* --- measuring ------------------------------------------------------------------------------- */
 
-/* Files and folders of the store, each once. */
+/* Sums the sizes of files and directories in the store, counting each once. */
 struct scale {
     struct map seen;
     uint64_t bytes;
-    const struct map *known; /* folders that were weighed before; may be NULL */
-    struct map *noted;       /* with KNOWN: those of now */
+    const struct map *known; /* layer sizes from the last measurement; may be NULL */
+    struct map *noted;       /* with KNOWN: receives this measurement's sizes */
 };
 
 static void forget_sizes(struct map *m) {
@@ -176,48 +176,49 @@ static int note_size(struct map *m, const char *key, uint64_t bytes) {
     return -ENOMEM;
 }
 
-/* A layer is called by its content, so it weighs what it did. */
-static int weigh_folder(struct scale *w, int dir, const char *hex) {
+/* Layers are content-addressed, so a cached size stays valid. */
+static int measure_layer(struct scale *w, int dir, const char *hex) {
     const uint64_t *noted = w->known ? map_get(w->noted, hex) : NULL,
                    *known = w->known && !noted ? map_get(w->known, hex) : noted;
-    int folder = known ? -1 : openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (!known && folder < 0) return 0;
-    uint64_t bytes = known ? *known : image__tree_bytes(folder, IMAGE_ENTRY_BYTES);
+    int layer_fd = known ? -1 : openat(dir, hex, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (!known && layer_fd < 0) return 0;
+    uint64_t bytes = known ? *known : image__tree_bytes(layer_fd, IMAGE_ENTRY_BYTES);
     w->bytes += bytes;
     return w->known && !noted ? note_size(w->noted, hex, bytes) : 0;
 }
 
-static int weigh_file(struct scale *w, int dir, const char *hex) {
+static int measure_entry(struct scale *w, int dir, const char *hex) {
     char key[IMAGE_HEX_MAX + 16];
     struct stat st;
     (void) snprintf(key, sizeof key, "%d/%s", dir, hex);
     if (map_get(&w->seen, key) || fstatat(dir, hex, &st, AT_SYMLINK_NOFOLLOW) < 0) return 0;
     w->bytes += (uint64_t) st.st_blocks * 512;
-    int r = S_ISDIR(st.st_mode) ? weigh_folder(w, dir, hex) : 0;
+    int r = S_ISDIR(st.st_mode) ? measure_layer(w, dir, hex) : 0;
     return r < 0 ? r : map_set(&w->seen, key, w);
 }
 
-/* Its blobs, its layers as they are unpacked, and its disk for micro-VMs. That may be another tenant's doing: it
- * takes no room from who runs the image in containers. */
-static int weigh(struct image_store *s, struct scale *w, const struct own *o) {
+/* Adds the image's blobs, unpacked layers and micro-VM disk. Another tenant may have built the
+ * disk, so it is not charged to one that runs the image only in containers. */
+static int measure_image(struct image_store *s, struct scale *w, const struct own *o) {
     const char *hex = o->digest + PREFIX_LEN;
     struct image_manifest m = {0};
     struct image_config_doc c = {0};
     int r = image__store_config(s, hex, &m, &c, NULL, NULL);
     if (r < 0) return r == -ENOMEM ? r : 0; /* removed meanwhile, or damaged */
-    r = weigh_file(w, s->blobs, hex);
-    if (r == 0) r = weigh_file(w, s->blobs, m.config.hex);
-    if (r == 0 && (o->as_disk || (o->brought && !o->in_use))) r = weigh_file(w, s->disks, hex);
-    for (size_t i = 0; r == 0 && i < m.n_layers; i++) r = weigh_file(w, s->blobs, m.layers[i].hex);
+    r = measure_entry(w, s->blobs, hex);
+    if (r == 0) r = measure_entry(w, s->blobs, m.config.hex);
+    if (r == 0 && (o->as_disk || (o->brought && !o->in_use))) r = measure_entry(w, s->disks, hex);
+    for (size_t i = 0; r == 0 && i < m.n_layers; i++)
+        r = measure_entry(w, s->blobs, m.layers[i].hex);
     for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
-        r = weigh_file(w, s->layers, c.diff_ids.v[i] + PREFIX_LEN);
+        r = measure_entry(w, s->layers, c.diff_ids.v[i] + PREFIX_LEN);
     image__manifest_fini(&m);
     image__config_doc_fini(&c);
     return r;
 }
 
 /* ALL: "<tenant>@" -> struct strv. */
-static int add_to(struct map *all, const char *tenant, const char *hex) {
+static int add_to_tenant(struct map *all, const char *tenant, const char *hex) {
     struct strv *v = map_get(all, tenant);
     if (!v && (!(v = mem_zalloc(sizeof *v)) || map_set(all, tenant, v) < 0)) {
         mem_free(v);
@@ -226,17 +227,17 @@ static int add_to(struct map *all, const char *tenant, const char *hex) {
     return strv_add(v, hex);
 }
 
-/* Entry I of X, to each tenant that it counts for. */
-static int add_to_each(struct image_store *s, const struct image_index *x, size_t i,
-                       struct map *all) {
+/* Adds entry I of X to each tenant that is charged for it. */
+static int add_to_tenants(struct image_store *s, const struct image_index *x, size_t i,
+                          struct map *all) {
     const char *hex = x->v[i].hex, *tenant;
-    char whose[MARK_MAX];
-    if (!read_mark(s, hex, whose) || !is_first_of_unnamed(x, i)) return 0;
-    int r = str_eq(whose, given_up) ? 0 : add_to(all, whose, hex);
+    char owner[MARK_MAX];
+    if (!read_mark(s, hex, owner) || !is_first_of_unnamed(x, i)) return 0;
+    int r = str_eq(owner, released_mark) ? 0 : add_to_tenant(all, owner, hex);
     pthread_mutex_lock(&s->mutex);
     const struct map *users = image__users(s, hex);
     for (size_t k = 0; r == 0 && users && map_next(users, &k, &tenant, NULL);)
-        if (!str_eq(tenant, whose)) r = add_to(all, tenant, hex);
+        if (!str_eq(tenant, owner)) r = add_to_tenant(all, tenant, hex);
     pthread_mutex_unlock(&s->mutex);
     return r;
 }
@@ -248,13 +249,13 @@ int image_taken_measure(struct image_store *s, struct image_taken *use) {
     const char *tenant;
     void *value;
     int r = copy_index(s, &x);
-    for (size_t i = 0; r == 0 && i < x.n; i++) r = add_to_each(s, &x, i, &all);
+    for (size_t i = 0; r == 0 && i < x.n; i++) r = add_to_tenants(s, &x, i, &all);
     for (size_t i = 0; map_next(&all, &i, &tenant, &value);) {
         struct scale w = {.known = &use->layers, .noted = &now.layers};
         struct strv *hexes = value;
         for (size_t k = 0; r == 0 && k < hexes->n; k++) {
             const struct own o = own_of(s, hexes->v[k], tenant);
-            r = weigh(s, &w, &o);
+            r = measure_image(s, &w, &o);
         }
         if (r == 0) r = note_size(&now.tenants, tenant, w.bytes);
         map_fini(&w.seen);
@@ -277,7 +278,7 @@ uint64_t image_taken_changes(const struct image_store *s) {
     return s->changes;
 }
 
-/* --- room ------------------------------------------------------------------------------------ */
+/* --- limits ---------------------------------------------------------------------------------- */
 
 int image__quota_exceeded(const struct image_quota *share, uint64_t room, struct err *err) {
     return err_say(err, -EDQUOT,
@@ -288,12 +289,12 @@ int image__quota_exceeded(const struct image_quota *share, uint64_t room, struct
                    (unsigned long long) ((share->bytes - room) >> 20));
 }
 
-static int say_not_yet(struct err *err) {
+static int eviction_pending_error(struct err *err) {
     return err_say(err, -EAGAIN, "the tenant's unused images must be evicted first: try again");
 }
 
-static int say_too_many(const struct image_store *s, const struct image_quota *share,
-                        struct err *err) {
+static int too_many_images_error(const struct image_store *s, const struct image_quota *share,
+                                 struct err *err) {
     return err_say(err, -EDQUOT, "tenant %.*s may use no more than %zu images on this node",
                    (int) strcspn(share->tenant, "@"), share->tenant, s->limits.tenant_images);
 }
@@ -306,12 +307,12 @@ static int check_index(struct image_store *s, struct err *err) {
                 : 0;
 }
 
-/* V: those in use first. */
-static int check_number(const struct image_store *s, const struct image_quota *share,
-                        const struct own *v, size_t n, struct err *err) {
-    const size_t most = s->limits.tenant_images;
-    if (n < most) return 0;
-    return v[most - 1].in_use ? say_too_many(s, share, err) : say_not_yet(err);
+/* V must be sorted with the images in use first. */
+static int check_image_count(const struct image_store *s, const struct image_quota *share,
+                             const struct own *v, size_t n, struct err *err) {
+    const size_t limit = s->limits.tenant_images;
+    if (n < limit) return 0;
+    return v[limit - 1].in_use ? too_many_images_error(s, share, err) : eviction_pending_error(err);
 }
 
 int image__quota_left(struct image_store *s, const struct image_quota *share, uint64_t *ret,
@@ -323,43 +324,45 @@ int image__quota_left(struct image_store *s, const struct image_quota *share, ui
     if (!share->tenant) return 0;
     if (list_own(s, share->tenant, share->in_use, &v, &n) < 0)
         return err_set(err, -ENOMEM, "cannot list the tenant's images");
-    int r = check_number(s, share, v, n, err);
+    int r = check_image_count(s, share, v, n, err);
     if (r == 0) r = check_index(s, err);
     if (r < 0 || !is_limited(share)) return r;
     uint64_t used = 0;
     for (size_t i = 0; r == 0 && i < n; i++) {
-        r = weigh(s, &w, &v[i]);
+        r = measure_image(s, &w, &v[i]);
         if (v[i].in_use) used = w.bytes; /* they come first */
     }
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     if (used >= share->bytes) return image__quota_exceeded(share, 0, err);
-    /* Those that are unused now may be in use again when they are to be shed. Twice: the last pull's may be on their way out. */
-    if (w.bytes / 2 > share->bytes) return say_not_yet(err);
+    /* Also bound the unused images, which may be in use again before they are evicted. The factor
+     * of 2 allows for an eviction that is still pending from the last pull. */
+    if (w.bytes / 2 > share->bytes) return eviction_pending_error(err);
     *ret = share->bytes - used;
     return 0;
 }
 
 int image__quota_disk_limit(struct image_store *s, const char *hex, uint64_t *ret) {
-    enum { SLACK_BYTES = 64 << 20 }; /* for the file system's own records */
+    enum { SLACK_BYTES = 64 << 20 }; /* file system metadata */
     struct own o = {0};
     struct scale w = {0};
     *ret = 0;
-    if (!is_of_tenants(s, hex)) return 0;
+    if (!is_tenant_image(s, hex)) return 0;
     (void) snprintf(o.digest, sizeof o.digest, "sha256:%s", hex);
-    int r = weigh(s, &w, &o);
+    int r = measure_image(s, &w, &o);
     map_fini(&w.seen);
     if (r == 0) *ret = 2 * w.bytes + SLACK_BYTES;
     return r;
 }
 
-/* FD is the disk of O. Who holds the image may be about to open it. */
+/* FD is the disk of O. A held image counts as used, because its holder may be about to open the
+ * disk. */
 static bool disk_is_used(struct image_store *s, const struct own *o, int fd) {
     pthread_mutex_lock(&s->mutex);
     bool held = strv_has(&s->held, o->digest);
     pthread_mutex_unlock(&s->mutex);
     if (held || flock(fd, LOCK_EX | LOCK_NB) < 0) return true;
-    (void) flock(fd, LOCK_UN); /* at once: a machine's own lock would fail */
+    (void) flock(fd, LOCK_UN); /* immediately, or a micro-VM's own lock would fail */
     return false;
 }
 
@@ -369,9 +372,9 @@ int image__quota_evict_disks(struct image_store *s, const struct image_quota *sh
     struct scale w = {0};
     uint64_t used = 0;
     size_t n = 0;
-    if (!is_limited(share) || !is_of_tenants(s, hex)) return 0;
+    if (!is_limited(share) || !is_tenant_image(s, hex)) return 0;
     int r = list_own(s, share->tenant, NULL, &v, &n);
-    for (size_t i = 0; r == 0 && i < n; i++) r = weigh(s, &w, &v[i]);
+    for (size_t i = 0; r == 0 && i < n; i++) r = measure_image(s, &w, &v[i]);
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     while (n-- > 0) {
@@ -396,11 +399,11 @@ bool image__quota_has_disk(struct image_store *s, const struct image_quota *shar
     return own_of(s, hex, share->tenant).as_disk;
 }
 
-/* --- taking and giving up -------------------------------------------------------------------- */
+/* --- charging and releasing ------------------------------------------------------------------ */
 
-/* What the tenant has taken, and DIGESTS: do they fit? */
-static int check_take(struct image_store *s, const struct image_quota *share,
-                      const struct strv *digests, struct err *err) {
+/* Checks that DIGESTS fit in the quota together with the images that the tenant already uses. */
+static int check_charge(struct image_store *s, const struct image_quota *share,
+                        const struct strv *digests, struct err *err) {
     auto_free struct own *v = NULL;
     struct scale w = {0};
     size_t n = 0, taken = 0;
@@ -408,21 +411,21 @@ static int check_take(struct image_store *s, const struct image_quota *share,
     for (size_t i = 0; r == 0 && i < n; i++) {
         v[i].in_use = v[i].taken;
         taken += v[i].taken;
-        if (v[i].taken && is_limited(share)) r = weigh(s, &w, &v[i]);
+        if (v[i].taken && is_limited(share)) r = measure_image(s, &w, &v[i]);
     }
     const uint64_t room = w.bytes < share->bytes ? share->bytes - w.bytes : 0;
     for (size_t i = 0; r == 0 && i < digests->n && w.bytes <= share->bytes; i++) {
         const char *hex = digests->v[i] + PREFIX_LEN;
         struct own o = own_of(s, hex, share->tenant);
-        if (o.taken || !is_of_tenants(s, hex)) continue;
+        if (o.taken || !is_tenant_image(s, hex)) continue;
         o.in_use = true;
         taken++;
-        if (is_limited(share)) r = weigh(s, &w, &o);
+        if (is_limited(share)) r = measure_image(s, &w, &o);
     }
     map_fini(&w.seen);
     if (r < 0) return err_set(err, r, "cannot measure the tenant's images");
     if (w.bytes > share->bytes) return image__quota_exceeded(share, room, err);
-    return taken > s->limits.tenant_images ? say_too_many(s, share, err) : 0;
+    return taken > s->limits.tenant_images ? too_many_images_error(s, share, err) : 0;
 }
 
 static int add_user(struct image_store *s, const char *tenant, const char *digest, bool as_disk) {
@@ -438,9 +441,9 @@ int image_quota_charge(struct image_store *s, const struct image_quota *share,
     for (size_t i = 0; !force && !of_others && i < digests->n; i++) {
         const char *hex = digests->v[i] + PREFIX_LEN;
         const struct own o = own_of(s, hex, share->tenant);
-        of_others = !o.brought && !o.taken && is_of_tenants(s, hex);
+        of_others = !o.brought && !o.taken && is_tenant_image(s, hex);
     }
-    int r = of_others ? check_take(s, share, digests, err) : 0;
+    int r = of_others ? check_charge(s, share, digests, err) : 0;
     for (size_t i = 0; r == 0 && i < digests->n; i++) {
         r = add_user(s, share->tenant, digests->v[i], false);
         if (r == -ENOENT)
@@ -468,18 +471,18 @@ int image_quota_excess(struct image_store *s, const struct image_quota *share, s
     bool full = false;
     int r = list_own(s, share->tenant, share->in_use, &v, &n);
     for (size_t i = 0; r == 0 && i < n; i++) {
-        if (!v[i].brought && !v[i].in_use) continue; /* it is given up in any case */
-        if (!full && is_limited(share)) r = weigh(s, &w, &v[i]);
-        full |= i >= IMAGE_SHARE_IMAGES_MAX || w.bytes > share->bytes; /* unweighed: 0 */
+        if (!v[i].brought && !v[i].in_use) continue; /* released in any case */
+        if (!full && is_limited(share)) r = measure_image(s, &w, &v[i]);
+        full |= i >= IMAGE_SHARE_IMAGES_MAX || w.bytes > share->bytes; /* 0 without a limit */
         if (r == 0 && full && !v[i].in_use) r = strv_add(ret, v[i].digest);
     }
     map_fini(&w.seen);
     return r;
 }
 
-/* The tenant has no task that names O. EXCESS: it is beyond its share. */
-static void give_up(struct image_store *s, const char *tenant, uint64_t takes, const struct own *o,
-                    bool excess) {
+/* Call when no task of the tenant refers to O. EXCESS means that O is beyond its quota. */
+static void release_image(struct image_store *s, const char *tenant, uint64_t takes,
+                          const struct own *o, bool excess) {
     const char *hex = o->digest + PREFIX_LEN;
     pthread_mutex_lock(&s->mutex);
     const struct image_user *u = image__user(s, hex, tenant);
@@ -488,20 +491,21 @@ static void give_up(struct image_store *s, const char *tenant, uint64_t takes, c
     pthread_mutex_unlock(&s->mutex);
     if (!again && excess && o->brought) {
         auto_fd int fd = openat(s->blobs, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-        /* If this fails the image stays the tenant's, which is refused the next one. */
-        (void) fsetxattr(fd, mark, given_up, sizeof given_up - 1, XATTR_REPLACE);
+        /* If this fails, the image stays charged to the tenant, whose next pull is then
+         * rejected. */
+        (void) fsetxattr(fd, mark, released_mark, sizeof released_mark - 1, XATTR_REPLACE);
         s->changes++;
     }
-    if (!disk_is_left || (o->brought && !excess) || !is_of_tenants(s, hex)) return;
+    if (!disk_is_left || (o->brought && !excess) || !is_tenant_image(s, hex)) return;
     auto_fd int disk = openat(s->disks, hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (disk >= 0 && !disk_is_used(s, o, disk)) (void) unlinkat(s->disks, hex, 0);
 }
 
-static bool counts_for_none(struct image_store *s, const char *hex) {
+static bool is_unowned(struct image_store *s, const char *hex) {
     pthread_mutex_lock(&s->mutex);
     bool has_users = image__users(s, hex) != NULL;
     pthread_mutex_unlock(&s->mutex);
-    return !has_users && is_marked(s, hex, given_up) && is_of_tenants(s, hex);
+    return !has_users && is_marked(s, hex, released_mark) && is_tenant_image(s, hex);
 }
 
 int image_quota_release(struct image_store *s, const struct image_quota *share, uint64_t takes,
@@ -515,9 +519,8 @@ int image_quota_release(struct image_store *s, const struct image_quota *share, 
     for (size_t i = 0; r == 0 && i < x.n; i++) {
         const struct own o = own_of(s, x.v[i].hex, share->tenant);
         if (!map_get(&used, o.digest))
-            give_up(s, share->tenant, takes, &o, map_get(&beyond, o.digest) != NULL);
-        if (!map_get(&kept, o.digest) && counts_for_none(s, x.v[i].hex))
-            r = strv_add(ret, o.digest);
+            release_image(s, share->tenant, takes, &o, map_get(&beyond, o.digest) != NULL);
+        if (!map_get(&kept, o.digest) && is_unowned(s, x.v[i].hex)) r = strv_add(ret, o.digest);
     }
     map_fini(&used);
     map_fini(&beyond);
@@ -528,7 +531,7 @@ int image_quota_release(struct image_store *s, const struct image_quota *share, 
 
 /* --- marks ----------------------------------------------------------------------------------- */
 
-/* Before the commit, so that no crash leaves an image without it. */
+/* Runs before the commit, so that a crash cannot leave an unmarked image. */
 static int set_mark(struct image_stage *g, const char *hex, const char *tenant, struct err *err) {
     auto_fd int fd = image__stage_blob(g, hex);
     int r = fd < 0 ? fd : fsetxattr(fd, mark, tenant, strlen(tenant), 0) < 0 ? -errno : 0;
@@ -562,7 +565,8 @@ int image__quota_commit(struct image_stage *g, const struct image_quota *share,
     pthread_mutex_lock(&s->mutex);
     bool is_new = found->n && !image__index_by_hex(&s->index, found->v[0].hex);
     pthread_mutex_unlock(&s->mutex);
-    /* Of two pulls at once the later one's manifest takes the place of the other's. */
+    /* With two concurrent pulls, the later manifest file replaces the earlier one, so it needs the
+     * mark too. */
     bool marks = share->tenant && found->n && (is_new || is_marked(s, found->v[0].hex, NULL));
     int r = marks ? set_mark(g, found->v[0].hex, share->tenant, err) : 0;
     if (r == 0) r = image__import_commit(g, found, ret, err);

@@ -7,7 +7,7 @@
 
 struct users {
     struct map tenants;
-    bool is_here; /* its image, while they are trimmed */
+    bool is_here; /* scratch flag of image__users_trim() */
 };
 
 const struct map *image__users(const struct image_store *s, const char *hex) {
@@ -20,7 +20,7 @@ struct image_user *image__user(const struct image_store *s, const char *hex, con
     return users ? map_get(users, tenant) : NULL;
 }
 
-/* What M has at KEY; SIZE zeros, if that is new. NULL: no memory. */
+/* Returns the value at KEY, adding SIZE zeroed bytes if it is missing. NULL if out of memory. */
 static void *get_or_add(struct map *m, const char *key, size_t size) {
     void *v = map_get(m, key);
     if (v || !(v = mem_zalloc(size)) || map_set(m, key, v) == 0) return v;

@@ -20,12 +20,12 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are written a
 enum {
     BLOCK = 4096,
     BLOCK_BITS = 12,
-    SLOT = 32, /* an inode's number counts these */
+    SLOT = 32, /* an inode number is its offset in these units */
     SUPER_AT = 1024,
     MAGIC = (int) 0xe0f5e1e2,
     EXTENDED = 1, /* i_format: 64 bytes, data in whole blocks */
     CHUNK = 1 << 20,
-    NAMES_BYTES = 64 << 10, /* of attributes */
+    NAMES_BYTES = 64 << 10, /* extended attribute names */
 };
 #define INODES_BYTES (UINT64_C(1) << 30)
 
@@ -52,8 +52,7 @@ struct inode {
 };
 _Static_assert(sizeof(struct inode) == 64, "struct erofs_inode_extended");
 
-struct __attribute__((packed))
-name { /* struct erofs_dirent; the names themselves are behind the last */
+struct __attribute__((packed)) name { /* struct erofs_dirent; names follow the last one */
     uint64_t inode;
     uint16_t at;
     uint8_t type, reserved;
@@ -63,9 +62,9 @@ struct writer {
     int out;
     struct image_budget *budget;
     uint64_t blocks;   /* written so far */
-    struct buf inodes; /* written at last */
+    struct buf inodes; /* written last */
     uint32_t n;
-    struct map links; /* files with several names: "device:inode" -> number */
+    struct map links; /* hard links: "device:inode" -> number */
     char *chunk;
 };
 
@@ -75,15 +74,15 @@ static struct inode *inode(const struct writer *w, uint64_t number) {
 
 /* --- data --- */
 
-static int put(struct writer *w, uint64_t at, const void *data, size_t n, struct err *err) {
+static int write_at(struct writer *w, uint64_t at, const void *data, size_t n, struct err *err) {
     int r = image__budget_bytes(w->budget, n, err);
     if (r < 0) return r;
     r = fd_pwrite_all(w->out, data, n, at);
     return r < 0 ? err_set(err, r, "cannot write the disk of the image") : 0;
 }
 
-/* The place of SIZE bytes in whole blocks. */
-static uint64_t take_blocks(struct writer *w, uint64_t size, uint32_t *ret) {
+/* Reserves whole blocks for SIZE bytes. Returns their byte offset, and the block number in *RET. */
+static uint64_t allocate_blocks(struct writer *w, uint64_t size, uint32_t *ret) {
     uint64_t at = w->blocks;
     *ret = (uint32_t) at;
     w->blocks += (size + BLOCK - 1) / BLOCK;
@@ -93,17 +92,17 @@ static uint64_t take_blocks(struct writer *w, uint64_t size, uint32_t *ret) {
 static int put_bytes(struct writer *w, uint64_t number, const void *data, size_t n,
                      struct err *err) {
     inode(w, number)->size = n;
-    return put(w, take_blocks(w, n, &inode(w, number)->at), data, n, err);
+    return write_at(w, allocate_blocks(w, n, &inode(w, number)->at), data, n, err);
 }
 
 static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) {
-    uint64_t size = inode(w, number)->size, at = take_blocks(w, size, &inode(w, number)->at);
+    uint64_t size = inode(w, number)->size, at = allocate_blocks(w, size, &inode(w, number)->at);
     for (uint64_t done = 0; done < size;) {
         ssize_t n = fd_read_full(fd, w->chunk, CHUNK);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         if (n == 0) return err_say(err, -EIO, "a file shrank while it was copied");
         if ((uint64_t) n > size - done) n = (ssize_t) (size - done); /* it has grown */
-        int r = put(w, at + done, w->chunk, (size_t) n, err);
+        int r = write_at(w, at + done, w->chunk, (size_t) n, err);
         if (r < 0) return r;
         done += (uint64_t) n;
     }
@@ -112,7 +111,7 @@ static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) 
 
 /* --- attributes --- */
 
-/* *NAME without what its number says. 0: it is of no use in there. */
+/* Strips the prefix from *NAME and returns its EROFS index, or 0 if the attribute is not copied. */
 static uint8_t attribute_kind(const char **name) {
     static const struct {
         const char *prefix;
@@ -146,7 +145,7 @@ static int add_attribute(int fd, const char *full, struct buf *b, char *value) {
     return buf_add(b, zeros, -b->len % sizeof zeros);
 }
 
-/* Behind a head of 12 bytes, which is zero as long as none are shared. */
+/* The attributes follow a 12-byte header, which is zero because none are shared. */
 static int read_attributes(int fd, struct buf *b, struct err *err) {
     static const char head[12];
     auto_free char *names = mem_alloc(NAMES_BYTES + IMAGE_XATTR_BYTES_MAX);
@@ -162,7 +161,8 @@ static int read_attributes(int fd, struct buf *b, struct err *err) {
 
 /* --- inodes --- */
 
-/* FD: for its attributes; -1: it has none. On whole 64 bytes: none lies in two blocks. */
+/* Extended attributes are read from FD, unless it is -1. Inodes are 64-byte aligned, so that none
+ * spans two blocks. */
 static int add_inode(struct writer *w, const struct stat *st, int fd, uint64_t *ret,
                      struct err *err) {
     static const char zeros[sizeof(struct inode)];
@@ -197,8 +197,8 @@ static int add_inode(struct writer *w, const struct stat *st, int fd, uint64_t *
     return r;
 }
 
-static int add_link(struct writer *w, int dir, const char *name, const struct stat *st,
-                    uint64_t *ret, struct err *err) {
+static int add_symlink(struct writer *w, int dir, const char *name, const struct stat *st,
+                       uint64_t *ret, struct err *err) {
     char target[IMAGE_PATH_BYTES_MAX + 1];
     ssize_t n = readlinkat(dir, name, target, sizeof target);
     if (n < 0 || n == sizeof target)
@@ -207,7 +207,7 @@ static int add_link(struct writer *w, int dir, const char *name, const struct st
     return r < 0 ? r : put_bytes(w, *ret, target, (size_t) n, err);
 }
 
-/* One with several names is written once. */
+/* A file with several hard links is written once. */
 static int add_file(struct writer *w, int dir, const char *name, const struct stat *st,
                     uint64_t *ret, struct err *err) {
     char key[48];
@@ -233,7 +233,7 @@ struct entries {
     uint8_t *types;
 };
 
-/* From entry FROM on as many as a block takes: the first behind them. */
+/* Adds as many entries as fit in one block, starting at FROM. Returns the next index. */
 static size_t add_block(const struct entries *e, size_t from, struct buf *b) {
     size_t used = 0, to = from;
     for (; to < e->names.n; to++) {
@@ -275,7 +275,7 @@ static int read_names(int fd, struct entries *ret, struct err *err) {
     while (r == 0 && (errno = 0, e = readdir(d)) != NULL) r = strv_add(&ret->names, e->d_name);
     if (r == 0) r = -errno;
     if (d) closedir(d);
-    strv_sort(&ret->names); /* as the kernel looks for them */
+    strv_sort(&ret->names); /* the kernel uses binary search */
     ret->inodes = mem_array(ret->names.n + 1, sizeof *ret->inodes);
     ret->types = mem_array(ret->names.n + 1, sizeof *ret->types);
     if (r == 0 && (!ret->inodes || !ret->types)) r = -ENOMEM;
@@ -293,27 +293,27 @@ static uint8_t type_of(mode_t mode) {
     return types[i].type;
 }
 
-static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint64_t *ret,
-                      struct err *err);
+static int add_directory(struct writer *w, int fd, uint64_t parent, int depth, uint64_t *ret,
+                         struct err *err);
 
-static int add(struct writer *w, int dir, const char *name, uint64_t parent, int depth,
-               uint64_t *ret, uint8_t *ret_type, struct err *err) {
+static int add_entry(struct writer *w, int dir, const char *name, uint64_t parent, int depth,
+                     uint64_t *ret, uint8_t *ret_type, struct err *err) {
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(err, -errno, "cannot stat %s in the image", name);
     *ret_type = type_of(st.st_mode);
     if (S_ISREG(st.st_mode)) return add_file(w, dir, name, &st, ret, err);
-    if (S_ISLNK(st.st_mode)) return add_link(w, dir, name, &st, ret, err);
+    if (S_ISLNK(st.st_mode)) return add_symlink(w, dir, name, &st, ret, err);
     if (!S_ISDIR(st.st_mode)) return add_inode(w, &st, -1, ret, err);
     auto_fd int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot open %s of the image", name);
     inode(w, parent)->links++;
-    return add_folder(w, fd, parent, depth + 1, ret, err);
+    return add_directory(w, fd, parent, depth + 1, ret, err);
 }
 
-/* PARENT 0: it is the root. */
-static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint64_t *ret,
-                      struct err *err) {
+/* PARENT is 0 for the root directory. */
+static int add_directory(struct writer *w, int fd, uint64_t parent, int depth, uint64_t *ret,
+                         struct err *err) {
     struct entries e = {{0}, NULL, NULL};
     struct stat st;
     if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "directories are nested too deeply");
@@ -325,7 +325,8 @@ static int add_folder(struct writer *w, int fd, uint64_t parent, int depth, uint
         bool above = str_eq(name, ".."), itself = str_eq(name, ".");
         e.inodes[i] = above && parent ? parent : *ret;
         e.types[i] = type_of(S_IFDIR);
-        if (!above && !itself) r = add(w, fd, name, *ret, depth, &e.inodes[i], &e.types[i], err);
+        if (!above && !itself)
+            r = add_entry(w, fd, name, *ret, depth, &e.inodes[i], &e.types[i], err);
     }
     if (r == 0) r = put_entries(w, *ret, &e, err);
     strv_fini(&e.names);
@@ -344,7 +345,7 @@ static int add_root_for(struct writer *w, int fd, const char *name, uint64_t *re
     if (r < 0) return r;
     if (S_ISDIR(st.st_mode)) {
         inode(w, *ret)->links++;
-        r = add_folder(w, fd, *ret, 1, &entry, err);
+        r = add_directory(w, fd, *ret, 1, &entry, err);
     } else {
         r = add_inode(w, &st, fd, &entry, err);
         if (r == 0) r = put_file(w, entry, fd, err);
@@ -360,19 +361,19 @@ static int add_root_for(struct writer *w, int fd, const char *name, uint64_t *re
     return r;
 }
 
-/* --- all of it --- */
+/* --- the disk --- */
 
-static int finish(struct writer *w, uint64_t root, struct err *err) {
+static int write_metadata(struct writer *w, uint64_t root, struct err *err) {
     struct super s = {.magic = (uint32_t) MAGIC,
                       .block_bits = BLOCK_BITS,
                       .root = (uint16_t) root,
                       .inodes = w->n};
-    uint64_t at = take_blocks(w, w->inodes.len, &s.inodes_at);
+    uint64_t at = allocate_blocks(w, w->inodes.len, &s.inodes_at);
     if (w->blocks > UINT32_MAX)
         return err_say(err, -EFBIG, "the image is too large for a disk for a micro-VM");
     s.blocks = (uint32_t) w->blocks;
-    int r = put(w, at, w->inodes.data, w->inodes.len, err);
-    if (r == 0) r = put(w, SUPER_AT, &s, sizeof s, err);
+    int r = write_at(w, at, w->inodes.data, w->inodes.len, err);
+    if (r == 0) r = write_at(w, SUPER_AT, &s, sizeof s, err);
     if (r == 0 && ftruncate(w->out, (off_t) (w->blocks * BLOCK)) < 0)
         r = err_set(err, -errno, "cannot write the disk of the image");
     return r;
@@ -380,7 +381,7 @@ static int finish(struct writer *w, uint64_t root, struct err *err) {
 
 static int write_disk(int source, const char *name, int out, struct image_budget *budget,
                       struct err *err) {
-    static const char no_inode[sizeof(struct inode)]; /* 0 would be no number for readdir(3) */
+    static const char no_inode[sizeof(struct inode)]; /* readdir(3) would skip inode 0 */
     struct writer w = {.out = out, .budget = budget, .blocks = 1};
     uint64_t number = 0;
     buf_init(&w.inodes, INODES_BYTES);
@@ -389,8 +390,8 @@ static int write_disk(int source, const char *name, int out, struct image_budget
     if (r < 0) err_set(err, r, "cannot make a disk from the image");
     if (r == 0)
         r = name ? add_root_for(&w, source, name, &number, err)
-                 : add_folder(&w, source, 0, 0, &number, err);
-    if (r == 0) r = finish(&w, number, err);
+                 : add_directory(&w, source, 0, 0, &number, err);
+    if (r == 0) r = write_metadata(&w, number, err);
     buf_fini(&w.inodes);
     map_fini(&w.links);
     mem_free(w.chunk);

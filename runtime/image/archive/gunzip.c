@@ -11,7 +11,7 @@ enum { MAGIC = 0x1f, READ_MAX = 1 << 30 };
 struct image_gunzip {
     image_gunzip_source *source;
     void *ctx;
-    bool ended; /* behind the last member */
+    bool ended; /* the last member has ended */
     struct inflate_state z;
 };
 
@@ -24,7 +24,7 @@ int image__gunzip_new(image_gunzip_source *source, void *ctx, struct image_gunzi
     isal_inflate_init(&g->z);
     g->z.next_in = NULL;
     g->z.avail_in = 0;
-    g->z.crc_flag = ISAL_GZIP; /* header and trailer are its to read and to check */
+    g->z.crc_flag = ISAL_GZIP; /* ISA-L checks the header and trailer */
     *ret = g;
     return 0;
 }

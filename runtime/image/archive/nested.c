@@ -8,8 +8,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-/* The folder that all members lie in, with its "/"; "": there is no such one. macOS' tar adds "._" files beside it. */
-static void only_folder(const struct image_bundle *b, char ret[static IMAGE_NAME_BYTES_MAX + 2]) {
+/* Writes the top-level directory of all members with a trailing "/", or "" if they differ. Ignores
+ * the "._" files that macOS's tar adds. */
+static void common_directory(const struct image_bundle *b,
+                             char ret[static IMAGE_NAME_BYTES_MAX + 2]) {
     const char *name;
     *ret = 0;
     for (size_t i = 0; map_next(&b->members, &i, &name, NULL);) {
@@ -24,9 +26,9 @@ static void only_folder(const struct image_bundle *b, char ret[static IMAGE_NAME
     }
 }
 
-static bool has(const struct image_bundle *b, const char *folder, const char *name) {
+static bool has_member(const struct image_bundle *b, const char *directory, const char *name) {
     char path[IMAGE_NAME_BYTES_MAX + 32];
-    (void) snprintf(path, sizeof path, "%s%s", folder, name);
+    (void) snprintf(path, sizeof path, "%s%s", directory, name);
     return image__bundle_has(b, path);
 }
 
@@ -39,17 +41,18 @@ static bool is_archive(const char *name) {
 }
 
 int image__check_nested(const struct image_bundle *b, struct err *err) {
-    char folder[IMAGE_NAME_BYTES_MAX + 2];
+    char directory[IMAGE_NAME_BYTES_MAX + 2];
     const char *name;
     size_t i = 0;
     if (b->overflow) return 0;
     if (image__bundle_has(b, "repositories") && !image__bundle_has(b, "etc/passwd"))
         return err_set(err, -EINVAL,
                        "it was written by a Docker before 1.10: load and save it with a later one");
-    only_folder(b, folder);
-    if (*folder && (has(b, folder, "index.json") || has(b, folder, "manifest.json")))
+    common_directory(b, directory);
+    if (*directory &&
+        (has_member(b, directory, "index.json") || has_member(b, directory, "manifest.json")))
         return err_set(err, -EINVAL,
-                       "the image is nested in \"%.120s\": import only that directory", folder);
+                       "the image is nested in \"%.120s\": import only that directory", directory);
     if (map_len(&b->members) == 1 && map_next(&b->members, &i, &name, NULL) && is_archive(name))
         return err_set(err, -EINVAL, "the archive contains another archive: import only \"%.120s\"",
                        name);
