@@ -12,9 +12,9 @@
 #include "proto/platform/sys.h"
 #include "runtime/fs/tree.h"
 
-enum { ROOT = 3 }; /* the descriptor behind the standard streams */
+enum { ROOT = 3 }; /* the first descriptor after stderr */
 
-static int run(const Orlop__KeeperCopy *c) {
+static int run_copy(const Orlop__KeeperCopy *c) {
     const struct tree_copy how = {.path = c->path,
                                   .write = c->write,
                                   .follow = c->follow,
@@ -26,19 +26,19 @@ static int run(const Orlop__KeeperCopy *c) {
     size_t left_out = 0;
     int r = tree_copy(&how, ROOT, c->write ? 0 : 1, &left_out, &err);
     if (r >= 0) tree_warn_skipped(left_out, 2);
-    /* Who sends, and did not to the end, has said why; so has who reads no more. */
-    bool told = r == -EPIPE || (r == -ENODATA && !c->into);
-    if (r < 0 && !told) dprintf(2, "orlop: %s\n", err.text);
+    /* If the peer stopped sending or reading, it has reported the error itself. */
+    bool already_reported = r == -EPIPE || (r == -ENODATA && !c->into);
+    if (r < 0 && !already_reported) dprintf(2, "orlop: %s\n", err.text);
     return r < 0;
 }
 
-/* Without the pipes of others, and the other ends of its own. */
-_Noreturn static void become(const Orlop__KeeperCopy *c, int root, const int stdio[static 3]) {
+/* Closes the pipes of other processes, and the other ends of its own. */
+_Noreturn static void run_child(const Orlop__KeeperCopy *c, int root, const int stdio[static 3]) {
     bool ready = true;
     for (int i = 0; i < ROOT; i++) ready = ready && dup2(stdio[i], i) == i;
     ready = ready && dup2(root, ROOT) == ROOT && sys_close_range(ROOT + 1, ~0U, 0) == 0;
     if (ready && c->sync) sync();
-    _exit(!ready ? 1 : c->sync ? 0 : run(c));
+    _exit(!ready ? 1 : c->sync ? 0 : run_copy(c));
 }
 
 int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[static 3],
@@ -47,11 +47,11 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     snprintf(path, sizeof path, "/proc/%d/root", workload);
     auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0) return err_set(err, -errno, "cannot access the workload's files");
-    /* It has no report to make: the end of it is there from the beginning. */
+    /* The copy sends no start report, so its status descriptor is at EOF from the start. */
     auto_fd int status = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (status < 0) return err_set(err, -errno, "cannot open /dev/null");
     pid_t pid = fork();
-    if (pid == 0) become(c, root, stdio);
+    if (pid == 0) run_child(c, root, stdio);
     if (pid < 0) return err_set(err, -errno, "cannot fork");
     int pidfd = sys_pidfd_open(pid, 0); /* nobody else reaps it */
     if (pidfd < 0) {

@@ -22,26 +22,26 @@
 #include "proto/platform/sys.h"
 
 static const char port_name[] = "orlop.control";
-enum { PORT_PATIENCE_MS = 10000, LOOK_MS = 1, LINGER_MS = 500, FILES_MAX = 1 << 20 };
+enum { PORT_TIMEOUT_MS = 10000, POLL_INTERVAL_MS = 1, LINGER_MS = 500, FILES_MAX = 1 << 20 };
 
 /* --- modules --- */
 
-static int load(int modules, const char *name, struct err *err) {
+static int load_module(int modules, const char *name, struct err *err) {
     auto_fd int fd = openat(modules, name, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "module %s", name);
     if (syscall(SYS_finit_module, fd, "", 0) < 0 && errno != EEXIST)
         return err_set(err, -errno, "cannot load module %s", name);
-    (void) unlinkat(modules, name, 0); /* it lay in the workload's memory */
+    (void) unlinkat(modules, name, 0); /* the initramfs uses the workload's memory */
     return 0;
 }
 
-/* Of a disk or network: "04-virtio_blk.ko". */
+/* Matches the disk and network drivers, such as "04-virtio_blk.ko". */
 static bool is_for_workload(const char *name) {
     const char *dash = strchr(name, '-');
     return dash && (str_starts(dash + 1, "virtio_blk.") || str_starts(dash + 1, "virtio_net."));
 }
 
-/* A kernel that has all built in needs none. */
+/* A kernel with all drivers built in needs no /modules. */
 static int load_some(bool for_workload, struct err *err) {
     struct dirent **all;
     auto_fd int modules = open("/modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -51,14 +51,14 @@ static int load_some(bool for_workload, struct err *err) {
     for (int i = 0; i < n; i++) {
         const char *name = all[i]->d_name;
         if (r == 0 && *name != '.' && is_for_workload(name) == for_workload)
-            r = load(modules, name, err);
+            r = load_module(modules, name, err);
         free(all[i]);
     }
     free(all);
     return r;
 }
 
-static int tell_bus(const char *file, const char *text, struct err *err) {
+static int write_bus_file(const char *file, const char *text, struct err *err) {
     char path[320];
     snprintf(path, sizeof path, "/sys/bus/virtio/%s", file);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -66,35 +66,35 @@ static int tell_bus(const char *file, const char *text, struct err *err) {
     return err_set(err, -errno, "cannot write to %s (%s)", path, text);
 }
 
-/* DO to each device of the bus. */
-static int each_device(int (*do_it)(const char *name, struct err *err), struct err *err) {
+/* Calls VISIT for each virtio device. */
+static int each_device(int (*visit)(const char *name, struct err *err), struct err *err) {
     auto_dir DIR *d = opendir("/sys/bus/virtio/devices");
     int r = d ? 0 : err_set(err, -errno, "cannot list virtio devices");
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
-        if (e->d_name[0] != '.') r = do_it(e->d_name, err);
+        if (e->d_name[0] != '.') r = visit(e->d_name, err);
     return r;
 }
 
-/* A driver that is built in has found its disk or network already. */
-static int release(const char *name, struct err *err) {
+/* A built-in driver has already bound its disk or network device, so undo that. */
+static int unbind_device(const char *name, struct err *err) {
     char path[320], driver[64] = "";
     snprintf(path, sizeof path, "/sys/bus/virtio/devices/%s/driver", name);
     ssize_t n = readlink(path, driver, sizeof driver - 1);
     const char *last = n > 0 ? strrchr(driver, '/') : NULL;
     if (!last || (!str_eq(last, "/virtio_blk") && !str_eq(last, "/virtio_net"))) return 0;
     snprintf(path, sizeof path, "drivers%s/unbind", last);
-    return tell_bus(path, name, err);
+    return write_bus_file(path, name, err);
 }
 
 static int load_modules(struct err *err) {
     int r = load_some(false, err);
-    if (r == 0) r = tell_bus("drivers_autoprobe", "0", err);
+    if (r == 0) r = write_bus_file("drivers_autoprobe", "0", err);
     if (r == 0) r = load_some(true, err);
-    return r == 0 ? each_device(release, err) : r;
+    return r == 0 ? each_device(unbind_device, err) : r;
 }
 
 static int probe(const char *name, struct err *err) {
-    return tell_bus("drivers_probe", name, err);
+    return write_bus_file("drivers_probe", name, err);
 }
 
 int machine_find_devices(struct err *err) {
@@ -113,9 +113,9 @@ static const struct {
     {"/sys/fs/cgroup", "cgroup2", MS_NOSUID | MS_NODEV | MS_NOEXEC},
 };
 
-/* The root that the kernel begins with cannot be left by pivot_root(2), which each sandbox does: the same
- * files, as a mount upon it, can. */
-static int take_root(struct err *err) {
+/* pivot_root(2), which every sandbox uses, fails on the initial rootfs. It works on a bind mount of
+ * the same files. */
+static int switch_root(struct err *err) {
     static const char base[] = "/base";
     if (mkdir(base, 0700) < 0 && errno != EEXIST)
         return err_set(err, -errno, "cannot make %s", base);
@@ -136,7 +136,7 @@ static int mount_all(struct err *err) {
     return 0;
 }
 
-/* What a sandbox may have at most is what we have. */
+/* The workload's limits cannot exceed those of this process. */
 static int raise_limits(struct err *err) {
     const struct rlimit files = {FILES_MAX, FILES_MAX};
     return setrlimit(RLIMIT_NOFILE, &files) < 0
@@ -146,7 +146,7 @@ static int raise_limits(struct err *err) {
 
 int machine_boot(struct err *err) {
     (void) umask(022);
-    int r = take_root(err);
+    int r = switch_root(err);
     if (r == 0) r = mount_all(err);
     if (r == 0) r = raise_limits(err);
     return r < 0 ? r : load_modules(err);
@@ -154,10 +154,11 @@ int machine_boot(struct err *err) {
 
 /* --- devices --- */
 
-/* The first line of FOLDER/ENTRY/FILE is WANTED. */
-static bool says(const char *folder, const char *entry, const char *file, const char *wanted) {
+/* Whether the first line of DIRECTORY/ENTRY/FILE is WANTED. */
+static bool attribute_equals(const char *directory, const char *entry, const char *file,
+                             const char *wanted) {
     char path[320], text[64];
-    snprintf(path, sizeof path, "%s/%s/%s", folder, entry, file);
+    snprintf(path, sizeof path, "%s/%s/%s", directory, entry, file);
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -1 : fd_read_full(fd, text, sizeof text - 1);
     if (n < 0) return false;
@@ -166,13 +167,14 @@ static bool says(const char *folder, const char *entry, const char *file, const 
     return str_eq(text, wanted);
 }
 
-/* The entry of FOLDER whose FILE says WANTED. */
-static int find(const char *folder, const char *file, const char *wanted, char *ret, size_t size) {
-    auto_dir DIR *d = opendir(folder);
+/* Finds the entry of DIRECTORY whose FILE contains WANTED. */
+static int find_by_attribute(const char *directory, const char *file, const char *wanted, char *ret,
+                             size_t size) {
+    auto_dir DIR *d = opendir(directory);
     int r = -ENODEV;
     for (struct dirent *e; r < 0 && (e = fd_next_entry(d));)
         if (e->d_name[0] != '.' && strlen(e->d_name) < size &&
-            says(folder, e->d_name, file, wanted)) {
+            attribute_equals(directory, e->d_name, file, wanted)) {
             memcpy(ret, e->d_name, strlen(e->d_name) + 1);
             r = 0;
         }
@@ -184,7 +186,7 @@ static int find(const char *folder, const char *file, const char *wanted, char *
 int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct err *err) {
     char serial[16], name[MACHINE_DISK_MAX - sizeof "/dev/"];
     snprintf(serial, sizeof serial, "disk%u", index);
-    int r = find("/sys/block", "serial", serial, name, sizeof name);
+    int r = find_by_attribute("/sys/block", "serial", serial, name, sizeof name);
     if (r < 0) return err_set(err, r, "cannot find disk %u of the micro-VM", index);
     snprintf(ret, MACHINE_DISK_MAX, "/dev/%s", name);
     return 0;
@@ -193,30 +195,31 @@ int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct 
 int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *err) {
     char mac[24];
     snprintf(mac, sizeof mac, "02:4f:00:00:00:%02x", index & 0xff);
-    int r = find("/sys/class/net", "address", mac, ret, IF_NAMESIZE);
+    int r = find_by_attribute("/sys/class/net", "address", mac, ret, IF_NAMESIZE);
     return r < 0 ? err_set(err, r, "cannot find network device %u of the micro-VM", index) : 0;
 }
 
 /* --- the channel --- */
 
 bool machine_wait_port(int port) {
-    int64_t deadline = clock_mono_ms() + PORT_PATIENCE_MS;
+    int64_t deadline = clock_mono_ms() + PORT_TIMEOUT_MS;
     do {
         struct pollfd p = {.fd = port, .events = POLLOUT};
         if (poll(&p, 1, 0) >= 0 && !(p.revents & POLLHUP)) return true;
-        (void) poll(NULL, 0, LOOK_MS);
+        (void) poll(NULL, 0, POLL_INTERVAL_MS);
     } while (clock_mono_ms() < deadline);
     return false;
 }
 
-/* The port has its name a moment after its driver is there. */
+/* The port's name appears shortly after its driver has loaded. */
 int machine_open_port(struct err *err) {
     char name[24], path[32];
-    int64_t deadline = clock_mono_ms() + PORT_PATIENCE_MS;
+    int64_t deadline = clock_mono_ms() + PORT_TIMEOUT_MS;
     int r;
-    while ((r = find("/sys/class/virtio-ports", "name", port_name, name, sizeof name)) < 0 &&
+    while ((r = find_by_attribute("/sys/class/virtio-ports", "name", port_name, name,
+                                  sizeof name)) < 0 &&
            clock_mono_ms() < deadline)
-        (void) poll(NULL, 0, LOOK_MS);
+        (void) poll(NULL, 0, POLL_INTERVAL_MS);
     if (r < 0) return err_set(err, r, "cannot find virtio port %s", port_name);
     snprintf(path, sizeof path, "/dev/%s", name);
     auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);

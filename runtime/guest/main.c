@@ -24,7 +24,7 @@ static const struct guest_ops ops = {
     .resume = resume_workload,
 };
 
-static int live(struct err *err) {
+static int boot_and_serve(struct err *err) {
     int r = machine_boot(err);
     if (r == 0) r = memory_watch(err);
     if (r == 0) r = start_prewarm(err);
@@ -45,6 +45,6 @@ int main(void) {
     fd_fill_standard();
     mem_tune_daemon();
     (void) signal(SIGPIPE, SIG_IGN);
-    if (live(&err) < 0) (void) fprintf(stderr, "orlop-guest: %s\n", err.text);
+    if (boot_and_serve(&err) < 0) (void) fprintf(stderr, "orlop-guest: %s\n", err.text);
     machine_off();
 }

@@ -36,13 +36,13 @@ static int add_entropy(const ProtobufCBinaryData *e, struct err *err) {
     return 0;
 }
 
-/* A small difference is made good little by little: no program sees the time go back. */
+/* A small offset is slewed, so that programs do not see time go backwards. */
 static int set_clock(int64_t unix_ns) {
     enum { SLEW_MS = 100 };
     const struct timespec now = {.tv_sec = unix_ns / NS, .tv_nsec = unix_ns % NS};
     int64_t off = (unix_ns - clock_unix_ns()) / 1000;
-    const struct timeval little = {.tv_usec = off};
-    if (off > -SLEW_MS * 1000 && off < SLEW_MS * 1000) return adjtime(&little, NULL);
+    const struct timeval delta = {.tv_usec = off};
+    if (off > -SLEW_MS * 1000 && off < SLEW_MS * 1000) return adjtime(&delta, NULL);
     return clock_settime(CLOCK_REALTIME, &now);
 }
 
@@ -52,7 +52,8 @@ int renew_machine(const Orlop__GuestRenew *r, struct err *err) {
     return add_entropy(&r->entropy, err);
 }
 
-/* The workload may have made a node for one of the machine's disks there, and no cgroup keeps us from opening it. */
+/* The workload may have created a device node for one of the VM's disks at PATH, and no device
+ * cgroup restricts this process. */
 static bool is_special(int root, const char *path) {
     struct stat st;
     auto_fd int fd = sys_open_in_root(root, path, O_PATH, 0);

@@ -48,7 +48,7 @@ static int read_addresses(struct addresses *a, struct err *err) {
 
 /* --- sockets --- */
 
-/* 0: it has none of IPv4. */
+/* Returns 0 if the socket has no IPv4 address. */
 static uint32_t own_address(int fd) {
     union address a = {.in6 = {0}};
     socklen_t len = sizeof a;
@@ -63,9 +63,9 @@ static int option_of(int fd, int name) {
     return getsockopt(fd, SOL_SOCKET, name, &value, &(socklen_t){sizeof value}) < 0 ? 0 : value;
 }
 
-/* A connection ends as if its peer had reset it; datagrams go on to theirs, from the new address. */
+/* Resets TCP connections, and reconnects datagram sockets from the new address. */
 static int renew_socket(const struct addresses *a, int fd, struct err *err) {
-    static const struct sockaddr nobody = {.sa_family = AF_UNSPEC};
+    static const struct sockaddr disconnect = {.sa_family = AF_UNSPEC};
     union address peer;
     socklen_t len = sizeof peer;
     uint32_t own = own_address(fd);
@@ -74,12 +74,12 @@ static int renew_socket(const struct addresses *a, int fd, struct err *err) {
     if (i == a->spec->n_links) return 0;
     bool stream = option_of(fd, SO_TYPE) == SOCK_STREAM;
     if (stream && !option_of(fd, SO_ACCEPTCONN))
-        return connect(fd, &nobody, sizeof nobody) < 0
+        return connect(fd, &disconnect, sizeof disconnect) < 0
                    ? err_set(err, -errno, "cannot reset a connection")
                    : 0;
     if (a->spec->links[i]->address == own) return 0;
     if (!stream && getpeername(fd, &peer.any, &len) == 0 &&
-        connect(fd, &nobody, sizeof nobody) == 0 && connect(fd, &peer.any, len) == 0 &&
+        connect(fd, &disconnect, sizeof disconnect) == 0 && connect(fd, &peer.any, len) == 0 &&
         own_address(fd) != own)
         return 0;
     return err_say(err, -EADDRNOTAVAIL, "the workload listens on its previous address, %s",
@@ -90,7 +90,7 @@ static int renew_sockets_of(const struct addresses *a, pid_t pid, struct err *er
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/fd", pid);
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
-    auto_dir DIR *d = pidfd < 0 ? NULL : opendir(path); /* NULL: it has ended */
+    auto_dir DIR *d = pidfd < 0 ? NULL : opendir(path); /* NULL if the process has exited */
     int r = 0;
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d));) {
         char kind[sizeof "socket:" - 1];
@@ -113,9 +113,9 @@ static int renew_sockets(const struct addresses *a, struct err *err) {
     return r;
 }
 
-/* --- the whole --- */
+/* --- resuming --- */
 
-/* We stay in those namespaces: we have no use for our own. */
+/* This process stays in the workload's namespaces, since it does not need its own. */
 int resume_workload(const Orlop__GuestStart *s, int pidfd, struct err *err) {
     const Orlop__SandboxSpec *spec = s->spec;
     struct addresses a = {.spec = spec};

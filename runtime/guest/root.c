@@ -18,19 +18,19 @@ enum { UMOUNT_DETACH = 2, PATH_LEN = 48, DISKS_MAX = 64 };
 
 static const char image[] = "/image", writes[] = "/writes", root[] = "/root", files[] = "/files";
 
-static int make_folder(const char *path, struct err *err) {
+static int make_directory(const char *path, struct err *err) {
     return mkdir(path, 0755) < 0 && errno != EEXIST ? err_set(err, -errno, "cannot make %s", path)
                                                     : 0;
 }
 
 /* --- disks --- */
 
-/* A disk that only may be read says so when it is mounted. */
+/* A read-only disk is detected by the failure of a writable mount. */
 static int mount_disk(const Orlop__GuestDisk *d, const char *target, bool read_only,
                       struct err *err) {
     char disk[MACHINE_DISK_MAX];
     int r = machine_find_disk(d->index, disk, err);
-    if (r == 0) r = make_folder(target, err);
+    if (r == 0) r = make_directory(target, err);
     if (r < 0) return r;
     r = read_only ? -EROFS : sys_mount(disk, target, d->file_system, 0, NULL);
     if (r == -EROFS || r == -EACCES) r = sys_mount(disk, target, d->file_system, MS_RDONLY, NULL);
@@ -48,19 +48,20 @@ static const Orlop__GuestDisk *find_use(const Orlop__GuestStart *s, Orlop__Guest
 static int mount_memory(uint64_t bytes, struct err *err) {
     char options[40] = "size=100%";
     if (bytes) snprintf(options, sizeof options, "size=%ju", (uintmax_t) bytes);
-    int r = make_folder(writes, err);
+    int r = make_directory(writes, err);
     if (r < 0) return r;
     r = sys_mount("none", writes, "tmpfs", 0, options);
     return r < 0 ? err_set(err, r, "cannot mount a tmpfs for the writable layer") : 0;
 }
 
-/* The root's own owner and mode are those of the upper layer. On a disk there may be one already. */
+/* An overlay's root has the owner and mode of the upper directory, which may already exist on a
+ * disk. */
 static int make_upper(struct err *err) {
     struct stat st;
     if (access("/writes/upper", F_OK) == 0) return 0;
     if (stat(image, &st) < 0) return err_set(err, -errno, "the image");
-    int r = make_folder("/writes/work", err);
-    if (r == 0) r = make_folder("/writes/new", err);
+    int r = make_directory("/writes/work", err);
+    if (r == 0) r = make_directory("/writes/new", err);
     if (r < 0) return r;
     if (chown("/writes/new", st.st_uid, st.st_gid) < 0 ||
         chmod("/writes/new", st.st_mode & 07777) < 0 || rename("/writes/new", "/writes/upper") < 0)
@@ -76,14 +77,14 @@ int root_make(const Orlop__GuestStart *s, struct err *err) {
     if (r == 0)
         r = upper ? mount_disk(upper, writes, false, err) : mount_memory(s->root_bytes, err);
     if (r == 0) r = make_upper(err);
-    if (r == 0) r = make_folder(root, err);
+    if (r == 0) r = make_directory(root, err);
     if (r < 0) return r;
     r = sys_mount("none", root, "overlay", 0,
                   "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work");
     if (r < 0) return err_set(err, r, "cannot mount the writable layer over the image");
     auto_fd int m = sys_open_tree(AT_FDCWD, root, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (m < 0) return err_set(err, m, "the micro-VM's root file system");
-    r = sys_umount2(root, UMOUNT_DETACH); /* the sandbox's is the only one */
+    r = sys_umount2(root, UMOUNT_DETACH); /* keep only the sandbox's mount */
     return r < 0 ? err_set(err, r, "the micro-VM's root file system") : steal_fd(&m);
 }
 
@@ -93,7 +94,7 @@ static void volume_path(unsigned index, char ret[static PATH_LEN]) {
     snprintf(ret, PATH_LEN, "/volume%u", index);
 }
 
-static int clone(int at, const char *path, bool read_only, struct err *err) {
+static int clone_mount(int at, const char *path, bool read_only, struct err *err) {
     unsigned flags = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | (*path ? 0 : AT_EMPTY_PATH);
     auto_fd int m = sys_open_tree(at, path, flags);
     struct mount_attr a = {.attr_set = read_only ? MOUNT_ATTR_RDONLY : 0};
@@ -101,22 +102,22 @@ static int clone(int at, const char *path, bool read_only, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot clone a mount") : steal_fd(&m);
 }
 
-/* Until a volume is whole it has a folder of this name; a machine that was cut off there begins again. */
+/* This directory exists while a volume is populated, so that an interrupted copy starts again. */
 static const char unfinished[] = ".orlop-unfinished";
 
-static int clear(int folder) {
-    auto_dir DIR *d = fd_entries(folder);
+static int clear_volume(int directory) {
+    auto_dir DIR *d = fd_entries(directory);
     int r = d ? 0 : -errno;
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d));)
-        if (!str_eq(e->d_name, unfinished)) r = fd_remove_tree(folder, e->d_name);
+        if (!str_eq(e->d_name, unfinished)) r = fd_remove_tree(directory, e->d_name);
     return r;
 }
 
-/* As Docker does: what the image has there, before the first use. */
-static int fill(int volume, const char *target, int image_root, struct err *err) {
+/* As in Docker, an empty volume receives the image's files at its mount point. */
+static int populate_volume(int volume, const char *target, int image_root, struct err *err) {
     bool begun = faccessat(volume, unfinished, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     if (!begun && !fd_is_empty_dir(volume)) return 0;
-    int r = begun ? clear(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
+    int r = begun ? clear_volume(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
     if (r < 0) return err_set(err, r, "cannot initialize the volume at %s", target);
     r = copy_folder(image_root, target, volume, err);
     if (r == 0 && (syncfs(volume) < 0 || unlinkat(volume, unfinished, AT_REMOVEDIR) < 0))
@@ -124,13 +125,14 @@ static int fill(int volume, const char *target, int image_root, struct err *err)
     return r;
 }
 
-/* What mke2fs leaves in a new file system would keep a database from beginning there. */
-static int prepare(const Orlop__GuestDisk *d, const char *path, int image_root, struct err *err) {
+/* Removes mke2fs's lost+found, because databases refuse to initialize a non-empty directory. */
+static int prepare_volume(const Orlop__GuestDisk *d, const char *path, int image_root,
+                          struct err *err) {
     auto_fd int volume = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (volume < 0) return err_set(err, -errno, "cannot open volume %u", d->index);
-    (void) unlinkat(volume, "lost+found", AT_REMOVEDIR); /* it holds something, or is not there */
+    (void) unlinkat(volume, "lost+found", AT_REMOVEDIR); /* fails if not empty or missing */
     if (d->no_copy || d->read_only || *d->sub_path) return 0;
-    return fill(volume, d->target, image_root, err);
+    return populate_volume(volume, d->target, image_root, err);
 }
 
 /* One disk may be mounted at several places: its file system is mounted once. */
@@ -140,19 +142,19 @@ int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *err) {
         return err_say(err, -EINVAL, "the micro-VM has more than %d disks", DISKS_MAX);
     volume_path(d->index, path);
     int r = access(path, F_OK) < 0 ? mount_disk(d, path, false, err) : 0;
-    if (r == 0) r = prepare(d, path, image_root, err);
+    if (r == 0) r = prepare_volume(d, path, image_root, err);
     if (r < 0) return r;
     auto_fd int all = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (all < 0) return err_set(err, -errno, "cannot open volume %u", d->index);
-    if (str_empty(d->sub_path)) return clone(all, "", d->read_only, err);
+    if (str_empty(d->sub_path)) return clone_mount(all, "", d->read_only, err);
     auto_fd int sub = sys_open_in_root(all, d->sub_path, O_PATH, 0);
     return sub < 0 ? err_set(err, sub, "%s of the volume", d->sub_path)
-                   : clone(sub, "", d->read_only, err);
+                   : clone_mount(sub, "", d->read_only, err);
 }
 
 int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     char path[PATH_LEN];
-    int r = make_folder(files, err);
+    int r = make_directory(files, err);
     if (r < 0) return r;
     snprintf(path, sizeof path, "%s/%zu", files, n);
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -161,10 +163,10 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot write a file to mount in the micro-VM");
     if (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode & 0777) < 0)
         return err_set(err, -errno, "cannot set the owner of a file to mount in the micro-VM");
-    return clone(AT_FDCWD, path, true, err);
+    return clone_mount(AT_FDCWD, path, true, err);
 }
 
-/* In place: the workload has this very file. */
+/* Writes in place, because this inode is bind-mounted into the workload. */
 int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     char path[PATH_LEN];
     snprintf(path, sizeof path, "%s/%zu", files, n);
@@ -174,7 +176,7 @@ int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot write %s", f->target) : 0;
 }
 
-/* One that is still busy is whole all the same, by sync(2) and its journal. */
+/* A busy mount stays mounted, but sync(2) and the journal keep it consistent. */
 void root_release(void) {
     char path[PATH_LEN];
     sync();

@@ -14,8 +14,8 @@
 #include "proto/base/str.h"
 #include "proto/platform/sys.h"
 
-/* QUEUE_MAX: nothing more is read for a peer that has so much to take. */
-enum { QUEUE_MAX = 256 << 10, CREDIT_WORTH = GUEST_WINDOW / 4 };
+/* Output is not read while more than QUEUE_MAX bytes are queued for the host. */
+enum { QUEUE_MAX = 256 << 10, CREDIT_BATCH = GUEST_WINDOW / 4 };
 
 static int set_nonblocking(int fd) {
     int flags = fd < 0 ? -1 : fcntl(fd, F_GETFL);
@@ -38,7 +38,7 @@ void run_begin(struct run *r, uint64_t number, const struct container_process *p
     buf_init(&r->unread, GUEST_CREDIT_MAX);
 }
 
-static void forget(struct run *r) {
+static void release_run(struct run *r) {
     fd_close(&r->process.pidfd);
     fd_close(&r->process.status_fd);
     fd_close(&r->input);
@@ -51,10 +51,10 @@ static void forget(struct run *r) {
 void run_drop(struct run *r) {
     if (r->state == RUN_NONE) return;
     if (!r->reaped) container_exec_undo(&r->process);
-    forget(r);
+    release_run(r);
 }
 
-/* --- saying --- */
+/* --- messages --- */
 
 int run_send(struct run_line *l, const Orlop__GuestUp *m) {
     struct err err;
@@ -64,24 +64,24 @@ int run_send(struct run_line *l, const Orlop__GuestUp *m) {
 
 int run_send_failed(struct run_line *l, uint64_t number, int error, const char *phase,
                     const char *text) {
-    char name[32], sentence[ERR_TEXT_MAX];
+    char name[32], message[ERR_TEXT_MAX];
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     snprintf(name, sizeof name, "%s", phase);
-    snprintf(sentence, sizeof sentence, "%s", text);
-    str_make_printable(sentence,
-                       ""); /* it may end within a character, and the host takes text only */
+    snprintf(message, sizeof message, "%s", text);
+    str_make_printable(message,
+                       ""); /* truncation may split a character, and the host requires UTF-8 */
     f.error = error > 0 ? error : EIO;
     f.phase = name;
-    f.text = sentence;
+    f.text = message;
     m.process = number;
     m.what_case = ORLOP__GUEST_UP__WHAT_FAILED;
     m.failed = &f;
     return run_send(l, &m);
 }
 
-static int say_number(struct run_line *l, uint64_t process, Orlop__GuestUp__WhatCase what,
-                      uint32_t number) {
+static int send_number(struct run_line *l, uint64_t process, Orlop__GuestUp__WhatCase what,
+                       uint32_t number) {
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     m.process = process;
     m.what_case = what;
@@ -100,11 +100,11 @@ int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory) {
     m.process = r->number;
     m.what_case = ORLOP__GUEST_UP__WHAT_ENDED;
     m.ended = &e;
-    forget(r);
+    release_run(r);
     return run_send(l, &m);
 }
 
-/* --- its life --- */
+/* --- process lifecycle --- */
 
 static void reap(struct run *r) {
     siginfo_t i = {0};
@@ -115,7 +115,7 @@ static void reap(struct run *r) {
     r->reaped = true;
 }
 
-/* 1: it said why it failed; 0: the pipe's end, so it was exec'ed or killed; -EAGAIN: neither yet. */
+/* Returns 1 for a failure report, 0 at EOF (it has exec'ed or was killed), or -EAGAIN. */
 static int read_report(const struct run *r, struct container_report *ret) {
     ssize_t n = read(r->process.status_fd, ret, sizeof *ret);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return -EAGAIN;
@@ -125,44 +125,44 @@ static int read_report(const struct run *r, struct container_report *ret) {
     return 1;
 }
 
-static int fail(struct run *r, struct run_line *l, const struct container_report *why) {
+static int fail_start(struct run *r, struct run_line *l, const struct container_report *why) {
     uint64_t number = r->number;
     run_drop(r);
     return run_send_failed(l, number, why->error, why->phase, why->text);
 }
 
-/* What makes an exec ready leaves the workload in its place when it ends, or nothing. */
-static int take_over(struct run *r, struct run_line *l) {
+/* An exec's setup process has exited. Switch to the process that it started, if there is one. */
+static int adopt_exec_child(struct run *r, struct run_line *l) {
     struct container_report why;
     r->reaped = !container_exec_next(&r->process);
     if (!r->reaped) return 0;
     if (read_report(r, &why) != 1)
         why = (struct container_report){
             .error = ESRCH, .phase = "exec", .text = "the process was killed during startup"};
-    return fail(r, l, &why);
+    return fail_start(r, l, &why);
 }
 
-static int look_at_start(struct run *r, struct run_line *l) {
+static int check_started(struct run *r, struct run_line *l) {
     struct container_report why;
     int report = read_report(r, &why);
-    if (report == 1) return fail(r, l, &why);
+    if (report == 1) return fail_start(r, l, &why);
     if (report < 0) return 0;
     fd_close(&r->process.status_fd);
     r->state = RUN_RUNNING;
-    return say_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
+    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
 }
 
 int run_resume(struct run *r, struct run_line *l) {
     buf_reset(&r->unread);
     r->taken = 0;
-    return say_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
+    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
 }
 
 /* --- streams --- */
 
 int run_take_input(struct run *r, const void *data, size_t n) {
     r->input_ends = n == 0;
-    if (r->input < 0) r->taken += (uint32_t) n; /* nobody reads it any more */
+    if (r->input < 0) r->taken += (uint32_t) n; /* stdin is closed: discard the data */
     return r->input < 0 ? 0 : buf_add(&r->unread, data, n);
 }
 
@@ -180,21 +180,21 @@ static void write_input(struct run *r) {
 
 static int give_credit(struct run *r, struct run_line *l) {
     uint32_t n = r->taken;
-    if (n < CREDIT_WORTH || r->input_ends) return 0;
+    if (n < CREDIT_BATCH || r->input_ends) return 0;
     r->taken = 0;
-    return say_number(l, r->number, ORLOP__GUEST_UP__WHAT_CREDIT, n);
+    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_CREDIT, n);
 }
 
-static size_t room(const struct run *r, const struct run_line *l) {
+static size_t output_window(const struct run *r, const struct run_line *l) {
     const struct guest_process *p = guest_session_find(&l->session, r->number);
     if (!p || guest_channel_pending(&l->channel) > QUEUE_MAX) return 0;
     return p->output < GUEST_DATA_MAX ? p->output : GUEST_DATA_MAX;
 }
 
-/* 1: something was there, or is; 0: nothing. */
+/* Returns 1 if output was sent or is pending, and 0 if there is none. */
 static int move_output(struct run *r, struct run_line *l, int stream) {
     static uint8_t data[GUEST_DATA_MAX];
-    size_t size = room(r, l);
+    size_t size = output_window(r, l);
     struct pollfd p = {.fd = r->output[stream], .events = POLLIN};
     if (p.fd < 0) return 0;
     if (size == 0) return poll(&p, 1, 0) > 0 && p.revents & POLLIN;
@@ -214,15 +214,15 @@ static int move_output(struct run *r, struct run_line *l, int stream) {
     return e < 0 ? e : 1;
 }
 
-/* Until nothing is there, or there is no room for it. What an ended process has left behind may write for
- * ever: the pipe's own size is enough. */
+/* Returns 1 when done, or 0 if the window is full. The rounds are bounded, because children of the
+ * exited process may write forever; they cover the pipe's capacity. */
 static int drain(struct run *r, struct run_line *l) {
     enum { ROUNDS = 64 };
     for (int i = 0; i < ROUNDS; i++) {
         int out = move_output(r, l, 0), errors = out < 0 ? out : move_output(r, l, 1);
         if (errors < 0) return errors;
         if (out == 0 && errors == 0) break;
-        if (room(r, l) == 0) return 0;
+        if (output_window(r, l) == 0) return 0;
     }
     return 1;
 }
@@ -230,8 +230,8 @@ static int drain(struct run *r, struct run_line *l) {
 int run_turn(struct run *r, struct run_line *l) {
     int e = 0;
     reap(r);
-    if (r->reaped && r->process.handover) e = take_over(r, l);
-    if (r->state == RUN_STARTING && !r->process.handover && e == 0) e = look_at_start(r, l);
+    if (r->reaped && r->process.handover) e = adopt_exec_child(r, l);
+    if (r->state == RUN_STARTING && !r->process.handover && e == 0) e = check_started(r, l);
     if (e < 0 || r->state == RUN_NONE || r->state == RUN_STARTING) return e;
     if (r->reaped) return drain(r, l);
     write_input(r);
@@ -249,7 +249,7 @@ size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[
     if (!r->reaped) p[n++] = (struct pollfd){.fd = r->process.pidfd, .events = POLLIN};
     if (!starting && r->unread.len) p[n++] = (struct pollfd){.fd = r->input, .events = POLLOUT};
     for (int i = 0; i < 2; i++)
-        if (!starting && r->output[i] >= 0 && room(r, l))
+        if (!starting && r->output[i] >= 0 && output_window(r, l))
             p[n++] = (struct pollfd){.fd = r->output[i], .events = POLLIN};
     return n;
 }

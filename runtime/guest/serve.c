@@ -21,20 +21,20 @@ struct guest {
     struct run_line line;
     struct run runs[GUEST_PROCESSES_MAX];
     struct guest_workload workload;
-    /* For the workload's output. Made before hello: copies of this machine have them. */
+    /* The workload's output. Created before the hello, so that templates include them. */
     char fifo[2][128];
     int output[2];
-    bool over;  /* the workload's end was said */
-    bool still; /* the machine may be saved: nothing is said until the next frame */
+    bool over;  /* the workload's exit was reported */
+    bool still; /* frozen for a save: send nothing until the next frame */
 };
 
-static struct run *find(struct guest *g, uint64_t number) {
+static struct run *find_run(struct guest *g, uint64_t number) {
     for (size_t i = 0; i < array_len(g->runs); i++)
         if (g->runs[i].state != RUN_NONE && g->runs[i].number == number) return &g->runs[i];
     return NULL;
 }
 
-/* The session has counted them. */
+/* The session limits the number of processes, so a slot is always free. */
 static struct run *find_free(struct guest *g) {
     size_t i = 0;
     while (g->runs[i].state != RUN_NONE) i++;
@@ -43,7 +43,7 @@ static struct run *find_free(struct guest *g) {
 
 /* --- the workload --- */
 
-/* Open for both, so that its end is told by the process, not by the stream. */
+/* Opened read-write so that it never reports EOF. The process's exit ends the stream. */
 static int open_fifo(const char *path, struct err *err) {
     if (mkfifo(path, 0600) < 0) return err_set(err, -errno, "cannot make %s", path);
     int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
@@ -59,7 +59,7 @@ static int open_output(struct guest *g, struct err *err) {
     return 0;
 }
 
-static int start(struct guest *g, const Orlop__GuestStart *s, struct arena *a) {
+static int handle_start(struct guest *g, const Orlop__GuestStart *s, struct arena *a) {
     const char *const fifo[2] = {g->fifo[0], g->fifo[1]}, *phase = "vm";
     struct err err = {0};
     int r = g->ops->start(s, a, fifo, &g->workload, &phase, &err);
@@ -99,7 +99,7 @@ static int open_pipes(struct pipes *p, struct err *err) {
 static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes *p, int *ret_master,
                       struct container_process *ret, struct err *err) {
     const struct guest_workload *w = &g->workload;
-    struct run *first = find(g, 0);
+    struct run *first = find_run(g, 0);
     if (!first) return err_say(err, -ESRCH, "the workload has exited");
     const int stdio[] = {p->in[0], p->out[1], p->err[1]};
     if (e->copy) return copy_begin(e->copy, first->process.pid, stdio, ret, err);
@@ -136,14 +136,14 @@ static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec 
 /* --- snapshots and suspension --- */
 
 static int report_idle(struct guest *g) {
-    const struct run *first = find(g, 0);
+    const struct run *first = find_run(g, 0);
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     m.what_case = ORLOP__GUEST_UP__WHAT_IDLE;
     m.idle = first && idle_check(&g->workload, first->process.pid);
     return run_send(&g->line, &m);
 }
 
-static int stand_still(struct guest *g) {
+static int handle_freeze(struct guest *g) {
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     g->still = true;
     m.what_case = ORLOP__GUEST_UP__WHAT_STILL;
@@ -151,9 +151,9 @@ static int stand_still(struct guest *g) {
     return run_send(&g->line, &m);
 }
 
-/* Whoever had execs, or wrote to the workload, is not there any more. */
-static int resume(struct guest *g, const Orlop__GuestStart *s) {
-    struct run *first = find(g, 0);
+/* The clients of saved execs and of the workload's stdin no longer exist. */
+static int handle_resume(struct guest *g, const Orlop__GuestStart *s) {
+    struct run *first = find_run(g, 0);
     struct err err = {0};
     for (size_t i = 0; i < array_len(g->runs); i++)
         if (&g->runs[i] != first) run_drop(&g->runs[i]);
@@ -167,7 +167,7 @@ static int resume(struct guest *g, const Orlop__GuestStart *s) {
 
 /* --- frames --- */
 
-static int greet(struct guest *g) {
+static int send_hello(struct guest *g) {
     struct utsname name;
     Orlop__GuestHello h = ORLOP__GUEST_HELLO__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
@@ -180,13 +180,14 @@ static int greet(struct guest *g) {
     return r < 0 ? r : guest_channel_flush(&g->line.channel);
 }
 
-static int take(struct guest *g, const Orlop__GuestDown *m, struct arena *a, struct err *err) {
-    struct run *r = find(g, m->process);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet(g);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(g, m->start, a);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return stand_still(g);
+static int dispatch_message(struct guest *g, const Orlop__GuestDown *m, struct arena *a,
+                            struct err *err) {
+    struct run *r = find_run(g, m->process);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return send_hello(g);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return handle_start(g, m->start, a);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return handle_freeze(g);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE) return report_idle(g);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(g, m->resume);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return handle_resume(g, m->resume);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(g, m->process, m->exec);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW) return g->ops->renew(m->renew, err);
     if (!r) return 0;
@@ -195,30 +196,30 @@ static int take(struct guest *g, const Orlop__GuestDown *m, struct arena *a, str
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_SIGNAL) run_signal(r, (int) m->signal);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESIZE)
         run_resize(r, m->resize->rows, m->resize->cols);
-    return 0; /* credit is the session's */
+    return 0; /* the session handles credit */
 }
 
-/* 1: there was a frame. */
-static int take_next(struct guest *g, struct err *err) {
+/* Returns 1 if it handled a frame. */
+static int handle_next_frame(struct guest *g, struct err *err) {
     struct arena a;
     Orlop__GuestDown *m;
     arena_init(&a, GUEST_DOWN_BUDGET);
     int r = guest_channel_next(&g->line.channel, &orlop__guest_down__descriptor, &a, &m, err);
     if (r == 1) {
         r = guest_session_down(&g->line.session, m, err);
-        if (r == 0) r = take(g, m, &a, err);
+        if (r == 0) r = dispatch_message(g, m, &a, err);
         if (g->still &&
-            m->what_case != ORLOP__GUEST_DOWN__WHAT_STILL) { /* its clock is right again */
+            m->what_case != ORLOP__GUEST_DOWN__WHAT_STILL) { /* thaw after the clock update */
             g->still = false;
             (void) g->ops->freeze(false);
         }
-        r = r == 0 || r == -ESRCH ? 1 : r; /* ESRCH: it has ended meanwhile */
+        r = r == 0 || r == -ESRCH ? 1 : r; /* ESRCH: the process has already exited */
     }
     arena_fini(&a);
     return r;
 }
 
-static int take_frames(struct guest *g, struct err *err) {
+static int handle_frames(struct guest *g, struct err *err) {
     int r = guest_channel_read(&g->line.channel);
     if (r == -EAGAIN) return 0;
     if (r == -EPIPE)
@@ -226,14 +227,14 @@ static int take_frames(struct guest *g, struct err *err) {
                    ? 0
                    : err_set(err, r, "lost the connection to the host");
     if (r < 0) return err_set(err, r, "cannot read from the host");
-    while ((r = take_next(g, err)) == 1) {
+    while ((r = handle_next_frame(g, err)) == 1) {
     }
     return r;
 }
 
 /* --- the loop --- */
 
-static int end(struct guest *g, struct run *r) {
+static int report_exit(struct guest *g, struct run *r) {
     struct cgroup_usage u = {0};
     if (r->number == 0) {
         g->over = true;
@@ -243,13 +244,13 @@ static int end(struct guest *g, struct run *r) {
     return run_send_ended(r, &g->line, u.oom_kills > 0);
 }
 
-static int turn(struct guest *g, struct err *err) {
+static int service_processes(struct guest *g, struct err *err) {
     for (size_t i = 0; !g->still && i < array_len(g->runs); i++) {
         struct run *r = &g->runs[i];
         if (r->state == RUN_NONE) continue;
         bool first = r->number == 0;
         int e = run_turn(r, &g->line);
-        if (e == 1) e = end(g, r);
+        if (e == 1) e = report_exit(g, r);
         if (e < 0) return err_set(err, e, "cannot answer the host");
         if (first && r->state == RUN_NONE) g->over = true;
     }
@@ -257,7 +258,7 @@ static int turn(struct guest *g, struct err *err) {
     return e < 0 ? err_set(err, e, "cannot write to the host") : 0;
 }
 
-static void wait(struct guest *g) {
+static void wait_for_events(struct guest *g) {
     static struct pollfd p[1 + GUEST_PROCESSES_MAX * RUN_POLLS];
     size_t n = 1;
     bool rest = guest_channel_pending(&g->line.channel) > 0;
@@ -275,12 +276,12 @@ int guest_serve(int channel, const struct guest_ops *ops, struct err *err) {
     g->workload.filter = g->workload.input = g->output[0] = g->output[1] = -1;
     guest_channel_init(&g->line.channel, channel, GUEST_DOWN_MAX);
     int r = open_output(g, err);
-    if (r == 0 && (r = greet(g)) < 0)
+    if (r == 0 && (r = send_hello(g)) < 0)
         (void) err_set(err, r, "cannot send the hello message to the host");
     while (r == 0 && !(g->over && guest_channel_pending(&g->line.channel) == 0)) {
-        wait(g);
-        r = take_frames(g, err);
-        if (r == 0) r = turn(g, err);
+        wait_for_events(g);
+        r = handle_frames(g, err);
+        if (r == 0) r = service_processes(g, err);
     }
     for (size_t i = 0; i < array_len(g->runs); i++) run_drop(&g->runs[i]);
     fd_close(&g->output[0]);

@@ -20,7 +20,7 @@
 
 static const char parent[] = "orlop", group[] = "workload";
 
-/* The request to the container code: the spec, and the descriptors that it names by their place. */
+/* The request to the container code: the spec, and the descriptors that it refers to by index. */
 struct request {
     struct arena *arena;
     Orlop__SandboxSpec *spec;
@@ -40,8 +40,8 @@ static void close_fds(struct request *q) {
     for (size_t i = 0; i < q->n_fds; i++) fd_close(&q->fds[i]);
 }
 
-/* What only a host has. The agent refuses it before, in words of the Compose file. */
-static int check(const Orlop__SandboxSpec *s, struct err *err) {
+/* The agent rejects these earlier, with a message in Compose terms. */
+static int reject_host_features(const Orlop__SandboxSpec *s, struct err *err) {
     bool host = s->host_network || s->host_pid || s->host_ipc || s->host_uts || s->host_cgroup,
          joins = *s->join_network || *s->join_pid || *s->join_ipc;
     if (host || joins || s->n_hooks || s->n_devices || s->user_namespace)
@@ -57,15 +57,15 @@ static size_t depth(const char *path) {
     return n;
 }
 
-/* A folder before what lies in it; else as they come. */
-static void put_in_order(struct request *q, Orlop__SandboxMount *m) {
+/* Parents are mounted before their children. Mounts of equal depth keep their order. */
+static void insert_by_depth(struct request *q, Orlop__SandboxMount *m) {
     size_t at = q->n_mounts++;
     for (; at > 0 && depth(q->mounts[at - 1]->target) > depth(m->target); at--)
         q->mounts[at] = q->mounts[at - 1];
     q->mounts[at] = m;
 }
 
-/* TAKES FD, or what opening it said. */
+/* Takes ownership of FD, which may be a negative errno from opening it. */
 static int add_detached(struct request *q, int fd, char *target, bool file, struct err *err) {
     if (fd < 0) return err_wrap(err, fd, "mount %s", target);
     Orlop__SandboxMount *m = arena_alloc(q->arena, sizeof *m);
@@ -78,7 +78,7 @@ static int add_detached(struct request *q, int fd, char *target, bool file, stru
     m->target = target;
     m->file = file;
     m->fd = add_fd(q, fd);
-    put_in_order(q, m);
+    insert_by_depth(q, m);
     return 0;
 }
 
@@ -102,7 +102,7 @@ static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err 
         if (spec->mounts[i]->kind != ORLOP__SANDBOX_MOUNT__KIND__TMPFS)
             return err_say(err, -EINVAL, "mount %s: a micro-VM cannot mount host paths",
                            spec->mounts[i]->target);
-        put_in_order(q, spec->mounts[i]);
+        insert_by_depth(q, spec->mounts[i]);
     }
     for (size_t i = 0; r == 0 && i < s->n_disks; i++) r = add_volume(q, s->disks[i], err);
     for (size_t i = 0; r == 0 && i < s->n_files; i++)
@@ -131,12 +131,12 @@ static int add_filter(struct request *q, const Orlop__GuestStart *s, struct err 
     return 0;
 }
 
-/* Standard input that somebody may write to is a pipe, whose other end is the channel's. */
+/* An open stdin is a pipe that is fed from the control channel. */
 static int add_input(struct request *q, int *ret_input, struct err *err) {
     const Orlop__SandboxStreams *asked = q->spec->attached;
     int ends[2];
     bool wanted = q->spec->stdin_open || (asked && asked->fd_stdin >= 0);
-    q->spec->attached = NULL; /* its numbers are the host's */
+    q->spec->attached = NULL; /* its descriptor numbers are the host's */
     if (q->spec->tty || !wanted) return 0;
     Orlop__SandboxStreams *own = arena_alloc(q->arena, sizeof *own);
     if (!own) return err_set(err, -ENOMEM, "standard input");
@@ -161,31 +161,31 @@ static int find_links(struct request *q, struct err *err) {
     return 0;
 }
 
-/* For its list of devices, and the count of what the kernel kills for memory; the host's has the limits. */
+/* Used for the device list and the OOM kill count. The host's cgroup limits CPU and memory. */
 static int make_cgroup(uint64_t pids, bool privileged, struct err *err) {
     static const struct cgroup_device any = {'a', -1, -1, "rwm"};
     const struct cgroup_limits limits = {.pids = pids, .devices = &any, .n_devices = privileged};
     return cgroup_make(parent, group, &limits, err);
 }
 
-static int network; /* for the workload */
+static int network; /* a network namespace prepared for the workload */
 
 int start_prewarm(struct err *err) {
     int r = make_cgroup(0, false, err);
     return r < 0 ? r : container_prewarm(&network, err);
 }
 
-/* The one that is there has the usual limit. */
+/* The prewarmed cgroup has the default limits. */
 static int choose_cgroup(struct request *q, const Orlop__GuestStart *s, struct err *err) {
     q->spec->cgroup = arena_strdup(q->arena, group);
     if (!q->spec->cgroup) return err_set(err, -ENOMEM, "cgroup");
     return s->pids || q->spec->privileged ? make_cgroup(s->pids, q->spec->privileged, err) : 0;
 }
 
-static int make_ready(struct request *q, const Orlop__GuestStart *s, const char **phase,
-                      struct err *err) {
+static int prepare_request(struct request *q, const Orlop__GuestStart *s, const char **phase,
+                           struct err *err) {
     *phase = "vm";
-    int r = check(q->spec, err);
+    int r = reject_host_features(q->spec, err);
     if (r == 0) r = machine_find_devices(err);
     if (r == 0 && s->renew) r = renew_machine(s->renew, err);
     if (r < 0) return r;
@@ -205,7 +205,7 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
                    struct guest_workload *ret, const char **phase, struct err *err) {
     const struct container_host host = {.cgroup_parent = parent, .network = network};
     struct request q = {.arena = a, .spec = s->spec};
-    int r = make_ready(&q, s, phase, err);
+    int r = prepare_request(&q, s, phase, err);
     if (r == 0) {
         *phase = "clone";
         r = add_input(&q, &ret->input, err);
@@ -220,7 +220,7 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
     return r;
 }
 
-/* It need not be waited for: no process returns from the kernel any more. */
+/* No need to wait for the freeze to complete: no process returns to user space after this. */
 bool start_freeze(bool frozen) {
     return cgroup_freeze(parent, group, frozen, NULL) >= 0;
 }

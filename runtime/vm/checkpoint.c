@@ -18,12 +18,13 @@ enum { FACT_MAX = 96, FACTS_MAX = 8 + VM_DEVICES_MAX, IMAGE_SEAL_BYTES = 4096 };
 struct facts {
     size_t n;
     struct {
-        const char *otherwise; /* a sentence */
+        const char *otherwise; /* the error message if it differs */
         char line[FACT_MAX];
     } v[FACTS_MAX];
 };
 
-static printf_like(3, 4) void add(struct facts *f, const char *otherwise, const char *fmt, ...) {
+static printf_like(3, 4) void add_fact(struct facts *f, const char *otherwise, const char *fmt,
+                                       ...) {
     va_list args;
     ensure(f->n < FACTS_MAX);
     va_start(args, fmt);
@@ -32,52 +33,56 @@ static printf_like(3, 4) void add(struct facts *f, const char *otherwise, const 
     f->v[f->n++].otherwise = otherwise;
 }
 
-/* Its model, what it can do and which registers it has; and its name, for the rate of its time stamp counter. */
+/* Hashes the CPU's model, features and register state layout. The brand string stands in for the
+ * TSC frequency. */
 static uint64_t hash_processor(void) {
     static const unsigned leaves[] = {1, 7, 0xd, 0x80000001, 0x80000002, 0x80000003, 0x80000004};
     unsigned r[array_len(leaves)][4] = {{0}};
     for (size_t i = 0; i < array_len(leaves); i++)
         (void) __get_cpuid_count(leaves[i], 0, &r[i][0], &r[i][1], &r[i][2], &r[i][3]);
-    r[0][1] = 0; /* which core has answered */
+    r[0][1] = 0; /* identifies the current core */
     return str_hash(r, sizeof r);
 }
 
-/* The guest has parts of its disks in its memory, and would destroy one that is not as it has left it. An image's ends with its
- * digest; a snapshot keeps the times of the others. */
+/* The guest caches disk contents in memory, and would corrupt a disk that has changed. An image
+ * disk is identified by its digest trailer, and other disks by their mtime, which snapshots
+ * preserve. */
 static int add_disk(struct facts *f, const Orlop__VmDisk *d) {
     char seal[IMAGE_SEAL_BYTES];
     struct stat st;
     if (fstat(d->fd, &st) < 0) return -errno;
     if (!d->read_only) {
-        add(f, "a disk has changed since the snapshot", "disk %jd %jd.%09ld", (intmax_t) st.st_size,
-            (intmax_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+        add_fact(f, "a disk has changed since the snapshot", "disk %jd %jd.%09ld",
+                 (intmax_t) st.st_size, (intmax_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
         return 0;
     }
     if (pread(d->fd, seal, sizeof seal, st.st_size - IMAGE_SEAL_BYTES) != sizeof seal) return -EIO;
-    add(f, "the image disk has changed since the snapshot", "image %016jx",
-        (uintmax_t) str_hash(seal, sizeof seal));
+    add_fact(f, "the image disk has changed since the snapshot", "image %016jx",
+             (uintmax_t) str_hash(seal, sizeof seal));
     return 0;
 }
 
-static int find_facts(const struct saved_machine *m, struct facts *f, struct err *err) {
+static int collect_facts(const struct saved_machine *m, struct facts *f, struct err *err) {
     const Orlop__VmOrder *o = m->order;
     int r = 0;
     f->n = 0;
-    add(f, "its memory was saved with another kernel or Orlop release", "boot %s", o->boot_key);
-    add(f, "its memory was saved with another version of QEMU", "monitor %s", m->monitor->version);
-    add(f, "its memory was saved on another CPU type", "processor %d %016jx", o->emulated,
-        (uintmax_t) hash_processor());
-    add(f, "its memory was saved from a micro-VM of another size", "size %u %ju", o->cpus,
-        (uintmax_t) o->memory_bytes);
-    add(f, "its memory was saved with other disks, networks or secrets", "devices %zu %zu %zu",
-        o->n_disks, o->n_taps, o->start->n_files);
+    add_fact(f, "its memory was saved with another kernel or Orlop release", "boot %s",
+             o->boot_key);
+    add_fact(f, "its memory was saved with another version of QEMU", "monitor %s",
+             m->monitor->version);
+    add_fact(f, "its memory was saved on another CPU type", "processor %d %016jx", o->emulated,
+             (uintmax_t) hash_processor());
+    add_fact(f, "its memory was saved from a micro-VM of another size", "size %u %ju", o->cpus,
+             (uintmax_t) o->memory_bytes);
+    add_fact(f, "its memory was saved with other disks, networks or secrets", "devices %zu %zu %zu",
+             o->n_disks, o->n_taps, o->start->n_files);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(f, o->disks[i]);
     return r < 0 ? err_set(err, r, "cannot inspect the disks") : 0;
 }
 
 static int write_facts(const struct saved_machine *m, int fd, struct err *err) {
     struct facts f;
-    int r = find_facts(m, &f, err);
+    int r = collect_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++)
         if (dprintf(fd, "%s\n", f.v[i].line) < 0)
             r = err_set(err, -errno, "cannot write the micro-VM's memory checkpoint");
@@ -87,12 +92,12 @@ static int write_facts(const struct saved_machine *m, int fd, struct err *err) {
 static int check_facts(const struct saved_machine *m, struct err *err) {
     struct facts f;
     off_t at = 0;
-    int r = find_facts(m, &f, err);
+    int r = collect_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++) {
-        char then[FACT_MAX];
+        char saved[FACT_MAX];
         size_t n = strlen(f.v[i].line);
-        if (pread(m->order->saved->fd_facts, then, n + 1, at) != (ssize_t) n + 1 ||
-            then[n] != '\n' || memcmp(then, f.v[i].line, n) != 0)
+        if (pread(m->order->saved->fd_facts, saved, n + 1, at) != (ssize_t) n + 1 ||
+            saved[n] != '\n' || memcmp(saved, f.v[i].line, n) != 0)
             r = err_say(err, -ESTALE, "%s", f.v[i].otherwise);
         at += (off_t) n + 1;
     }

@@ -18,19 +18,19 @@
 
 enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 };
 
-static int say_failure(int error, const char *text) {
+static int report_failure(int error, const char *text) {
     dprintf(2, "%s\n", text);
     return error == ENOENT ? NOT_FOUND : NOT_EXECUTABLE;
 }
 
-/* Who waits for us sees the signal, not a number that stands for it. */
-static int end_as(int wait_status) {
+/* Raises the same signal, so that the parent sees a death by signal and not an exit code. */
+static int mirror_exit_status(int wait_status) {
     if (!WIFSIGNALED(wait_status)) return WEXITSTATUS(wait_status);
     sigset_t none;
     sigemptyset(&none);
     (void) signal(WTERMSIG(wait_status), SIG_DFL);
     (void) kill(getpid(), WTERMSIG(wait_status));
-    (void) sigprocmask(SIG_SETMASK, &none, NULL); /* here it arrives */
+    (void) sigprocmask(SIG_SETMASK, &none, NULL); /* delivers the signal */
     return 128 + WTERMSIG(wait_status);
 }
 
@@ -41,10 +41,10 @@ static void pass_signal(int socket, int signals) {
     struct exec_packet p = {.kind = EXEC_SIGNAL, .value = {s.ssi_signo}};
     if (s.ssi_signo == SIGWINCH && ioctl(0, TIOCGWINSZ, &w) == 0)
         p = (struct exec_packet){.kind = EXEC_RESIZE, .value = {w.ws_row, w.ws_col}};
-    (void) !packet_send(socket, &p, sizeof p, NULL, 0); /* else it is ending */
+    (void) !packet_send(socket, &p, sizeof p, NULL, 0); /* fails only if the VM is exiting */
 }
 
-static int wait_for_end(int socket, int signals) {
+static int wait_for_exit(int socket, int signals) {
     for (;;) {
         struct pollfd fds[] = {{socket, POLLIN, 0}, {signals, POLLIN, 0}};
         if (poll(fds, array_len(fds), -1) < 0) continue;
@@ -55,15 +55,16 @@ static int wait_for_end(int socket, int signals) {
         size_t n;
         int r = packet_receive(socket, &p, sizeof p, none, &n);
         if (r == -EAGAIN) continue;
-        if (r != sizeof p) return end_as(SIGKILL); /* the machine has gone, and all in it */
+        if (r != sizeof p)
+            return mirror_exit_status(SIGKILL); /* the VM and its processes are gone */
         p.text[sizeof p.text - 1] = 0;
-        return p.kind == EXEC_ENDED ? end_as((int) p.value[0])
-                                    : say_failure((int) p.value[0], p.text);
+        return p.kind == EXEC_ENDED ? mirror_exit_status((int) p.value[0])
+                                    : report_failure((int) p.value[0], p.text);
     }
 }
 
-/* An exec may come before the jail's first process has made its socket. */
-static int connect_patiently(const char *path) {
+/* An exec may start before orlop-vm has created its socket. */
+static int connect_with_retry(const char *path) {
     enum { TRIES = 500, PAUSE_MS = 10 };
     int r = packet_connect(path);
     for (int i = 0; r == -ENOENT && i < TRIES; i++) {
@@ -81,13 +82,13 @@ int client_run(const char *path) {
     sigfillset(&all);
     (void) sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
     int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
-    auto_fd int socket = connect_patiently(path);
-    if (signals < 0 || socket < 0) return say_failure(ESRCH, "the micro-VM has exited");
-    if (tcgetattr(0, &t) == 0) { /* the guest's terminal does what is to be done to lines */
+    auto_fd int socket = connect_with_retry(path);
+    if (signals < 0 || socket < 0) return report_failure(ESRCH, "the micro-VM has exited");
+    if (tcgetattr(0, &t) == 0) { /* the guest's terminal does the line processing */
         cfmakeraw(&t);
         (void) tcsetattr(0, TCSANOW, &t);
     }
     int r = packet_send(socket, &first, sizeof first, fds, array_len(fds));
-    if (r < 0) return say_failure(-r, "cannot send the exec request to the micro-VM");
-    return wait_for_end(socket, signals);
+    if (r < 0) return report_failure(-r, "cannot send the exec request to the micro-VM");
+    return wait_for_exit(socket, signals);
 }

@@ -16,9 +16,9 @@
 struct exec {
     struct list node;
     int client;
-    int order;  /* the memfd, until the guest is asked */
-    bool begun; /* its streams are there */
-    bool over;  /* ANSWER waits for the last output */
+    int order;  /* the request's memfd, until it is sent to the guest */
+    bool begun; /* its streams have been received */
+    bool over;  /* ANSWER is sent after the last output */
     bool told_broken;
     bool background; /* KeeperExec.background */
     struct relay relay;
@@ -31,7 +31,7 @@ int execs_init(struct execs *e, const char *path, struct err *err) {
     return e->listener < 0 ? e->listener : 0;
 }
 
-static void drop(struct execs *e, struct exec *x) {
+static void free_exec(struct execs *e, struct exec *x) {
     list_del(&x->node);
     fd_close(&x->client);
     fd_close(&x->order);
@@ -41,17 +41,17 @@ static void drop(struct execs *e, struct exec *x) {
 }
 
 void execs_fini(struct execs *e) {
-    list_each_safe (it, &e->all) drop(e, list_entry(it, struct exec, node));
+    list_each_safe (it, &e->all) free_exec(e, list_entry(it, struct exec, node));
     fd_close(&e->listener);
 }
 
-static void answer(struct exec *x, enum exec_kind kind, int value, const char *text) {
+static void set_result(struct exec *x, enum exec_kind kind, int value, const char *text) {
     x->over = true;
     x->answer = (struct exec_packet){.kind = kind, .value = {(uint32_t) value}};
     snprintf(x->answer.text, sizeof x->answer.text, "%s", text);
 }
 
-/* --- what clients say --- */
+/* --- client requests --- */
 
 static void accept_all(struct execs *e) {
     while (e->n < GUEST_PROCESSES_MAX) {
@@ -81,7 +81,7 @@ static int read_exec(int fd, struct arena *a, Orlop__KeeperExec **ret, struct er
     return *ret ? 0 : err_say(err, -EBADMSG, "invalid exec request");
 }
 
-static int ask_guest(struct link *l, struct exec *x, struct err *err) {
+static int send_exec_request(struct link *l, struct exec *x, struct err *err) {
     struct arena a;
     arena_init(&a, 8 * LIMIT_PACKET_BYTES);
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
@@ -95,30 +95,30 @@ static int ask_guest(struct link *l, struct exec *x, struct err *err) {
 }
 
 /* The first packet: descriptors are {exec, stdin, stdout, stderr}. */
-static void begin(struct exec *x, int *fds, size_t n) {
+static void adopt_descriptors(struct exec *x, int *fds, size_t n) {
     x->begun = true;
     if (n != 4) {
         for (size_t i = 0; i < n; i++) fd_close(&fds[i]);
-        answer(x, EXEC_FAILED, EBADMSG, "the exec request has no streams");
+        set_result(x, EXEC_FAILED, EBADMSG, "the exec request has no streams");
         return;
     }
     x->order = fds[0];
     relay_init(&x->relay, 0, fds[1], fds[2], fds[3]);
 }
 
-/* Numbers rise in the order in which the guest is asked. */
-static void ask_when_it_runs(struct execs *e, struct link *l, struct exec *x) {
+/* Waits for the workload to start. Process numbers must increase in the order of the requests. */
+static void start_when_ready(struct execs *e, struct link *l, struct exec *x) {
     struct err err = {0};
     const struct guest_process *workload = guest_session_find(&l->session, 0);
     if (x->order < 0 || !workload || !workload->started) return;
     x->relay.process = ++e->last;
-    int r = ask_guest(l, x, &err);
-    if (r < 0) answer(x, EXEC_FAILED, -r, err.text);
+    int r = send_exec_request(l, x, &err);
+    if (r < 0) set_result(x, EXEC_FAILED, -r, err.text);
     fd_close(&x->order);
 }
 
-static int pass_on(struct link *l, const struct exec *x, const struct exec_packet *p,
-                   struct err *err) {
+static int forward_to_guest(struct link *l, const struct exec *x, const struct exec_packet *p,
+                            struct err *err) {
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
     Orlop__GuestSize size = ORLOP__GUEST_SIZE__INIT;
     m.process = x->relay.process;
@@ -134,47 +134,48 @@ static int pass_on(struct link *l, const struct exec *x, const struct exec_packe
     return link_send(l, &m, err);
 }
 
-/* 1: there may be more; 0: nothing now; -EPIPE: it has gone. */
-static int hear(struct link *l, struct exec *x, struct err *err) {
+/* Returns 1 if a packet was read, 0 if none is pending, or -EPIPE if the client disconnected. */
+static int read_client_packet(struct link *l, struct exec *x, struct err *err) {
     struct exec_packet p;
     int fds[LIMIT_PACKET_FDS];
     size_t n;
     int r = packet_receive(x->client, &p, sizeof p, fds, &n);
     if (r == -EAGAIN) return 0;
     if (r == sizeof p && !x->begun) {
-        begin(x, fds, n);
+        adopt_descriptors(x, fds, n);
         return 1;
     }
     for (size_t i = 0; i < n; i++) fd_close(&fds[i]);
     if (r != sizeof p) return -EPIPE;
-    r = x->relay.process && !x->over ? pass_on(l, x, &p, err) : 0;
+    r = x->relay.process && !x->over ? forward_to_guest(l, x, &p, err) : 0;
     return r < 0 ? r : 1;
 }
 
-/* --- the turn --- */
+/* --- the loop --- */
 
 static int kill_process(struct link *l, const struct exec *x, uint32_t sig, struct err *err) {
     const struct exec_packet p = {.kind = EXEC_SIGNAL, .value = {sig}};
-    return x->relay.process && !x->over ? pass_on(l, x, &p, err) : 0;
+    return x->relay.process && !x->over ? forward_to_guest(l, x, &p, err) : 0;
 }
 
-/* 1: it is done with; -errno: the guest's fault. */
-static int turn(struct execs *e, struct link *l, struct exec *x, struct err *err) {
+/* Returns 1 when the exec is finished, or -errno for a failure of the guest. */
+static int service_exec(struct execs *e, struct link *l, struct exec *x, struct err *err) {
     int r;
-    do r = hear(l, x, err);
+    do r = read_client_packet(l, x, err);
     while (r == 1);
     if (r == -EPIPE) {
         r = kill_process(l, x, SIGKILL, err);
         return r < 0 ? r : 1;
     }
-    ask_when_it_runs(e, l, x);
+    start_when_ready(e, l, x);
     if (r == 0 && x->relay.process) r = link_relay(l, &x->relay, err);
     if (r == 0 && x->relay.broken && !x->told_broken) {
         x->told_broken = true;
         r = kill_process(l, x, SIGPIPE, err);
     }
     if (r < 0 || !x->over || !relay_done(&x->relay)) return r;
-    (void) !packet_send(x->client, &x->answer, sizeof x->answer, NULL, 0); /* or it has gone */
+    /* The client may be gone. */
+    (void) !packet_send(x->client, &x->answer, sizeof x->answer, NULL, 0);
     return 1;
 }
 
@@ -182,10 +183,10 @@ int execs_turn(struct execs *e, struct link *l, struct err *err) {
     accept_all(e);
     list_each_safe (it, &e->all) {
         struct exec *x = list_entry(it, struct exec, node);
-        int r = turn(e, l, x, err);
+        int r = service_exec(e, l, x, err);
         if (r < 0) return r;
         if (r == 1 && !x->background) l->used = true;
-        if (r == 1) drop(e, x);
+        if (r == 1) free_exec(e, x);
     }
     return 0;
 }
@@ -199,10 +200,10 @@ void execs_watch(const struct execs *e, const struct link *l, struct watches *w)
     }
 }
 
-/* --- what the guest says --- */
+/* --- guest messages --- */
 
-/* One that hung up is not there, though its process may still say something. */
-static struct exec *find(struct execs *e, uint64_t process) {
+/* Returns NULL if the client has disconnected, although its process may still produce output. */
+static struct exec *find_exec(struct execs *e, uint64_t process) {
     list_each (it, &e->all) {
         struct exec *x = list_entry(it, struct exec, node);
         if (x->relay.process == process) return x;
@@ -211,7 +212,7 @@ static struct exec *find(struct execs *e, uint64_t process) {
 }
 
 int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
-    struct exec *x = find(e, m->process);
+    struct exec *x = find_exec(e, m->process);
     int r = 0;
     if (!x) return 0;
     if (m->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT)
@@ -219,8 +220,8 @@ int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_ERRORS)
         r = relay_take(&x->relay, RELAY_ERRORS, m->errors.data, m->errors.len);
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_ENDED)
-        answer(x, EXEC_ENDED, m->ended->wait_status, "");
+        set_result(x, EXEC_ENDED, m->ended->wait_status, "");
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_FAILED)
-        answer(x, EXEC_FAILED, m->failed->error, m->failed->text);
+        set_result(x, EXEC_FAILED, m->failed->error, m->failed->text);
     return r < 0 ? err_set(err, r, "output of an exec") : 0;
 }

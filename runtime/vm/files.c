@@ -9,13 +9,13 @@
 #include "proto/platform/program.h"
 #include "vm.h"
 
-enum { TIMEOUT_MS = 30000, SAID_MAX = 32 << 10 };
+enum { TIMEOUT_MS = 30000, OUTPUT_MAX = 32 << 10 };
 
 static char qemu[] = VM_QEMU, loader[] = "/lib64/ld-linux-x86-64.so.2";
 
 /* Debian's QEMU loads its accelerator from a module, others have it built in. */
-static const char *const where_there[] = {"/usr/lib/x86_64-linux-gnu/qemu/accel-tcg-x86_64.so",
-                                          "/usr/share/qemu/pvh.bin"};
+static const char *const optional_files[] = {"/usr/lib/x86_64-linux-gnu/qemu/accel-tcg-x86_64.so",
+                                             "/usr/share/qemu/pvh.bin"};
 static const char firmware[] = "/usr/share/qemu/qboot.rom";
 
 /* "	libz.so.1 => /lib/x86_64-linux-gnu/libz.so.1 (0x...)", "	/lib64/ld-linux-x86-64.so.2 (0x...)",
@@ -40,34 +40,34 @@ int vm_parse_version(const char *text) {
     return at ? (int) strtol(at + strlen(before), NULL, 10) : 0;
 }
 
-static int check_version(char *said, struct err *err) {
+static int check_version(char *output, struct err *err) {
     char option[] = "--version", *argv[] = {qemu, option, NULL};
-    int r = program_capture(qemu, argv, "", TIMEOUT_MS, said, SAID_MAX);
+    int r = program_capture(qemu, argv, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r < 0) return err_set(err, r, "%s", qemu);
-    int major = vm_parse_version(said);
+    int major = vm_parse_version(output);
     if (r == 0 && major >= VM_QEMU_MAJOR_MIN) return 0;
     return err_say(err, -ENOENT, "QEMU %d is too old: micro-VMs need %d or newer", major,
                    VM_QEMU_MAJOR_MIN);
 }
 
-static int add_libraries(char *said, struct strv *ret, struct err *err) {
+static int add_libraries(char *output, struct strv *ret, struct err *err) {
     char option[] = "--list", *argv[] = {loader, option, qemu, NULL};
-    int r = program_capture(loader, argv, "", TIMEOUT_MS, said, SAID_MAX);
+    int r = program_capture(loader, argv, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r > 0) r = -ENOEXEC;
-    if (r == 0) r = vm_parse_libraries(said, ret);
+    if (r == 0) r = vm_parse_libraries(output, ret);
     return r < 0 ? err_set(err, r, "the libraries of %s", qemu) : 0;
 }
 
 int vm_jail_files(struct strv *ret, struct err *err) {
     if (access(qemu, X_OK) < 0 || access(firmware, R_OK) < 0)
         return err_say(err, -ENOENT, "QEMU is missing on this node: install qemu-system-x86");
-    auto_free char *said = mem_zalloc(SAID_MAX);
-    int r = said ? check_version(said, err) : err_set(err, -ENOMEM, "cannot check QEMU");
+    auto_free char *output = mem_zalloc(OUTPUT_MAX);
+    int r = output ? check_version(output, err) : err_set(err, -ENOMEM, "cannot check QEMU");
     if (r == 0) r = strv_add(ret, qemu);
     if (r == 0) r = strv_add(ret, firmware);
-    if (r == 0) r = add_libraries(said, ret, err);
+    if (r == 0) r = add_libraries(output, ret, err);
     if (r == 0 && !strv_has(ret, loader)) r = strv_add(ret, loader);
-    for (size_t i = 0; r == 0 && i < array_len(where_there); i++)
-        if (access(where_there[i], R_OK) == 0) r = strv_add(ret, where_there[i]);
+    for (size_t i = 0; r == 0 && i < array_len(optional_files); i++)
+        if (access(optional_files[i], R_OK) == 0) r = strv_add(ret, optional_files[i]);
     return r;
 }

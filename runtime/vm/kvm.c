@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A machine of 2 MiB whose one processor is in long mode already, as after a kernel's first steps, and runs
- *     lock cmpxchg16b (%rdi); out %al, $0x10
- * KVM says that the port was written, or that it did not get there. */
+/* The probe is a 2 MiB VM with one vCPU that starts in long mode and executes `lock cmpxchg16b
+ * (%rdi); out %al, $0x10`. KVM works if the vCPU exits for the port write. */
 #include "kvm.h"
 
 #include <errno.h>
@@ -22,7 +21,7 @@
 enum {
     MEMORY = 2 << 20,
     CODE = 0x1000,
-    TABLES = 0x2000, /* three pages: the whole memory, as one large page */
+    TABLES = 0x2000, /* three page tables that map all memory as one large page */
     OPERAND = 0x6000,
     STACK = 0x8000,
     PAGE = 0x1000,
@@ -106,7 +105,7 @@ static int set_registers(const struct probe *p) {
     return r < 0 ? r : KVM_CALL(p, p->cpu, KVM_SET_REGS, &regs);
 }
 
-static int run(struct probe *p) {
+static int run_probe(struct probe *p) {
     p->vm = KVM_CALL(p, p->kvm, KVM_CREATE_VM, NULL);
     int r = p->vm < 0 ? p->vm : make_memory(p);
     if (r == 0) r = make_cpu(p);
@@ -125,7 +124,7 @@ int vm_kvm_runs(struct err *err) {
     if (p.kvm < 0)
         return errno == ENOENT ? err_say(err, -ENOENT, "this machine has no /dev/kvm")
                                : err_set(err, -errno, "/dev/kvm");
-    int r = run(&p);
+    int r = run_probe(&p);
     if (p.run) munmap(p.run, p.run_size);
     if (p.memory) munmap(p.memory, MEMORY);
     fd_close(&p.cpu);

@@ -42,7 +42,7 @@ static int open_pair(int pair[2], int flags) {
     return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0, pair) < 0 ? -errno : 0;
 }
 
-/* Theirs becomes blocking again: the monitor sets what it wants. */
+/* QEMU's end of `errors` is made blocking. QEMU sets the mode of its other sockets itself. */
 static int open_pairs(struct pairs *p, struct err *err) {
     *p = (struct pairs){{-1, -1}, {-1, -1}, {-1, -1}, {-1, -1}, {-1, -1}};
     int r = open_pair(p->control, SOCK_NONBLOCK);
@@ -57,28 +57,28 @@ static int open_pairs(struct pairs *p, struct err *err) {
     return err_set(err, r, "cannot make sockets");
 }
 
-static int keep(int fd) {
+static int clear_cloexec(int fd) {
     return fcntl(fd, F_SETFD, 0) < 0 ? -errno : 0;
 }
 
-static int keep_order(const Orlop__VmOrder *o, const struct disks *d) {
-    int r = keep(o->fd_kernel);
-    if (r == 0) r = keep(o->fd_initrd);
+static int inherit_spec_fds(const Orlop__VmOrder *o, const struct disks *d) {
+    int r = clear_cloexec(o->fd_kernel);
+    if (r == 0) r = clear_cloexec(o->fd_initrd);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++)
-        r = keep(d->nbd[i] >= 0 ? d->nbd[i] : o->disks[i]->fd);
-    for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = keep(o->taps[i]->fd);
+        r = clear_cloexec(d->nbd[i] >= 0 ? d->nbd[i] : o->disks[i]->fd);
+    for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = clear_cloexec(o->taps[i]->fd);
     return r;
 }
 
-/* All descriptors are CLOEXEC (main.c): the monitor gets what is named here. */
-static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, const struct disks *d,
-                     int memory, struct err *err) {
+/* All descriptors are CLOEXEC (main.c), so QEMU inherits only those listed here. */
+static int pass_descriptors(const struct pairs *p, const Orlop__VmOrder *o, const struct disks *d,
+                            int memory, struct err *err) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    int r = null < 0 ? -errno : keep_order(o, d);
-    if (r == 0) r = keep(p->control[THEIRS]);
-    if (r == 0) r = keep(p->monitor[THEIRS]);
-    if (r == 0) r = keep(p->console[THEIRS]);
-    if (r == 0 && memory >= 0) r = keep(memory);
+    int r = null < 0 ? -errno : inherit_spec_fds(o, d);
+    if (r == 0) r = clear_cloexec(p->control[THEIRS]);
+    if (r == 0) r = clear_cloexec(p->monitor[THEIRS]);
+    if (r == 0) r = clear_cloexec(p->console[THEIRS]);
+    if (r == 0 && memory >= 0) r = clear_cloexec(memory);
     if (r == 0 &&
         (dup2(null, 0) < 0 || dup2(p->errors[THEIRS], 1) < 0 || dup2(p->errors[THEIRS], 2) < 0))
         r = -errno;
@@ -87,7 +87,7 @@ static int hand_over(const struct pairs *p, const Orlop__VmOrder *o, const struc
 
 /* --- disks --- */
 
-_Noreturn static void become_server(int socket, int file, uint64_t size) {
+_Noreturn static void run_nbd_server(int socket, int file, uint64_t size) {
     bool ready = dup2(socket, 0) == 0 && dup2(file, 1) == 1 && sys_close_range(2, ~0U, 0) == 0 &&
                  vm_sandbox_enter(&(struct vm_sandbox_options){.file_bytes = size}, NULL) == 0;
     _exit(ready && nbd_serve(0, 1, size) == 0 ? 0 : VM_EXIT_FAILED);
@@ -100,7 +100,7 @@ static int start_server(int file, uint64_t size, pid_t *ret, int *ret_socket) {
     auto_fd int client = pair[THEIRS];
     pid_t pid = fork();
     if (pid < 0) return -errno;
-    if (pid == 0) become_server(server, file, size);
+    if (pid == 0) run_nbd_server(server, file, size);
     *ret = pid;
     *ret_socket = steal_fd(&client);
     return 0;
@@ -128,15 +128,16 @@ static int prepare_disks(const Orlop__VmOrder *o, struct disks *d, struct launch
 
 /* --- QEMU --- */
 
-_Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], const struct pairs *p,
-                             const Orlop__VmOrder *o, const struct disks *d, int memory) {
+_Noreturn static void exec_qemu(const struct vmm_ops *vmm, char *const argv[],
+                                const struct pairs *p, const Orlop__VmOrder *o,
+                                const struct disks *d, int memory) {
     struct err err = {0};
     const struct vm_sandbox_options sandbox = {.writable = !o->emulated || memory >= 0,
                                                .taps_in_use = suspend_is_resuming(o),
                                                .file_bytes = d->largest};
     sigset_t none;
     sigemptyset(&none);
-    int r = hand_over(p, o, d, memory, &err);
+    int r = pass_descriptors(p, o, d, memory, &err);
     if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         r = err_set(&err, -errno, "cannot set the parent-death signal");
     (void) sigprocmask(SIG_SETMASK, &none, NULL); /* cannot fail */
@@ -146,14 +147,15 @@ _Noreturn static void become(const struct vmm_ops *vmm, char *const argv[], cons
     _exit(VM_EXIT_FAILED);
 }
 
-/* The end of the status socket without a word means that the program runs. */
+/* End of file without data on the status socket means that the exec succeeded. */
 static int wait_for_exec(int status, struct err *err) {
-    struct err said = {0};
-    ssize_t n = fd_read_full(status, &said, sizeof said);
+    struct err child_error = {0};
+    ssize_t n = fd_read_full(status, &child_error, sizeof child_error);
     if (n == 0) return 0;
-    if (n != sizeof said || said.code >= 0) return err_say(err, -ECHILD, "QEMU was killed");
-    said.text[sizeof said.text - 1] = 0;
-    return err_say(err, said.code, "%s", said.text);
+    if (n != sizeof child_error || child_error.code >= 0)
+        return err_say(err, -ECHILD, "QEMU was killed");
+    child_error.text[sizeof child_error.text - 1] = 0;
+    return err_say(err, child_error.code, "%s", child_error.text);
 }
 
 int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launched *ret,
@@ -174,7 +176,7 @@ int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, struct launch
         if (r < 0) err_set(err, r, "cannot build QEMU's arguments");
     }
     pid_t pid = r < 0 ? r : fork();
-    if (pid == 0) become(vmm, argv.v, &p, order, &d, l.memory);
+    if (pid == 0) exec_qemu(vmm, argv.v, &p, order, &d, l.memory);
     if (pid < 0 && r == 0) r = err_set(err, -errno, "cannot fork");
     strv_fini(&argv);
     close_pairs(&p, THEIRS);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /*   BOOTING --hello--> STARTING --started--> RUNNING --ended--> LEAVING --monitor ended--> GONE
  *      |                  |failed               |                  |
- *      +------------------+--- monitor ended, out of time, a lie --+---> GONE
+ *      +------------------+--- monitor ended, timeout, bad frame --+---> GONE
  *
  * A VM from a snapshot begins with STARTING. A suspended VM stays RUNNING (suspend.h).
- * When the guest says that the workload has ended, all that it wrote is written, and the monitor is killed.
- * What ends a machine before that is a failure, and the first one is what is told. */
+ * The guest reports the workload's exit after all of its output, and QEMU is then killed. Anything
+ * that ends the VM earlier is a failure, and only the first failure is reported. */
 #include "machine.h"
 
 #include <errno.h>
@@ -36,30 +36,30 @@
 enum phase { BOOTING, STARTING, RUNNING, LEAVING, GONE };
 
 enum {
-    COPY_MS = 15000, /* for the hello of a copy, which need not boot */
-    EMULATED = 4,    /* so many times as long for what the guest's processor does */
+    COPY_MS = 15000, /* hello timeout for a VM restored from a template */
+    EMULATED = 4,    /* timeout factor under emulation */
     START_MS = 60000,
-    CLOCK_MS = 60000, /* the guest's own drifts, when emulated by seconds a day */
+    CLOCK_MS = 60000, /* an emulated guest's clock drifts by seconds a day */
     LEAVE_MS = 10000,
-    DRAIN_MS = 10000, /* what is not read then is lost */
+    DRAIN_MS = 10000, /* output still unread after this is lost */
 };
 
 struct machine {
     const struct vmm_ops *vmm;
     const Orlop__VmOrder *order;
-    bool copy; /* it began as one */
+    bool copy; /* started from a template */
     enum phase phase;
-    int64_t deadline_ms; /* CLOCK_MONOTONIC; of RUNNING: when to tell the time */
+    int64_t deadline_ms; /* CLOCK_MONOTONIC; in RUNNING, the next clock update */
     struct launched process;
     struct vmm_monitor monitor;
     struct tail console, errors;
     struct link link;
     struct relay workload;
     struct execs execs;
-    int saves;   /* listens for who wants to save it */
+    int saves;   /* listens for checkpoint requests */
     bool frozen; /* the guest's last answer to `still` */
     int signals; /* signalfd */
-    int code;    /* to end with */
+    int code;    /* this process's exit code */
     char why[ERR_TEXT_MAX];
     Orlop__VmReport report;
     struct suspend suspend;
@@ -67,14 +67,14 @@ struct machine {
     struct err suspend_error;
 };
 
-/* --- how it went --- */
+/* --- phases and failures --- */
 
-static void fail(struct machine *m, int error, const char *phase, const char *text) {
+static void record_failure(struct machine *m, int error, const char *phase, const char *text) {
     snprintf(m->why, sizeof m->why, "%s", text);
     m->code = vm_spec_fail(m->order->fd_report, &m->report, error, phase, text);
 }
 
-static void enter(struct machine *m, enum phase next) {
+static void enter_phase(struct machine *m, enum phase next) {
     int64_t slow = m->order->emulated ? EMULATED : 1;
     const int64_t ms[] = {(m->copy ? COPY_MS : m->vmm->boot_ms) * slow, START_MS * slow, CLOCK_MS,
                           LEAVE_MS, DRAIN_MS};
@@ -85,7 +85,7 @@ static void enter(struct machine *m, enum phase next) {
 /* --- the monitor's process --- */
 
 static void kill_monitor(struct machine *m) {
-    if (m->process.pid > 0) (void) kill(m->process.pid, SIGKILL); /* it may be ending */
+    if (m->process.pid > 0) (void) kill(m->process.pid, SIGKILL); /* it may have exited */
 }
 
 /* These two replace the control socket, but keep the session with the guest. */
@@ -106,34 +106,34 @@ static void stop_monitor(struct machine *m) {
     m->errors.n = 0;
 }
 
-/* The guest does not keep to the rules, or not to time. */
-static void give_up(struct machine *m, int error, const char *text) {
+/* Call when the guest violates the protocol or times out. */
+static void abort_vm(struct machine *m, int error, const char *text) {
     kill_monitor(m);
     if (m->phase >= LEAVING) return;
-    fail(m, error, "vm", text);
-    enter(m, LEAVING);
+    record_failure(m, error, "vm", text);
+    enter_phase(m, LEAVING);
 }
 
-static void explain_end(struct machine *m, int wait_status) {
-    char said[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
-    tail_line(&m->console, said);
+static void explain_exit(struct machine *m, int wait_status) {
+    char last_line[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
+    tail_line(&m->console, last_line);
     if (m->monitor.end == VMM_END_RESET) {
-        snprintf(text, sizeof text, "the guest kernel panicked: %s", said);
+        snprintf(text, sizeof text, "the guest kernel panicked: %s", last_line);
     } else if (m->monitor.end == VMM_END_OFF) {
-        snprintf(text, sizeof text, "the guest powered off%s%s", *said ? ": " : "", said);
+        snprintf(text, sizeof text, "the guest powered off%s%s", *last_line ? ": " : "", last_line);
     } else if (WIFSIGNALED(wait_status)) {
         snprintf(text, sizeof text, "the virtual machine was killed by signal %d%s",
                  WTERMSIG(wait_status),
                  WTERMSIG(wait_status) == SIGKILL ? " (the node may be low on memory)" : "");
     } else {
-        tail_line(&m->errors, said);
+        tail_line(&m->errors, last_line);
         snprintf(text, sizeof text, "the virtual machine exited with code %d%s%s",
-                 WEXITSTATUS(wait_status), *said ? ": " : "", said);
+                 WEXITSTATUS(wait_status), *last_line ? ": " : "", last_line);
     }
-    fail(m, ECHILD, "vm", text);
+    record_failure(m, ECHILD, "vm", text);
 }
 
-/* Was there something? */
+/* Returns true if it read any data. */
 static bool read_tail(int *fd, struct tail *t) {
     char bytes[TAIL_BYTES];
     ssize_t n = *fd < 0 ? -1 : read(*fd, bytes, sizeof bytes);
@@ -144,47 +144,48 @@ static bool read_tail(int *fd, struct tail *t) {
 
 /* A QEMU that cannot load a state prints the reason and exits. */
 static void explain_load_failure(struct machine *m, int error, struct err *err) {
-    char said[ERR_TEXT_MAX];
+    char last_line[ERR_TEXT_MAX];
     while (read_tail(&m->process.errors, &m->errors)) {
     }
-    tail_line(&m->errors, said);
-    if (*said || !*err->text)
-        err_say(err, error, "its memory cannot be loaded: %s", *said ? said : err_text(error));
+    tail_line(&m->errors, last_line);
+    if (*last_line || !*err->text)
+        err_say(err, error, "its memory cannot be loaded: %s",
+                *last_line ? last_line : err_text(error));
 }
 
-static void hear_monitor(struct machine *m) {
+static void read_monitor(struct machine *m) {
     struct err err = {0};
     int r = m->monitor.fd < 0 ? 0 : m->vmm->hear(&m->monitor, &err);
     if (r == -EPIPE) fd_close(&m->monitor.fd);
-    if (r < 0 && r != -EPIPE) give_up(m, -r, err.text);
+    if (r < 0 && r != -EPIPE) abort_vm(m, -r, err.text);
 }
 
-static int take_frames(struct machine *m, struct err *err);
+static int handle_frames(struct machine *m, struct err *err);
 
-/* Its last words are there before its end is. */
+/* Reads all remaining output first, because it may explain the exit. */
 static void monitor_ended(struct machine *m, int wait_status) {
     struct err err = {0};
     m->process.pid = 0;
-    while (m->monitor.fd >= 0) hear_monitor(m);
+    while (m->monitor.fd >= 0) read_monitor(m);
     while (read_tail(&m->process.console, &m->console)) {
     }
     while (read_tail(&m->process.errors, &m->errors)) {
     }
     int r = 0;
-    while (r == 0) r = take_frames(m, &err); /* until -EPIPE */
-    if (r != -EPIPE && r != -EAGAIN) give_up(m, -r, err.text);
-    if (m->phase < LEAVING) explain_end(m, wait_status);
-    enter(m, GONE);
+    while (r == 0) r = handle_frames(m, &err); /* until -EPIPE */
+    if (r != -EPIPE && r != -EAGAIN) abort_vm(m, -r, err.text);
+    if (m->phase < LEAVING) explain_exit(m, wait_status);
+    enter_phase(m, GONE);
 }
 
-/* As the first process of its namespace it has children that it did not make. */
+/* As PID 1 of its namespace, this process also reaps orphans. */
 static void reap(struct machine *m) {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
         if (pid == m->process.pid)
             monitor_ended(m, status);
         else if (launch_forget_server(&m->process, pid) && status != 0)
-            give_up(m, EIO, "the server of one of its disks failed");
+            abort_vm(m, EIO, "the server of one of its disks failed");
 }
 
 /* --- the guest --- */
@@ -198,12 +199,12 @@ static int start_workload(struct machine *m, struct err *err) {
     }
     d.what_case = ORLOP__GUEST_DOWN__WHAT_START;
     d.start = m->order->start;
-    enter(m, STARTING);
+    enter_phase(m, STARTING);
     int r = renew_fill(d.start->renew, err);
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
-static int tell_size(struct machine *m, struct err *err) {
+static int send_terminal_size(struct machine *m, struct err *err) {
     struct winsize w;
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     Orlop__GuestSize size = ORLOP__GUEST_SIZE__INIT;
@@ -215,13 +216,13 @@ static int tell_size(struct machine *m, struct err *err) {
     return link_send(&m->link, &d, err);
 }
 
-static int tell_time(struct machine *m, struct err *err) {
+static int send_time(struct machine *m, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     Orlop__GuestRenew renew = ORLOP__GUEST_RENEW__INIT;
     renew.unix_ns = clock_unix_ns();
     d.what_case = ORLOP__GUEST_DOWN__WHAT_RENEW;
     d.renew = &renew;
-    enter(m, RUNNING);
+    enter_phase(m, RUNNING);
     return link_send(&m->link, &d, err);
 }
 
@@ -230,11 +231,12 @@ static void workload_ended(struct machine *m, const Orlop__GuestEnd *end) {
     m->code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     m->report.out_of_memory = end->out_of_memory;
     if (end->out_of_memory) vm_spec_report(m->order->fd_report, &m->report);
-    enter(m, LEAVING);
+    enter_phase(m, LEAVING);
     kill_monitor(m);
 }
 
-/* The agent drops templates and saved machines when it likes: kept open here, they would take room that nothing counts. */
+/* The agent may delete a template or checkpoint at any time. If it stayed open here, it would use
+ * space that nothing accounts for. */
 static void close_origin(const Orlop__VmOrder *o) {
     if (o->template_) {
         (void) close(o->template_->fd_memory);
@@ -247,7 +249,7 @@ static void close_origin(const Orlop__VmOrder *o) {
     }
 }
 
-static int take_of_workload(struct machine *m, const Orlop__GuestUp *u, struct err *err) {
+static int handle_workload_message(struct machine *m, const Orlop__GuestUp *u, struct err *err) {
     int r = 0;
     if (u->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return start_workload(m, err);
     if (u->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT)
@@ -257,21 +259,21 @@ static int take_of_workload(struct machine *m, const Orlop__GuestUp *u, struct e
     if (r < 0) return err_set(err, r, "output of the workload");
     if (u->what_case == ORLOP__GUEST_UP__WHAT_ENDED) workload_ended(m, u->ended);
     if (u->what_case == ORLOP__GUEST_UP__WHAT_FAILED) {
-        fail(m, u->failed->error, u->failed->phase, u->failed->text);
-        enter(m, LEAVING);
+        record_failure(m, u->failed->error, u->failed->phase, u->failed->text);
+        enter_phase(m, LEAVING);
         kill_monitor(m);
     }
     if (u->what_case != ORLOP__GUEST_UP__WHAT_STARTED) return 0;
-    enter(m, RUNNING);
+    enter_phase(m, RUNNING);
     close_origin(m->order);
     m->report.running = true;
     m->report.limits_disk_rate = m->order->disk_rate_bytes != 0;
     m->report.resumed = m->order->saved != NULL;
     vm_spec_report(m->order->fd_report, &m->report);
-    return tell_size(m, err);
+    return send_terminal_size(m, err);
 }
 
-static int take_frame(struct machine *m, struct err *err) {
+static int handle_frame(struct machine *m, struct err *err) {
     struct arena a;
     Orlop__GuestUp *u = NULL;
     arena_init(&a, GUEST_UP_BUDGET);
@@ -283,22 +285,24 @@ static int take_frame(struct machine *m, struct err *err) {
             m->idle = u->idle;
             if (!u->idle) suspend_note_activity(&m->suspend);
         }
-        if (e == 0) e = u->process ? execs_take(&m->execs, u, err) : take_of_workload(m, u, err);
+        if (e == 0)
+            e = u->process ? execs_take(&m->execs, u, err) : handle_workload_message(m, u, err);
         if (e < 0) r = e;
     }
     arena_fini(&a);
     return r;
 }
 
-/* What is there now. -EAGAIN: nothing; -EPIPE: the monitor has closed the port, and this was the last. */
-static int take_frames(struct machine *m, struct err *err) {
+/* Handles the available frames. Returns -EAGAIN if there was no data, or -EPIPE once QEMU has
+ * closed the port. */
+static int handle_frames(struct machine *m, struct err *err) {
     int end = m->link.channel.fd < 0 ? -EPIPE : guest_channel_read(&m->link.channel), r;
-    do r = take_frame(m, err);
+    do r = handle_frame(m, err);
     while (r == 1);
     return r < 0 ? r : end;
 }
 
-/* Of a monitor that has gone, what it said last is still to be read. */
+/* Ignores a closed socket, because QEMU's last frames still have to be read. */
 static int flush(struct machine *m) {
     int r = m->link.channel.fd < 0 ? 0 : guest_channel_flush(&m->link.channel);
     return r == -EPIPE || r == -ECONNRESET ? 0 : r;
@@ -312,46 +316,47 @@ static int pass_signal(struct machine *m, int sig, struct err *err) {
     d.signal = (uint32_t) (sig == VM_SIGNAL_KILL ? SIGKILL : sig);
     suspend_note_signal(&m->suspend, sig);
     if (m->phase >= RUNNING) return m->phase == RUNNING ? link_send(&m->link, &d, err) : 0;
-    /* Nothing of the workload has run: the machine is what ends. */
+    /* The workload has not started, so a termination signal ends the VM instead. */
     if (sig != SIGTERM && sig != SIGINT && sig != SIGQUIT && sig != VM_SIGNAL_KILL) return 0;
     m->code = 128 + (int) d.signal;
-    enter(m, LEAVING);
+    enter_phase(m, LEAVING);
     kill_monitor(m);
     return 0;
 }
 
-static int hear_signals(struct machine *m, struct err *err) {
+static int handle_signals(struct machine *m, struct err *err) {
     struct signalfd_siginfo s;
     int r = 0;
     while (r == 0 && read(m->signals, &s, sizeof s) == sizeof s) {
         int sig = (int) s.ssi_signo;
-        if (sig == SIGCHLD) reap(m); /* a user's and the monitor's may have become one */
+        if (sig == SIGCHLD) reap(m); /* a user's SIGCHLD may have coalesced with QEMU's */
         if (sig == SIGCHLD && s.ssi_code != SI_USER) continue;
         if (sig == SIGIO && s.ssi_code == SI_KERNEL)
             suspend_note_packet(&m->suspend);
         else if (sig == SIGWINCH && m->order->start->spec->tty)
-            r = m->phase == RUNNING ? tell_size(m, err) : 0;
-        else if (sig != SIGPIPE || (pid_t) s.ssi_pid != getpid()) /* that was a write of ours */
+            r = m->phase == RUNNING ? send_terminal_size(m, err) : 0;
+        else if (sig != SIGPIPE || (pid_t) s.ssi_pid != getpid()) /* skip our own SIGPIPE */
             r = pass_signal(m, sig, err);
     }
     return r;
 }
 
-/* --- a snapshot (vm.h). The loop rests meanwhile, as it does in a jail that is frozen --- */
+/* --- checkpoints (vm.h). The loop does not run meanwhile --- */
 
 static struct saved_machine as_saved(struct machine *m) {
     return (struct saved_machine){m->vmm, &m->monitor, m->order, m->process.memory};
 }
 
-static void answer_asker(int asker, int code, const struct err *why) {
+static void respond_to_saver(int saver, int code, const struct err *why) {
     struct vm_save_response a = {.failed = code < 0};
     if (code < 0) snprintf(a.why, sizeof a.why, "%s", *why->text ? why->text : err_text(code));
-    (void) !packet_send(asker, &a, sizeof a, NULL, 0); /* or it has gone */
+    (void) !packet_send(saver, &a, sizeof a, NULL, 0); /* the saver may be gone */
 }
 
-/* Until nothing is on its way between us and the guest: a frame that the snapshot had a half of could never be read.
- * 1: it stands still; 0: it does not, or CANCEL is readable; a failure is the guest's. */
-static int bring_to_stand(struct machine *m, int cancel, struct err *err) {
+/* Freezes the workload and drains the channel, because a partial frame in the snapshot could never
+ * be completed. Returns 1 if frozen, 0 if not or if CANCEL is readable, or -errno for a failure of
+ * the guest. */
+static int quiesce_guest(struct machine *m, int cancel, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_STILL;
     d.still = true;
@@ -360,18 +365,18 @@ static int bring_to_stand(struct machine *m, int cancel, struct err *err) {
         struct watches w = {.n = 0};
         watch(&w, cancel, POLLIN);
         link_watch(&m->link, &w);
-        (void) poll(w.fds, w.n, -1); /* all is tried anyway */
+        (void) poll(w.fds, w.n, -1); /* all I/O below is non-blocking */
         if (w.fds[0].revents) return 0;
         r = flush(m);
-        if (r == 0) r = take_frames(m, err);
+        if (r == 0) r = handle_frames(m, err);
         if (r == -EPIPE) return 0;
         if (r == -EAGAIN) r = 0;
     }
     return r < 0 ? r : m->phase == RUNNING && m->frozen;
 }
 
-static void await_asker(int asker) {
-    while (poll(&(struct pollfd){asker, POLLIN, 0}, 1, -1) < 1) {
+static void await_saver(int saver) {
+    while (poll(&(struct pollfd){saver, POLLIN, 0}, 1, -1) < 1) {
     }
 }
 
@@ -381,30 +386,31 @@ static int unpause(struct machine *m, struct err *err) {
     return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
 }
 
-/* A failure is the machine's: it does not go on. */
-static int save_for(struct machine *m, int asker, struct err *err) {
+/* A failed save is reported to SAVER. Returns an error only if the VM cannot continue. */
+static int save_for(struct machine *m, int saver, struct err *err) {
     const struct saved_machine saved = as_saved(m);
     struct err why = {0};
     int files[LIMIT_PACKET_FDS];
     size_t n;
-    await_asker(asker);
-    bool asked = packet_receive(asker, &(char){0}, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
-    int r = asked ? vm_checkpoint_write(&saved, files, asker, &why) : 0;
+    await_saver(saver);
+    bool asked = packet_receive(saver, &(char){0}, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
+    int r = asked ? vm_checkpoint_write(&saved, files, saver, &why) : 0;
     for (size_t i = 0; i < n; i++) fd_close(&files[i]);
     if (!asked) return 0;
-    answer_asker(asker, r, &why);
-    if (r == 0) await_asker(asker);
+    respond_to_saver(saver, r, &why);
+    if (r == 0) await_saver(saver);
     return unpause(m, err);
 }
 
-static int serve_asker(struct machine *m, struct err *err) {
-    static const struct err does_not = {-EBUSY, "its workload has exited, or cannot be frozen"};
-    auto_fd int asker = m->phase == RUNNING ? accept4(m->saves, NULL, NULL, SOCK_CLOEXEC) : -1;
-    if (asker < 0) return 0;
-    int r = bring_to_stand(m, asker, err);
-    answer_asker(asker, r == 1 ? 0 : does_not.code, &does_not);
-    if (r == 1) r = save_for(m, asker, err);
-    return r < 0 || m->phase != RUNNING ? r : tell_time(m, err); /* and so it goes on */
+static int serve_save_request(struct machine *m, struct err *err) {
+    static const struct err cannot_freeze = {-EBUSY,
+                                             "its workload has exited, or cannot be frozen"};
+    auto_fd int saver = m->phase == RUNNING ? accept4(m->saves, NULL, NULL, SOCK_CLOEXEC) : -1;
+    if (saver < 0) return 0;
+    int r = quiesce_guest(m, saver, err);
+    respond_to_saver(saver, r == 1 ? 0 : cannot_freeze.code, &cannot_freeze);
+    if (r == 1) r = save_for(m, saver, err);
+    return r < 0 || m->phase != RUNNING ? r : send_time(m, err); /* also thaws the workload */
 }
 
 /* --- suspension (suspend.h). The loop does not run meanwhile --- */
@@ -449,14 +455,14 @@ static int suspend_until_needed(struct machine *m, struct err *err) {
     execs_watch(&m->execs, &m->link, &w);
     link_watch_relay(&m->link, &m->workload, &w);
     auto_fd int wakeup = suspend_open_wakeup(&m->suspend, &w, &m->suspend_error);
-    int r = wakeup < 0 ? 0 : bring_to_stand(m, wakeup, err);
+    int r = wakeup < 0 ? 0 : quiesce_guest(m, wakeup, err);
     relay_write(&m->workload);
     if (r == 1) r = relay_done(&m->workload) ? suspend_frozen(m, wakeup, err) : 0;
     if (r < 0 || m->phase != RUNNING) return r;
     report_suspension(m, false, false);
     suspend_note_packet(&m->suspend);
     (void) suspend_turn(&m->suspend); /* sets the timer */
-    return tell_time(m, err);         /* also thaws the workload */
+    return send_time(m, err);         /* also thaws the workload */
 }
 
 static int suspend_if_idle(struct machine *m, struct err *err) {
@@ -473,11 +479,11 @@ static int suspend_if_idle(struct machine *m, struct err *err) {
 
 /* --- the loop --- */
 
-static int turn(struct machine *m, struct err *err) {
-    int r = take_frames(m, err);
-    if (r == -EPIPE) fd_close(&m->link.channel.fd); /* how the monitor ended is heard soon */
+static int service_channels(struct machine *m, struct err *err) {
+    int r = handle_frames(m, err);
+    if (r == -EPIPE) fd_close(&m->link.channel.fd); /* SIGCHLD reports QEMU's exit soon */
     if (r == -EPIPE || r == -EAGAIN) r = 0;
-    if (r == 0) r = serve_asker(m, err);
+    if (r == 0) r = serve_save_request(m, err);
     if (r == 0) r = link_relay(&m->link, &m->workload, err);
     if (r == 0) r = execs_turn(&m->execs, &m->link, err);
     if (r == 0 && m->phase == RUNNING) r = suspend_if_idle(m, err);
@@ -488,7 +494,7 @@ static bool is_over(const struct machine *m) {
     return m->phase == GONE && (relay_done(&m->workload) || clock_mono_ms() >= m->deadline_ms);
 }
 
-/* What has hung up is closed, and so not waited for. */
+/* Descriptors are closed on hangup, so they cannot make the poll spin. */
 static void wait_for_work(const struct machine *m) {
     struct watches w = {.n = 0};
     int64_t timer = m->phase == RUNNING ? m->suspend.timer_ms : 0;
@@ -501,38 +507,38 @@ static void wait_for_work(const struct machine *m) {
     link_watch(&m->link, &w);
     link_watch_relay(&m->link, &m->workload, &w);
     execs_watch(&m->execs, &m->link, &w);
-    (void) poll(w.fds, w.n, left < 0 ? 0 : (int) left); /* all is tried anyway */
+    (void) poll(w.fds, w.n, left < 0 ? 0 : (int) left); /* the loop tries all sources */
 }
 
-static void check_time(struct machine *m) {
+static void check_deadline(struct machine *m) {
     static const char *const texts[] = {[BOOTING] = "the guest has not answered",
                                         [STARTING] = "the guest has not started the workload"};
-    char said[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
+    char last_line[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
     struct err err = {0};
     if (clock_mono_ms() < m->deadline_ms) return;
     if (m->phase < RUNNING) {
-        tail_line(&m->console, said);
-        snprintf(text, sizeof text, "%s%s%s", texts[m->phase], *said ? "; its console: " : "",
-                 said);
-        give_up(m, ETIMEDOUT, text);
+        tail_line(&m->console, last_line);
+        snprintf(text, sizeof text, "%s%s%s", texts[m->phase], *last_line ? "; its console: " : "",
+                 last_line);
+        abort_vm(m, ETIMEDOUT, text);
     } else if (m->phase == RUNNING) {
-        if (tell_time(m, &err) < 0) give_up(m, EPROTO, err.text);
-    } else if (m->phase == LEAVING) { /* our end ends it, too */
-        enter(m, GONE);
+        if (send_time(m, &err) < 0) abort_vm(m, EPROTO, err.text);
+    } else if (m->phase == LEAVING) { /* QEMU dies with this process */
+        enter_phase(m, GONE);
     }
 }
 
-static void run(struct machine *m) {
+static void run_loop(struct machine *m) {
     while (!is_over(m)) {
         struct err err = {0};
         wait_for_work(m);
-        hear_monitor(m);
+        read_monitor(m);
         (void) read_tail(&m->process.console, &m->console);
         (void) read_tail(&m->process.errors, &m->errors);
-        int r = hear_signals(m, &err);
-        if (r == 0) r = turn(m, &err);
-        if (r < 0) give_up(m, -r, err.text);
-        check_time(m);
+        int r = handle_signals(m, &err);
+        if (r == 0) r = service_channels(m, &err);
+        if (r < 0) abort_vm(m, -r, err.text);
+        check_deadline(m);
     }
 }
 
@@ -543,16 +549,16 @@ static int open_signals(void) {
     return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* What the terminal does to lines the guest's own does. */
+/* The guest's terminal does the line processing. */
 static void make_raw(const Orlop__VmOrder *order) {
     struct termios t;
     if (!order->start->spec->tty || tcgetattr(0, &t) < 0) return;
     cfmakeraw(&t);
-    (void) tcsetattr(0, TCSANOW, &t); /* else lines look odd */
+    (void) tcsetattr(0, TCSANOW, &t); /* a failure is only cosmetic */
 }
 
-/* Its hello was heard by somebody else. */
-static int wake_copy(struct machine *m, struct err *err) {
+/* The guest sent its hello when the template was made, so request another. */
+static int restore_template(struct machine *m, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_GREET;
     d.greet = true;
@@ -560,7 +566,7 @@ static int wake_copy(struct machine *m, struct err *err) {
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
-static int wake_saved(struct machine *m, struct err *err) {
+static int restore_checkpoint(struct machine *m, struct err *err) {
     const struct saved_machine saved = as_saved(m);
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     int r = vm_checkpoint_load(&saved, err);
@@ -568,24 +574,25 @@ static int wake_saved(struct machine *m, struct err *err) {
     if (r < 0) return r;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_RESUME;
     d.resume = m->order->start;
-    enter(m, STARTING);
+    enter_phase(m, STARTING);
     r = renew_fill(d.resume->renew, err);
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
-static int begin(struct machine *m, struct err *err) {
+static int start_vm(struct machine *m, struct err *err) {
     const Orlop__VmTemplate *t = m->order->template_;
     m->copy = t && !t->make;
     link_init(&m->link, -1);
     int r = start_monitor(m, m->order, err);
     if (r < 0) return r;
-    enter(m, BOOTING);
-    return m->order->saved ? wake_saved(m, err) : m->copy ? wake_copy(m, err) : 0;
+    enter_phase(m, BOOTING);
+    return m->order->saved ? restore_checkpoint(m, err) : m->copy ? restore_template(m, err) : 0;
 }
 
-/* What cannot be copied, say after an upgrade of QEMU, or does not answer as a copy, is booted. It has not heard of
- * its workload. So is what does not go on as it was saved: its disks are as after a power cut. */
-static int boot_instead(struct machine *m, struct err *err) {
+/* Used when a template cannot be loaded, for example after a QEMU upgrade, or its guest does not
+ * respond. The workload has not started then. Also used when a checkpoint does not resume, in which
+ * case its disks are as after a power failure. */
+static int fall_back_to_cold_boot(struct machine *m, struct err *err) {
     static Orlop__VmOrder cold;
     stop_monitor(m);
     if (m->copy) template_invalidate(m->order->template_);
@@ -598,24 +605,24 @@ static int boot_instead(struct machine *m, struct err *err) {
     m->console = m->errors = (struct tail){0};
     m->report.booted_because = m->why;
     vm_spec_report(m->order->fd_report, &m->report);
-    return begin(m, err);
+    return start_vm(m, err);
 }
 
-static int live(struct machine *m, struct err *err) {
-    int r = begin(m, err);
-    if (r == 0) run(m);
+static int run_with_fallback(struct machine *m, struct err *err) {
+    int r = start_vm(m, err);
+    if (r == 0) run_loop(m);
     bool awake = m->order->saved ? m->report.running : !m->copy || m->link.session.greeted;
     if (awake || (r == 0 && m->code != VM_EXIT_FAILED)) return r;
     if (r < 0) snprintf(m->why, sizeof m->why, "%s", err->text);
     *err = (struct err){0};
-    r = boot_instead(m, err);
-    if (r == 0) run(m);
+    r = fall_back_to_cold_boot(m, err);
+    if (r == 0) run_loop(m);
     return r;
 }
 
 int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const char *socket,
                 const char *save_socket) {
-    static struct machine m; /* one a process */
+    static struct machine m; /* one per process */
     struct err err = {0};
     m = (struct machine){.vmm = vmm,
                          .order = order,
@@ -630,7 +637,7 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
     if (!err.code) m.saves = packet_listen(save_socket, &err);
     make_raw(order);
     relay_init(&m.workload, 0, 0, 1, 2);
-    int r = err.code ? err.code : live(&m, &err);
+    int r = err.code ? err.code : run_with_fallback(&m, &err);
     if (r < 0) return vm_spec_fail(order->fd_report, &m.report, -r, "vm", err.text);
     kill_monitor(&m);
     execs_fini(&m.execs);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-vm: the first process of a micro-VM's jail. `orlop-vm exec`: a program in the guest, as seen from
- * the jail. Both find what to do in VM_SPEC_FD (vm.h). */
+/* orlop-vm is PID 1 of a micro-VM's jail. `orlop-vm exec` represents a guest process in the jail.
+ * Both read their request from VM_SPEC_FD (vm.h). */
 #include <linux/close_range.h>
 #include <stdio.h>
 #include <sys/prctl.h>
@@ -16,7 +16,7 @@
 #include "spec.h"
 #include "vm.h"
 
-/* A root of theirs is made for the program, so there is nothing to choose. */
+/* The jail's root is built for QEMU, so there is no choice of monitor. */
 static int run(void) {
     struct err err = {0};
     struct arena a;
@@ -30,7 +30,7 @@ static int run(void) {
 
 int main(int argc, char **argv) {
     fd_fill_standard();
-    /* The monitor has the same uid: it must not trace us. */
+    /* QEMU runs with the same UID, and must not be able to trace this process. */
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0 || sys_close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) < 0)
         return VM_EXIT_FAILED;
     if (argc == 1) return run();

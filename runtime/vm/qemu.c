@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* QEMU's machine `microvm`: virtio over MMIO, found by ACPI, and next to nothing else. The kernel is a
- * vmlinux that starts by its PVH entry, from qboot.
+/* With KVM the machine type is `microvm`: virtio over MMIO, discovered through ACPI, and almost
+ * nothing else. qboot starts a vmlinux at its PVH entry point.
  *
- * An emulated machine is a `q35`, and its virtio lies on PCI. Kernels measure the rate of the APIC's timer at boot, in
- * 100 ms in which the host may run somebody else: `microvm` has nothing to correct the result by, and a guest whose
- * timer is slow, or was found useless, stands still. `q35` has ACPI's PM timer. With KVM nothing is measured. */
+ * Emulation uses `q35` with virtio on PCI. Without KVM, the kernel calibrates the APIC timer for
+ * 100 ms at boot, during which the host may preempt QEMU. `microvm` has no reference clock to
+ * correct the result, and a guest with a slow or rejected timer hangs. `q35` has the ACPI PM
+ * timer. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -14,7 +15,7 @@
 #include "vm.h"
 #include "vmm.h"
 
-/* No -sandbox: the cage lets less through, and no further filter. */
+/* No -sandbox: the filter in sandbox.c is stricter, and forbids loading another. */
 static const char *const fixed[] = {
     "qemu-system-x86_64",
     "-nodefaults",
@@ -31,7 +32,7 @@ static const char *const fixed[] = {
     "chardev:console",
 };
 
-static int add(struct strv *to, const char *option, char *value) {
+static int add_option(struct strv *to, const char *option, char *value) {
     int r = value ? strv_add(to, option) : -ENOMEM;
     if (r == 0) r = strv_take(to, value);
     if (r < 0) mem_free(value);
@@ -39,32 +40,32 @@ static int add(struct strv *to, const char *option, char *value) {
 }
 
 static int add_socket(struct strv *to, const char *name, int fd) {
-    return add(to, "-chardev", mem_printf("socket,id=%s,fd=%d", name, fd));
+    return add_option(to, "-chardev", mem_printf("socket,id=%s,fd=%d", name, fd));
 }
 
-/* REST: ",..." */
+/* REST holds further properties, and starts with a comma. */
 static int add_virtio(struct strv *to, const Orlop__VmOrder *o, const char *what,
                       const char *rest) {
-    return add(to, "-device",
-               o->emulated ? mem_printf("virtio-%s-pci,disable-legacy=on%s", what, rest)
-                           : mem_printf("virtio-%s-device%s", what, rest));
+    return add_option(to, "-device",
+                      o->emulated ? mem_printf("virtio-%s-pci,disable-legacy=on%s", what, rest)
+                                  : mem_printf("virtio-%s-device%s", what, rest));
 }
 
-/* The port by which the guest speaks with us. */
+/* The guest's control channel. */
 static int add_port(struct strv *to, const Orlop__VmOrder *o) {
     int r = add_virtio(to, o, "serial", ",id=ports,max_ports=2");
     if (r < 0) return r;
-    return add(to, "-device",
-               mem_strdup("virtserialport,bus=ports.0,chardev=control,name=" VM_PORT_NAME));
+    return add_option(to, "-device",
+                      mem_strdup("virtserialport,bus=ports.0,chardev=control,name=" VM_PORT_NAME));
 }
 
-static int add_ends(struct strv *to, const struct vmm_ends *e) {
+static int add_sockets(struct strv *to, const struct vmm_ends *e) {
     int r = add_socket(to, "control", e->control);
     if (r == 0) r = add_socket(to, "monitor", e->monitor);
     return r < 0 ? r : add_socket(to, "console", e->console);
 }
 
-/* quiet: only what is wrong gets to the console. panic=-1: a reset at once, which ends QEMU. */
+/* quiet: only errors reach the console. panic=-1: reset immediately, which ends QEMU. */
 #define KERNEL_OPTIONS "quiet panic=-1 console=ttyS0 cryptomgr.notests"
 
 /* rtc: without one, Linux polls for it for over a second at each boot. A VM that uses or creates a template has its
@@ -73,27 +74,27 @@ static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
     const char *machine = o->emulated
                               ? "q35,sata=off,smbus=off,usb=off,vmport=off,hpet=off,i8042=off"
                               : "microvm,isa-serial=on,rtc=on";
-    if (memory < 0) return add(to, "-M", mem_strdup(machine));
-    int r = add(to, "-object",
-                mem_printf("memory-backend-file,id=memory,size=%juM,align=2M,"
-                           "mem-path=/proc/self/fd/%d,share=on",
-                           (uintmax_t) (o->memory_bytes >> 20), memory));
-    return r < 0 ? r : add(to, "-M", mem_printf("%s,memory-backend=memory", machine));
+    if (memory < 0) return add_option(to, "-M", mem_strdup(machine));
+    int r = add_option(to, "-object",
+                       mem_printf("memory-backend-file,id=memory,size=%juM,align=2M,"
+                                  "mem-path=/proc/self/fd/%d,share=on",
+                                  (uintmax_t) (o->memory_bytes >> 20), memory));
+    return r < 0 ? r : add_option(to, "-M", mem_printf("%s,memory-backend=memory", machine));
 }
 
-static bool is_loaded(const Orlop__VmOrder *o) {
+static bool starts_from_state(const Orlop__VmOrder *o) {
     return o->saved || (o->template_ && !o->template_->make);
 }
 
-/* An emulated clock is too coarse to calibrate the TSC by, and a guest that tries may hang there: it is
- * the host's, so its rate is, too. With KVM the guest is told by kvmclock. no_timer_check: it may find that its first
- * timer does not work, again for want of the host's processor. */
+/* Emulated clocks are too coarse to calibrate the TSC, and a guest that tries may hang. The TSC is
+ * the host's, so its frequency is passed in; with KVM, kvmclock provides it. no_timer_check: the
+ * timer test can fail when the host preempts QEMU. */
 static int add_kernel(struct strv *to, const Orlop__VmOrder *o) {
-    int r = add(to, "-kernel", mem_printf("/proc/self/fd/%d", o->fd_kernel));
-    if (r == 0) r = add(to, "-initrd", mem_printf("/proc/self/fd/%d", o->fd_initrd));
+    int r = add_option(to, "-kernel", mem_printf("/proc/self/fd/%d", o->fd_kernel));
+    if (r == 0) r = add_option(to, "-initrd", mem_printf("/proc/self/fd/%d", o->fd_initrd));
     if (r < 0) return r;
-    bool copy = is_loaded(o); /* its kernel has read this long ago */
-    return add(
+    bool copy = starts_from_state(o); /* a restored kernel does not read its command line */
+    return add_option(
         to, "-append",
         o->emulated && !copy
             ? mem_printf(KERNEL_OPTIONS " no_timer_check tsc=reliable tsc_early_khz=%u", tsc_khz())
@@ -104,12 +105,13 @@ static int add_kernel(struct strv *to, const Orlop__VmOrder *o) {
 #define KVM_CPU "host,vmx=off,svm=off,pmu=off"
 
 static int add_processor(struct strv *to, const Orlop__VmOrder *o) {
-    int r = add(to, "-smp", mem_printf("%u", o->cpus));
-    if (r == 0) r = add(to, "-m", mem_printf("%ju", (uintmax_t) (o->memory_bytes >> 20)));
-    if (r == 0) r = add(to, "-cpu", mem_strdup(o->emulated ? "max" : KVM_CPU));
+    int r = add_option(to, "-smp", mem_printf("%u", o->cpus));
+    if (r == 0) r = add_option(to, "-m", mem_printf("%ju", (uintmax_t) (o->memory_bytes >> 20)));
+    if (r == 0) r = add_option(to, "-cpu", mem_strdup(o->emulated ? "max" : KVM_CPU));
     if (r < 0) return r;
-    return add(to, "-accel",
-               o->emulated ? mem_printf("tcg,tb-size=%d", VM_TRANSLATED_MIB) : mem_strdup("kvm"));
+    return add_option(to, "-accel",
+                      o->emulated ? mem_printf("tcg,tb-size=%d", VM_TRANSLATED_MIB)
+                                  : mem_strdup("kvm"));
 }
 
 /* QEMU gets a descriptor of the file, which the agent has locked, or the socket NBD of its server (nbd.h).
@@ -123,38 +125,39 @@ static int add_disk(struct strv *to, const Orlop__VmOrder *o, size_t i, int nbd)
         snprintf(file, sizeof file, "nbd,file.server.type=fd,file.server.str=%d", nbd);
     else
         snprintf(file, sizeof file, "file,file.filename=/dev/fdset/%zu,file.locking=off", i);
-    int r = nbd >= 0 ? 0 : add(to, "-add-fd", mem_printf("fd=%d,set=%zu", d->fd, i));
+    int r = nbd >= 0 ? 0 : add_option(to, "-add-fd", mem_printf("fd=%d,set=%zu", d->fd, i));
     if (r == 0)
-        r = add(to, "-drive",
-                mem_printf("if=none,id=disk%zu,driver=raw,read-only=%s,auto-read-only=off,"
-                           "discard=unmap,throttling.group=disks,throttling.bps-read=%ju,"
-                           "throttling.bps-write=%ju,file.driver=%s",
-                           i, d->read_only ? "on" : "off", rate, rate, file));
+        r = add_option(to, "-drive",
+                       mem_printf("if=none,id=disk%zu,driver=raw,read-only=%s,auto-read-only=off,"
+                                  "discard=unmap,throttling.group=disks,throttling.bps-read=%ju,"
+                                  "throttling.bps-write=%ju,file.driver=%s",
+                                  i, d->read_only ? "on" : "off", rate, rate, file));
     if (r < 0) return r;
     char rest[64];
     snprintf(rest, sizeof rest, ",drive=disk%zu,serial=disk%zu", i, i);
     return add_virtio(to, o, "blk", rest);
 }
 
-/* The guest finds its links by these addresses, which no network sees: it sets the real ones itself, as a
- * copy of a machine has to. */
+/* The guest identifies its interfaces by these placeholder MAC addresses. It sets the real ones
+ * itself, which a VM restored from a template must do anyway. */
 static int add_tap(struct strv *to, const Orlop__VmOrder *o, size_t i) {
     char rest[96];
-    int r = add(to, "-netdev", mem_printf("tap,id=net%zu,fd=%d,vhost=off", i, o->taps[i]->fd));
+    int r =
+        add_option(to, "-netdev", mem_printf("tap,id=net%zu,fd=%d,vhost=off", i, o->taps[i]->fd));
     if (r < 0) return r;
     snprintf(rest, sizeof rest, ",netdev=net%zu,mac=02:4f:00:00:00:%02zx%s", i, i,
              o->emulated ? ",romfile=" : "");
     return add_virtio(to, o, "net", rest);
 }
 
-static int arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struct strv *ret) {
+static int build_arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struct strv *ret) {
     int r = strv_add(ret, fixed[0]);
-    if (r == 0) r = add_ends(ret, ends); /* devices name them */
+    if (r == 0) r = add_sockets(ret, ends); /* before the devices that use them */
     for (size_t i = 1; r == 0 && i < array_len(fixed); i++) r = strv_add(ret, fixed[i]);
     if (r == 0) r = add_port(ret, o);
     if (r == 0) r = add_virtio(ret, o, "balloon", ",free-page-reporting=on");
     if (r == 0) r = add_machine(ret, o, ends->memory);
-    if (r == 0 && is_loaded(o)) r = add(ret, "-incoming", mem_strdup("defer"));
+    if (r == 0 && starts_from_state(o)) r = add_option(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);
     if (r == 0) r = add_kernel(ret, o);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++)
@@ -166,7 +169,7 @@ static int arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends, struc
 const struct vmm_ops vmm_qemu = {
     .program = VM_QEMU,
     .boot_ms = 60000,
-    .arguments = arguments,
+    .arguments = build_arguments,
     .hear = qmp_receive,
     .await = qmp_await,
     .save = qmp_save,

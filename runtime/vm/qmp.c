@@ -11,8 +11,8 @@
 #include "vm.h"
 
 /* {"QMP": {"version": {"qemu": {"major": 7, ...}, ...}, ...}} */
-static int greet(struct vmm_monitor *m, const json_t *qmp, struct err *err) {
-    static const char answer[] = "{\"execute\":\"qmp_capabilities\"}\n"; /* events come after it */
+static int handle_greeting(struct vmm_monitor *m, const json_t *qmp, struct err *err) {
+    static const char answer[] = "{\"execute\":\"qmp_capabilities\"}\n"; /* enables events */
     json_t *qemu = json_object_get(json_object_get(qmp, "version"), "qemu");
     json_int_t major = json_integer_value(json_object_get(qemu, "major"));
     if (major < VM_QEMU_MAJOR_MIN)
@@ -20,12 +20,13 @@ static int greet(struct vmm_monitor *m, const json_t *qmp, struct err *err) {
                        VM_QEMU_MAJOR_MIN);
     snprintf(m->version, sizeof m->version, "%d.%d", (int) major,
              (int) json_integer_value(json_object_get(qemu, "minor")));
-    (void) !fd_write_all(m->fd, answer, sizeof answer - 1); /* its end is heard by reading */
+    /* The next read detects a closed socket. */
+    (void) !fd_write_all(m->fd, answer, sizeof answer - 1);
     return 0;
 }
 
 /* {"event": "SHUTDOWN", "data": {"guest": true, "reason": "guest-reset"}, ...} */
-static int take_event(struct vmm_monitor *m, const json_t *line, struct err *err) {
+static int handle_event(struct vmm_monitor *m, const json_t *line, struct err *err) {
     const char *event = json_string_value(json_object_get(line, "event"));
     const json_t *data = json_object_get(line, "data");
     const char *reason = json_string_value(json_object_get(data, "reason"));
@@ -42,12 +43,12 @@ static int take_event(struct vmm_monitor *m, const json_t *line, struct err *err
 }
 
 /* {"return": {}}, {"return": {"status": "completed", ...}}, {"error": {"desc": "...", ...}} */
-static void take_answer(struct vmm_monitor *m, const json_t *line) {
+static void handle_response(struct vmm_monitor *m, const json_t *line) {
     const json_t *good = json_object_get(line, "return"), *bad = json_object_get(line, "error");
     const char *text = good ? json_string_value(json_object_get(good, "status"))
                             : json_string_value(json_object_get(bad, "desc"));
     if (!good && !bad) return;
-    if (!m->greeted) { /* it has answered our greeting, not a command */
+    if (!m->greeted) { /* the response to qmp_capabilities */
         m->greeted = true;
         return;
     }
@@ -60,9 +61,9 @@ int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err 
     int r = image__json_load(line, n, "QEMU's monitor", &j, err);
     if (r < 0) return r == -ENOMEM ? r : -EPROTO;
     json_t *qmp = json_object_get(j, "QMP");
-    if (qmp) return greet(m, qmp, err);
-    take_answer(m, j);
-    return take_event(m, j, err);
+    if (qmp) return handle_greeting(m, qmp, err);
+    handle_response(m, j);
+    return handle_event(m, j, err);
 }
 
 int qmp_receive(struct vmm_monitor *m, struct err *err) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Machines are copied as QEMU migrates them: `x-ignore-shared` leaves out the memory that lies in a file, and the
- * rest, a quarter of a megabyte without other memory, goes through a socket: of files by descriptor QEMU 11 knows nothing any more. */
+/* Saves and loads VMs through QEMU's migration. `x-ignore-shared` omits file-backed memory, which
+ * leaves about 256 KiB of state. The state goes through a socket, because QEMU 11 no longer
+ * migrates to a descriptor of a regular file. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@
 #include "proto/platform/fd_pass.h"
 #include "qmp.h"
 
-enum { ANSWER_MS = 20000, SLICE_MS = 1000, AGAIN_MS = 2, PIECES_AT_ONCE = 64 };
+enum { RESPONSE_TIMEOUT_MS = 20000, SLICE_MS = 1000, POLL_INTERVAL_MS = 2, PIECES_AT_ONCE = 64 };
 
 static const char capabilities[] =
     "{\"execute\":\"migrate-set-capabilities\",\"arguments\":{\"capabilities\":"
@@ -31,21 +32,21 @@ static const char incoming[] =
 static const char query_migrate[] = "{\"execute\":\"query-migrate\"}";
 static const char query_status[] = "{\"execute\":\"query-status\"}";
 
-/* COMMAND in one piece, with FD beside it unless that is -1. */
+/* Sends COMMAND in one message, with FD attached unless it is -1. */
 static int send_command(int socket, const char *command, int fd) {
     char text[256];
     int n = snprintf(text, sizeof text, "%s\n", command);
     return fd_send(socket, text, (size_t) n, &fd, fd >= 0, 0) == n ? 0 : -EPIPE;
 }
 
-/* --- the state on its way --- */
+/* --- transferring the state --- */
 
 struct flow {
-    int socket; /* QEMU has the other end; -1: all of it is there */
+    int socket; /* QEMU has the other end; -1 when complete */
     int file;
     bool out;           /* from QEMU into the file */
     off_t at;           /* in the file */
-    uint64_t max_bytes; /* of what comes out */
+    uint64_t max_bytes; /* limit on the saved state */
 };
 
 static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct err *err) {
@@ -57,7 +58,7 @@ static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct 
     return 0;
 }
 
-/* Some of what goes without waiting. */
+/* Transfers a bounded amount of data without blocking. */
 static int flow_move(struct flow *f, struct err *err) {
     static char bytes[64 << 10];
     for (int i = 0; f->socket >= 0 && i < PIECES_AT_ONCE; i++) {
@@ -80,23 +81,23 @@ static struct pollfd flow_poll(const struct flow *f) {
     return (struct pollfd){f ? f->socket : -1, f && f->out ? POLLIN : POLLOUT, 0};
 }
 
-/* For a moment, or until there is more of it. */
-static int flow_rest(struct flow *f, int ms, struct err *err) {
+/* Waits up to MS for the socket, then transfers data. */
+static int flow_wait(struct flow *f, int ms, struct err *err) {
     struct pollfd p = flow_poll(f);
     return poll(&p, 1, ms) > 0 ? flow_move(f, err) : 0;
 }
 
-/* --- questions --- */
+/* --- commands --- */
 
-/* Until it has greeted us, or answered. It may be able to only when F goes on. Time counts in slices: while the jail is
- * frozen, nobody is late. */
+/* Waits for QEMU's greeting or response, and keeps F moving because QEMU may be blocked on it. Time
+ * is counted in slices, so that freezing the jail causes no timeout. */
 static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct err *err) {
-    int64_t left = ANSWER_MS;
+    int64_t left = RESPONSE_TIMEOUT_MS;
     while (greeting ? !m->greeted : m->answer == 0) {
         struct pollfd p[] = {{m->fd, POLLIN, 0}, flow_poll(f)};
         int64_t before = clock_mono_ms();
         if (left <= 0) return err_say(err, -ETIMEDOUT, "QEMU's monitor does not respond");
-        (void) poll(p, 2, SLICE_MS); /* else nothing has happened */
+        (void) poll(p, 2, SLICE_MS); /* an error leaves revents at 0 */
         int64_t took = clock_mono_ms() - before;
         if (!p[1].revents) left -= took < SLICE_MS ? took : SLICE_MS;
         int r = p[1].revents ? flow_move(f, err) : 0;
@@ -106,8 +107,8 @@ static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct
     return 0;
 }
 
-static int ask_on(struct vmm_monitor *m, const char *command, int fd, struct flow *f,
-                  struct err *err) {
+static int execute_with_flow(struct vmm_monitor *m, const char *command, int fd, struct flow *f,
+                             struct err *err) {
     int r = wait_for(m, true, f, err);
     if (r < 0) return r;
     m->answer = 0;
@@ -117,82 +118,83 @@ static int ask_on(struct vmm_monitor *m, const char *command, int fd, struct flo
     return m->answer < 0 ? err_say(err, m->answer, "QEMU's monitor: %s", m->text) : 0;
 }
 
-static int ask(struct vmm_monitor *m, const char *command, int fd, struct err *err) {
-    return ask_on(m, command, fd, NULL, err);
+static int execute(struct vmm_monitor *m, const char *command, int fd, struct err *err) {
+    return execute_with_flow(m, command, fd, NULL, err);
 }
 
-/* --- a copy --- */
+/* --- save and load --- */
 
 int qmp_await(struct vmm_monitor *m, struct err *err) {
     return wait_for(m, true, NULL, err);
 }
 
-static int save(struct vmm_monitor *m, struct flow *f, int cancel_fd, struct err *err) {
-    int r = ask_on(m, migrate, -1, f, err);
+static int migrate_out(struct vmm_monitor *m, struct flow *f, int cancel_fd, struct err *err) {
+    int r = execute_with_flow(m, migrate, -1, f, err);
     while (r == 0) {
-        r = ask_on(m, query_migrate, -1, f, err);
+        r = execute_with_flow(m, query_migrate, -1, f, err);
         if (r < 0 || str_eq(m->text, "completed")) break;
         if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the VM");
         if (poll(&(struct pollfd){cancel_fd, POLLIN, 0}, 1, 0) > 0)
             return err_say(err, -ECANCELED, "the save was cancelled");
-        r = flow_rest(f, AGAIN_MS, err);
+        r = flow_wait(f, POLL_INTERVAL_MS, err);
     }
-    int64_t deadline = clock_mono_ms() + ANSWER_MS;
-    while (r == 0 && f->socket >= 0 && clock_mono_ms() < deadline) r = flow_rest(f, AGAIN_MS, err);
+    int64_t deadline = clock_mono_ms() + RESPONSE_TIMEOUT_MS;
+    while (r == 0 && f->socket >= 0 && clock_mono_ms() < deadline)
+        r = flow_wait(f, POLL_INTERVAL_MS, err);
     return r == 0 && f->socket >= 0 ? err_say(err, -ETIMEDOUT, "timed out reading the VM state")
                                     : r;
 }
 
-/* One that went on would stop the machine again. */
-static void end_migration(struct vmm_monitor *m) {
-    int r = ask(m, cancel, -1, NULL);
-    for (int ms = 0; r == 0 && ms < ANSWER_MS; ms += AGAIN_MS) {
-        r = ask(m, query_migrate, -1, NULL);
+/* A migration that kept running would stop the VM again. */
+static void cancel_migration(struct vmm_monitor *m) {
+    int r = execute(m, cancel, -1, NULL);
+    for (int ms = 0; r == 0 && ms < RESPONSE_TIMEOUT_MS; ms += POLL_INTERVAL_MS) {
+        r = execute(m, query_migrate, -1, NULL);
         if (!str_eq(m->text, "cancelling")) return;
-        (void) poll(NULL, 0, AGAIN_MS);
+        (void) poll(NULL, 0, POLL_INTERVAL_MS);
     }
 }
 
 int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
     struct flow f = {.socket = -1};
     auto_fd int other = -1;
-    int r = ask(m, capabilities, -1, err);
-    if (r == 0) r = ask(m, at_full_speed, -1, err);
+    int r = execute(m, capabilities, -1, err);
+    if (r == 0) r = execute(m, at_full_speed, -1, err);
     if (r == 0) m->stop_requested = true;
-    if (r == 0) r = ask(m, stop, -1, err);
+    if (r == 0) r = execute(m, stop, -1, err);
     if (r == 0) r = flow_open(&f, how->out, true, &other, err);
     f.max_bytes = how->max_bytes;
-    if (r == 0) r = ask(m, get_fd, other, err);
-    fd_close(&other); /* or it would never end */
-    if (r == 0) r = save(m, &f, how->cancel, err);
+    if (r == 0) r = execute(m, get_fd, other, err);
+    fd_close(&other); /* otherwise the flow never sees EOF */
+    if (r == 0) r = migrate_out(m, &f, how->cancel, err);
     fd_close(&f.socket);
-    if (r < 0) end_migration(m);
+    if (r < 0) cancel_migration(m);
     return r;
 }
 
 int qmp_load(struct vmm_monitor *m, int in, struct err *err) {
     struct flow f = {.socket = -1};
     auto_fd int other = -1;
-    int r = ask(m, capabilities, -1, err);
+    int r = execute(m, capabilities, -1, err);
     if (r == 0) r = flow_open(&f, in, false, &other, err);
-    if (r == 0) r = ask(m, get_fd, other, err);
+    if (r == 0) r = execute(m, get_fd, other, err);
     fd_close(&other);
-    if (r == 0) r = ask_on(m, incoming, -1, &f, err);
+    if (r == 0) r = execute_with_flow(m, incoming, -1, &f, err);
     while (r == 0) {
-        r = ask_on(m, query_status, -1, &f, err); /* one that cannot be loaded ends QEMU */
+        r = execute_with_flow(m, query_status, -1, &f, err); /* QEMU exits if the load fails */
         if (r < 0 || !str_eq(m->text, "inmigrate")) break;
-        r = flow_rest(&f, AGAIN_MS, err);
+        r = flow_wait(&f, POLL_INTERVAL_MS, err);
     }
     fd_close(&f.socket);
     return r;
 }
 
-/* It refuses for a moment after a migration has ended. */
+/* QEMU briefly rejects `cont` after a migration. */
 int qmp_resume(struct vmm_monitor *m, struct err *err) {
     int r = -EPROTO;
-    for (int ms = 0; r == -EPROTO && ms < ANSWER_MS; ms += AGAIN_MS) {
-        if (ms) (void) poll(NULL, 0, AGAIN_MS);
-        r = ask(m, cont, -1, err);
+    for (int ms = 0; r == -EPROTO && ms < RESPONSE_TIMEOUT_MS; ms += POLL_INTERVAL_MS) {
+        if (ms) (void) poll(NULL, 0, POLL_INTERVAL_MS);
+        r = execute(m, cont, -1, err);
     }
     return r;
 }

@@ -10,7 +10,7 @@
 
 static void make_non_blocking(int fd) {
     int flags = fd < 0 ? -1 : fcntl(fd, F_GETFL);
-    if (flags >= 0) (void) fcntl(fd, F_SETFL, flags | O_NONBLOCK); /* then it blocks, as it did */
+    if (flags >= 0) (void) fcntl(fd, F_SETFL, flags | O_NONBLOCK); /* stays blocking on failure */
 }
 
 void relay_init(struct relay *r, uint64_t process, int input, int output, int errors) {
@@ -34,7 +34,7 @@ int relay_take(struct relay *r, enum relay_stream stream, const void *data, size
     return buf_add(&r->waiting[stream], data, n);
 }
 
-/* Nobody reads any more: it goes nowhere, as the process would find out by SIGPIPE. */
+/* If the reader is gone, discards the data and sets `broken`, the equivalent of SIGPIPE. */
 static ssize_t write_some(struct relay *r, int fd, const struct buf *b) {
     ssize_t n = fd < 0 ? -1 : write(fd, b->data, b->len);
     if (n >= 0) return n;

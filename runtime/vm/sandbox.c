@@ -20,9 +20,10 @@
 
 #include "proto/base/mem.h"
 
-/* What QEMU, glibc and their threads need when nothing is opened but read-only and no process is made.
- * Sockets: those that it was given. Whatever is not here does not exist (ENOSYS), so that libraries do
- * without it. Nothing here loads a filter: the kernel has one pool for those of all (net.core.bpf_jit_limit). */
+/* The system calls that QEMU, glibc and their threads need, given that they open files read-only,
+ * create no processes, and use only inherited sockets. Unlisted calls fail with ENOSYS, so that
+ * libraries fall back. None of these can load a BPF filter, because all share one kernel pool
+ * (net.core.bpf_jit_limit). */
 static const int allowed[] = {
     /* descriptors */
     SYS_read,
@@ -163,57 +164,57 @@ static const int allowed[] = {
 
 enum { DENY = (int) (SECCOMP_RET_ERRNO | EPERM), ABSENT = (int) (SECCOMP_RET_ERRNO | ENOSYS) };
 
-static void add(struct vm_sandbox *c, struct sock_filter f) {
+static void emit(struct vm_sandbox *c, struct sock_filter f) {
     ensure(c->n < VM_SANDBOX_MAX);
     c->program[c->n++] = f;
 }
 
-static void answer(struct vm_sandbox *c, uint32_t value) {
-    add(c, (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, value));
+static void emit_return(struct vm_sandbox *c, uint32_t value) {
+    emit(c, (struct sock_filter) BPF_STMT(BPF_RET | BPF_K, value));
 }
 
-static void load(struct vm_sandbox *c, size_t offset) {
-    add(c, (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t) offset));
+static void emit_load(struct vm_sandbox *c, size_t offset) {
+    emit(c, (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t) offset));
 }
 
 static void load_low(struct vm_sandbox *c, int argument) { /* the lower half: little-endian */
-    load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * (size_t) argument);
+    emit_load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * (size_t) argument);
 }
 
-/* Go on behind the next COUNT instructions unless the system call is NR. */
+/* Skips the next COUNT instructions unless the system call is NR. */
 static void only_for(struct vm_sandbox *c, int nr, uint8_t count) {
-    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t) nr, 0, count));
+    emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t) nr, 0, count));
 }
 
 static void allow(struct vm_sandbox *c, int nr) {
     only_for(c, nr, 1);
-    answer(c, SECCOMP_RET_ALLOW);
+    emit_return(c, SECCOMP_RET_ALLOW);
 }
 
 static void refuse(struct vm_sandbox *c, int nr) {
     only_for(c, nr, 1);
-    answer(c, DENY);
+    emit_return(c, DENY);
 }
 
-/* NR with ARGUMENT, in whose bits of MASK there must be one of the N values; else it fails with ERROR. */
+/* Allows NR if ARGUMENT & MASK equals one of the N VALUES. Otherwise it fails with ERROR. */
 static void allow_any(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
                       const uint32_t *values, uint8_t n, uint32_t error) {
     only_for(c, nr, (uint8_t) (n + 4));
     load_low(c, argument);
-    add(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
+    emit(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
     for (uint8_t i = 0; i < n; i++)
-        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, values[i],
-                                             (uint8_t) (n - i), 0));
-    answer(c, SECCOMP_RET_ERRNO | error);
-    answer(c, SECCOMP_RET_ALLOW);
+        emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, values[i],
+                                              (uint8_t) (n - i), 0));
+    emit_return(c, SECCOMP_RET_ERRNO | error);
+    emit_return(c, SECCOMP_RET_ALLOW);
 }
 
 static void allow_bits(struct vm_sandbox *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
     allow_any(c, nr, argument, mask, &wanted, 1, EPERM);
 }
 
-/* RLIMIT_FSIZE does not see room that is reserved behind a file's end, or put into its middle: other modes of fallocate
- * do that. The answer is that of a file system that cannot. */
+/* Other fallocate modes bypass RLIMIT_FSIZE, by reserving space past the end or inserting a range.
+ * They fail as on a file system that lacks them. */
 static void allow_bounded_files(struct vm_sandbox *c) {
     static const uint32_t modes[] = {0, FALLOC_FL_ZERO_RANGE,
                                      FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE};
@@ -226,15 +227,16 @@ static void allow_counted_memory(struct vm_sandbox *c) {
     allow_bits(c, SYS_memfd_create, 1, MFD_HUGETLB, 0);
 }
 
-/* No memory limit counts locks on parts of files, and a lease would hold up whoever opens a disk. */
+/* Byte-range locks use memory that no limit counts, and a lease would block others from opening a
+ * disk. */
 static void allow_descriptor_flags(struct vm_sandbox *c) {
     static const uint32_t commands[] = {F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD,     F_SETFD,
                                         F_GETFL, F_SETFL,         F_GET_SEALS, F_ADD_SEALS};
     allow_any(c, SYS_fcntl, 1, UINT32_MAX, commands, array_len(commands), EPERM);
 }
 
-/* KVM's, and these. Those of file systems reserve room, too; others make a tap outlive its machine, or write to the
- * kernel's log. */
+/* Allows KVM's ioctls and those listed. File system ioctls can reserve space, and others can make a
+ * tap persistent or write to the kernel log. */
 static void allow_ioctls(struct vm_sandbox *c) {
     static const uint32_t named[] = {
         FIONBIO,         TUNGETIFF,       TUNGETFEATURES, TUNSETOFFLOAD, TUNSETSNDBUF,
@@ -243,13 +245,14 @@ static void allow_ioctls(struct vm_sandbox *c) {
     only_for(c, SYS_ioctl, n + 5);
     load_low(c, 1);
     for (uint8_t i = 0; i < n; i++)
-        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, named[i],
-                                             (uint8_t) (n - i + 2), 0));
-    add(c,
-        (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, _IOC_TYPEMASK << _IOC_TYPESHIFT));
-    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, KVMIO << _IOC_TYPESHIFT, 1, 0));
-    answer(c, SECCOMP_RET_ERRNO | ENOTTY);
-    answer(c, SECCOMP_RET_ALLOW);
+        emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, named[i],
+                                              (uint8_t) (n - i + 2), 0));
+    emit(c,
+         (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, _IOC_TYPEMASK << _IOC_TYPESHIFT));
+    emit(c,
+         (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, KVMIO << _IOC_TYPESHIFT, 1, 0));
+    emit_return(c, SECCOMP_RET_ERRNO | ENOTTY);
+    emit_return(c, SECCOMP_RET_ALLOW);
 }
 
 /* A starting QEMU resets a tap's header size, and reads one packet before it has loaded the size that the guest
@@ -257,9 +260,9 @@ static void allow_ioctls(struct vm_sandbox *c) {
 static void keep_tap_header_size(struct vm_sandbox *c) {
     only_for(c, SYS_ioctl, 4);
     load_low(c, 1);
-    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, TUNSETVNETHDRSZ, 0, 1));
-    answer(c, SECCOMP_RET_ERRNO | 0);
-    load(c, offsetof(struct seccomp_data, nr));
+    emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, TUNSETVNETHDRSZ, 0, 1));
+    emit_return(c, SECCOMP_RET_ERRNO | 0);
+    emit_load(c, offsetof(struct seccomp_data, nr));
 }
 
 static void allow_own_settings(struct vm_sandbox *c) {
@@ -268,19 +271,19 @@ static void allow_own_settings(struct vm_sandbox *c) {
     allow_any(c, SYS_prctl, 0, UINT32_MAX, options, array_len(options), EPERM);
 }
 
-/* Each half of the key's words, as 32 bits are all that is compared at once. */
+/* Allows execve only with KEY in its unused arguments. BPF compares 32 bits at a time. */
 static void allow_exec(struct vm_sandbox *c, const struct vm_sandbox_key *key) {
     enum { HALVES = 6, FIRST_UNUSED = 3 };
     only_for(c, SYS_execve, 2 * HALVES + 2);
     for (int i = 0; i < HALVES; i++) {
         uint32_t half = (uint32_t) (key->words[i / 2] >> (i % 2 ? 32 : 0));
-        load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * FIRST_UNUSED +
-                    sizeof half * (size_t) i);
+        emit_load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * FIRST_UNUSED +
+                         sizeof half * (size_t) i);
         uint8_t to_denial = (uint8_t) (2 * (HALVES - 1 - i) + 1);
-        add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half, 0, to_denial));
+        emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half, 0, to_denial));
     }
-    answer(c, SECCOMP_RET_ALLOW);
-    answer(c, DENY);
+    emit_return(c, SECCOMP_RET_ALLOW);
+    emit_return(c, DENY);
 }
 
 /* SELF is the only process that may be signalled. */
@@ -292,12 +295,12 @@ static void build_filter(struct vm_sandbox *c, pid_t self, const struct vm_sandb
                                   SYS_accept, SYS_accept4,    SYS_fork,    SYS_vfork, SYS_execveat,
                                   SYS_ptrace, SYS_mount,      SYS_tkill,   SYS_creat};
     c->n = 0;
-    load(c, offsetof(struct seccomp_data, arch));
+    emit_load(c, offsetof(struct seccomp_data, arch));
     only_for(c, (int) AUDIT_ARCH_X86_64, 1);
-    add(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JA, 1, 0, 0));
-    answer(c, SECCOMP_RET_KILL_PROCESS);
-    load(c, offsetof(struct seccomp_data, nr));
-    /* Each of these loads an argument only for its own system call, and answers there. */
+    emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JA, 1, 0, 0));
+    emit_return(c, SECCOMP_RET_KILL_PROCESS);
+    emit_load(c, offsetof(struct seccomp_data, nr));
+    /* Each of these loads an argument only for its own system call, and then returns. */
     allow_bits(c, SYS_clone, 0, CLONE_THREAD | NAMESPACES, CLONE_THREAD);
     allow_bits(c, SYS_open, 1, changes, 0);
     allow_bits(c, SYS_openat, 2, changes, 0);
@@ -312,11 +315,11 @@ static void build_filter(struct vm_sandbox *c, pid_t self, const struct vm_sandb
     allow_exec(c, key);
     for (size_t i = 0; i < array_len(refused); i++) refuse(c, refused[i]);
     for (size_t i = 0; i < array_len(allowed); i++) allow(c, allowed[i]);
-    answer(c, ABSENT);
+    emit_return(c, ABSENT);
 }
 
-/* Its memory is the guest's: never in a core file. */
-static int limit(uint64_t file_bytes, struct err *err) {
+/* Core dumps are disabled, because they would contain the guest's memory. */
+static int set_rlimits(uint64_t file_bytes, struct err *err) {
     static const struct rlimit none = {0, 0}, files = {1024, 1024};
     const struct rlimit size = {file_bytes, file_bytes};
     if (setrlimit(RLIMIT_CORE, &none) < 0 || setrlimit(RLIMIT_NOFILE, &files) < 0 ||
@@ -327,7 +330,7 @@ static int limit(uint64_t file_bytes, struct err *err) {
 
 static int enter(const struct vm_sandbox_options *o, struct vm_sandbox_key *ret, struct err *err) {
     static struct vm_sandbox sandbox;
-    int r = limit(o->file_bytes, err);
+    int r = set_rlimits(o->file_bytes, err);
     if (r < 0) return r;
     if (getrandom(ret, sizeof *ret, 0) != sizeof *ret)
         return err_set(err, -EIO, "cannot generate random bytes for the QEMU sandbox");

@@ -13,28 +13,28 @@
 #include "proto/guest/frame.h"
 #include "vm.h"
 
-static int bad_fd(const char *what, int fd, struct err *err) {
+static int require_fd(const char *what, int fd, struct err *err) {
     if (fd > VM_SPEC_FD && fcntl(fd, F_GETFD) >= 0) return 0;
     return err_say(err, -EINVAL, "invalid micro-VM spec: no file descriptor for its %s", what);
 }
 
 static int check_fds(const Orlop__VmOrder *o, struct err *err) {
-    int r = bad_fd("kernel", o->fd_kernel, err);
-    if (r == 0) r = bad_fd("initramfs", o->fd_initrd, err);
-    if (r == 0) r = bad_fd("report", o->fd_report, err);
-    if (r == 0 && o->template_) r = bad_fd("template", o->template_->fd_memory, err);
-    if (r == 0 && o->template_) r = bad_fd("template", o->template_->fd_state, err);
-    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_facts, err);
-    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_state, err);
-    if (r == 0 && o->saved) r = bad_fd("memory", o->saved->fd_memory, err);
-    if (r == 0 && o->suspend) r = bad_fd("suspended state", o->suspend->fd_state, err);
-    if (r == 0 && o->suspend) r = bad_fd("suspended memory", o->suspend->fd_memory, err);
-    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = bad_fd("disk", o->disks[i]->fd, err);
-    for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = bad_fd("network", o->taps[i]->fd, err);
+    int r = require_fd("kernel", o->fd_kernel, err);
+    if (r == 0) r = require_fd("initramfs", o->fd_initrd, err);
+    if (r == 0) r = require_fd("report", o->fd_report, err);
+    if (r == 0 && o->template_) r = require_fd("template", o->template_->fd_memory, err);
+    if (r == 0 && o->template_) r = require_fd("template", o->template_->fd_state, err);
+    if (r == 0 && o->saved) r = require_fd("memory", o->saved->fd_facts, err);
+    if (r == 0 && o->saved) r = require_fd("memory", o->saved->fd_state, err);
+    if (r == 0 && o->saved) r = require_fd("memory", o->saved->fd_memory, err);
+    if (r == 0 && o->suspend) r = require_fd("suspended state", o->suspend->fd_state, err);
+    if (r == 0 && o->suspend) r = require_fd("suspended memory", o->suspend->fd_memory, err);
+    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = require_fd("disk", o->disks[i]->fd, err);
+    for (size_t i = 0; r == 0 && i < o->n_taps; i++) r = require_fd("network", o->taps[i]->fd, err);
     return r;
 }
 
-static int check(const Orlop__VmOrder *o, struct err *err) {
+static int validate_spec(const Orlop__VmOrder *o, struct err *err) {
     uint64_t mib = o->memory_bytes >> 20;
     if (mib < VM_MEMORY_MIN_MIB)
         return err_say(err, -EINVAL,
@@ -65,7 +65,7 @@ int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err
     Orlop__VmOrder *o = arena_unpack(a, &orlop__vm_order__descriptor, bytes, n);
     if (!o) return err_say(err, -EBADMSG, "the micro-VM spec is malformed");
     *ret = o;
-    return check(o, err);
+    return validate_spec(o, err);
 }
 
 void vm_spec_report(int fd, const Orlop__VmReport *report) {

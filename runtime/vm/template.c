@@ -17,19 +17,20 @@
 
 enum { PAGE = 4096 };
 
-/* How many of the N pages' bytes at P are of pages that hold something (or nothing, if not FULL). */
-static size_t run_of(const char *p, size_t n, bool full) {
-    static const char nothing[PAGE];
+/* Returns the length of the leading run of non-zero pages if FULL, or of zero pages otherwise. */
+static size_t page_run_length(const char *p, size_t n, bool full) {
+    static const char zeros[PAGE];
     size_t at = 0;
-    while (at < n && (memcmp(p + at, nothing, n - at < PAGE ? n - at : PAGE) != 0) == full)
+    while (at < n && (memcmp(p + at, zeros, n - at < PAGE ? n - at : PAGE) != 0) == full)
         at += PAGE;
     return at < n ? at : n;
 }
 
-/* Pages that hold nothing are left out: a quarter of what a kernel has touched. */
+/* Skips zero pages, which are a quarter of those that a kernel has touched. */
 static int write_pages(int to, const char *bytes, size_t n, off_t at) {
-    for (size_t i = run_of(bytes, n, false); i < n; i += run_of(bytes + i, n - i, false)) {
-        size_t some = run_of(bytes + i, n - i, true);
+    for (size_t i = page_run_length(bytes, n, false); i < n;
+         i += page_run_length(bytes + i, n - i, false)) {
+        size_t some = page_run_length(bytes + i, n - i, true);
         ssize_t written = pwrite(to, bytes + i, some, at + (off_t) i);
         if (written != (ssize_t) some) return written < 0 ? -errno : -ENOSPC;
         i += some;
@@ -37,8 +38,8 @@ static int write_pages(int to, const char *bytes, size_t n, off_t at) {
     return 0;
 }
 
-/* What was never written stays a hole. By read and write: a mapping costs more, and whoever reads a hole of a
- * memfd by one fills it. */
+/* Preserves holes. Uses read and write because a mapping is slower, and reading a memfd's hole
+ * through a mapping allocates it. */
 int template_copy_range(int from, int to, off_t start, off_t end) {
     static char bytes[64 << 10];
     for (off_t at = start; at < end;) {
@@ -70,16 +71,16 @@ int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {
     return 0;
 }
 
-/* --- making one --- */
+/* --- creating a template --- */
 
 static int seal(int fd) {
     const int all = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE;
     return fcntl(fd, F_ADD_SEALS, all) < 0 ? -errno : 0;
 }
 
-/* The monitor never has a descriptor of the template: it writes to a file of its own. */
-static int copy(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Orlop__VmTemplate *t,
-                int memory, struct err *err) {
+/* QEMU must never get a descriptor of the shared template, so its state is copied. */
+static int save_template(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
+                         const Orlop__VmTemplate *t, int memory, struct err *err) {
     struct stat st, all;
     auto_fd int state = sys_memfd_create("state", MFD_CLOEXEC);
     if (state < 0) return state;
@@ -93,8 +94,8 @@ static int copy(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Or
     return r == 0 ? seal(t->fd_state) : r;
 }
 
-/* There is none, then: its owner, who has a log, finds the reason in its place. */
-static void say_failure(const Orlop__VmTemplate *t, int code, const struct err *why) {
+/* Stores the error text in place of the state, so that the agent can log it. */
+static void record_failure(const Orlop__VmTemplate *t, int code, const struct err *why) {
     const char *text = why->text[0] ? why->text : err_text(code);
     if (ftruncate(t->fd_state, 0) == 0) (void) !pwrite(t->fd_state, text, strlen(text), 0);
     template_invalidate(t);
@@ -103,12 +104,12 @@ static void say_failure(const Orlop__VmTemplate *t, int code, const struct err *
 int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                   const Orlop__VmTemplate *t, int memory, struct err *err) {
     struct err why = {0};
-    int r = copy(vmm, monitor, t, memory, &why);
-    if (r < 0) say_failure(t, r, &why);
+    int r = save_template(vmm, monitor, t, memory, &why);
+    if (r < 0) record_failure(t, r, &why);
     return vmm->go_on(monitor, err);
 }
 
-/* --- using one --- */
+/* --- using a template --- */
 
 int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Orlop__VmTemplate *t,
                  int memory, struct err *err) {
@@ -117,12 +118,13 @@ int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const O
     int r = fstat(memory, &st) < 0 ? -errno : template_copy_data(t->fd_memory, memory, st.st_size);
     if (r < 0) return err_set(err, r, "cannot set up memory for the guest");
     snprintf(path, sizeof path, "/proc/self/fd/%d", t->fd_state);
-    auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* a place to read from of its own */
+    auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* for a private file offset */
     if (state < 0) return err_set(err, -errno, "the template's state");
     r = vmm->load(monitor, state, err);
     return r == 0 ? vmm->go_on(monitor, err) : r;
 }
 
 void template_invalidate(const Orlop__VmTemplate *t) {
-    (void) fcntl(t->fd_state, F_ADD_SEALS, VM_TEMPLATE_BAD); /* then the next copy tries it, too */
+    /* On failure, the next VM tries the template again. */
+    (void) fcntl(t->fd_state, F_ADD_SEALS, VM_TEMPLATE_BAD);
 }

@@ -10,9 +10,9 @@
 #include "proto/base/log.h"
 #include "proto/base/str.h"
 
-enum { MAKE_MS = 600000 }; /* whoever was to fill it has failed, after that */
+enum { MAKE_MS = 600000 }; /* a template still incomplete after this has failed */
 
-static void forget(struct vm_template *t) {
+static void clear_entry(struct vm_template *t) {
     if (!*t->key) return;
     fd_close(&t->memory);
     fd_close(&t->state);
@@ -30,24 +30,24 @@ static struct vm_template *find(struct vm_templates *t, const char *key) {
     return NULL;
 }
 
-static void remember(struct vm_templates *t, const char *key, int64_t now_ms) {
+static void add_entry(struct vm_templates *t, const char *key, int64_t now_ms) {
     struct vm_template *oldest = &t->all[0];
     for (int i = 1; i < TEMPLATES_MAX; i++)
         if (!*t->all[i].key || (*oldest->key && t->all[i].used_ms < oldest->used_ms))
             oldest = &t->all[i];
-    forget(oldest);
+    clear_entry(oldest);
     *oldest = (struct vm_template){.memory = -1, .state = -1, .used_ms = now_ms};
     snprintf(oldest->key, sizeof oldest->key, "%s", key);
 }
 
-static bool is_whole(const struct vm_template *t) {
+static bool is_complete(const struct vm_template *t) {
     int memory = fcntl(t->memory, F_GET_SEALS), state = fcntl(t->state, F_GET_SEALS);
     return memory >= 0 && state >= 0 && (memory & state & F_SEAL_WRITE) &&
            !(state & VM_TEMPLATE_BAD);
 }
 
-/* Once for each that was to be made: machines of its kind boot, which takes longer. */
-static void tell_failure(struct vm_template *t) {
+/* Logs once per attempt. Until a retry succeeds, VMs of this kind use the slower cold boot. */
+static void log_failure(struct vm_template *t) {
     char why[ERR_TEXT_MAX] = "a copy of it failed";
     int seals = t->state >= 0 ? fcntl(t->state, F_GET_SEALS) : -1;
     if (t->told || seals < 0 || !(seals & VM_TEMPLATE_BAD)) return;
@@ -58,7 +58,7 @@ static void tell_failure(struct vm_template *t) {
     t->told = true;
 }
 
-static enum vm_template_use make(struct vm_template *t, int64_t now_ms) {
+static enum vm_template_use create_files(struct vm_template *t, int64_t now_ms) {
     fd_close(&t->memory);
     fd_close(&t->state);
     t->made_ms = now_ms;
@@ -71,26 +71,27 @@ static enum vm_template_use make(struct vm_template *t, int64_t now_ms) {
 enum vm_template_use vm_templates_choose(struct vm_templates *all, const struct vm_kind *k,
                                          int64_t now_ms, int ret_fds[static 2]) {
     char key[TEMPLATES_KEY_MAX];
-    /* It has looked for partitions: the first page of each disk would be in the memory of others. */
+    /* Such a kernel scans for partitions at boot, so a template would leak the first page of each
+     * disk to other VMs. */
     if (k->reads_disks) return VM_TEMPLATE_NONE;
     write_key(k, key);
     struct vm_template *t = find(all, key);
     if (!t) {
-        remember(all, key, now_ms);
+        add_entry(all, key, now_ms);
         return VM_TEMPLATE_NONE;
     }
     enum vm_template_use use = VM_TEMPLATE_NONE;
     t->used_ms = now_ms;
-    tell_failure(t);
-    if (is_whole(t))
+    log_failure(t);
+    if (is_complete(t))
         use = VM_TEMPLATE_COPY;
     else if (t->memory < 0 || now_ms - t->made_ms >= MAKE_MS)
-        use = make(t, now_ms);
+        use = create_files(t, now_ms);
     ret_fds[0] = t->memory;
     ret_fds[1] = t->state;
     return use;
 }
 
 void vm_templates_fini(struct vm_templates *t) {
-    for (int i = 0; i < TEMPLATES_MAX; i++) forget(&t->all[i]);
+    for (int i = 0; i < TEMPLATES_MAX; i++) clear_entry(&t->all[i]);
 }

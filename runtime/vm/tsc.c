@@ -8,8 +8,8 @@
 
 enum { MEASURE_NS = 20000000, TOGETHER_NS = 2000, TRIES = 1000 };
 
-/* Both at one moment: not with a pause between them, in which others had the processor. */
-static uint64_t read_both(int64_t *ret_ns) {
+/* Retries if the thread was preempted between the readings. */
+static uint64_t read_tsc_and_clock(int64_t *ret_ns) {
     uint64_t ticks;
     int64_t before;
     int tries = TRIES;
@@ -23,8 +23,8 @@ static uint64_t read_both(int64_t *ret_ns) {
 
 unsigned tsc_khz(void) {
     int64_t from_ns, ns;
-    uint64_t from = read_both(&from_ns), ticks;
-    do ticks = read_both(&ns);
+    uint64_t from = read_tsc_and_clock(&from_ns), ticks;
+    do ticks = read_tsc_and_clock(&ns);
     while (ns - from_ns < MEASURE_NS);
     return (unsigned) ((ticks - from) * 1000000 / (uint64_t) (ns - from_ns));
 }

@@ -14,13 +14,13 @@ enum {
     SETUP_SECTORS = 0x1f1,
     MAGIC = 0x202, /* "HdrS" */
     PROTOCOL = 0x206,
-    VERSION_TEXT = 0x20e, /* from 0x200 on */
+    VERSION_TEXT = 0x20e, /* offset relative to 0x200 */
     PAYLOAD_OFFSET = 0x248,
     PAYLOAD_LENGTH = 0x24c,
     HEADER_END = 0x250,
     PROTOCOL_WITH_PAYLOAD = 0x208,
     VMLINUX_MAX = 256 << 20,
-    RATIO_MAX = 64, /* no kernel packs that well */
+    RATIO_MAX = 64, /* no real kernel compresses better */
 };
 
 static uint32_t read_le(const uint8_t *p, int bytes) {
@@ -63,7 +63,8 @@ int kernel_version(const uint8_t *image, size_t n, char ret[static KERNEL_VERSIO
     return 0;
 }
 
-/* The last four bytes are the size of what comes out: gzip's own, else put behind by the kernel's build. */
+/* The last four bytes are the uncompressed size. They are part of a gzip stream; for other formats
+ * the kernel build appends them. */
 static int unpack_payload(const uint8_t *in, size_t n, uint8_t **ret, size_t *ret_len,
                           struct err *err) {
     static const uint8_t gzip[] = {0x1f, 0x8b};

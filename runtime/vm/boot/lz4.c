@@ -8,14 +8,14 @@ enum { MAGIC = 0x184c2102, MIN_MATCH = 4, LONG = 15 };
 
 struct lz4 {
     const uint8_t *in, *in_end;
-    uint8_t *start, *out, *out_end; /* start: of the block: matches do not reach before it */
+    uint8_t *start, *out, *out_end; /* matches cannot reach before the block's START */
 };
 
 static uint32_t le32(const uint8_t *p) {
     return p[0] | (uint32_t) p[1] << 8 | (uint32_t) p[2] << 16 | (uint32_t) p[3] << 24;
 }
 
-/* A length of 15 goes on in the next bytes, until one is not 255. */
+/* A length of 15 continues in the following bytes, up to the first that is not 255. */
 static bool read_length(struct lz4 *z, size_t *length) {
     if (*length != LONG) return true;
     uint8_t more;
@@ -48,7 +48,7 @@ static bool copy_match(struct lz4 *z, size_t n) {
     const uint8_t *from = z->out - back;
     if (back >= n)
         memcpy(z->out, from, n);
-    else /* it repeats what it has just written */
+    else /* the match overlaps its own output */
         for (size_t i = 0; i < n; i++) z->out[i] = from[i];
     z->out += n;
     return true;
@@ -75,7 +75,7 @@ ptrdiff_t lz4_unpack_legacy(const uint8_t *in, size_t n, uint8_t *out, size_t si
     for (size_t at = 4; n - at >= 4;) {
         size_t length = le32(in + at);
         at += 4;
-        if (length == MAGIC) continue; /* another frame, joined to this one */
+        if (length == MAGIC) continue; /* a concatenated frame */
         if (length == 0 || length > n - at) return -EBADMSG;
         z.in = in + at;
         z.in_end = z.in + length;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-vm-boot FOLDER INIT [KERNEL]: makes what a micro-VM boots, where it is not there yet.
+/* orlop-vm-boot DIRECTORY INIT [KERNEL]: creates the kernel and initramfs for micro-VMs, unless
+ * they are cached. It is a separate program so that the agent need not link the decompressors.
  *
- *   FOLDER   gets kernel-DIGEST and initrd-DIGEST, by the digest of what they were made of; others of
- *            these names are removed
- *   INIT     the guest's first program (orlop-guest)
- *   KERNEL   a bzImage or vmlinux; default: that of deploy/kernel/build, of the orlop-kernel package, or of /boot
+ * DIRECTORY receives kernel-DIGEST and initrd-DIGEST, named after their inputs; older ones are
+ * removed. INIT is the guest's init, orlop-guest. KERNEL is a bzImage or vmlinux. It defaults to
+ * that of deploy/kernel/build, of the orlop-kernel package, or in /boot.
  *
- * Prints "VERSION KERNEL-FILE INITRD-FILE", and a line "reads-disks" if that kernel does so while it boots; or ends
- * with 1 and a sentence on stderr. A program of its own, so that the agent need not link what unpacks kernels. */
+ * Prints "VERSION KERNEL-FILE INITRD-FILE", and the line "reads-disks" if the kernel reads disks
+ * during boot. On failure, prints a message to stderr and exits with 1. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -36,9 +36,9 @@ enum {
 struct boot {
     const char *folder, *init;
     char kernel_path[PATH_SIZE], version[KERNEL_VERSION_MAX];
-    char *kernel; /* as it is packed */
+    char *kernel; /* still compressed */
     size_t kernel_len;
-    char kernel_name[NAME_SIZE], initrd_name[NAME_SIZE]; /* in FOLDER */
+    char kernel_name[NAME_SIZE], initrd_name[NAME_SIZE]; /* in DIRECTORY */
     bool reads_disks;
 };
 
@@ -84,7 +84,7 @@ static int read_kernel(struct boot *b, struct err *err) {
     return name_by_digest("kernel", b->kernel, b->kernel_len, b->kernel_name, err);
 }
 
-/* --- files of the folder --- */
+/* --- cached files --- */
 
 static int write_new(const struct boot *b, const char *name, const void *data, size_t n,
                      struct err *err) {
@@ -94,7 +94,7 @@ static int write_new(const struct boot *b, const char *name, const void *data, s
     return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
-static bool is_there(const struct boot *b, const char *name) {
+static bool is_cached(const struct boot *b, const char *name) {
     char path[PATH_SIZE];
     snprintf(path, sizeof path, "%s/%s", b->folder, name);
     return access(path, R_OK) == 0;
@@ -103,7 +103,7 @@ static bool is_there(const struct boot *b, const char *name) {
 static int write_kernel(const struct boot *b, struct err *err) {
     auto_free uint8_t *vmlinux = NULL;
     size_t n;
-    if (is_there(b, b->kernel_name)) return 0;
+    if (is_cached(b, b->kernel_name)) return 0;
     int r = kernel_unpack((uint8_t *) b->kernel, b->kernel_len, &vmlinux, &n, err);
     if (r < 0) return err_wrap(err, r, "%s", b->kernel_path);
     return write_new(b, b->kernel_name, vmlinux, n, err);
@@ -111,7 +111,7 @@ static int write_kernel(const struct boot *b, struct err *err) {
 
 /* --- the initramfs --- */
 
-/* Beside a kernel that was unpacked somewhere its modules are, too: X/boot/vmlinuz, X/lib/modules. */
+/* Prefers the modules beside the kernel: X/lib/modules for X/boot/vmlinuz. */
 static int open_modules(const struct boot *b, struct err *err) {
     char path[PATH_SIZE + 128];
     const char *slash = strrchr(b->kernel_path, '/');
@@ -185,20 +185,20 @@ static int write_initrd(struct boot *b, struct err *err) {
     buf_init(&initrd, INITRD_MAX);
     int r = make_initrd(b, &initrd, err);
     if (r == 0) r = name_by_digest("initrd", initrd.data, initrd.len, b->initrd_name, err);
-    if (r == 0 && !is_there(b, b->initrd_name))
+    if (r == 0 && !is_cached(b, b->initrd_name))
         r = write_new(b, b->initrd_name, initrd.data, initrd.len, err);
     buf_fini(&initrd);
     return r;
 }
 
-/* A VM that boots from one has it open. */
-static void remove_others(const struct boot *b) {
+/* This is safe while a micro-VM boots, because it has its files open. */
+static void remove_stale_files(const struct boot *b) {
     auto_fd int fd = open(b->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);
     for (struct dirent *e; (e = fd_next_entry(dir));) {
         bool ours = str_starts(e->d_name, "kernel-") || str_starts(e->d_name, "initrd-");
         if (ours && !str_eq(e->d_name, b->kernel_name) && !str_eq(e->d_name, b->initrd_name))
-            (void) unlinkat(fd, e->d_name, 0); /* it only takes room */
+            (void) unlinkat(fd, e->d_name, 0); /* a leftover only wastes space */
     }
 }
 
@@ -219,7 +219,7 @@ int main(int argc, char **argv) {
         fprintf(stderr, "%s\n", err.text);
         return EXIT_FAILURE;
     }
-    remove_others(&b);
+    remove_stale_files(&b);
     printf("%s %s %s\n%s", b.version, b.kernel_name, b.initrd_name,
            b.reads_disks ? "reads-disks\n" : "");
     return EXIT_SUCCESS;

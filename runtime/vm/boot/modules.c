@@ -7,8 +7,9 @@
 
 #include "proto/base/mem.h"
 
-/* All are loaded before the guest says hello, so that a copy of its machine (template.h) has less to do. The last two
- * look for their devices at its start: a copy must not know the disks and links of the other one. */
+/* Modules are loaded before the guest's hello, so that a VM restored from a template (template.h)
+ * has less to do. The last two probe their devices only when the workload starts, because a
+ * restored VM must not inherit the template's disks and interfaces. */
 static const struct driver {
     const char *name;
     bool optional;
@@ -30,7 +31,7 @@ void module_name(const char *path, char ret[static MODULE_NAME_MAX]) {
         if (*c == '-') *c = '_';
 }
 
-/* Is the file at PATH, LEN bytes of a line, the module NAME? */
+/* Whether the LEN bytes at PATH are the path of the module NAME. */
 static bool is_module(const char *path, size_t len, const char *name) {
     char text[512], found[MODULE_NAME_MAX];
     if (len >= sizeof text) return false;
@@ -56,7 +57,7 @@ static int add_once(struct strv *to, const char *path, size_t len) {
     return strv_has(to, copy) ? 0 : strv_add(to, copy);
 }
 
-/* "module: needs1 needs2": the last one first, the module itself at the end. */
+/* LINE is "module: dep1 dep2". Adds them in load order, from right to left. */
 static int add_line(struct strv *to, const char *line) {
     size_t end = strcspn(line, "\n");
     const char *colon = memchr(line, ':', end);

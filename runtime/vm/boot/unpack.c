@@ -20,7 +20,7 @@ static ptrdiff_t read_all(struct archive *a, uint8_t *out, size_t size, struct e
 }
 
 /* Not archive_read_support_filter_all: some of those run programs. */
-static bool know_filters(struct archive *a) {
+static bool enable_filters(struct archive *a) {
     return archive_read_support_filter_gzip(a) == ARCHIVE_OK &&
            archive_read_support_filter_bzip2(a) == ARCHIVE_OK &&
            archive_read_support_filter_xz(a) == ARCHIVE_OK &&
@@ -32,7 +32,7 @@ ptrdiff_t unpack(const void *in, size_t n, void *out, size_t size, struct err *e
     if (!a) return err_set(err, -ENOMEM, "unpack");
     struct archive_entry *entry;
     ptrdiff_t r = -EBADMSG;
-    if (!know_filters(a) || archive_read_support_format_raw(a) != ARCHIVE_OK ||
+    if (!enable_filters(a) || archive_read_support_format_raw(a) != ARCHIVE_OK ||
         archive_read_open_memory(a, in, n) != ARCHIVE_OK ||
         archive_read_next_header(a, &entry) != ARCHIVE_OK)
         err_say(err, -EBADMSG, "cannot unpack: %s", archive_error_string(a));

@@ -27,7 +27,8 @@ static const char ok[] = "ok", note[] = "note", lacks[] = "lacks";
 static const char install_kernel[] = "apt-get install ./orlop-kernel_*.deb";
 
 /* Returns false for a finding that prevents micro-VMs. */
-static printf_like(3, 4) bool say(const char *grade, const char *remedy, const char *fmt, ...) {
+static printf_like(3, 4) bool print_finding(const char *grade, const char *remedy, const char *fmt,
+                                            ...) {
     char text[2 * ERR_TEXT_MAX];
     va_list args;
     va_start(args, fmt);
@@ -43,12 +44,13 @@ static printf_like(3, 4) bool say(const char *grade, const char *remedy, const c
 
 static bool check_kvm(struct trial_setup *s) {
     struct err err = {0};
-    if (vm_kvm_runs(&err) == 0) return say(ok, "", "KVM works");
+    if (vm_kvm_runs(&err) == 0) return print_finding(ok, "", "KVM works");
     s->emulated = !str_empty(getenv("ORLOP_MICROVM_EMULATION"));
     return s->emulated
-               ? say(note, "", "using emulation, which is not a security boundary: %s", err.text)
-               : say(lacks, "", "%s; enable virtualization in the firmware or hypervisor",
-                     err.text);
+               ? print_finding(note, "", "using emulation, which is not a security boundary: %s",
+                               err.text)
+               : print_finding(lacks, "", "%s; enable virtualization in the firmware or hypervisor",
+                               err.text);
 }
 
 static bool check_tools(void) {
@@ -56,12 +58,12 @@ static bool check_tools(void) {
     struct strv files = {0};
     bool fine = true;
     if (vm_jail_files(&files, &err) < 0)
-        fine = say(lacks, "apt-get install qemu-system-x86", "%s", err.text);
+        fine = print_finding(lacks, "apt-get install qemu-system-x86", "%s", err.text);
     strv_fini(&files);
     if (access("/sbin/mke2fs", X_OK) < 0)
-        fine = say(lacks, "apt-get install e2fsprogs", "mke2fs is missing");
+        fine = print_finding(lacks, "apt-get install e2fsprogs", "mke2fs is missing");
     if (access("/dev/net/tun", F_OK) < 0)
-        fine = say(lacks, "modprobe tun", "/dev/net/tun is missing");
+        fine = print_finding(lacks, "modprobe tun", "/dev/net/tun is missing");
     return fine;
 }
 
@@ -69,8 +71,8 @@ static bool check_kernel(struct trial_setup *s) {
     struct err err = {0};
     const char *kernel = getenv("ORLOP_MICROVM_KERNEL");
     if (vm_boot_open(VM_RUN, str_empty(kernel) ? NULL : kernel, &s->boot, &err) < 0)
-        return say(lacks, str_empty(kernel) ? install_kernel : "", "%s", err.text);
-    return say(ok, "", "guest kernel %s", s->boot.version);
+        return print_finding(lacks, str_empty(kernel) ? install_kernel : "", "%s", err.text);
+    return print_finding(ok, "", "guest kernel %s", s->boot.version);
 }
 
 /* The guest's root holds only this program. */
@@ -88,7 +90,7 @@ static int make_disk(struct err *err) {
 }
 
 static int set_up(struct trial_setup *s, struct err *err) {
-    /* The dup2 reserves that number for the order. */
+    /* The dup2() reserves the descriptor number for the VmOrder. */
     int r = dup2(STDIN_FILENO, VM_SPEC_FD) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
                     unshare(CLONE_NEWNS) < 0
                 ? -errno
@@ -107,28 +109,30 @@ static int set_up(struct trial_setup *s, struct err *err) {
 /* --- guests --- */
 
 static void check_guest(const struct trial_setup *s, const struct trial *t) {
-    if (!t->clock_is_right) say(lacks, "", "the guest's clock is wrong");
+    if (!t->clock_is_right) print_finding(lacks, "", "the guest's clock is wrong");
     if (t->guest.nested_virtualization && !s->emulated)
-        say(lacks, "", "the guest has access to nested virtualization");
+        print_finding(lacks, "", "the guest has access to nested virtualization");
     if (!t->guest.pressure)
-        say(note, install_kernel,
-            "the guest kernel lacks PSI: a guest that runs out of memory can stall");
+        print_finding(note, install_kernel,
+                      "the guest kernel lacks PSI: a guest that runs out of memory can stall");
     if (!t->guest.containers)
-        say(note, install_kernel,
-            "the guest kernel lacks the networking that container engines need");
+        print_finding(note, install_kernel,
+                      "the guest kernel lacks the networking that container engines need");
 }
 
 static void check_warm_start(const struct trial_setup *s, const struct trial *original) {
     struct err err = {0};
     struct trial t = {0};
     if (s->boot.reads_disks)
-        say(note, install_kernel, "no warm starts: the guest kernel has virtio_blk built in");
+        print_finding(note, install_kernel,
+                      "no warm starts: the guest kernel has virtio_blk built in");
     else if (trial_run(s, TRIAL_WARM, &t, &err) < 0)
-        say(note, "", "no warm starts: %s", err.text);
+        print_finding(note, "", "no warm starts: %s", err.text);
     else if (!t.clock_is_right || t.guest.random == original->guest.random)
-        say(lacks, "", "a warm start does not renew the guest's clock and random numbers");
+        print_finding(lacks, "",
+                      "a warm start does not renew the guest's clock and random numbers");
     else
-        say(ok, "", "warm start: %jd ms", (intmax_t) t.start_ms);
+        print_finding(ok, "", "warm start: %jd ms", (intmax_t) t.start_ms);
 }
 
 static void run_trials(const struct trial_setup *s) {
@@ -137,17 +141,18 @@ static void run_trials(const struct trial_setup *s) {
     /* The first boot is not timed: it also reads QEMU from the disk. */
     if (trial_run(s, TRIAL_MAKE_TEMPLATE, &first, &err) < 0 ||
         trial_run(s, TRIAL_COLD, &cold, &err) < 0) {
-        say(lacks, "", "a test guest failed: %s", err.text);
+        print_finding(lacks, "", "a test guest failed: %s", err.text);
         return;
     }
     check_guest(s, &cold);
-    say(ok, "", "cold start: %jd ms", (intmax_t) cold.start_ms);
+    print_finding(ok, "", "cold start: %jd ms", (intmax_t) cold.start_ms);
     check_warm_start(s, &first);
     if (cold.own_kib)
-        say(ok, "", "memory overhead: %.1f MiB for each micro-VM, and %.1f MiB shared by all",
-            (double) cold.own_kib / 1024, (double) cold.file_kib / 1024);
+        print_finding(ok, "",
+                      "memory overhead: %.1f MiB for each micro-VM, and %.1f MiB shared by all",
+                      (double) cold.own_kib / 1024, (double) cold.file_kib / 1024);
     else
-        say(note, "", "memory overhead: unknown");
+        print_finding(note, "", "memory overhead: unknown");
 }
 
 int main(int argc, char **argv) {
@@ -160,7 +165,8 @@ int main(int argc, char **argv) {
         return 2;
     }
     if (set_up(&s, &err) < 0) {
-        say(lacks, geteuid() ? "sudo orlop doctor --microvm" : "", "not checked: %s", err.text);
+        print_finding(lacks, geteuid() ? "sudo orlop doctor --microvm" : "", "not checked: %s",
+                      err.text);
         return EXIT_SUCCESS;
     }
     bool kvm = check_kvm(&s), tools = check_tools(), kernel = check_kernel(&s);
