@@ -45,7 +45,7 @@ struct spec_template {
 };
 
 /* What created a revision. The numbers are stored. */
-enum spec_cause { SPEC_DEPLOY, SPEC_ROLLBACK, SPEC_RESTORE, SPEC_REVERT };
+enum spec_cause { SPEC_DEPLOY, SPEC_ROLLBACK, SPEC_RESTORE, SPEC_REVERT, SPEC_REVERT_SETTINGS };
 enum { SPEC_REASON_MAX = 256 };
 
 struct spec {

@@ -93,7 +93,9 @@ struct update {
     uint64_t good_from; /* the service's current_from at that revision */
     char *reason;       /* what failed; NULL: nothing */
     int64_t since_ms;
-    bool promoted; /* its canary release is over: canary.h */
+    bool promoted;           /* its canary release is over: canary.h */
+    uint64_t first_revision; /* the deployment that started it, or 0: release_settings.h */
+    struct spec *unrunnable; /* counted reference to `good` after that could no longer run */
 };
 
 /* Which definition of a scheduled job or a migration is accepted: accepted.h. */
