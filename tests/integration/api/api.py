@@ -367,7 +367,7 @@ def check_large_requests():
             answer = link.connection.getresponse()
             assert answer.status != 503 and b"ENOBUFS" not in answer.read(), "one is lost for the others"
     except (AssertionError, OSError, http.client.HTTPException):
-        if time.monotonic() - began < 8:  # later the worker may rightly give up: PATIENCE_MS, BUS_DEAD_MS
+        if time.monotonic() - began < 8:  # later the worker may rightly give up: RETRY_TIMEOUT_MS, BUS_DEAD_MS
             raise
         print("check_large_requests: this machine is too slow to tell")
         soon("the next worker", lambda: admin.ask("app-list")[0] == 200)
