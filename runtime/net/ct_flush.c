@@ -40,7 +40,7 @@ static bool is_to_host(const struct conntrack_entry *e) {
     return !IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr) && can_bind(AF_INET6, &v6, sizeof v6);
 }
 
-static bool ended_here(const void *arg, const struct conntrack_entry *e) {
+static bool bypassed_published_port(const void *arg, const struct conntrack_entry *e) {
     if (e->protocol != IPPROTO_UDP || (e->status & IPS_DST_NAT)) return false;
     struct net__key any = {.kind = NET__PUB_ANY, .protocol = IPPROTO_UDP, .port = e->port},
                     one = any;
@@ -53,8 +53,8 @@ static bool ended_here(const void *arg, const struct conntrack_entry *e) {
     return (serves(arg, &any) || serves(arg, &one)) && is_to_host(e);
 }
 
-/* What was sent to a published port while nobody served it was the host's own, and the kernel takes
- * all that follows from the same socket for the same: it never asks the maps again. */
+/* UDP sent to a published port without a backend gets a conntrack entry without DNAT. Later
+ * datagrams from that socket match the entry, and would never reach the new backend. */
 void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
                        const struct net__state *new) {
     bool any = false;
@@ -62,7 +62,7 @@ void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
         const struct net__key *k = &new->forwards[i].key;
         any = k->protocol == IPPROTO_UDP && serves(new, k) && !serves(old, k);
     }
-    int r = any ? conntrack_forget(c, ended_here, new, NULL) : 0;
+    int r = any ? conntrack_forget(c, bypassed_published_port, new, NULL) : 0;
     if (r < 0) log_debug("net.forget", "what=strays err=\"%s\"", err_text(r));
 }
 
@@ -115,8 +115,8 @@ struct all {
     const struct net__state *state;
 };
 
-/* Of a network that has just gone there may be connections still; in the pool only the parts that the host
- * reaches are others'. */
+/* A network that was just removed may still have entries, so the whole pool counts, except for the
+ * parts that the host uses for other networks. */
 static bool was_ours(const struct all *a, uint32_t address) {
     const struct net_reached *others = &a->cfg->reached;
     if (is_of_a_network(a->state, address)) return true;
@@ -152,7 +152,7 @@ static bool has_target(const struct net__forward *f, uint32_t address) {
     return false;
 }
 
-static void note_left(struct ct_flush *f, uint32_t address) {
+static void note_removed_backend(struct ct_flush *f, uint32_t address) {
     if (f->n_left < CT_FLUSH_LEFT_MAX && array_grow(&f->left, &f->cap_left, f->n_left + 1) == 0)
         f->left[f->n_left++] = address;
 }
@@ -170,7 +170,7 @@ void ct_flush_note(struct ct_flush *f, const struct net__state *old, const struc
         const struct net__forward *was = &old->forwards[i], *is = net__state_find(new, &was->key);
         for (uint32_t k = 0; k < was->n_live; k++) {
             uint32_t address = (uint32_t) (was->slots[k] >> 16);
-            if (!has_target(is, address)) note_left(f, address);
+            if (!has_target(is, address)) note_removed_backend(f, address);
         }
     }
 }
@@ -179,14 +179,13 @@ int64_t ct_flush_due(const struct ct_flush *f) {
     return f->remotes || f->n_left ? f->after_mono_ms : -1;
 }
 
-/* Which machine has ADDRESS? 0 = none. The longest prefix counts. */
-static uint32_t machine_of(const struct net__remote *v, size_t n, uint64_t lengths,
-                           uint32_t address) {
+/* Returns the node that has ADDRESS, by longest prefix match, or 0. */
+static uint32_t node_of(const struct net__remote *v, size_t n, uint64_t lengths, uint32_t address) {
     for (uint32_t len = 32; n && lengths && len > 0; len--) {
         if (!(lengths >> len & 1)) continue;
         uint32_t subnet = address & UINT32_MAX << (32 - len);
         size_t low = 0, high = n;
-        while (low < high) { /* by subnet, then length */
+        while (low < high) { /* sorted by subnet, then length */
             size_t mid = (low + high) / 2;
             if (v[mid].subnet < subnet || (v[mid].subnet == subnet && v[mid].prefix_len < len)) {
                 low = mid + 1;
@@ -211,8 +210,8 @@ struct far {
     uint64_t lengths_then, lengths_now;
 };
 
-static bool is_here(const struct net__state *s, uint32_t address) {
-    for (size_t low = 0, high = s->n_selfs; low < high;) { /* by source, then destination */
+static bool is_local(const struct net__state *s, uint32_t address) {
+    for (size_t low = 0, high = s->n_selfs; low < high;) { /* sorted by source, then destination */
         size_t mid = (low + high) / 2;
         const struct net__self *x = &s->selfs[mid];
         if (x->source == address) return true;
@@ -225,27 +224,27 @@ static bool is_here(const struct net__state *s, uint32_t address) {
     return false;
 }
 
-/* Who is on a machine that is down, or has moved, answers nothing any more: what comes next from the
- * client is taken for a new connection, and he hears that the old one is over. From who only gets
- * nothing new, what has no end of its own goes elsewhere: datagrams, and a SYN that was not answered. */
-static bool is_over(const void *arg, const struct conntrack_entry *e) {
+/* If the task's node is down or the address has moved, all entries go: the client's next packet is
+ * treated as new, and gets a reset. If the task was only removed as a backend, only flows that
+ * would not end by themselves go: datagrams and incomplete TCP handshakes. */
+static bool is_stale_remote(const void *arg, const struct conntrack_entry *e) {
     const struct far *a = arg;
     const struct ct_flush *f = a->f;
     uint32_t task = e->reply_source;
-    uint32_t then = machine_of(f->remotes, f->n_remotes, a->lengths_then, task);
-    if (then && then != machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, task))
-        return !is_here(a->now, task);
-    bool begun = e->protocol == IPPROTO_TCP && e->tcp_state != TCP_CONNTRACK_SYN_SENT &&
-                 e->tcp_state != TCP_CONNTRACK_SYN_RECV;
-    return !begun && f->n_left && bsearch(&task, f->left, f->n_left, sizeof task, compare_u32) &&
-           !is_here(a->now, task);
+    uint32_t then = node_of(f->remotes, f->n_remotes, a->lengths_then, task);
+    if (then && then != node_of(a->now->remotes, a->now->n_remotes, a->lengths_now, task))
+        return !is_local(a->now, task);
+    bool established = e->protocol == IPPROTO_TCP && e->tcp_state != TCP_CONNTRACK_SYN_SENT &&
+                       e->tcp_state != TCP_CONNTRACK_SYN_RECV;
+    return !established && f->n_left &&
+           bsearch(&task, f->left, f->n_left, sizeof task, compare_u32) && !is_local(a->now, task);
 }
 
-/* Those of this machine are the agent's. */
-static void keep_far(struct ct_flush *f, const struct far *a) {
+/* The agent flushes the entries of local tasks itself. */
+static void keep_remote_addresses(struct ct_flush *f, const struct far *a) {
     size_t n = 0;
     for (size_t i = 0; i < f->n_left; i++)
-        if (machine_of(a->now->remotes, a->now->n_remotes, a->lengths_now, f->left[i]))
+        if (node_of(a->now->remotes, a->now->n_remotes, a->lengths_now, f->left[i]))
             f->left[n++] = f->left[i];
     f->n_left = n;
     if (n > 1) qsort(f->left, n, sizeof *f->left, compare_u32);
@@ -257,8 +256,8 @@ void ct_flush_remote(struct ct_flush *f, struct conntrack *c, const struct net__
                     .lengths_then = lengths_of(f->remotes, f->n_remotes),
                     .lengths_now = lengths_of(now->remotes, now->n_remotes)};
     int64_t began_ms = clock_mono_ms();
-    keep_far(f, &a);
-    int r = f->remotes || f->n_left ? conntrack_forget(c, is_over, &a, NULL) : 0;
+    keep_remote_addresses(f, &a);
+    int r = f->remotes || f->n_left ? conntrack_forget(c, is_stale_remote, &a, NULL) : 0;
     if (r < 0) log_debug("net.forget", "what=far err=\"%s\"", err_text(r));
     int64_t now_ms = clock_mono_ms();
     ct_flush_fini(f);

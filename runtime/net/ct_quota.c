@@ -13,18 +13,19 @@
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 
-/* Counting begins anew with the rules, so a tenant may have more than its share by no doing of its own. */
-enum { SHARES = 2, PARTY_MAX = 32 };
+/* The nftables counts restart when the rules are replaced, so a tenant can exceed its share
+ * innocently. SHARES allows for that. */
+enum { SHARES = 2, BUCKET_KEY_MAX = 32 };
 
 struct subnet {
     uint32_t first, last, gateway;
-    uint32_t owner, most; /* MOST 0: it has no share */
+    uint32_t owner, most; /* MOST is 0 if there is no limit */
 };
 
 struct tally {
     struct subnet *subnets; /* by address */
     size_t n;
-    struct map *seen; /* party -> how many */
+    struct map *seen; /* bucket -> number of entries */
 };
 
 static int by_first(const void *a, const void *b) {
@@ -41,7 +42,7 @@ static int by_address(const void *address, const void *subnet) {
 static int list_subnets(struct tally *t, const struct net__state *s) {
     t->subnets = mem_array(s->n_networks + 1, sizeof *t->subnets);
     if (!t->subnets) return -ENOMEM;
-    for (size_t i = 0, k = 0; i < s->n_networks; i++) { /* both are by id */
+    for (size_t i = 0, k = 0; i < s->n_networks; i++) { /* both arrays are sorted by ID */
         const struct net__network *n = &s->networks[i];
         while (k < s->n_shares && s->shares[k].network < n->id) k++;
         if (n->refused) continue;
@@ -62,10 +63,11 @@ static const struct subnet *subnet_of(const struct tally *t, uint32_t address) {
     return bsearch(&address, t->subnets, t->n, sizeof *t->subnets, by_address);
 }
 
-/* With which others E counts, and how many of them may stay; 0: all. What nobody would miss counts apart, and so does
- * each asker: nobody has the connections of another forgotten. The host's own by TCP end with its sockets. */
+/* Writes E's bucket key and returns the bucket's limit, or 0 for none. Closed connections and each
+ * external client have their own buckets, so no client can evict another's connections. The host's
+ * TCP connections are exempt, because they end with its sockets. */
 static uint32_t party_of(const struct tally *t, const struct conntrack_entry *e,
-                         char ret[static PARTY_MAX]) {
+                         char ret[static BUCKET_KEY_MAX]) {
     const struct subnet *from = subnet_of(t, e->source);
     const struct subnet *s = from ? from : subnet_of(t, e->reply_source);
     if (!s) return 0;
@@ -73,26 +75,27 @@ static uint32_t party_of(const struct tally *t, const struct conntrack_entry *e,
     bool of_host = e->source == s->gateway;
     if (of_host && !ended && e->protocol == IPPROTO_TCP) return 0;
     if (ended)
-        snprintf(ret, PARTY_MAX, "%x ended", s->owner);
+        snprintf(ret, BUCKET_KEY_MAX, "%x ended", s->owner);
     else
-        snprintf(ret, PARTY_MAX, "%x %s %x", s->owner, of_host ? "host" : "open",
+        snprintf(ret, BUCKET_KEY_MAX, "%x %s %x", s->owner, of_host ? "host" : "open",
                  from ? 0 : e->source);
     return s->most;
 }
 
-/* What is not assured the kernel drops by itself when it needs room; its sender may be forged, too. */
+/* Skips unassured entries: the kernel evicts them when the table is full, and their source may be
+ * forged. */
 static bool is_excess(const void *arg, const struct conntrack_entry *e) {
     const struct tally *t = arg;
-    char party[PARTY_MAX];
-    uint32_t most = e->status & IPS_ASSURED ? party_of(t, e, party) : 0;
+    char bucket[BUCKET_KEY_MAX];
+    uint32_t most = e->status & IPS_ASSURED ? party_of(t, e, bucket) : 0;
     if (!most) return false;
-    uintptr_t seen = (uintptr_t) map_get(t->seen, party);
+    uintptr_t seen = (uintptr_t) map_get(t->seen, bucket);
     if (seen >= most) return true;
-    (void) !map_set(t->seen, party, (void *) (seen + 1)); /* without memory it stays */
+    (void) !map_set(t->seen, bucket, (void *) (seen + 1)); /* not counted if out of memory */
     return false;
 }
 
-static void walk(struct conntrack *c, const struct net__state *s) {
+static void evict_excess(struct conntrack *c, const struct net__state *s) {
     struct map seen = {0};
     struct tally t = {.seen = &seen};
     int r = list_subnets(&t, s);
@@ -113,7 +116,7 @@ void ct_quota_check(struct ct_quota *x, struct conntrack *c, const struct net__s
     uint32_t size = conntrack_size(), count = conntrack_count();
     if (count < x->fewest) x->fewest = count;
     if (size && count >= ((uint64_t) x->fewest + size) / 2) {
-        walk(c, s);
+        evict_excess(c, s);
         x->fewest = conntrack_count();
     }
     x->after_mono_ms = clock_mono_ms() + CT_QUOTA_POLL_MS;

@@ -29,8 +29,8 @@ enum {
     IPV4 = 2, /* AF_INET */
     FRAGMENT = 0x3fff,
     VXLAN_HAS_NETWORK = 0x08000000,
-    CONGESTED = 3, /* the bits of the type of service that are about congestion (RFC 6040) */
-    NOT_YET = 2,
+    CONGESTED = 3, /* the ECN bits, and their value CE (RFC 6040) */
+    ECN_CAPABLE = 2,
     PORT_TRIES = 4,
 };
 
@@ -42,7 +42,7 @@ struct {
     __type(value, struct fastpath_flow);
 } orlop_flows_1 SEC(".maps");
 
-struct { /* by address */
+struct { /* route cache, by destination address */
     __uint(type, BPF_MAP_TYPE_LRU_HASH);
     __uint(max_entries, FASTPATH_WAYS_MAX);
     __type(key, __be32);
@@ -57,7 +57,7 @@ struct {
     __type(value, __u32);
 } networks SEC(".maps");
 
-struct { /* how many slots one has */
+struct { /* VIP -> number of slots */
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(max_entries, FASTPATH_VIPS_MAX);
     __uint(map_flags, BPF_F_NO_PREALLOC);
@@ -65,7 +65,7 @@ struct { /* how many slots one has */
     __type(value, __u32);
 } vips SEC(".maps");
 
-struct { /* the task in it */
+struct { /* slot -> task address */
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(max_entries, FASTPATH_SLOTS_MAX);
     __uint(map_flags, BPF_F_NO_PREALLOC);
@@ -73,8 +73,7 @@ struct { /* the task in it */
     __type(value, __be32);
 } slots SEC(".maps");
 
-struct
-{ /* those that get frames as they are, by their address in routes; and our own address for them */
+struct { /* next hop of each unencrypted peer -> this node's source address */
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(max_entries, FASTPATH_MACHINES_MAX);
     __uint(map_flags, BPF_F_NO_PREALLOC);
@@ -119,14 +118,14 @@ struct packet {
     __u8 family; /* FASTPATH_IPV6 or 0 */
 };
 
-/* What every function here needs. */
+/* Per-packet context. */
 struct now {
     struct __sk_buff *skb;
     const struct fastpath_settings *set;
     __u32 tick;
 };
 
-/* --- what it is --- */
+/* --- parsing --- */
 
 /* Returns the packet if its first SIZE bytes can be read directly. */
 inline void *headers(struct __sk_buff *skb, __u32 size) {
@@ -170,7 +169,7 @@ inline int parse6(struct __sk_buff *skb, struct packet *p) {
 }
 
 inline int parse(struct __sk_buff *skb, struct packet *p) {
-    /* A VLAN's tag is beside the packet by now, and would go along to the uplink. */
+    /* The VLAN tag is in the skb's metadata by now, and would leak to the uplink. */
     if (skb->vlan_present) return 0;
     if (skb->protocol == bpf_htons(ETH_P_IP)) return parse4(skb, p);
     return skb->protocol == bpf_htons(ETH_P_IPV6) && parse6(skb, p);
@@ -205,7 +204,7 @@ inline struct fastpath_tuple reverse(const struct fastpath_tuple *t) {
     return (struct fastpath_tuple){t->destination, t->source, t->destination_port, t->source_port};
 }
 
-/* --- where it goes --- */
+/* --- routing --- */
 
 inline __u32 network_of(__be32 address) {
     struct fastpath_subnet key = {32, address};
@@ -213,8 +212,8 @@ inline __u32 network_of(__be32 address) {
     return id ? *id : 0;
 }
 
-inline int look_up(struct __sk_buff *skb, struct bpf_fib_lookup *way,
-                   struct fastpath_ethernet *ret) {
+inline int fib_lookup(struct __sk_buff *skb, struct bpf_fib_lookup *way,
+                      struct fastpath_ethernet *ret) {
     way->family = IPV4;
     way->ifindex = skb->ifindex;
     if (bpf_fib_lookup(skb, way, sizeof *way, 0) != BPF_FIB_LKUP_RET_SUCCESS) return 0;
@@ -223,20 +222,21 @@ inline int look_up(struct __sk_buff *skb, struct bpf_fib_lookup *way,
     return 1;
 }
 
-/* One of its own frames, rather than one of the overlay's device, which goes by all that the host has for
- * what it sends itself. */
+/* Prepares direct VXLAN encapsulation. The overlay device would send each frame through the host's
+ * whole output path. */
 inline void find_uplink(const struct now *n, __be32 machine, struct fastpath_way *w) {
     __be32 *own = bpf_map_lookup_elem(&machines, &machine);
     struct bpf_fib_lookup way = {.l4_protocol = IPPROTO_UDP, .ipv4_dst = machine};
     if (!own) return;
     way.ipv4_src = w->own = *own;
-    if (!look_up(n->skb, &way, &w->outer)) return;
+    if (!fib_lookup(n->skb, &way, &w->outer)) return;
     w->machine = machine;
     w->uplink = way.ifindex;
 }
 
-/* Both devices have to be seen by this program, lest answers go another way. 0: not for us. */
-inline int find_way(const struct now *n, __be32 address, struct fastpath_way *w) {
+/* Returns 0 if the fast path cannot be used. This program must be attached to the target device
+ * too, or replies would bypass it. */
+inline int find_route(const struct now *n, __be32 address, struct fastpath_way *w) {
     struct fastpath_way *known = bpf_map_lookup_elem(&ways, &address);
     struct bpf_fib_lookup way = {.l4_protocol = IPPROTO_TCP,
                                  .tot_len = HEADERS, /* asks for the MTU, too */
@@ -247,7 +247,7 @@ inline int find_way(const struct now *n, __be32 address, struct fastpath_way *w)
     }
     *w = (struct fastpath_way){.seen = n->tick, .generation = n->set->generation};
     w->network = network_of(address);
-    if (!w->network || !look_up(n->skb, &way, &w->ethernet)) return 0;
+    if (!w->network || !fib_lookup(n->skb, &way, &w->ethernet)) return 0;
     __u32 *kind = bpf_map_lookup_elem(&links, &way.ifindex);
     if (!kind) return 0;
     w->device = way.ifindex;
@@ -260,8 +260,9 @@ inline int find_way(const struct now *n, __be32 address, struct fastpath_way *w)
     return 1;
 }
 
-/* The task that a VIP leads to this time; 0 = none. Another address leads to itself. */
-inline __be32 choose(__be32 address) {
+/* Picks a random task behind a VIP, or returns 0 if there is none. Other addresses are returned
+ * unchanged. */
+inline __be32 choose_backend(__be32 address) {
     __u32 *n = bpf_map_lookup_elem(&vips, &address);
     if (!n) return address;
     if (*n == 0) return 0;
@@ -270,9 +271,9 @@ inline __be32 choose(__be32 address) {
     return task ? *task : 0;
 }
 
-/* --- its beginning --- */
+/* --- opening a connection --- */
 
-/* Does the frame come from that machine? */
+/* Whether the frame's source MAC address is that of MACHINE. */
 inline int is_from(struct __sk_buff *skb, const struct fastpath_way *machine) {
     __u8 mac[ETH_ALEN];
     if (bpf_skb_load_bytes(skb, ETH_ALEN, mac, sizeof mac) < 0) return 0;
@@ -281,61 +282,61 @@ inline int is_from(struct __sk_buff *skb, const struct fastpath_way *machine) {
     return 1;
 }
 
-/* Both entries. Another connection of the same client's port may end at the same task, by another VIP:
- * then this one gets another port. */
-inline int remember(const struct packet *p, struct fastpath_flow *ask,
-                    const struct fastpath_flow *answer) {
+/* Inserts both directions. The same client port may already be connected to this task through
+ * another VIP, in which case the source port is translated. */
+inline int insert_flows(const struct packet *p, struct fastpath_flow *request,
+                        const struct fastpath_flow *reply) {
     for (int i = 0; i < PORT_TRIES; i++) {
-        struct fastpath_tuple back = reverse(&ask->to);
-        if (bpf_map_update_elem(&orlop_flows_1, &back, answer, BPF_NOEXIST) == 0) {
-            if (bpf_map_update_elem(&orlop_flows_1, &p->tuple, ask, BPF_NOEXIST) == 0) return 1;
+        struct fastpath_tuple back = reverse(&request->to);
+        if (bpf_map_update_elem(&orlop_flows_1, &back, reply, BPF_NOEXIST) == 0) {
+            if (bpf_map_update_elem(&orlop_flows_1, &p->tuple, request, BPF_NOEXIST) == 0) return 1;
             bpf_map_delete_elem(&orlop_flows_1, &back);
             return 0;
         }
-        ask->to.source_port = bpf_htons(0x8000 | (bpf_get_prandom_u32() & 0x7fff));
+        request->to.source_port = bpf_htons(0x8000 | (bpf_get_prandom_u32() & 0x7fff));
     }
     return 0;
 }
 
-/* A first packet: both ends are of one network, and the asker is where it says. What comes from another
- * machine has had its task chosen there, and goes to none further on. */
-inline int begin(const struct now *n, const struct packet *p, struct fastpath_flow *ask) {
-    struct fastpath_flow answer = {0};
+/* Handles a SYN. Both ends must be in one network, and the source must pass a reverse path check. A
+ * packet from another node is already load-balanced, and must be for a local task. */
+inline int open_flow(const struct now *n, const struct packet *p, struct fastpath_flow *request) {
+    struct fastpath_flow reply = {0};
     const struct fastpath_tuple *t = &p->tuple;
     __u32 from = n->skb->ifindex;
-    int far = from == n->set->overlay;
-    __be32 task = far ? t->destination : choose(t->destination);
-    if (!task || task == t->source || !find_way(n, t->source, &answer.way) ||
-        !find_way(n, task, &ask->way) || answer.way.network != ask->way.network ||
-        answer.way.device != from || ask->way.device == from ||
-        (far && !is_from(n->skb, &answer.way)))
+    int remote = from == n->set->overlay;
+    __be32 task = remote ? t->destination : choose_backend(t->destination);
+    if (!task || task == t->source || !find_route(n, t->source, &reply.way) ||
+        !find_route(n, task, &request->way) || reply.way.network != request->way.network ||
+        reply.way.device != from || request->way.device == from ||
+        (remote && !is_from(n->skb, &reply.way)))
         return 0;
-    ask->to = (struct fastpath_tuple){t->source, task, t->source_port, t->destination_port};
-    ask->bits = FASTPATH_ASKER | p->family;
-    answer.bits = p->family;
+    request->to = (struct fastpath_tuple){t->source, task, t->source_port, t->destination_port};
+    request->bits = FASTPATH_ASKER | p->family;
+    reply.bits = p->family;
     if (p->family &&
-        (!belongs_to(n->skb, p, ask) || bpf_map_lookup_elem(&statics, &ask->to.source) ||
-         bpf_map_lookup_elem(&statics, &ask->to.destination)))
+        (!belongs_to(n->skb, p, request) || bpf_map_lookup_elem(&statics, &request->to.source) ||
+         bpf_map_lookup_elem(&statics, &request->to.destination)))
         return 0;
-    ask->from = from;
-    answer.from = ask->way.device;
-    answer.to = reverse(t);
-    ask->seen = answer.seen = n->tick;
-    /* Frames of one connection keep to one of the ways that there may be between the machines. */
-    ask->port = answer.port = bpf_htons(0xc000 | (bpf_get_prandom_u32() & 0x3fff));
-    return remember(p, ask, &answer);
+    request->from = from;
+    reply.from = request->way.device;
+    reply.to = reverse(t);
+    request->seen = reply.seen = n->tick;
+    /* A fixed outer source port keeps the connection on one ECMP path. */
+    request->port = reply.port = bpf_htons(0xc000 | (bpf_get_prandom_u32() & 0x3fff));
+    return insert_flows(p, request, &reply);
 }
 
-/* --- its end --- */
+/* --- closing a connection --- */
 
-inline void forget(const struct fastpath_tuple *tuple, const struct fastpath_tuple *to) {
+inline void delete_flows(const struct fastpath_tuple *tuple, const struct fastpath_tuple *to) {
     struct fastpath_tuple other = reverse(to);
     bpf_map_delete_elem(&orlop_flows_1, tuple);
     bpf_map_delete_elem(&orlop_flows_1, &other);
 }
 
-/* What the agent has to know of it, to wait for its end and to clean up behind it. */
-inline void note(const struct packet *p, struct fastpath_flow *f) {
+/* Records the TCP state that the agent needs to drain and expire the connection. */
+inline void track_tcp_state(const struct packet *p, struct fastpath_flow *f) {
     __u32 bits = 0;
     if (f->bits & FASTPATH_ASKER) {
         if (!p->syn) bits = FASTPATH_ANSWERED;
@@ -349,16 +350,17 @@ inline void note(const struct packet *p, struct fastpath_flow *f) {
     if (f && (f->bits & bits) != bits) __sync_fetch_and_or(&f->bits, bits);
 }
 
-/* The same client's port again: a connection that is over makes room, and one that nobody has answered
- * tries another task. But not one whose answer was lost: both ends repeat themselves after the same
- * second, and the client would go on with one task as the other one has answered, and be reset. */
-inline int is_over(const struct fastpath_flow *f) {
+/* Whether a new SYN from the same port replaces this flow. A closed flow is replaced, and an
+ * unanswered one tries another task. A flow whose SYN-ACK was lost must stay: both ends retransmit
+ * after one second, so the client could accept the old task's SYN-ACK, continue with the new task,
+ * and be reset. */
+inline int is_replaceable(const struct fastpath_flow *f) {
     const __u32 both = FASTPATH_ASKER_FINISHED | FASTPATH_ANSWERER_FINISHED;
     return (f->bits & FASTPATH_ASKER) &&
            (!(f->bits & (FASTPATH_ANSWERED | FASTPATH_WELCOMED)) || (f->bits & both) == both);
 }
 
-/* --- on its way --- */
+/* --- forwarding --- */
 
 inline void rewrite_address(struct __sk_buff *skb, int at, __be32 old, __be32 new) {
     if (old == new) return;
@@ -394,9 +396,9 @@ inline void rewrite_port(struct __sk_buff *skb, int tcp, int at, __be16 old, __b
     bpf_skb_store_bytes(skb, tcp + at, &new, sizeof new, 0);
 }
 
-/* What a task's link takes may be too long for the way to another machine. Every system's first option
- * is this one; where it is not, the frames around long packets are cut into pieces. */
-inline void fit(struct __sk_buff *skb, int tcp, __u16 limit) {
+/* A task's MTU may exceed the overlay's. Only the first TCP option is examined, because common
+ * stacks put the MSS there. Otherwise the outer packets are fragmented. */
+inline void clamp_mss(struct __sk_buff *skb, int tcp, __u16 limit) {
     struct {
         __u8 kind, size;
         __be16 mss;
@@ -407,7 +409,7 @@ inline void fit(struct __sk_buff *skb, int tcp, __u16 limit) {
 }
 
 struct frame {
-    __u8 unused[2]; /* for the rest to stand where it can be read */
+    __u8 unused[2]; /* aligns the IP header */
     struct ethhdr outer;
     struct iphdr ip;
     struct udphdr udp;
@@ -425,7 +427,7 @@ inline __u16 checksum(const struct iphdr *ip) {
     return (__u16) ~(sum + (sum >> 16));
 }
 
-/* 0: let the overlay's device do it. */
+/* Returns 0 if the overlay device must encapsulate the packet instead. */
 inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struct fastpath_way *w,
                       __be16 port) {
     enum { MORE = offsetof(struct frame, end) - offsetof(struct frame, ip), LONGEST = 65535 };
@@ -435,7 +437,7 @@ inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struc
         return 0;
     struct iphdr ip = {.version = 4,
                        .ihl = sizeof ip / 4,
-                       .tos = p->congestion == CONGESTED ? NOT_YET : p->congestion,
+                       .tos = p->congestion == CONGESTED ? ECN_CAPABLE : p->congestion,
                        .tot_len = bpf_htons(len + MORE),
                        .id = (__be16) bpf_get_prandom_u32(),
                        .ttl = 64,
@@ -478,22 +480,23 @@ inline int forward(struct __sk_buff *skb, const struct packet *p, const struct f
     rewrite_port(skb, tcp_at(p), offsetof(struct tcphdr, dest), old->destination_port,
                  new->destination_port);
     if (w->peer) return bpf_redirect_peer(w->device, 0);
-    if (p->syn && w->mss) fit(skb, tcp_at(p), mss_for(p, w));
+    if (p->syn && w->mss) clamp_mss(skb, tcp_at(p), mss_for(p, w));
     int sent = w->machine ? send_frame(skb, p, w, f->port) : 0;
     if (sent) return sent;
     bpf_skb_store_bytes(skb, 0, &w->ethernet, sizeof w->ethernet, 0);
     return bpf_redirect(w->device, 0);
 }
 
-/* A task's link was made again: it comes from there now. */
+/* Updates the flow's ingress device after the task's link was recreated. */
 inline int has_moved(const struct now *n, const struct packet *p, struct fastpath_flow *f) {
     struct fastpath_way way;
-    if (!find_way(n, p->tuple.source, &way) || way.device != n->skb->ifindex) return 0;
+    if (!find_route(n, p->tuple.source, &way) || way.device != n->skb->ifindex) return 0;
     f->from = way.device;
     return 1;
 }
 
-/* All machines come by one device. The way back leads to the one where the sender lives. */
+/* All nodes' traffic arrives on one device, so compare the sender with the reverse flow's next
+ * hop. */
 inline int is_forged(const struct now *n, const struct fastpath_flow *f) {
     if (n->skb->ifindex != n->set->overlay) return 0;
     struct fastpath_tuple other = reverse(&f->to);
@@ -501,11 +504,11 @@ inline int is_forged(const struct now *n, const struct fastpath_flow *f) {
     return back && !is_from(n->skb, &back->way);
 }
 
-/* Ways change under a connection. 0: there is none now. */
-inline int renew(const struct now *n, struct fastpath_flow *f) {
+/* Routes can change during a connection. Returns 0 if there is none now. */
+inline int refresh_route(const struct now *n, struct fastpath_flow *f) {
     struct fastpath_way way;
     if (f->way.seen == n->tick && f->way.generation == n->set->generation) return 1;
-    if (!find_way(n, f->to.destination, &way)) return 0;
+    if (!find_route(n, f->to.destination, &way)) return 0;
     f->way = way;
     f->seen = n->tick;
     return 1;
@@ -541,18 +544,18 @@ int fastpath(struct __sk_buff *skb) {
     if (known && !belongs_to(skb, &p, known)) return TC_ACT_OK;
     if (known && known->from != skb->ifindex && !has_moved(&n, &p, known)) return TC_ACT_OK;
     if (known && is_forged(&n, known)) return TC_ACT_SHOT;
-    if (known && p.syn && !p.ack && is_over(known)) {
-        forget(&p.tuple, &known->to);
+    if (known && p.syn && !p.ack && is_replaceable(known)) {
+        delete_flows(&p.tuple, &known->to);
         known = NULL;
     }
     if (!known) {
-        if (!p.syn || p.ack || !begin(&n, &p, &flow)) return TC_ACT_OK;
+        if (!p.syn || p.ack || !open_flow(&n, &p, &flow)) return TC_ACT_OK;
         return forward(skb, &p, &flow);
     }
-    if (!p.rst) note(&p, known);
-    if (!renew(&n, known)) return TC_ACT_SHOT; /* it comes again */
+    if (!p.rst) track_tcp_state(&p, known);
+    if (!refresh_route(&n, known)) return TC_ACT_SHOT; /* TCP retransmits it */
     flow = *known;
-    if (p.rst) forget(&p.tuple, &flow.to);
+    if (p.rst) delete_flows(&p.tuple, &flow.to);
     return forward(skb, &p, &flow);
 }
 

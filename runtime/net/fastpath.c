@@ -27,8 +27,8 @@ static const struct net__state nothing;
 
 /* --- links --- */
 
-/* Whatever the program remembers of ways is looked up again. */
-static void renew_ways(struct fastpath *f) {
+/* A new generation makes the BPF program repeat its cached route lookups. */
+static void invalidate_routes(struct fastpath *f) {
     struct fastpath_settings set = {ifname_index(OVERLAY_DEVICE), ++f->generation};
     uint32_t first = 0;
     (void) bpf_map_update_elem(f->settings, &first, &set, BPF_ANY);
@@ -38,34 +38,36 @@ enum fastpath_link fastpath_kind(const struct netlink_link *l) {
     if (!l->up || l->group >> 16 != NET__GROUP_BASE >> 16) return 0;
     if (str_eq(l->name, OVERLAY_DEVICE)) return FASTPATH_OVERLAY;
     if (!ifname_is_task_link(l->name)) return 0;
-    /* A packet that is put straight into a veth's other end passes the limit by: it goes through the queue, as a tap's. */
+    /* Redirecting straight to a veth's peer would bypass its rate limit, so a limited veth uses the
+     * queue, like a tap. */
     if (str_eq(l->kind, "veth")) return l->limited ? FASTPATH_TAP : FASTPATH_VETH;
     return str_eq(l->kind, "tun") ? FASTPATH_TAP : 0;
 }
 
-static void put_link(struct fastpath *f, struct netlink *rt, uint32_t index, uint32_t kind) {
+static void attach_link(struct fastpath *f, struct netlink *rt, uint32_t index, uint32_t kind) {
     int r = fastpath__attach(rt, index, f->program);
     if (r == 0 && bpf_map_update_elem(f->links, &index, &kind, BPF_ANY) < 0) r = -errno;
     if (r == 0) return;
-    /* Gone already, as a rule. */
+    /* Usually the link has just been deleted. */
     (void) bpf_map_delete_elem(f->links, &index);
     log_debug("net.fastpath", "link=%u err=\"%s\"", index, err_text(r));
 }
 
-static void put_new(struct fastpath *f, struct netlink *rt, uint32_t index, uint32_t kind) {
+static void attach_if_changed(struct fastpath *f, struct netlink *rt, uint32_t index,
+                              uint32_t kind) {
     uint32_t known;
     if (bpf_map_lookup_elem(f->links, &index, &known) < 0 || known != kind)
-        put_link(f, rt, index, kind);
+        attach_link(f, rt, index, kind);
 }
 
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index,
                    enum fastpath_link kind) {
     if (!f->open) return;
     if (!kind) {
-        if (bpf_map_delete_elem(f->links, &index) == 0) renew_ways(f);
+        if (bpf_map_delete_elem(f->links, &index) == 0) invalidate_routes(f);
         return;
     }
-    if (f->told) put_new(f, rt, index, kind);
+    if (f->told) attach_if_changed(f, rt, index, kind);
 }
 
 struct links {
@@ -86,14 +88,14 @@ static int on_link(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-static int list(struct netlink *rt, struct links *ret) {
+static int list_links(struct netlink *rt, struct links *ret) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     return netlink_dump(rt, netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi), on_link, ret);
 }
 
-/* Of those that went nobody has told. */
-static void drop_gone(struct fastpath *f) {
+/* Removes links whose deletion was not reported. */
+static void prune_deleted_links(struct fastpath *f) {
     char name[IF_NAMESIZE];
     uint32_t index, next;
     int r = bpf_map_get_next_key(f->links, NULL, &index);
@@ -104,21 +106,21 @@ static void drop_gone(struct fastpath *f) {
     }
 }
 
-static void put_all(struct fastpath *f, struct netlink *rt) {
+static void attach_all(struct fastpath *f, struct netlink *rt) {
     struct links s = {0};
-    int r = list(rt, &s);
+    int r = list_links(rt, &s);
     if (r < 0) log_debug("net.fastpath", "what=links err=\"%s\"", err_text(r));
-    for (size_t i = 0; i < s.n; i++) put_new(f, rt, s.v[i].index, s.v[i].kind);
+    for (size_t i = 0; i < s.n; i++) attach_if_changed(f, rt, s.v[i].index, s.v[i].kind);
     mem_free(s.v);
-    drop_gone(f);
+    prune_deleted_links(f);
 }
 
-static void *look(void *arg) {
+static void *scan_thread(void *arg) {
     struct fastpath *f = arg;
     struct netlink rt;
     struct err err;
     if (netlink_open(&rt, NETLINK_ROUTE, &err) == 0) {
-        put_all(f, &rt);
+        attach_all(f, &rt);
         netlink_close(&rt);
     } else {
         log_debug("net.fastpath", "what=links err=\"%s\"", err.text);
@@ -133,7 +135,8 @@ void fastpath_scan(struct fastpath *f) {
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     atomic_store(&f->looked, false);
-    f->looking = pthread_create(&f->thread, NULL, look, f) == 0; /* else with the next links */
+    /* On failure, the next scan retries. */
+    f->looking = pthread_create(&f->thread, NULL, scan_thread, f) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
@@ -147,24 +150,24 @@ void fastpath__join(struct fastpath *f) {
     f->looking = false;
 }
 
-/* Those that an earlier agent's program is on, which works with the same table, are known before the first
- * one changes: else answers between the two programs would be lost meanwhile. */
-static void take_links(struct fastpath *f, struct netlink *rt) {
+/* Registers all links that run the previous agent's program before replacing it on any. The
+ * programs share the flow table, and replies between them would otherwise be lost meanwhile. */
+static void adopt_links(struct fastpath *f, struct netlink *rt) {
     struct links s = {0};
-    (void) list(rt, &s); /* what is missing comes with fastpath_links() */
+    (void) list_links(rt, &s); /* a later scan adds missing links */
     for (size_t i = 0; i < s.n; i++) {
         uint32_t kind = s.v[i].kind;
         if (fastpath__attached(rt, s.v[i].index))
             (void) bpf_map_update_elem(f->links, &s.v[i].index, &kind, BPF_ANY);
     }
-    for (size_t i = 0; i < s.n; i++) put_link(f, rt, s.v[i].index, s.v[i].kind);
+    for (size_t i = 0; i < s.n; i++) attach_link(f, rt, s.v[i].index, s.v[i].kind);
     mem_free(s.v);
 }
 
-static int take_over(struct netlink *rt) {
+static int find_previous_table(struct netlink *rt) {
     struct links s = {0};
     int table = -1;
-    (void) list(rt, &s);
+    (void) list_links(rt, &s);
     for (size_t i = 0; table < 0 && i < s.n; i++) {
         uint32_t program = fastpath__attached(rt, s.v[i].index);
         if (program) table = fastpath__table(program);
@@ -175,38 +178,38 @@ static int take_over(struct netlink *rt) {
 
 /* --- from one state to the next --- */
 
-/* True: it works with the table of an earlier agent. */
-static bool begin(struct fastpath *f, struct netlink *rt) {
-    auto_fd int table = take_over(rt);
+/* Returns true if it reuses the flow table of a previous agent. */
+static bool load_program(struct fastpath *f, struct netlink *rt) {
+    auto_fd int table = find_previous_table(rt);
     int r = fastpath__load(f, table);
-    bool taken = r == 0 && table >= 0;
+    bool adopted = r == 0 && table >= 0;
     if (r < 0 && table >= 0) r = fastpath__load(f, -1);
     f->useless = r < 0;
     if (r < 0)
         log_info("net.fastpath", "what=\"fast path unavailable, using nftables\" err=\"%s\"",
                  err_text(r));
     f->sweep_mono_ms = clock_mono_ms();
-    f->generation = (uint32_t) f->sweep_mono_ms; /* none that a connection of before knows */
-    return taken;
+    f->generation = (uint32_t) f->sweep_mono_ms; /* differs from that of adopted flows */
+    return adopted;
 }
 
-/* Where there are tasks; once the last one has gone nothing new begins. */
+/* The fast path is active only while this node has tasks. Without any, it accepts no new flows. */
 void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__state *old,
                     const struct net__state *want) {
-    bool wanted = want->n_selfs > 0, told = f->told, taken = false;
-    if (wanted && !f->open && !f->useless) taken = begin(f, rt);
+    bool wanted = want->n_selfs > 0, told = f->told, adopted = false;
+    if (wanted && !f->open && !f->useless) adopted = load_program(f, rt);
     if (!f->open || (!wanted && !told)) return;
     if (!wanted) want = &nothing;
     if (!told) old = &nothing;
     f->told = true;
     fastpath__sync(f, old, want);
     f->told = wanted;
-    if (taken) {
-        renew_ways(f);
-        take_links(f, rt);
+    if (adopted) {
+        invalidate_routes(f);
+        adopt_links(f, rt);
     }
-    if (!told) put_all(f, rt);
+    if (!told) attach_all(f, rt);
     uint32_t overlay = want->own.number ? ifname_index(OVERLAY_DEVICE) : 0;
     if (overlay) fastpath_link(f, rt, overlay, FASTPATH_OVERLAY);
-    renew_ways(f);
+    invalidate_routes(f);
 }

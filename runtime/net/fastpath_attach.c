@@ -18,7 +18,7 @@
 #define TCX_INGRESS ((enum bpf_attach_type) 46) /* Debian 12's headers do not have it yet */
 enum { PROGRAMS_MAX = 64 };
 
-/* --- by itself --- */
+/* --- tcx --- */
 
 static bool is_ours(uint32_t id) {
     struct bpf_prog_info info = {0};
@@ -28,8 +28,8 @@ static bool is_ours(uint32_t id) {
            str_eq(info.name, FASTPATH_PROGRAM);
 }
 
-/* -EINVAL: this kernel has no such thing. *RET: 0 = none. */
-static int find(uint32_t link, uint32_t *ret) {
+/* Sets *RET to the ID of Orlop's program, or 0. Returns -EINVAL if the kernel lacks tcx. */
+static int find_tcx(uint32_t link, uint32_t *ret) {
     uint32_t ids[PROGRAMS_MAX] = {0}, n = PROGRAMS_MAX;
     *ret = 0;
     if (bpf_prog_query((int) link, TCX_INGRESS, 0, NULL, ids, &n) < 0) return -errno;
@@ -38,7 +38,7 @@ static int find(uint32_t link, uint32_t *ret) {
     return 0;
 }
 
-static int put(uint32_t link, int program, uint32_t old) {
+static int attach_tcx(uint32_t link, int program, uint32_t old) {
     auto_fd int replaced = old ? bpf_prog_get_fd_by_id(old) : -1;
     LIBBPF_OPTS(bpf_prog_attach_opts, o);
     if (replaced >= 0) {
@@ -48,22 +48,22 @@ static int put(uint32_t link, int program, uint32_t old) {
     return bpf_prog_attach_opts(program, (int) link, TCX_INGRESS, &o) < 0 ? -errno : 0;
 }
 
-/* --- as a filter --- */
+/* --- tc filter, for older kernels --- */
 
 #define NAME "orlop"
-enum { PLACE = 0x4f52, HANDLE = 1, INGRESS = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS) };
+enum { PRIORITY = 0x4f52, HANDLE = 1, INGRESS = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS) };
 
-static struct nlmsghdr *begin(void *buf, uint16_t type, uint16_t flags, uint32_t link,
-                              struct tcmsg **ret) {
+static struct nlmsghdr *begin_tc_request(void *buf, uint16_t type, uint16_t flags, uint32_t link,
+                                         struct tcmsg **ret) {
     struct nlmsghdr *h = netlink_begin(buf, type, flags, sizeof **ret, ret);
     (*ret)->tcm_ifindex = (int) link;
     return h;
 }
 
-static int make_hook(struct netlink *rt, uint32_t link) {
+static int add_clsact(struct netlink *rt, uint32_t link) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
-    struct nlmsghdr *h = begin(buf, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL, link, &t);
+    struct nlmsghdr *h = begin_tc_request(buf, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL, link, &t);
     t->tcm_parent = TC_H_CLSACT;
     t->tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0);
     mnl_attr_put_strz(h, TCA_KIND, "clsact");
@@ -71,14 +71,14 @@ static int make_hook(struct netlink *rt, uint32_t link) {
     return r == -EEXIST ? 0 : r;
 }
 
-static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_t place,
+static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_t priority,
                          uint16_t protocol) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
-    struct nlmsghdr *h = begin(buf, RTM_NEWTFILTER, NLM_F_CREATE, link, &t);
+    struct nlmsghdr *h = begin_tc_request(buf, RTM_NEWTFILTER, NLM_F_CREATE, link, &t);
     t->tcm_parent = INGRESS;
     t->tcm_handle = HANDLE;
-    t->tcm_info = TC_H_MAKE(place << 16, htons(protocol));
+    t->tcm_info = TC_H_MAKE(priority << 16, htons(protocol));
     mnl_attr_put_strz(h, TCA_KIND, "bpf");
     struct nlattr *options = mnl_attr_nest_start(h, TCA_OPTIONS);
     mnl_attr_put_u32(h, TCA_BPF_FD, (uint32_t) program);
@@ -90,12 +90,12 @@ static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_
 
 /* Up to release 0.3 the filter matched only IPv4. Its protocol cannot be changed, so a second one gets the rest. */
 static int put_filter(struct netlink *rt, uint32_t link, int program) {
-    int r = make_hook(rt, link);
+    int r = add_clsact(rt, link);
     if (r < 0) return r;
-    r = put_filter_at(rt, link, program, PLACE, ETH_P_ALL);
+    r = put_filter_at(rt, link, program, PRIORITY, ETH_P_ALL);
     if (r != -EINVAL) return r;
-    r = put_filter_at(rt, link, program, PLACE, ETH_P_IP);
-    return r < 0 ? r : put_filter_at(rt, link, program, PLACE + 1, ETH_P_ALL);
+    r = put_filter_at(rt, link, program, PRIORITY, ETH_P_IP);
+    return r < 0 ? r : put_filter_at(rt, link, program, PRIORITY + 1, ETH_P_ALL);
 }
 
 uint32_t fastpath__parse_filter(const struct nlmsghdr *h) {
@@ -125,7 +125,7 @@ static uint32_t find_filter(struct netlink *rt, uint32_t link) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     uint32_t id = 0;
-    struct nlmsghdr *h = begin(buf, RTM_GETTFILTER, 0, link, &t);
+    struct nlmsghdr *h = begin_tc_request(buf, RTM_GETTFILTER, 0, link, &t);
     t->tcm_parent = INGRESS;
     return netlink_dump(rt, h, on_filter, &id) < 0 ? 0 : id;
 }
@@ -134,11 +134,13 @@ static uint32_t find_filter(struct netlink *rt, uint32_t link) {
 
 int fastpath__attach(struct netlink *rt, uint32_t link, int program) {
     uint32_t old;
-    int r = find(link, &old);
-    return r == -EINVAL ? put_filter(rt, link, program) : r < 0 ? r : put(link, program, old);
+    int r = find_tcx(link, &old);
+    return r == -EINVAL ? put_filter(rt, link, program)
+           : r < 0      ? r
+                        : attach_tcx(link, program, old);
 }
 
 uint32_t fastpath__attached(struct netlink *rt, uint32_t link) {
     uint32_t id;
-    return find(link, &id) < 0 ? find_filter(rt, link) : id;
+    return find_tcx(link, &id) < 0 ? find_filter(rt, link) : id;
 }

@@ -15,7 +15,7 @@
 enum {
     BATCH = 1024,
     SWEEP_MS = 10000,
-    /* In FASTPATH_TICKS. Both have finished: the last packets may have to come again. */
+    /* Timeouts in FASTPATH_TICKS. FINISHED allows for retransmission of the last packets. */
     FINISHED = 10,
     UNANSWERED = 60,
     HALF_FINISHED = 600,
@@ -40,36 +40,36 @@ static struct conntrack_entry entry_of(const struct fastpath_tuple *t,
                                     .asker_finished = f->bits & FASTPATH_ASKER_FIRST};
 }
 
-static void forget(const struct fastpath *f, const struct fastpath_tuple *t,
-                   const struct fastpath_tuple *to) {
+static void delete_flow_pair(const struct fastpath *f, const struct fastpath_tuple *t,
+                             const struct fastpath_tuple *to) {
     const struct fastpath_tuple answer = {to->destination, to->source, to->destination_port,
                                           to->source_port};
     (void) bpf_map_delete_elem(f->flows, t);
     (void) bpf_map_delete_elem(f->flows, &answer);
 }
 
-/* Each entry that is OVER goes, with that of the other direction. */
+/* Returns true to delete the entry, together with that of the reverse direction. */
 typedef bool (*over_cb)(const void *arg, const struct fastpath_tuple *t,
                         const struct fastpath_flow *f);
 
-static int forget_each(struct fastpath *f, over_cb over, const void *arg) {
-    static struct fastpath_tuple tuples[BATCH]; /* of the network's one thread */
+static int delete_matching(struct fastpath *f, over_cb over, const void *arg) {
+    static struct fastpath_tuple tuples[BATCH]; /* network thread only */
     static struct fastpath_flow flows[BATCH];
-    uint32_t place = 0, next = 0;
+    uint32_t cursor = 0, next = 0;
     bool begun = false, more = f->open;
     int forgotten = 0;
     while (more) {
         uint32_t n = BATCH;
         int r =
-            bpf_map_lookup_batch(f->flows, begun ? &place : NULL, &next, tuples, flows, &n, NULL);
+            bpf_map_lookup_batch(f->flows, begun ? &cursor : NULL, &next, tuples, flows, &n, NULL);
         more = r == 0; /* the last ones come with -ENOENT */
         if (r < 0 && r != -ENOENT) break;
         for (uint32_t i = 0; i < n; i++) {
             if (!over(arg, &tuples[i], &flows[i])) continue;
-            forget(f, &tuples[i], &flows[i].to);
+            delete_flow_pair(f, &tuples[i], &flows[i].to);
             forgotten++;
         }
-        place = next;
+        cursor = next;
         begun = true;
     }
     return forgotten;
@@ -80,7 +80,8 @@ struct question {
     const void *arg;
 };
 
-static bool ask(const void *arg, const struct fastpath_tuple *t, const struct fastpath_flow *f) {
+static bool matches_predicate(const void *arg, const struct fastpath_tuple *t,
+                              const struct fastpath_flow *f) {
     const struct question *q = arg;
     if (!(f->bits & FASTPATH_ASKER)) return false;
     struct conntrack_entry e = entry_of(t, f);
@@ -88,12 +89,12 @@ static bool ask(const void *arg, const struct fastpath_tuple *t, const struct fa
 }
 
 int fastpath_forget(struct fastpath *f, conntrack_wrong_cb over, const void *arg) {
-    return forget_each(f, ask, &(struct question){over, arg});
+    return delete_matching(f, matches_predicate, &(struct question){over, arg});
 }
 
-/* --- by time --- */
+/* --- expiry --- */
 
-static uint32_t patience(uint32_t bits) {
+static uint32_t timeout_ticks(uint32_t bits) {
     if (!(bits & FASTPATH_ASKER)) return SILENT;
     switch (state_of(bits)) {
     case TCP_CONNTRACK_TIME_WAIT:
@@ -107,11 +108,11 @@ static uint32_t patience(uint32_t bits) {
     }
 }
 
-static bool is_silent(const void *arg, const struct fastpath_tuple *t,
-                      const struct fastpath_flow *f) {
+static bool is_expired(const void *arg, const struct fastpath_tuple *t,
+                       const struct fastpath_flow *f) {
     const uint32_t *now = arg;
     (void) t;
-    return (int32_t) (*now - f->seen) > (int32_t) patience(f->bits);
+    return (int32_t) (*now - f->seen) > (int32_t) timeout_ticks(f->bits);
 }
 
 int64_t fastpath_due(const struct fastpath *f) {
@@ -125,6 +126,6 @@ uint32_t fastpath_tick(void) {
 }
 
 void fastpath_sweep(struct fastpath *f, uint32_t tick) {
-    (void) forget_each(f, is_silent, &tick);
+    (void) delete_matching(f, is_expired, &tick);
     f->sweep_mono_ms = clock_mono_ms() + SWEEP_MS;
 }

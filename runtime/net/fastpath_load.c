@@ -19,7 +19,7 @@ enum { FDS = 10, MAPS_MAX = 16 };
 
 _Static_assert(DEFAULT_OVERLAY_PORT == FASTPATH_PORT && OVERLAY_VNI == FASTPATH_VNI, "the same");
 
-/* fastpath.bpf.c as clang has made it. */
+/* The compiled fastpath.bpf.c. */
 extern const uint8_t fastpath__object[], fastpath__object_end[];
 __asm__(".pushsection .rodata\n"
         ".balign 8\n"
@@ -28,7 +28,8 @@ __asm__(".pushsection .rodata\n"
         "fastpath__object_end:\n"
         ".popsection\n");
 
-/* What is kept of what is loaded; the program comes first. */
+/* The descriptors that outlive the bpf_object: the program, then the maps in the order of
+ * map_names. */
 static void list_fds(struct fastpath *f, int *ret[static FDS]) {
     int *const fds[FDS] = {&f->program, &f->flows,    &f->networks, &f->vips,     &f->slots,
                            &f->links,   &f->machines, &f->settings, &f->prefixes, &f->statics};
@@ -61,14 +62,15 @@ int fastpath__table(uint32_t program) {
     return -1;
 }
 
-static int quiet(enum libbpf_print_level level, const char *format, va_list arguments) {
+static int discard_libbpf_log(enum libbpf_print_level level, const char *format,
+                              va_list arguments) {
     (void) level;
     (void) format;
     (void) arguments;
     return 0;
 }
 
-static int keep(struct fastpath *f, const struct bpf_object *object, int program) {
+static int dup_descriptors(struct fastpath *f, const struct bpf_object *object, int program) {
     int *fds[FDS], r = 0;
     list_fds(f, fds);
     f->open = true;
@@ -83,7 +85,7 @@ static int keep(struct fastpath *f, const struct bpf_object *object, int program
 
 int fastpath__load(struct fastpath *f, int table) {
     size_t size = (size_t) (fastpath__object_end - fastpath__object);
-    libbpf_set_print(quiet);
+    libbpf_set_print(discard_libbpf_log);
     struct bpf_object *object = bpf_object__open_mem(fastpath__object, size, NULL);
     if (!object) return -errno;
     struct bpf_program *program = bpf_object__find_program_by_name(object, FASTPATH_PROGRAM);
@@ -91,7 +93,7 @@ int fastpath__load(struct fastpath *f, int table) {
     int r = program && flows ? bpf_program__set_type(program, BPF_PROG_TYPE_SCHED_CLS) : -EBADMSG;
     if (r == 0 && table >= 0) r = bpf_map__reuse_fd(flows, table);
     if (r == 0) r = bpf_object__load(object);
-    if (r == 0) r = keep(f, object, bpf_program__fd(program));
+    if (r == 0) r = dup_descriptors(f, object, bpf_program__fd(program));
     bpf_object__close(object);
     return r;
 }

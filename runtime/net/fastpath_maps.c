@@ -9,9 +9,9 @@
 
 /* --- networks --- */
 
-static void put_network(struct fastpath *f, const struct net__network *n, bool there) {
+static void put_network(struct fastpath *f, const struct net__network *n, bool present) {
     struct fastpath_subnet key = {n->prefix_len, htonl(n->subnet)};
-    if (there)
+    if (present)
         (void) bpf_map_update_elem(f->networks, &key, &n->id, BPF_ANY);
     else
         (void) bpf_map_delete_elem(f->networks, &key);
@@ -22,8 +22,8 @@ static bool has_network(const struct net__state *s, const struct net__network *n
     return found && memcmp(found, n, sizeof *n) == 0;
 }
 
-static void settle_networks(struct fastpath *f, const struct net__state *old,
-                            const struct net__state *want) {
+static void sync_networks(struct fastpath *f, const struct net__state *old,
+                          const struct net__state *want) {
     for (size_t i = 0; i < old->n_networks; i++)
         if (!has_network(want, &old->networks[i])) put_network(f, &old->networks[i], false);
     for (size_t i = 0; i < want->n_networks; i++)
@@ -79,7 +79,7 @@ static void update_ipv6(struct fastpath *f, const struct ipv6_map *keys,
 
 /* --- machines --- */
 
-/* Does the program make the frames for P itself? Not where they are encrypted. */
+/* Whether the BPF program encapsulates frames for P itself: only for unencrypted IPv4. */
 static bool is_plain(const struct net__peer *p) {
     return !net__is_encrypted(p) && !host_is_v6(&p->address);
 }
@@ -95,8 +95,8 @@ static bool has_plain(const struct net__state *s, const struct net__peer *p) {
     return found && found->hop == p->hop && is_plain(found);
 }
 
-static void settle_machines(struct fastpath *f, const struct net__state *old,
-                            const struct net__state *want) {
+static void sync_peers(struct fastpath *f, const struct net__state *old,
+                       const struct net__state *want) {
     __be32 own = htonl(want->own.address.v4);
     bool moved = memcmp(&old->own, &want->own, sizeof old->own) != 0;
     for (size_t i = 0; i < old->n_peers; i++) {
@@ -122,8 +122,8 @@ static uint32_t live(const struct net__forward *v) {
     return v ? v->n_live : 0;
 }
 
-/* A packet may be between the two maps: what it finds missing goes the ordinary way. One that has no room is
- * not there at all. */
+/* The two maps are not updated atomically. A packet that misses in either one goes through
+ * nftables, as does a VIP that does not fit. */
 static void put_vip(struct fastpath *f, uint32_t address, const struct net__forward *old,
                     const struct net__forward *new) {
     uint32_t had = live(old), n = live(new);
@@ -163,6 +163,6 @@ void fastpath__sync(struct fastpath *f, const struct net__state *old,
     update_ipv6(f, old->ipv6, want->ipv6);
     update_ipv6(f, want->ipv6, want->ipv6);
     fastpath_services(f, old, want);
-    settle_networks(f, old, want);
-    settle_machines(f, old, want);
+    sync_networks(f, old, want);
+    sync_peers(f, old, want);
 }

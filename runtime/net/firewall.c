@@ -9,9 +9,9 @@
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 
-/* Our rules. All our devices are called ol..., and nobody else's. The comment tells people whose a
- * rule is, and us which. A text here is never changed, only added to: it is how a later release
- * finds the rules of this one. */
+/* The rules that Orlop inserts. Only its devices have names that start with "ol". Each rule's
+ * comment identifies it, so add rules but never change one: later releases find this release's
+ * rules by their text. */
 enum { FROM_US, TO_US, DNS_UDP, DNS_TCP, FRAMES, RULES };
 static const struct {
     const char *comment, *nft, *iptables;
@@ -25,9 +25,9 @@ static const struct {
 
 _Static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
 
-/* Of the host's own services tasks get the names alone past its firewall. */
+/* DNS is the only host service that tasks may reach regardless of the host's firewall. */
 static const struct {
-    size_t n[3]; /* by wish: the first so many */
+    size_t n[3]; /* how many of the rules each firewall_mode uses */
     uint32_t rules[3];
 } wanted_in[NF_INET_NUMHOOKS] = {
     [NF_INET_LOCAL_IN] = {{0, 2, 3}, {DNS_UDP, DNS_TCP, FRAMES}},
@@ -45,11 +45,11 @@ void firewall__rule(struct firewall_chain *c, const void *rule, size_t size, uin
     }
 }
 
-static bool can_stop_us(const struct firewall_chain *c) {
+static bool may_block(const struct firewall_chain *c) {
     return c->drops || c->n_rules > c->n_ours;
 }
 
-static bool is_right(const struct firewall_chain *c, size_t n_wanted) {
+static bool has_wanted_rules(const struct firewall_chain *c, size_t n_wanted) {
     if (c->n_ours != n_wanted) return false;
     for (size_t i = 0; i < n_wanted; i++)
         if (c->ours[i].place != i || c->ours[i].what != wanted_in[c->hook].rules[i]) return false;
@@ -58,7 +58,7 @@ static bool is_right(const struct firewall_chain *c, size_t n_wanted) {
 
 bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wish) {
     if (c->tool == FIREWALL_FIREWALLD) return c->n_ours > 0;
-    if (!can_stop_us(c)) return true;
+    if (!may_block(c)) return true;
     for (size_t i = 0, k; i < wanted_in[c->hook].n[wish]; i++) {
         for (k = 0; k < c->n_ours && c->ours[k].what != wanted_in[c->hook].rules[i]; k++) {
         }
@@ -71,7 +71,7 @@ static const char *family_name(const struct firewall_chain *c) {
     return c->family == NFPROTO_INET ? "inet" : c->family == NFPROTO_IPV6 ? "ip6" : "ip";
 }
 
-/* By handle: it is never given to another rule. */
+/* Deletes by handle, since handles are never reused. */
 static void plan_nft(const struct firewall_chain *c, size_t n_wanted, struct buf *out) {
     const char *family = family_name(c);
     for (size_t i = 0; i < c->n_ours; i++)
@@ -84,7 +84,7 @@ static void plan_nft(const struct firewall_chain *c, size_t n_wanted, struct buf
     }
 }
 
-/* By what it says: a number may be another rule's by then. */
+/* Deletes by specification, since rule numbers may have shifted by then. */
 static void plan_iptables(const struct firewall_chain *c, size_t n_wanted, struct buf *out) {
     static const char rule[] = "%s %s %s -m comment --comment %s -j ACCEPT\n";
     buf_printf(out, "*%s\n", c->table);
@@ -109,11 +109,11 @@ bool firewall_stops_frames(const struct firewall *f) {
 
 void firewall_plan(const struct firewall_chain *c, enum firewall_mode wish, struct buf *out) {
     bool wanted = wish != FIREWALL_NOTHING;
-    size_t n = can_stop_us(c) ? wanted_in[c->hook].n[wish] : 0;
+    size_t n = may_block(c) ? wanted_in[c->hook].n[wish] : 0;
     if (c->tool == FIREWALL_FIREWALLD) {
         if (wanted != (c->n_ours > 0))
             buf_puts(out, wanted ? "--add-interface" : "--remove-interface");
-    } else if (is_right(c, n)) {
+    } else if (has_wanted_rules(c, n)) {
         return;
     } else if (c->tool == FIREWALL_NFT) {
         plan_nft(c, n, out);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* iptables-legacy's rules are not nftables': the kernel has one table of them that is read, and
- * written, as a whole. */
+/* Reads the rules of iptables-legacy. They are separate from nftables, in a table that is read and
+ * written as a whole. */
 #include "firewall.h"
 
-/* Behind <net/if.h>: the kernel's header leaves out what that has. */
+/* Must follow <net/if.h>, so that the kernel header omits duplicate definitions. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/netfilter_ipv4/ip_tables.h>
@@ -14,9 +14,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-enum { TABLE_MAX = 64 << 20, LOOK_TRIES = 8 };
+enum { TABLE_MAX = 64 << 20, SCAN_TRIES = 8 };
 
-/* Asking for a table that is not there would make it. */
+/* Checks /proc first, because querying a missing table would create it. */
 static bool has_legacy_filter(void) {
     auto_free char *names = NULL;
     if (fd_read_file(AT_FDCWD, "/proc/net/ip_tables_names", 4096, &names, NULL) < 0) return false;
@@ -26,9 +26,9 @@ static bool has_legacy_filter(void) {
     return false;
 }
 
-/* A chain of the kernel's begins at its hook's entry and ends with its policy. */
-static void add_legacy(struct firewall *f, const struct ipt_getinfo *info, const char *entries,
-                       uint32_t hook, const char *name) {
+/* A built-in chain starts at its hook entry and ends with its policy. */
+static void add_legacy_chain(struct firewall *f, const struct ipt_getinfo *info,
+                             const char *entries, uint32_t hook, const char *name) {
     if (f->n == FIREWALL_CHAINS_MAX) return;
     struct firewall_chain *c = &f->chains[f->n++];
     *c = (struct firewall_chain){
@@ -46,7 +46,7 @@ static void add_legacy(struct firewall *f, const struct ipt_getinfo *info, const
 }
 
 /* Ports that a rule of any chain accepts by their number. */
-static void add_open(struct firewall *f, const char *entries, size_t size) {
+static void collect_open_ports(struct firewall *f, const char *entries, size_t size) {
     const struct ipt_entry *e;
     for (size_t at = 0; at < size; at += e->next_offset) {
         e = (const void *) (entries + at);
@@ -56,7 +56,7 @@ static void add_open(struct firewall *f, const char *entries, size_t size) {
         const struct xt_entry_match *m;
         for (size_t k = sizeof *e; k < e->target_offset; k += m->u.match_size) {
             m = (const void *) ((const char *) e + k);
-            uint16_t ports[4]; /* sources from, to; destinations from, to: of tcp and udp alike */
+            uint16_t ports[4]; /* source range, destination range; same for TCP and UDP */
             if (!str_eq(m->u.user.name, "tcp") && !str_eq(m->u.user.name, "udp")) continue;
             memcpy(ports, m->data, sizeof ports);
             if (ports[2] == ports[3] && f->n_open < FIREWALL_OPEN_MAX)
@@ -69,8 +69,8 @@ int firewall__scan_legacy(struct firewall *f, struct err *err) {
     if (!has_legacy_filter()) return 0;
     auto_fd int fd = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     if (fd < 0) return err_set(err, -errno, "cannot open a socket for iptables-legacy's rules");
-    int r = -EAGAIN; /* the table grew between the two questions */
-    for (int i = 0; r == -EAGAIN && i < LOOK_TRIES; i++) {
+    int r = -EAGAIN; /* the table grew between the two calls */
+    for (int i = 0; r == -EAGAIN && i < SCAN_TRIES; i++) {
         struct ipt_getinfo info = {.name = "filter"};
         socklen_t n = sizeof info;
         if (getsockopt(fd, IPPROTO_IP, IPT_SO_GET_INFO, &info, &n) < 0)
@@ -85,10 +85,10 @@ int firewall__scan_legacy(struct firewall *f, struct err *err) {
         r = getsockopt(fd, IPPROTO_IP, IPT_SO_GET_ENTRIES, all, &n) < 0 ? -errno : 0;
         if (r < 0) continue;
         const char *entries = (const char *) all->entrytable;
-        add_open(f, entries, info.size);
-        add_legacy(f, &info, entries, NF_INET_LOCAL_IN, "INPUT");
-        add_legacy(f, &info, entries, NF_INET_FORWARD, "FORWARD");
-        add_legacy(f, &info, entries, NF_INET_LOCAL_OUT, "OUTPUT");
+        collect_open_ports(f, entries, info.size);
+        add_legacy_chain(f, &info, entries, NF_INET_LOCAL_IN, "INPUT");
+        add_legacy_chain(f, &info, entries, NF_INET_FORWARD, "FORWARD");
+        add_legacy_chain(f, &info, entries, NF_INET_LOCAL_OUT, "OUTPUT");
     }
     return r < 0 ? err_set(err, r, "cannot read iptables-legacy's rules") : 0;
 }

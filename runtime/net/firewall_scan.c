@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* nftables' chains, those that iptables-nft made among them. */
+/* Scans nftables chains, including those that iptables-nft created. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter.h>
@@ -12,19 +12,19 @@
 #include "proto/base/str.h"
 
 enum {
-    /* Chains before the filters' are for marks and the like: nobody drops there what he wants
-     * dropped, and what they do is not to be skipped. */
+    /* Earlier chains set marks and the like. They are not used for filtering, and an accept rule
+     * there would skip their work. */
     PRIORITY_MIN = -100,
-    LOOK_TRIES = 8,
+    SCAN_TRIES = 8,
 };
 
-/* Names go into commands. */
-static bool usable(const char *name) {
+/* Names are inserted into nft and iptables commands. */
+static bool is_safe_name(const char *name) {
     static const char good[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     return *name && name[strspn(name, good)] == 0;
 }
 
-static bool decides(uint32_t hook) {
+static bool is_filter_hook(uint32_t hook) {
     return hook == NF_INET_FORWARD || hook == NF_INET_LOCAL_IN || hook == NF_INET_LOCAL_OUT;
 }
 
@@ -67,25 +67,26 @@ void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
         if (t == NFTA_CHAIN_POLICY) fits = netlink_u32(a, &policy);
         if (!fits) return;
     }
-    if (!decides(hook) || priority < PRIORITY_MIN || !str_eq(type, "filter")) return;
-    if (!usable(c.table) || !usable(c.name) || str_starts(c.table, "orlop")) return;
-    if (str_starts(c.table, "firewalld_")) return; /* there during its reload only */
+    if (!is_filter_hook(hook) || priority < PRIORITY_MIN || !str_eq(type, "filter")) return;
+    if (!is_safe_name(c.table) || !is_safe_name(c.name) || str_starts(c.table, "orlop")) return;
+    if (str_starts(c.table, "firewalld_")) return; /* exists only during a reload */
     c.hook = hook;
     c.drops = ntohl(policy) == NF_DROP;
     c.tool = tool_of(&c);
     if (c.family != NFPROTO_INET && c.tool == FIREWALL_NFT && str_eq(c.table, "security")) return;
-    if (c.tool == FIREWALL_FIREWALLD && hook != NF_INET_FORWARD) return; /* one stands for all */
+    /* One chain represents firewalld. */
+    if (c.tool == FIREWALL_FIREWALLD && hook != NF_INET_FORWARD) return;
     /* Tasks send their DNS queries over IPv4, so IPv6 input needs no rule. */
     if (c.family == NFPROTO_IPV6 && (hook == NF_INET_LOCAL_IN || c.tool == FIREWALL_FIREWALLD))
         return;
     f->chains[f->n++] = c;
 }
 
-/* What a rule says, as far as it matters here. */
+/* The relevant parts of a rule. */
 struct meaning {
-    bool asks; /* it is not for every packet */
+    bool asks; /* it has a match condition */
     bool accepts, refuses;
-    uint32_t port; /* the one that it asks for; 0 = none */
+    uint32_t port; /* the port that it matches, or 0 */
 };
 
 static void read_verdict(const struct nlattr *data, struct meaning *m) {
@@ -104,7 +105,7 @@ static void read_verdict(const struct nlattr *data, struct meaning *m) {
     }
 }
 
-/* nft, and iptables since 1.8.8, compare the two bytes of the packet. */
+/* nft, and iptables since 1.8.8, match a port with a two-byte comparison. */
 static void read_comparison(const struct nlattr *data, struct meaning *m) {
     const struct nlattr *a, *b;
     netlink_nested(a, data) {
@@ -118,11 +119,11 @@ static void read_comparison(const struct nlattr *data, struct meaning *m) {
     }
 }
 
-/* An extension of iptables': a match, or what it does with the packet. */
+/* Reads an xtables extension: a match or a target. */
 static void read_extension(const struct nlattr *data, bool match, struct meaning *m) {
     const struct nlattr *a;
     char name[32] = "";
-    uint16_t ports[4]; /* sources from, to; destinations from, to */
+    uint16_t ports[4]; /* source range, destination range */
     netlink_nested(a, data) {
         uint16_t type = mnl_attr_get_type(a);
         if (type == NFTA_MATCH_NAME) (void) netlink_text(a, name, sizeof name);
@@ -180,11 +181,11 @@ void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h) 
     }
     if (c->tool != FIREWALL_FIREWALLD) {
         struct meaning m = read_rule(h);
-        if (m.refuses && !m.asks) c->drops = true; /* the chain's end, whatever its policy */
+        if (m.refuses && !m.asks) c->drops = true; /* unconditional, so it acts as the policy */
         firewall__rule(c, h, h->nlmsg_len, handle);
         return;
     }
-    /* Its rules for an interface "ol+" compare a name's first two bytes. */
+    /* firewalld's rules for the interface "ol+" compare the first two bytes of the name. */
     static const struct {
         struct nlattr head;
         char prefix[2];
@@ -214,11 +215,12 @@ static int list_chains(struct netlink *n, struct firewall *f) {
 }
 
 static int on_port(const struct nlmsghdr *h, void *arg) {
-    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__port_message(arg, h); /* tasks alone */
+    /* Skip Orlop's own rules. */
+    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__port_message(arg, h);
     return 0;
 }
 
-/* Of one chain of TABLE, or with CHAIN = NULL of all. */
+/* Dumps the rules of chain C, or of its whole table if ALL. */
 static int dump_rules(struct netlink *n, const struct firewall_chain *c, bool all,
                       netlink_each_cb each, void *arg) {
     _Alignas(struct nlmsghdr) char buf[512];
@@ -243,8 +245,8 @@ int firewall_scan(struct firewall *ret, struct err *err) {
     struct netlink n;
     int r = netlink_open(&n, NETLINK_NETFILTER, err);
     if (r < 0) return r;
-    r = -EINTR; /* what changes while it is read is read again */
-    for (int i = 0; r == -EINTR && i < LOOK_TRIES; i++) {
+    r = -EINTR; /* retry if the ruleset changes during the dump */
+    for (int i = 0; r == -EINTR && i < SCAN_TRIES; i++) {
         r = list_chains(&n, ret);
         for (size_t k = 0; r == 0 && k < ret->n; k++) {
             r = list_rules(&n, ret, &ret->chains[k]);

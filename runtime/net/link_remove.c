@@ -11,7 +11,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-enum { LOOK_MS = 1 };
+enum { POLL_INTERVAL_MS = 1 };
 
 int link_delete(struct netlink *rt, uint32_t index) {
     _Alignas(struct nlmsghdr) char buf[256];
@@ -22,7 +22,7 @@ int link_delete(struct netlink *rt, uint32_t index) {
 }
 
 struct removal {
-    struct netlink rt; /* of the caller's namespace */
+    struct netlink rt; /* opened in the caller's namespace */
     uint32_t index;
     int answer;
 };
@@ -33,32 +33,33 @@ static void removal_free(struct removal *r) {
     mem_free(r);
 }
 
-static void *run(void *arg) {
+static void *removal_thread(void *arg) {
     struct removal *r = arg;
     int32_t status = link_delete(&r->rt, r->index);
-    (void) !send(r->answer, &status, sizeof status, MSG_NOSIGNAL); /* maybe nobody waits any more */
+    /* The caller may have returned. */
+    (void) !send(r->answer, &status, sizeof status, MSG_NOSIGNAL);
     removal_free(r);
     return NULL;
 }
 
 /* Signals are for other threads. */
-static int start(struct removal *r) {
+static int start_thread(struct removal *r) {
     pthread_t thread;
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int status = -pthread_create(&thread, NULL, run, r);
+    int status = -pthread_create(&thread, NULL, removal_thread, r);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (status == 0) (void) pthread_detach(thread);
     return status;
 }
 
-/* Until it has answered, or the link has gone. */
-static int wait_for(int answer, uint32_t index) {
+/* Waits for the thread's result, or until the link disappears. */
+static int wait_until_removed(int answer, uint32_t index) {
     struct pollfd p = {.fd = answer, .events = POLLIN};
     char name[IF_NAMESIZE];
     int32_t status;
-    while (poll(&p, 1, LOOK_MS) <= 0)
+    while (poll(&p, 1, POLL_INTERVAL_MS) <= 0)
         if (!if_indextoname(index, name)) return 0;
     if (recv(answer, &status, sizeof status, 0) != sizeof status) return -EIO;
     return status == -ENODEV ? 0 : status;
@@ -79,8 +80,8 @@ int link_remove(uint32_t index) {
     }
     r->answer = pair[1];
     auto_fd int answer = pair[0];
-    status = start(r);
-    if (status == 0) return wait_for(answer, index);
+    status = start_thread(r);
+    if (status == 0) return wait_until_removed(answer, index);
     removal_free(r);
     return status;
 }

@@ -21,12 +21,12 @@
 #include "proto/model/defaults.h"
 
 enum {
-    STRAYS_MAX = 256, /* at a time */
+    STRAYS_MAX = 256, /* per batch */
     ETHERNET_MTU = 1500,
     MIN_MTU6 = 1280,
 };
 
-static void note(struct buf *log, const char *what) {
+static void log_change(struct buf *log, const char *what) {
     buf_printf(log, "%s%s", log->len ? "; " : "", what);
 }
 
@@ -49,12 +49,11 @@ static bool has_address(const struct ifaddrs *i, const struct host_ip *ip) {
     return v4->sin_family == AF_INET && ntohl(v4->sin_addr.s_addr) == ip->v4;
 }
 
-static uint32_t headers(const struct net_own *own) {
+static uint32_t overhead_bytes(const struct net_own *own) {
     return host_is_v6(&own->address) ? OVERLAY_HEADERS6 : OVERLAY_HEADERS;
 }
 
-/* Of the device by which the others reach us. An address of the loopback device says nothing of the
- * way: Ethernet's is assumed. */
+/* Returns the MTU of the interface that has ADDRESS. For a loopback device, assumes Ethernet. */
 static int underlay_mtu(const struct host_ip *address, struct err *err) {
     struct ifaddrs *list = NULL;
     char ip[HOST_IP_MAX];
@@ -74,17 +73,17 @@ static int underlay_mtu(const struct host_ip *address, struct err *err) {
 /* The kernel removes IPv6 from a device with less than MIN_MTU6. If that exceeds what the underlay carries, it
  * fragments the outer packets instead (RFC 8200, section 5). */
 static uint32_t device_mtu(const struct net__state *s, int underlay) {
-    uint32_t mtu = (uint32_t) underlay - headers(&s->own);
+    uint32_t mtu = (uint32_t) underlay - overhead_bytes(&s->own);
     return s->dual_stack && mtu < MIN_MTU6 ? MIN_MTU6 : mtu;
 }
 
 /* The largest packet that crosses the underlay unfragmented, given the MTU of the overlay DEVICE. */
 static int unfragmented_mtu(const struct net__state *s, int device) {
     int underlay = s->dual_stack && device == MIN_MTU6 ? underlay_mtu(&s->host, NULL) : -1;
-    return underlay > 0 ? underlay - (int) headers(&s->own) : device;
+    return underlay > 0 ? underlay - (int) overhead_bytes(&s->own) : device;
 }
 
-static bool fits(const struct overlay__device *d, const struct net_own *own) {
+static bool device_matches(const struct overlay__device *d, const struct net_own *own) {
     uint8_t mac[6];
     bool same = host_is_v6(&own->address)
                     ? memcmp(d->local.v6, own->address.v6, sizeof d->local.v6) == 0
@@ -100,13 +99,13 @@ static int ensure_device(struct netlink *rt, const struct net__state *want, int 
     struct overlay__device d;
     uint32_t wanted = device_mtu(want, mtu);
     int r = overlay__query(rt, &d);
-    if (r == 0 && d.index && !fits(&d, own)) {
+    if (r == 0 && d.index && !device_matches(&d, own)) {
         r = link_delete(rt, d.index);
         d.index = 0;
     }
     if (r == 0 && !d.index) {
         r = overlay__make(rt, own, wanted);
-        if (r == 0) note(log, "device " OVERLAY_DEVICE);
+        if (r == 0) log_change(log, "device " OVERLAY_DEVICE);
     }
     if (r == 0)
         r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, want->dual_stack);
@@ -118,11 +117,11 @@ static int ensure_device(struct netlink *rt, const struct net__state *want, int 
     return r < 0 ? err_set(err, r, "cannot make the device " OVERLAY_DEVICE) : 0;
 }
 
-/* --- what hangs on a machine --- */
+/* --- per-peer routes and rules --- */
 
-/* Places of the rules. What is not marked passes by all machines' rules at once, and so does what
- * this host sends itself: the frames around a marked packet inherit its mark. */
-enum { UNMARKED = OVERLAY_RULES, LOCAL, MACHINES, NOBODY, END };
+/* Priorities of the policy routing rules. Unmarked packets skip the per-peer rules. So do locally
+ * generated ones, because a VXLAN packet inherits the mark of its inner packet. */
+enum { UNMARKED = OVERLAY_RULES, LOCAL, PEERS, NO_PEER, END };
 static const struct overlay__rule frame_rules[] = {
     {.place = END, .action = FR_ACT_NOP},
     {.place = UNMARKED,
@@ -132,11 +131,11 @@ static const struct overlay__rule frame_rules[] = {
      .mask = 0xff000000,
      .target = END},
     {.place = LOCAL, .action = FR_ACT_GOTO, .local = true, .target = END},
-    {.place = NOBODY, .action = FR_ACT_UNREACHABLE},
+    {.place = NO_PEER, .action = FR_ACT_UNREACHABLE},
 };
 
 static struct overlay__rule rule_of(const struct net__peer *p) {
-    return (struct overlay__rule){.place = MACHINES,
+    return (struct overlay__rule){.place = PEERS,
                                   .action = FR_ACT_TO_TBL,
                                   .mark = OVERLAY_MARK + p->number,
                                   .mask = UINT32_MAX,
@@ -146,13 +145,13 @@ static struct overlay__rule rule_of(const struct net__peer *p) {
 struct change {
     struct netlink *rt;
     uint32_t link, source;
-    uint32_t sealed_link, sealed_mtu; /* by WireGuard */
+    uint32_t sealed_link, sealed_mtu; /* for WireGuard peers */
     uint32_t plain_mtu;               /* of the other IPv4 routes; 0: the device's */
     size_t n_made;
     bool dual_stack;
 };
 
-static struct overlay__route back_to(const struct change *c, const struct net__peer *p) {
+static struct overlay__route return_route(const struct change *c, const struct net__peer *p) {
     return (struct overlay__route){.table = OVERLAY_TABLE + p->number,
                                    .via = p->hop,
                                    .mtu = net__is_encrypted(p) ? c->sealed_mtu : c->plain_mtu};
@@ -171,8 +170,8 @@ uint32_t overlay_encrypted_mtu6(void) {
     return mtu > MIN_MTU6 ? (uint32_t) mtu : MIN_MTU6;
 }
 
-/* The devices are there. */
-static struct change begin(struct netlink *rt, const struct net__state *want) {
+/* The devices must already exist. */
+static struct change init_change(struct netlink *rt, const struct net__state *want) {
     int device = mtu_of(OVERLAY_DEVICE), mtu = unfragmented_mtu(want, device);
     return (struct change){.rt = rt,
                            .link = ifname_index(OVERLAY_DEVICE),
@@ -183,13 +182,13 @@ static struct change begin(struct netlink *rt, const struct net__state *want) {
                            .dual_stack = want->dual_stack};
 }
 
-/* What is there already is right: strays have been removed before. */
-static int made(struct change *c, int r) {
+/* An existing entry is correct, because stale ones were removed first. */
+static int count_created(struct change *c, int r) {
     if (r == 0) c->n_made++;
     return r == -EEXIST ? 0 : r;
 }
 
-static int gone(int r) {
+static int ignore_missing(int r) {
     return r == -ENOENT || r == -ESRCH || r == -ENODEV ? 0 : r;
 }
 
@@ -203,7 +202,7 @@ static int change_rule(struct change *c, bool add, struct overlay__rule rule) {
     for (int v6 = 0; r == 0 && v6 <= c->dual_stack; v6++) {
         rule.v6 = v6;
         r = overlay__rule(c->rt, add, &rule);
-        r = add ? made(c, r) : gone(r);
+        r = add ? count_created(c, r) : ignore_missing(r);
     }
     return r;
 }
@@ -215,41 +214,42 @@ static int change_next_hop6(const struct change *c, bool add, const struct net__
 }
 
 static int put_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__route back = back_to(c, p);
+    struct overlay__route back = return_route(c, p);
     if (net__is_encrypted(p) && !c->sealed_link) return -ENODEV; /* 0 would mean cleartext */
     int r = overlay__forwarding_entry(c->rt, true, c->link, sealed_link(c, p), p);
     if (r == 0) r = overlay__neighbour(c->rt, true, c->link, p);
-    if (r == 0) r = made(c, overlay__route(c->rt, true, c->link, c->source, &back));
+    if (r == 0) r = count_created(c, overlay__route(c->rt, true, c->link, c->source, &back));
     if (r == 0) r = change_rule(c, true, rule_of(p));
     if (r == 0) r = change_next_hop6(c, true, p);
     return r;
 }
 
 static int drop_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__route back = back_to(c, p);
+    struct overlay__route back = return_route(c, p);
     int r = change_rule(c, false, rule_of(p));
-    if (r == 0) r = gone(overlay__route(c->rt, false, c->link, 0, &back));
-    if (r == 0) r = gone(overlay__neighbour(c->rt, false, c->link, p));
-    if (r == 0) r = gone(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
-    if (r == 0) r = gone(change_next_hop6(c, false, p));
+    if (r == 0) r = ignore_missing(overlay__route(c->rt, false, c->link, 0, &back));
+    if (r == 0) r = ignore_missing(overlay__neighbour(c->rt, false, c->link, p));
+    if (r == 0)
+        r = ignore_missing(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
+    if (r == 0) r = ignore_missing(change_next_hop6(c, false, p));
     return r;
 }
 
 static int put_remote(struct change *c, const struct net__remote *p) {
     struct overlay__route route = route_of(c, p);
-    return made(c, overlay__route(c->rt, true, c->link, c->source, &route));
+    return count_created(c, overlay__route(c->rt, true, c->link, c->source, &route));
 }
 
 static int drop_remote(struct change *c, const struct net__remote *p) {
     struct overlay__route route = route_of(c, p);
-    return gone(overlay__route(c->rt, false, c->link, 0, &route));
+    return ignore_missing(overlay__route(c->rt, false, c->link, 0, &route));
 }
 
 /* --- from one state to the next --- */
 
-/* A machine says its own address, and the kernel takes no route by one that is this machine's, too. So what fails
- * for one is done for the others. */
-static void keep_first(int *first, int r) {
+/* One peer's failure must not block the others. Nodes report their own addresses, and the kernel
+ * rejects a route whose gateway is also a local address. */
+static void keep_first_error(int *first, int r) {
     if (*first == 0) *first = r;
 }
 
@@ -274,26 +274,28 @@ static bool has_remote(const struct net__state *s, const struct net__remote *p) 
 int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct net__state *old,
                    const struct net__state *want, struct err *err) {
     if (!old->own.number && !want->own.number) return 0;
-    struct change c = begin(rt, want);
+    struct change c = init_change(rt, want);
     int r = wireguard_change(wireguard, old, want);
     for (size_t i = 0; i < old->n_remotes; i++)
-        if (!has_remote(want, &old->remotes[i])) keep_first(&r, drop_remote(&c, &old->remotes[i]));
+        if (!has_remote(want, &old->remotes[i]))
+            keep_first_error(&r, drop_remote(&c, &old->remotes[i]));
     for (size_t i = 0; i < old->n_peers; i++)
-        if (!has_peer(want, &old->peers[i])) keep_first(&r, drop_peer(&c, &old->peers[i]));
+        if (!has_peer(want, &old->peers[i])) keep_first_error(&r, drop_peer(&c, &old->peers[i]));
     for (size_t i = 0; i < want->n_peers; i++)
-        if (!has_peer(old, &want->peers[i])) keep_first(&r, put_peer(&c, &want->peers[i]));
+        if (!has_peer(old, &want->peers[i])) keep_first_error(&r, put_peer(&c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++)
-        if (!has_remote(old, &want->remotes[i])) keep_first(&r, put_remote(&c, &want->remotes[i]));
+        if (!has_remote(old, &want->remotes[i]))
+            keep_first_error(&r, put_remote(&c, &want->remotes[i]));
     return r < 0 ? err_set(err, r, "cannot update the IP routes to other nodes") : 0;
 }
 
 int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
                          const struct net__peer *p) {
-    struct change c = begin(rt, s);
+    struct change c = init_change(rt, s);
     return put_peer(&c, p);
 }
 
-/* --- from whatever is there --- */
+/* --- full reconciliation --- */
 
 struct strays {
     const struct net__state *want;
@@ -331,19 +333,19 @@ static int find_rule(const struct nlmsghdr *h, void *arg) {
     struct strays *s = arg;
     struct overlay__rule r;
     if (overlay__parse_rule(h, &r) < 0) return 0;
-    bool wanted = s->want->own.number &&
-                  (r.place != MACHINES || peer_numbered(s->want, r.mark - OVERLAY_MARK));
+    bool wanted =
+        s->want->own.number && (r.place != PEERS || peer_numbered(s->want, r.mark - OVERLAY_MARK));
     if (!wanted && s->n_rules < STRAYS_MAX) s->rules[s->n_rules++] = r;
     return 0;
 }
 
-/* One may be listed twice, or gone already. */
+/* A dump may list an entry twice, or one that is already gone. */
 static int remove_strays(struct netlink *rt, const struct net__state *want) {
     auto_free struct strays *s = mem_alloc(sizeof *s);
     if (!s) return -ENOMEM;
     uint32_t link = ifname_index(OVERLAY_DEVICE);
     int r;
-    const struct change c = link ? begin(rt, want) : (struct change){0};
+    const struct change c = link ? init_change(rt, want) : (struct change){0};
     s->sealed_mtu = c.sealed_mtu;
     s->plain_mtu = c.plain_mtu;
     do {
@@ -353,9 +355,9 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
                                 s);
         if (r == 0 && link) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_route, s);
         for (size_t i = 0; r == 0 && i < s->n_rules; i++)
-            r = gone(overlay__rule(rt, false, &s->rules[i]));
+            r = ignore_missing(overlay__rule(rt, false, &s->rules[i]));
         for (size_t i = 0; r == 0 && i < s->n_routes; i++)
-            r = gone(overlay__route(rt, false, link, 0, &s->routes[i]));
+            r = ignore_missing(overlay__route(rt, false, link, 0, &s->routes[i]));
     } while (r == 0 && (s->n_rules == STRAYS_MAX || s->n_routes == STRAYS_MAX));
     return r;
 }
@@ -364,8 +366,8 @@ int overlay_remove(struct netlink *rt, struct err *err) {
     static const struct net__state nothing;
     struct overlay__device d;
     int r = overlay__query(rt, &d);
-    if (r == 0 && d.index) r = gone(link_delete(rt, d.index));
-    if (r == 0) r = gone(wireguard_remove(rt));
+    if (r == 0 && d.index) r = ignore_missing(link_delete(rt, d.index));
+    if (r == 0) r = ignore_missing(wireguard_remove(rt));
     if (r == 0) r = remove_strays(rt, &nothing);
     return r < 0 ? err_set(err, r, "cannot remove the device " OVERLAY_DEVICE) : 0;
 }
@@ -373,11 +375,13 @@ int overlay_remove(struct netlink *rt, struct err *err) {
 static int put_all(struct change *c, const struct net__state *want) {
     int r = 0;
     for (size_t i = 0; i < array_len(frame_rules); i++)
-        keep_first(&r, change_rule(c, true, frame_rules[i]));
+        keep_first_error(&r, change_rule(c, true, frame_rules[i]));
     const struct cidr own = ipv6_of_node(want->own.number);
-    if (c->dual_stack) keep_first(&r, made(c, ipv6_add_address(c->rt, c->link, &own)));
-    for (size_t i = 0; i < want->n_peers; i++) keep_first(&r, put_peer(c, &want->peers[i]));
-    for (size_t i = 0; i < want->n_remotes; i++) keep_first(&r, put_remote(c, &want->remotes[i]));
+    if (c->dual_stack)
+        keep_first_error(&r, count_created(c, ipv6_add_address(c->rt, c->link, &own)));
+    for (size_t i = 0; i < want->n_peers; i++) keep_first_error(&r, put_peer(c, &want->peers[i]));
+    for (size_t i = 0; i < want->n_remotes; i++)
+        keep_first_error(&r, put_remote(c, &want->remotes[i]));
     return r;
 }
 
@@ -398,10 +402,10 @@ int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct
     if (r == 0 && wireguard->family)
         r = wireguard_ensure(wireguard, rt, (uint32_t) mtu - WIREGUARD_HEADERS, want, err);
     if (r < 0) return r;
-    struct change c = begin(rt, want);
+    struct change c = init_change(rt, want);
     r = remove_strays(rt, want);
     if (r == 0) r = put_all(&c, want);
     if (r < 0) return err_set(err, r, "cannot add the IP routes to other nodes");
-    if (c.n_made) note(log, "routes to other nodes");
+    if (c.n_made) log_change(log, "routes to other nodes");
     return 0;
 }

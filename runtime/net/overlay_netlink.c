@@ -19,9 +19,8 @@
 #include "proto/model/defaults.h"
 
 enum {
-    METRIC = 0x4f51, /* a task's own link comes first, should both be there for a moment */
-    ADDRESS =
-        0xa9fe4f53, /* a device without one accepts nothing from elsewhere; nobody is sent it */
+    METRIC = 0x4f51,      /* a local task's route wins while both exist */
+    ADDRESS = 0xa9fe4f53, /* a device needs an address to pass rp_filter; never used */
 };
 
 /* --- the device --- */
@@ -48,7 +47,7 @@ int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu) {
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
     overlay_mac(own->number, mac);
-    /* Who we talk to is told; who asks in others' names would fill the kernel's only table of them. */
+    /* Neighbours are static. Forged ARP requests could fill the kernel's global neighbour table. */
     ifi->ifi_flags = ifi->ifi_change = IFF_NOARP;
     mnl_attr_put_strz(h, IFLA_IFNAME, OVERLAY_DEVICE);
     mnl_attr_put_u32(h, IFLA_GROUP, NET__GROUP_OVERLAY);
@@ -74,23 +73,24 @@ int overlay__add_address(struct netlink *rt, const char *name, uint32_t address)
     return r == -EEXIST ? 0 : r;
 }
 
-static int set_switch(const char *family, const char *device, const char *name, const char *value) {
+static int set_sysctl(const char *family, const char *device, const char *name, const char *value) {
     char path[128];
     snprintf(path, sizeof path, "/proc/sys/net/%s/conf/%s/%s", family, device, name);
     return fd_write_file(AT_FDCWD, path, value);
 }
 
-/* Clients of published ports come in by the overlay, and the way to them is another one; the same of
- * peers and WireGuard: that is no forgery. The host's setting for all devices counts where it is
- * larger, and 2 only asks for some way. Our rules drop what claims to be of this machine. */
-static int set_switches(const char *device, bool v6) {
+/* Routing is asymmetric: clients of published ports arrive through the overlay, and peers through
+ * WireGuard. The kernel uses the larger of the device's rp_filter and that of `all`, so loose mode
+ * (2) is needed to override strict mode. The nftables rules drop packets with a forged local
+ * source. */
+static int set_sysctls(const char *device, bool v6) {
     auto_free char *all = NULL;
     int r = fd_read_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/all/rp_filter", 16, &all, NULL);
-    if (r >= 0) r = set_switch("ipv4", device, "rp_filter", all[0] == '0' ? "0" : "2");
-    if (r == 0) r = set_switch("ipv4", device, "accept_local", "1");
-    if (r == 0) r = set_switch("ipv4", device, "forwarding", "1");
+    if (r >= 0) r = set_sysctl("ipv4", device, "rp_filter", all[0] == '0' ? "0" : "2");
+    if (r == 0) r = set_sysctl("ipv4", device, "accept_local", "1");
+    if (r == 0) r = set_sysctl("ipv4", device, "forwarding", "1");
     if (r < 0) return r;
-    r = set_switch("ipv6", device, "disable_ipv6", v6 ? "0" : "1");
+    r = set_sysctl("ipv6", device, "disable_ipv6", v6 ? "0" : "1");
     return r == -ENOENT ? 0 : r; /* a host without IPv6 */
 }
 
@@ -98,10 +98,10 @@ int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uin
                        bool v6) {
     uint32_t link = ifname_index(name);
     if (!link) return -ENODEV;
-    int r = set_switches(name, v6);
+    int r = set_sysctls(name, v6);
     if (r == 0) r = set_up(rt, link, group, mtu);
     /* A device whose MTU was too small for IPv6 has only now got its IPv6 settings. */
-    if (r == 0 && v6) r = set_switches(name, v6);
+    if (r == 0 && v6) r = set_sysctls(name, v6);
     return r == 0 ? overlay__add_address(rt, name, ADDRESS) : r;
 }
 
@@ -209,7 +209,7 @@ int overlay__route(struct netlink *rt, bool add, uint32_t link, uint32_t source,
     if (add && r->mtu) {
         struct nlattr *metrics = mnl_attr_nest_start(h, RTA_METRICS);
         mnl_attr_put_u32(h, RTAX_MTU, r->mtu);
-        mnl_attr_put_u32(h, RTAX_LOCK, 1 << RTAX_MTU); /* the fast path is told of no other */
+        mnl_attr_put_u32(h, RTAX_LOCK, 1 << RTAX_MTU); /* the fast path sees only a locked MTU */
         mnl_attr_nest_end(h, metrics);
     }
     return netlink_talk(rt, h);
@@ -230,7 +230,7 @@ int overlay__parse_route(const struct nlmsghdr *h, struct overlay__route *ret) {
             if (mnl_attr_get_type(metric) == RTAX_MTU) (void) netlink_u32(metric, &v.mtu);
             if (mnl_attr_get_type(metric) == RTAX_LOCK) (void) netlink_u32(metric, &locked);
         }
-        if (!(locked >> RTAX_MTU & 1)) v.mtu = 0; /* of an earlier release: it is made anew */
+        if (!(locked >> RTAX_MTU & 1)) v.mtu = 0; /* from an older release: recreate it */
     }
     *ret = v;
     return 0;

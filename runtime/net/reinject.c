@@ -19,8 +19,8 @@
 #define OUT REINJECT_OUT
 enum {
     HOP = 0xa9fe4f52,        /* REINJECT_HOP */
-    ADDRESS = HOP - 1,       /* a device without one accepts nothing from elsewhere */
-    WHOLE_DATAGRAMS = 65535, /* first packets come put together */
+    ADDRESS = HOP - 1,       /* a device needs an address to pass rp_filter */
+    WHOLE_DATAGRAMS = 65535, /* first packets arrive reassembled */
 };
 const uint8_t reinject_in_mac[6] = {0x02, 0x4f, 0x52, 0, 0, 1};
 
@@ -28,8 +28,8 @@ bool reinject_is_device(const char *name) {
     return str_eq(name, OUT) || str_eq(name, REINJECT_IN);
 }
 
-/* What is there already is right: nobody else uses these names and addresses. */
-static int talk(struct netlink *rt, struct nlmsghdr *h, bool *ret_new) {
+/* An existing object is correct, because only Orlop uses these names and addresses. */
+static int create_unless_exists(struct netlink *rt, struct nlmsghdr *h, bool *ret_new) {
     int r = netlink_talk(rt, h);
     if (r == 0) *ret_new = true;
     return r == -EEXIST ? 0 : r;
@@ -64,7 +64,7 @@ static int make_pair(struct netlink *rt, bool *ret_new) {
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
-    return talk(rt, h, ret_new);
+    return create_unless_exists(rt, h, ret_new);
 }
 
 static int bring_up(struct netlink *rt, const char *name) {
@@ -102,10 +102,10 @@ static int add_neighbour(struct netlink *rt, bool *ret_new) {
     nd->ndm_state = NUD_PERMANENT;
     mnl_attr_put_u32(h, NDA_DST, htonl(HOP));
     mnl_attr_put(h, NDA_LLADDR, sizeof reinject_in_mac, reinject_in_mac);
-    return talk(rt, h, ret_new);
+    return create_unless_exists(rt, h, ret_new);
 }
 
-/* By a gateway: else the packet's own destination would be looked for on the link. */
+/* Uses a gateway, or the kernel would resolve the packet's own destination on the link. */
 static int add_route(struct netlink *rt, bool *ret_new) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
@@ -120,12 +120,12 @@ static int add_route(struct netlink *rt, bool *ret_new) {
     mnl_attr_put_u32(h, RTA_DST, htonl(HOP));
     mnl_attr_put_u32(h, RTA_GATEWAY, htonl(HOP));
     mnl_attr_put_u32(h, RTA_OIF, ifname_index(OUT));
-    return talk(rt, h, ret_new);
+    return create_unless_exists(rt, h, ret_new);
 }
 
-/* Sources of the whole world come in by this device: 2 asks only that there is a way to them, also
- * where the host's own setting for all devices is 1. */
-static int set_switches(void) {
+/* Any source address can arrive on this device. Loose mode (2) only requires a route to it, and
+ * overrides a strict setting for `all`. */
+static int set_sysctls(void) {
     int r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" REINJECT_IN "/rp_filter", "2");
     if (r < 0) return r;
     return fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" REINJECT_IN "/forwarding", "1");
@@ -136,7 +136,7 @@ int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err) {
     int r = make_pair(rt, &is_new);
     if (r == 0 && is_new) r = keep_ipv6_off(rt, OUT);
     if (r == 0 && is_new) r = keep_ipv6_off(rt, REINJECT_IN);
-    if (r == 0) r = set_switches();
+    if (r == 0) r = set_sysctls();
     if (r == 0) r = bring_up(rt, OUT);
     if (r == 0) r = bring_up(rt, REINJECT_IN);
     if (r == 0) r = add_address(rt, &is_new);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The static chains of both tables. Rules in far() apply only with several nodes. rules_family.h explains the
+/* The static chains of both tables. Rules in if_clustered() apply only with several nodes. rules_family.h explains the
  * placeholders. DNS, and `cross` for tasks in several networks, are needed only for IPv4. */
 #include <stdio.h>
 
@@ -47,8 +47,8 @@ static void vip_pool(const struct net_config *cfg, char ret[static SUBNET_MAX]) 
              cfg->vip_pool_prefix & 63);
 }
 
-/* Is an address of a packet one of our networks'? It is in the same network as itself. Only new
- * connections get as far as a rule that asks this. */
+/* Tests whether an address is in an Orlop network: then it is in the same network as itself. Only
+ * new connections reach these lookups. */
 #define SOURCE_IS_OURS "$ip saddr . $ip saddr @samenet$6"
 #define TARGET_IS_OURS "$ip daddr . $ip daddr @samenet$6"
 
@@ -62,18 +62,20 @@ _Static_assert(NET__GROUP_OVERLAY == 0x4f52ffff && NET__GROUP_SEALED == 0x4f52ff
 _Static_assert(NET__GROUP_BASE == 0x4f520000 && NET__BLOCK == 28, "as the texts");
 _Static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
 
-/* `ip daddr 127.0.0.0/8` and `169.254.0.0/16`, where IPv6 has been dropped already: nft would ask for the
- * family each time. */
+/* `ip daddr 127.0.0.0/8` and `169.254.0.0/16` as raw matches, for chains that IPv6 cannot reach.
+ * They avoid the family check that nft adds to each rule. */
 #define TO_LOOPBACK "@nh,128,8 127"
 #define TO_METADATA "@nh,128,16 0xa9fe"
 
-/* A task's link takes longer packets than the way to another machine: TCP is told at its beginning,
- * the rest by ICMP. Nothing has to be changed for tasks that were there before the other machines. */
-static const char fit[] =
+/* A task's MTU exceeds the overlay's. TCP gets its MSS clamped, and other protocols get ICMP
+ * errors, so running tasks need no change when other nodes join. */
+static const char clamp_mss[] =
     "    oifgroup " OVERLAY " tcp flags syn tcp option maxseg size set rt mtu\n";
 
-/* Our frames are not tracked: what is inside is. Any user could write one by a socket, and WireGuard would seal it. But
- * the frames around what he sends to a task belong to his socket, too: they inherit a priority that he cannot set. */
+/* VXLAN packets are untracked; their contents are tracked. Any local user could forge one with a
+ * UDP socket, and WireGuard would authenticate it. Genuine VXLAN packets for that user's traffic to
+ * a task have the same socket owner, so they are identified by an inherited priority that the user
+ * cannot set. */
 #define FOR_A_TASK "4e52:0"
 static const char for_tasks[] =
     "    oifgroup " OVERLAY " meta skuid != 0 meta priority set " FOR_A_TASK "\n"
@@ -83,8 +85,8 @@ static const char frames_out[] =
     "    udp dport " PORT " notrack meta skuid != 0 meta priority != " FOR_A_TASK " drop\n"
     "  }\n";
 
-/* RULES where there are other machines, nothing on one that is alone. */
-static const char *far(const struct net_own *own, const char *rules) {
+/* Returns RULES in a cluster, and "" on a single node. */
+static const char *if_clustered(const struct net_own *own, const char *rules) {
     return own && own->number ? rules : "";
 }
 
@@ -99,8 +101,8 @@ static const char *if_ipv6(const struct net_config *cfg, const char *rules) {
     "exists drop\n"
 #define NO_IPV6 "    meta nfproto ipv6 drop\n"
 
-/* Behind the headers of UDP and VXLAN, and who a frame is for: who it says that it is from. A machine has one
- * such name, so that what is inside can be judged by it. */
+/* The inner source MAC address, after the UDP and VXLAN headers and the destination. Each node has
+ * one, so it identifies the sender of the inner packet. */
 #define INNER_SENDER "@th,176,48"
 
 static const char far_sets[] =
@@ -118,12 +120,12 @@ static const char far_maps[] =
     "  set home { type ipv4_addr . ipv4_addr; }\n"
     "  map far { type ipv4_addr . ipv4_addr : ipv4_addr; flags interval; }\n";
 
-/* Both tables judge where a packet says that it comes from, each for the time when the other is
- * missing. The first one, `orlop_hold`, marks what it has judged, and the second believes it: the
- * question is the dearest of all, and every packet meets it. */
+/* Both tables validate source addresses, in case the other is missing. The check is the most
+ * expensive one and runs for every packet, so `orlop_hold` runs first and marks what it has
+ * checked, and the second table trusts the mark. */
 struct judge {
     const char *priority, *first, *last;
-    const char *good;  /* ends a rule that has judged */
+    const char *good;  /* the verdict for a valid source */
     const char *zones; /* see guard_far */
 };
 #define JUDGED "0x4e800000"
@@ -133,8 +135,8 @@ static const struct judge own_judge = {
     "raw + 1", "    meta mark " JUDGED " meta mark set 0 accept\n", "", "accept",
     "    ct original zone set ether saddr map @zone\n"};
 
-/* Frames of strangers are dropped, and those of other machines not tracked: what is inside is. They
- * come to our own address, which is cheaper to compare than to look for among the local ones. */
+/* Drops VXLAN packets from unknown senders, and leaves those of peers untracked. Comparing with
+ * this node's address is cheaper than a lookup among the local ones. */
 static void frames_in(struct buf *out, const struct net_own *own) {
     char ip[HOST_IP_MAX];
     const char *six = host_is_v6(&own->address) ? "6" : "";
@@ -144,9 +146,9 @@ static void frames_in(struct buf *out, const struct net_own *own) {
                six, host_from_ip(&own->address, ip), six, six);
 }
 
-/* What says that it comes from a task comes from the machine where that lives: each speaks for its own. Others
- * are clients of published ports: one may have the same port of his own in use with two machines whose
- * connections end at one task of ours, so each machine has a zone, and the task sees two ports. */
+/* A packet with a task's source address must come from that task's node. Other sources are clients
+ * of published ports. A client may use one source port towards two nodes that forward to the same
+ * task, so each node has a conntrack zone, and the task sees two ports. */
 static void guard_far(struct buf *out, const struct net_config *cfg, const struct net_own *own,
                       const struct judge *j) {
     buf_printf(out,
@@ -181,14 +183,13 @@ static void guard_far(struct buf *out, const struct net_config *cfg, const struc
                cfg->ipv6 ? "ip daddr 127.0.0.0/8" : TO_LOOPBACK, j->good, j->good);
 }
 
-/* Dropping what may never pass, before anything remembers it: this sees every packet, hence the
- * link group by its bits and not by a set. 
- * The source of each packet is judged, not only of the first: a forged one could end a neighbour's
- * connection. */
+/* Drops forbidden packets before conntrack sees them. This runs for every packet, so it tests the
+ * link group with a mask instead of a set. It checks the source of every packet, because a forged
+ * one could end another task's connection. */
 static void guard(struct buf *out, const struct net_config *cfg, const struct net_own *own,
                   const struct judge *j) {
-    static const char doors[] = "    iifgroup vmap { " OVERLAY " : goto frame, " SEALED
-                                " : goto unsealed, " ADMITTED " : goto admitted }\n";
+    static const char dispatch[] = "    iifgroup vmap { " OVERLAY " : goto frame, " SEALED
+                                   " : goto unsealed, " ADMITTED " : goto admitted }\n";
     bool others = own && own->number;
     if (others) guard_far(out, cfg, own, j);
     if (cfg->ipv6)
@@ -213,24 +214,25 @@ static void guard(struct buf *out, const struct net_config *cfg, const struct ne
                "%s"
                "    meta iifgroup & 0xffff0000 == 0x%x goto inside\n",
                if_ipv6(cfg, "    meta nfproto ipv6 accept\n"),
-               others ? doors
+               others ? dispatch
                : own  ? "    iifgroup " ADMITTED " goto admitted\n"
                       : "    iifgroup " ADMITTED " goto admitted\n"
                         "    iifgroup { " OVERLAY ", " SEALED " } accept\n",
                cfg->ipv6 ? "    meta nfproto ipv6 goto inside6\n" : NO_IPV6, j->last, j->priority,
                j->first, NET__GROUP_BASE);
     if (others) frames_in(out, own);
-    /* The name server knows its asker by the source, which a neighbour of the host can forge. */
+    /* The DNS server identifies a client by its source address, which a host on the LAN can
+     * forge. */
     buf_puts(out, "    udp dport 53 iifname != \"lo\" ip saddr . ip daddr @samenet drop\n"
                   "    ip daddr 127.0.0.0/8 iifname != \"lo\" drop\n"
                   "  }\n");
 }
 
-/* Out of the node. What nobody has of the pool would leave by the default route: it is refused, but where
- * the host has a route of its own. */
-static void leave(struct buf *out, const struct net_config *cfg) {
+/* Traffic that leaves the node. Unused pool addresses would follow the default route, so they are
+ * refused, except where the host has its own route. */
+static void outbound_rules(struct buf *out, const struct net_config *cfg) {
     static const char leaving[] = "    iifgroup @ours iifgroup != @internal oifgroup != @ours";
-    /* What clouds tell each machine, with its keys, and not at a link-local address: of Alibaba, of Azure. */
+    /* The metadata services of Alibaba and Azure, which hold credentials and are not link-local. */
     static const char clouds[] = "    iifgroup @tenants oifgroup != @ours ip daddr "
                                  "{ 100.100.100.200, 168.63.129.16 } drop\n";
     /* The metadata services of AWS, Google, Oracle, Akamai and Scaleway, and 169.254.0.0/16 through NAT64. For tenants
@@ -240,8 +242,8 @@ static void leave(struct buf *out, const struct net_config *cfg) {
         "fd00:c1::a9fe:0/112, fd00:a9fe:a9fe::1, fd00:42::42, 64:ff9b::a9fe:0/112 } drop\n"
         "    iifgroup @tenants ip6 daddr { 64:ff9b::a00:0/104, 64:ff9b::6440:0/106, "
         "64:ff9b::ac10:0/108, 64:ff9b::c0a8:0/112, 64:ff9b::a83f:8110, 64:ff9b:1::/48 } drop\n";
-    /* By any other protocol a tenant would be the node itself, as nat_post gives it no port of its own: the other end of
-     * a tunnel would believe it, and send it what is for the node. */
+    /* Other protocols have no port to translate, so a tenant's packets would look like the node's
+     * own. A tunnel endpoint would trust them, and the tenant would receive the node's traffic. */
     static const char protocols[] =
         "    iifgroup @tenants oifgroup != @ours $family meta l4proto != { "
         "tcp, udp, ${icmp|ipv6-icmp} } goto refuse_host\n";
@@ -258,16 +260,16 @@ static void leave(struct buf *out, const struct net_config *cfg) {
                    cfg->reached.parts[i].prefix_len);
 }
 
-/* What tasks send by these ports to a machine, their own or another, would be taken for what machines send each
- * other: a frame with whatever sender and target. */
+/* A task's packet to these ports of any node would be accepted as overlay traffic, with an
+ * arbitrary inner source and destination. */
 #define NO_FRAMES "udp dport " OWN_PORTS " drop\n"
 
-/* So would an answer to that port, which passes as established. The kernel there asks nothing from it, but its tasks
- * may leave by it, chosen or given by masquerading. */
+/* The same applies to a reply to that port, which passes as established. A peer's kernel never
+ * sends from it, but its tasks can, by choice or through masquerading. */
 #define NO_FRAMES_AS_ANSWERS "    udp sport " PORT " $ip saddr @machines$6 drop\n"
 
-/* Conntrack does not know by which device a packet comes: a neighbour of the host who guesses one port would have a
- * part in what two tasks say to each other. TCP has its sequence numbers, and pays no look into a set. */
+/* Conntrack ignores the ingress device, so a host on the LAN that guesses a port could inject
+ * datagrams between two tasks. TCP has sequence numbers, and is spared the set lookup. */
 #define NO_FORGED_DATAGRAMS                                                                        \
     "    meta l4proto udp meta iifgroup & 0xffff0000 != 0x4f520000 oifgroup @ours " SOURCE_IS_OURS \
     " drop\n"
@@ -289,24 +291,25 @@ static const char transit_chain[] =
 static const char to_transit[] =
     "    meta nfproto ipv6 iifgroup != @ours oifgroup != @ours goto transit6\n";
 
-/* Who may pass through the host. What has been answered was judged when it began: first, for it is
- * nearly every packet. What conntrack cannot place would pass with the address of a task where the
- * other side knows a VIP, and be answered by a reset that ends the connection. */
+/* The parts of the forward chain that differ between the tables. Established connections were
+ * checked when they began, and are accepted first because they are nearly all packets. Invalid
+ * packets are dropped: they would skip NAT, arrive with a task's address instead of the VIP, and
+ * provoke a reset that ends the connection. */
 struct passage {
     const char *priority, *first;
-    const char *counted;   /* who is asked holds a connection, too */
-    const char *published; /* where other machines may lead clients to */
+    const char *counted;   /* counts inbound connections against the tenant */
+    const char *published; /* where other nodes may forward clients */
     const char *refuse;
-    const char *other_machines; /* what tenants may not ask of them */
+    const char *other_machines; /* blocks tenants' access to other nodes */
 };
 static void through(struct buf *out, const struct net_config *cfg, const struct net_own *own,
                     const struct passage *t) {
     char vips[SUBNET_MAX];
     vip_pool(cfg, vips);
-    /* To a published port, whose entry was another machine; or from one itself. None is a router for
-     * others. Nobody is refused here: who was sent here too late, or while the sets are made anew, finds a
-     * task when TCP repeats itself; a reset would be the client's. */
-    if (*far(own, "x"))
+    /* Traffic to a published port that entered at another node, or comes from that node. It is
+     * never forwarded further. Misses are dropped, not rejected: after a stale forward or during a
+     * reload, the TCP retransmission finds a task, whereas a reset would reach the client. */
+    if (*if_clustered(own, "x"))
         buf_printf(out,
                    "  chain from_far {\n"
                    "    oifgroup " OVERLAY " drop\n"
@@ -332,17 +335,16 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
                "    iifgroup != @internal ct status dnat ct original $ip daddr != %s oifgroup != "
                "@internal accept\n",
                t->priority, t->first, cfg->no_ipv6_transit ? to_transit : "", t->counted,
-               far(own, "    iifgroup " OVERLAY " goto from_far\n"), vips);
-    buf_puts(out, far(own, "    iifgroup @ours oifgroup != @ours " NO_FRAMES));
+               if_clustered(own, "    iifgroup " OVERLAY " goto from_far\n"), vips);
+    buf_puts(out, if_clustered(own, "    iifgroup @ours oifgroup != @ours " NO_FRAMES));
     buf_puts(out, t->other_machines);
-    leave(out, cfg);
+    outbound_rules(out, cfg);
     buf_printf(out, "%s  }\n", t->refuse);
 }
 
-/* What tasks may ask of the host itself: names of their own network's gateway; and, unless the
- * network is internal or a tenant's, the host's services, but not by another network's gateway
- * address. Asked before routing, where there is a chain anyway: each one more costs every packet of
- * the host. */
+/* Tasks may reach DNS on their own network's gateway. Unless the network is internal or a tenant's,
+ * they may also reach the host's services, but not through another network's gateway. This runs in
+ * the existing prerouting chain, because another base chain would slow every packet of the host. */
 static void to_host(struct buf *out, const struct net_config *cfg, const struct net_own *own,
                     const char *refuse) {
     buf_printf(
@@ -358,7 +360,7 @@ static void to_host(struct buf *out, const struct net_config *cfg, const struct 
         "    " TARGET_IS_OURS " goto refuse_host\n"
         "  }\n",
         refuse, if_ipv6(cfg, ACCEPT_FIRST_OF_BLOCK),
-        far(own, "    iifgroup " OVERLAY " drop\n    " NO_FRAMES));
+        if_clustered(own, "    iifgroup " OVERLAY " drop\n    " NO_FRAMES));
 }
 /* An ICMP error is `related` to whatever connection it quotes, and passes with that. A tenant's must quote one with an
  * end in its own network. */
@@ -371,19 +373,22 @@ static void to_host(struct buf *out, const struct net_config *cfg, const struct 
 static const char refusal[] = "    meta l4proto tcp reject with tcp reset\n"
                               "    reject with icmpx admin-prohibited\n";
 static const char silent[] = "    drop\n";
-/* Who asks from here was counted when he did: see vip_refused. */
+/* Connections from local tasks are already counted: see vip_refused(). */
 static const char counted[] = "    iifgroup != @ours oifgroup vmap @asked\n"
                               "    iifgroup " OVERLAY " oifgroup vmap @asked\n";
 
-/* And to names: a task's `dns` may be another task, which the task's own machine asks. */
+/* Port 53 is allowed too: a task's `dns` may be another task, which the first task's node
+ * queries. */
 static const char to_published[] = "    $ip daddr . meta l4proto . th dport @opens$6 accept\n"
                                    "    meta l4proto { tcp, udp } th dport 53 accept\n"
                                    "    drop\n";
 
-/* Every machine answers on every published port, also for others' tasks. What a tenant asks of one is translated
- * here already: there a program of its own may have that port, and could not tell a tenant from this machine. Nothing
- * else of his gets there, so no port of mode host either. Machines say what addresses they have: what is here, or a
- * task's, is not theirs, and what may be a stranger's is only refused: who has the port would get his connections. */
+/* Every node serves every published port. A tenant's connection to another node's published port is
+ * translated here, because there a host program may own that port, and could not tell the tenant
+ * from this node. Nothing else of a tenant's reaches other nodes, including ports in host mode.
+ * Nodes report their own addresses, so local and task addresses are excluded. An unproven address
+ * may be a third party's, so it is refused instead of translated; otherwise the port's owner would
+ * receive those connections. */
 static const char ask_machines[] =
     "    iifgroup @tenants ip daddr @machines iifgroup != @internal fib daddr type != local "
     "ip daddr . ip daddr != @samenet goto ask_machine\n";
@@ -398,9 +403,9 @@ static const char to_machines[] =
 static const char no_machines[] =
     "    iifgroup @tenants oifgroup != @ours $ip daddr @machines$6 drop\n";
 
-/* A task of two networks, as in `cross`. Who asks a port of this machine whose task is on his own: his address must
- * not come back to him as another's. And a task that asks a published port of another network: there it is a client,
- * as this machine is. */
+/* SNAT for three cases: a task in two networks, as in `cross`; a node whose connection is forwarded
+ * back to one of its own tasks, and must not see its own address as the source; and a task that
+ * connects to another network's published port, where it appears as this node. */
 static void nat_far(struct buf *out, const struct net_own *own) {
     char ip[STR_IPV4_MAX], ip6[CIDR_TEXT_MAX];
     const struct cidr node = ipv6_of_node(own->number);
@@ -415,8 +420,8 @@ static void nat_far(struct buf *out, const struct net_own *own) {
                ip, ip6, ip, ip6);
 }
 
-/* Who was given a task that does not answer is given one again when TCP repeats itself, after a second: its
- * machine may be dead, and nobody knows yet. */
+/* An unanswered SYN expires after a second, so its retransmission picks a task again. The first
+ * task's node may have failed without being detected yet. */
 static void retry(struct buf *out, const struct net_config *cfg) {
     if (!cfg->no_timeouts)
         buf_puts(
@@ -426,10 +431,10 @@ static void retry(struct buf *out, const struct net_config *cfg) {
                cfg->no_timeouts ? "" : "    ct timeout set \"unanswered\"\n");
 }
 
-/* A tenant's connection that has ended counts no more, but would keep its place in the kernel's only table for two
- * minutes: some thousand a second would leave none for others. A connection has one set of timeouts, so those that were
- * led to a task have that of `retry` again. */
-static void end_soon(struct buf *out, const struct net_config *cfg) {
+/* A tenant's closed connections no longer count against its limit, but would stay in the global
+ * conntrack table for two minutes, so a few thousand per second could fill it. A connection has
+ * only one timeout policy, so that for DNAT repeats the setting of `retry`. */
+static void closed_timeouts(struct buf *out, const struct net_config *cfg) {
 #define ENDED "protocol tcp; l3proto ip; policy = { time_wait : 2, close : 2"
     if (!cfg->no_timeouts)
         buf_puts(out, "  ct timeout ended { " ENDED " }; }\n"
@@ -441,8 +446,8 @@ static void end_soon(struct buf *out, const struct net_config *cfg) {
                      "    ct timeout set \"ended\"\n");
 }
 
-/* Each question for a name is a connection, which would be remembered for half a minute: a program that asks 300 times
- * a second would have its tenant's share for that alone. */
+/* Each DNS query has a conntrack entry, by default for 30 seconds. At 300 queries per second, those
+ * alone would use up a tenant's connection limit. */
 static void ask_name(struct buf *out, const struct net_config *cfg) {
     if (!cfg->no_timeouts)
         buf_puts(out, "  ct timeout names { protocol udp; l3proto ip; policy = { unreplied : 5, "
@@ -477,8 +482,9 @@ static void nat(struct buf *out, const struct net_config *cfg, const struct net_
                "    $ip daddr . meta l4proto . th dport vmap @pubh$6\n"
                "    $family meta l4proto . th dport vmap @pub$6\n"
                "  }\n",
-               REINJECT_MARK, REINJECT_MARK, far(own, ask_machine), vips, far(own, ask_machines),
-               far(own, "    iifgroup " OVERLAY " accept\n"), link_local);
+               REINJECT_MARK, REINJECT_MARK, if_clustered(own, ask_machine), vips,
+               if_clustered(own, ask_machines),
+               if_clustered(own, "    iifgroup " OVERLAY " accept\n"), link_local);
     buf_printf(out,
                "  chain dnat_out { type nat hook output priority -100; policy accept;\n"
                "    $ip daddr ${127.0.0.0/8|::1} accept\n"
@@ -491,9 +497,9 @@ static void nat(struct buf *out, const struct net_config *cfg, const struct net_
                "    snat $ip to $ip saddr . $ip daddr map @self$6\n"
                "    snat ip to ip saddr . meta oifgroup map @cross\n",
                link_local);
-    if (*far(own, "x")) nat_far(out, own);
-    /* Who chose the port that he leaves by would speak as the host's program there, or as a published one, and get
-     * what is sent to that. */
+    if (*if_clustered(own, "x")) nat_far(out, own);
+    /* Tenants get random source ports. Otherwise one could impersonate a host program or a
+     * published port, and receive its traffic. */
     buf_puts(out,
              "    iifgroup @tenants oifgroup != @ours meta l4proto { tcp, udp } " SOURCE_IS_OURS
              " masquerade to :32768-65535 fully-random\n"
@@ -501,15 +507,14 @@ static void nat(struct buf *out, const struct net_config *cfg, const struct net_
              "  }\n");
 }
 
-/* A VIP that nothing serves is refused before routing, which has nowhere to send it. The reset is
- * not rate-limited as ICMP is. One that is served, and is seen here nevertheless, was between two
- * lookups when the tables were loaded anew, or has no place in its connection: dropped, because
- * what is sent again will do, and a refusal is for good. The same for a new connection to a task
- * whose link has just gone: the next try finds another task, or the link restored. A task whose
- * network has gone before it is nobody's, and would pass for a stranger that the host routes for. Then the marks
- * that chose the slots go. */
+/* A VIP without backends is rejected before routing; TCP gets a reset, which unlike ICMP is not
+ * rate-limited. A packet that still has a served VIP here raced with a reload, or is invalid for
+ * its connection. It is dropped, because a retransmission will succeed and a rejection is final. So
+ * is a new connection to a task whose link has just gone. Packets of a task whose network was
+ * removed are dropped, or they would be forwarded as unrelated traffic. Finally, the marks that
+ * selected the slots are cleared. */
 static void vip_refused(struct buf *out, const struct net_own *own, const char *vips) {
-    /* An answer goes back by the machine that the question came from. */
+    /* A reply returns through the node at which the connection entered. */
     static const char back[] =
         "    ct mark & 0xff000000 == 0x4f000000 ct direction reply meta mark set ct mark\n";
     static const char entry[] = NO_FRAMES_AS_ANSWERS
@@ -533,13 +538,14 @@ static void vip_refused(struct buf *out, const struct net_own *own, const char *
         "    meta mark & 0xff000000 == 0x%x meta mark set 0\n"
         "%s"
         "  }\n",
-        far(own, back), *far(own, "x") ? "established,untracked" : "established", NET__GROUP_BASE,
-        far(own, entry), vips, vips, MARK, MARK, far(own, for_tasks));
+        if_clustered(own, back), *if_clustered(own, "x") ? "established,untracked" : "established",
+        NET__GROUP_BASE, if_clustered(own, entry), vips, vips, MARK, MARK,
+        if_clustered(own, for_tasks));
 }
 
-static void shared(struct buf *out, const struct net_own *own) {
+static void put_shared_sets(struct buf *out, const struct net_own *own) {
     buf_puts(out, shared_sets);
-    buf_puts(out, far(own, far_sets));
+    buf_puts(out, if_clustered(own, far_sets));
 }
 
 void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct net_own *own) {
@@ -549,14 +555,16 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
     buf_puts(out, "table inet " HOLD " { flags owner; }\n"
                   "delete table inet " HOLD "\n"
                   "table inet " HOLD " { flags owner;\n");
-    shared(out, own);
+    put_shared_sets(out, own);
     guard(out, cfg, own, &hold_judge);
-    /* Without the published ports, which are many: it is alone only until the other table is back. */
-    through(
-        out, cfg, own,
-        &(struct passage){"filter + 10", "", "", "    accept\n", silent, far(own, no_machines)});
+    /* Omits the large set of published ports, since this table is alone only until the other is
+     * restored. */
+    through(out, cfg, own,
+            &(struct passage){"filter + 10", "", "", "    accept\n", silent,
+                              if_clustered(own, no_machines)});
     to_host(out, cfg, own, silent);
-    /* A VIP comes here only while the other table is missing: what is sent again finds it back. */
+    /* A VIP gets here only while the other table is missing. Drop it, so that a retransmission
+     * succeeds later. */
     buf_printf(out,
                "  chain after_dnat { type filter hook prerouting priority -98; policy accept;\n"
                "    meta iifgroup & 0xffff0000 != 0x4f520000 accept\n"
@@ -573,8 +581,8 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
     rules_expand_families(out, start, cfg->ipv6);
 }
 
-/* Behind everybody's `input` chains; see reinject.h. What comes back and is published no more must not
- * go round again. */
+/* Runs after all other `input` chains; see reinject.h. A reinjected packet whose port is no longer
+ * published must not loop. */
 void net__rules_admit(struct buf *out, bool v6) {
     const char *family = v6 ? "ip6" : "ip";
     buf_printf(out,
@@ -597,12 +605,12 @@ void net__rules_chains(struct buf *out, const struct net_config *cfg, const stru
     buf_puts(out, "table inet " TABLE "\n"
                   "delete table inet " TABLE "\n"
                   "table inet " TABLE " {\n");
-    shared(out, own);
+    put_shared_sets(out, own);
     buf_puts(out, maps);
-    buf_puts(out, far(own, far_maps));
+    buf_puts(out, if_clustered(own, far_maps));
     guard(out, cfg, own, &own_judge);
     retry(out, cfg);
-    end_soon(out, cfg);
+    closed_timeouts(out, cfg);
     ask_name(out, cfg);
     nat(out, cfg, own, vips);
     to_host(out, cfg, own, refusal);
@@ -612,12 +620,12 @@ void net__rules_chains(struct buf *out, const struct net_config *cfg, const stru
         "  chain over {\n    update @crowded { meta mark timeout 2m } meta mark set 0\n%s  }\n",
         refusal);
     through(out, cfg, own,
-            &(struct passage){"filter", far(own, fit), counted, to_published, refusal,
-                              far(own, to_machines)});
-    buf_puts(out, far(own, frames_out));
+            &(struct passage){"filter", if_clustered(own, clamp_mss), counted, to_published,
+                              refusal, if_clustered(own, to_machines)});
+    buf_puts(out, if_clustered(own, frames_out));
     buf_puts(out, "}\n");
     rules_expand_families(out, start, cfg->ipv6);
-    if (*far(own, "x")) {
+    if (*if_clustered(own, "x")) {
         buf_puts(out, "add element inet " TABLE " ours { " OVERLAY " }\n"
                       "add element inet " HOLD " ours { " OVERLAY " }\n");
     }

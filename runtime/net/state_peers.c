@@ -11,15 +11,16 @@
 #include "proto/model/value.h"
 #include "state_int.h"
 
-/* --- who they are --- */
+/* --- peers --- */
 
 /* Nodes at different sites can have the same private address. Inside WireGuard, each of them uses this instead. */
 static struct host_ip tunnel_address(uint32_t number) {
     return (struct host_ip){.v4 = NET__HOPS + number};
 }
 
-/* NULL: nothing. One VXLAN device sends by IPv4 or by IPv6. */
-static const char *what_is_wrong(const struct host_ip *own, const struct host_ip *ip, bool shared) {
+/* Returns NULL if IP is usable. A VXLAN device uses either IPv4 or IPv6, not both. */
+static const char *address_problem(const struct host_ip *own, const struct host_ip *ip,
+                                   bool shared) {
     bool v6 = host_is_v6(ip);
     if (!shared && memcmp(own, ip, sizeof *own) == 0) return "this node's";
     if (v6 ? ip->v6[0] == 0xff : !ip->v4 || ip->v4 >> 24 == 127 || ip->v4 >> 28 >= 14)
@@ -29,12 +30,12 @@ static const char *what_is_wrong(const struct host_ip *own, const struct host_ip
               : "IPv4, but this node's is IPv6: all nodes must use the same family";
 }
 
-/* One whose address is unknown or useless is left out, and told: the others are none the worse. */
+/* A peer with an unusable address is skipped and reported, so that the others still work. */
 static bool is_usable(struct net__state *s, const struct path_end *own, const Orlop__ViewPeer *p) {
     char text[HOST_IP_MAX];
     const struct path_end peer = path_end_of_peer(p);
     const struct host_ip ip = peer.address;
-    const char *wrong = what_is_wrong(&own->address, &ip, peer.nat.shares_address);
+    const char *wrong = address_problem(&own->address, &ip, peer.nat.shares_address);
     if ((own->nat.shares_address || peer.nat.shares_address) && !(own->wireguard && peer.wireguard))
         wrong = "usable only with WireGuard, because two nodes have the same private address";
     if (!wrong && p->number && p->number <= NET__NUMBER_MAX && p->number != s->own.number)
@@ -69,9 +70,9 @@ static struct net__peer peer_of(const struct path_end *own, const Orlop__ViewPee
     return peer;
 }
 
-/* --- what they are reached by --- */
+/* --- peer addresses --- */
 
-static int by_address_and_doubt(const void *a, const void *b) {
+static int by_address_proven_first(const void *a, const void *b) {
     const struct net__machine *x = a, *y = b;
     int r = compare_u32(a, b);
     return r ? r : compare_u32(&x->unproven, &y->unproven);
@@ -84,7 +85,7 @@ static struct net__machine machine_of(const Orlop__ViewPeer *p, uint32_t address
     return m;
 }
 
-/* Several may have the same, as that of a bridge for containers: one that has it for certain comes first. */
+/* Several nodes may report the same address, such as a container bridge's. A proven claim wins. */
 static int add_machines(struct net__state *s, const struct net_config *cfg,
                         const struct net_view *view) {
     size_t n = 0;
@@ -97,7 +98,7 @@ static int add_machines(struct net__state *s, const struct net_config *cfg,
         v[n++] = machine_of(p, p->address);
         for (size_t k = 0; k < p->n_addresses; k++) v[n++] = machine_of(p, p->addresses[k]);
     }
-    if (n > 1) qsort(v, n, sizeof *v, by_address_and_doubt);
+    if (n > 1) qsort(v, n, sizeof *v, by_address_proven_first);
     for (size_t i = 0; i < n; i++) {
         bool again = s->n_machines && v[s->n_machines - 1].address == v[i].address;
         bool vip = value_subnets_overlap(v[i].address, 32, cfg->vip_pool, cfg->vip_pool_prefix);
@@ -106,7 +107,7 @@ static int add_machines(struct net__state *s, const struct net_config *cfg,
     return 0;
 }
 
-/* Those that can be used, by name. */
+/* The usable peers, sorted by name. */
 struct peers {
     const Orlop__ViewPeer **v;
     size_t n;
@@ -118,7 +119,7 @@ static int by_name(const void *a, const void *b) {
 }
 
 static int compare_addresses(const struct net__peer *x, const struct net__peer *y) {
-    bool v6 = host_is_v6(&x->address); /* as that of all */
+    bool v6 = host_is_v6(&x->address); /* all peers use one family */
     if (v6) return memcmp(x->address.v6, y->address.v6, sizeof x->address.v6);
     return (x->address.v4 > y->address.v4) - (x->address.v4 < y->address.v4);
 }
@@ -128,7 +129,7 @@ static int by_address_and_number(const void *a, const void *b) {
     return r ? r : by_number(a, b);
 }
 
-/* Nodes say their own addresses. Of two that say the same the older one has it. */
+/* Nodes report their own addresses. If two report the same one, the older node keeps it. */
 static void drop_same_address(struct net__state *s, const struct peers *peers) {
     size_t n = 0;
     if (s->n_peers < 2) return;
@@ -184,9 +185,9 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
     return 0;
 }
 
-/* --- what lives there --- */
+/* --- remote address blocks --- */
 
-/* NULL: it is down, and nothing leads there. */
+/* Returns NULL if the node is down or unusable. */
 static const struct net__peer *peer_named(const struct net__state *s, const struct peers *peers,
                                           char *node) {
     Orlop__ViewPeer key = {.node = node};
@@ -233,8 +234,8 @@ static int by_subnet(const void *a, const void *b) {
     return r ? r : (x->prefix_len > y->prefix_len) - (x->prefix_len < y->prefix_len);
 }
 
-/* One part has one owner. */
-static void drop_doubles(struct net__state *s) {
+/* Each address block has one owner. */
+static void drop_duplicate_blocks(struct net__state *s) {
     size_t n = 0;
     if (s->n_remotes > 1) qsort(s->remotes, s->n_remotes, sizeof *s->remotes, by_subnet);
     for (size_t i = 0; i < s->n_remotes; i++)
@@ -247,20 +248,20 @@ static uint32_t last_of(const struct net__remote *r) {
     return r->subnet | (uint32_t) (UINT64_C(0xffffffff) >> r->prefix_len);
 }
 
-/* Is ADDRESS in one of the parts from FIRST on? */
+/* Whether ADDRESS is in any remote range from index FIRST on. */
 static bool is_in_part(const struct net__state *s, size_t first, uint32_t address) {
     for (size_t i = first; i < s->n_remotes && s->remotes[i].subnet <= address; i++)
         if (last_of(&s->remotes[i]) >= address) return true;
     return false;
 }
 
-/* Of the part at I in blocks; where others have addresses in one, each of its own. Into RET unless it is
- * NULL: how many. */
+/* Splits remote range I into fixed-size blocks, or into single addresses where a block contains
+ * another range. Returns their number, and stores them unless RET is NULL. */
 static size_t places_of(const struct net__state *s, size_t i, struct net__place *ret) {
     enum { SIZE = 1 << (32 - NET__BLOCK) };
     const struct net__remote *r = &s->remotes[i];
     uint64_t last = last_of(r);
-    size_t n = 0, inner = i + 1; /* those in it come behind it */
+    size_t n = 0, inner = i + 1; /* nested ranges sort after it */
     for (uint64_t a = r->subnet; a <= last; a += SIZE) {
         while (inner < s->n_remotes && last_of(&s->remotes[inner]) < a) inner++;
         struct net__place p = {(uint32_t) a, NET__BLOCK, r->number};
@@ -305,7 +306,7 @@ static int add_remotes(struct net__state *s, const struct net_view *view, const 
     s->remotes = mem_array(n + 1, sizeof *s->remotes);
     if (!s->remotes) return err_set(err, -ENOMEM, "remote address blocks");
     for (size_t i = 0; i < view->n_networks; i++) add_routes(s, view->networks[i], peers);
-    drop_doubles(s);
+    drop_duplicate_blocks(s);
     net__state_drop_refused(s);
     return add_places(s) < 0 ? err_set(err, -ENOMEM, "remote address blocks") : 0;
 }
@@ -341,7 +342,7 @@ void net__state_drop_refused(struct net__state *s) {
 
 /* --- mode: host --- */
 
-static void keep_here(struct net__forward *f, const uint32_t *here, size_t n_here) {
+static void keep_local_backends(struct net__forward *f, const uint32_t *here, size_t n_here) {
     uint32_t n = 0;
     for (uint32_t i = 0; i < f->n_live; i++) {
         uint32_t address = (uint32_t) (f->slots[i] >> 16);
@@ -360,7 +361,7 @@ int net__state_keep_here(struct net__state *s, const struct net_local *local, si
     qsort(here, n_local, sizeof *here, compare_u32);
     for (size_t i = 0; i < s->n_forwards; i++) {
         struct net__forward *f = &s->forwards[i];
-        if (f->here) keep_here(f, here, n_local);
+        if (f->here) keep_local_backends(f, here, n_local);
         if (f->n_live) {
             s->forwards[n++] = *f;
         } else {
