@@ -64,8 +64,8 @@ static int by_subnet(const void *a, const void *b) {
     return r ? r : compare_u32(&(*x)->prefix_len, &(*y)->prefix_len);
 }
 
-/* Of two that overlap the older one stays, whose number is lower as a rule. Sorted by subnet, one lies in
- * another that comes before it and has not ended. */
+/* Of two overlapping networks, keeps the one with the lower ID, which is usually the older. After
+ * sorting by subnet, a nested subnet follows the one that contains it. */
 static int refuse_overlaps(struct net__state *s) {
     auto_free struct net__network **sorted = mem_array(s->n_networks + 1, sizeof *sorted);
     size_t n = 0;
@@ -76,13 +76,13 @@ static int refuse_overlaps(struct net__state *s) {
     struct net__network *before = NULL;
     for (size_t i = 0; i < n; i++) {
         struct net__network *w = sorted[i];
-        bool meet = before && value_subnets_overlap(w->subnet, w->prefix_len, before->subnet,
-                                                    before->prefix_len);
-        if (meet && before->id < w->id) {
+        bool overlaps = before && value_subnets_overlap(w->subnet, w->prefix_len, before->subnet,
+                                                        before->prefix_len);
+        if (overlaps && before->id < w->id) {
             w->refused = NET__MEETS_OTHER;
             continue;
         }
-        if (meet) before->refused = NET__MEETS_OTHER;
+        if (overlaps) before->refused = NET__MEETS_OTHER;
         before = w;
     }
     return 0;
@@ -108,23 +108,22 @@ static int add_networks(struct net__state *s, const struct net_config *cfg,
     size_t wanted = 0;
     for (size_t i = 0; i < view->n_networks; i++) {
         struct net__network w = s->networks[i];
-        if (s->n_networks && s->networks[s->n_networks - 1].id == w.id)
-            continue; /* there already */
+        if (s->n_networks && s->networks[s->n_networks - 1].id == w.id) continue; /* duplicate */
         if (!w.refused && ++wanted > NET__NETWORKS_MAX) w.refused = NET__CROWDED;
         s->networks[s->n_networks++] = w;
     }
     return refuse_overlaps(s) < 0 ? err_set(err, -ENOMEM, "networks") : 0;
 }
 
-/* A share has parts, as the kernel looks at each connection of one before it adds the next: it is to pay for a
- * few hundred. */
-static uint32_t part_of(uint32_t connections) {
+/* A tenant's connection limit is split into parts, because the kernel scans all counted connections
+ * before it adds one. This keeps each scan to a few hundred entries. */
+static uint32_t limit_per_part(uint32_t connections) {
     return (connections - 1) / NET__SHARE_PARTS + 1;
 }
 
-/* What the kernel has counted under a name keeps the limit that it began with: another one has another name. */
+/* An existing kernel counter keeps its original limit, so the limit is part of the key. */
 uint32_t net_owner(const Orlop__ViewNetwork *n) {
-    uint64_t hash = str_hash(n->tenant, strlen(n->tenant)) + part_of(n->connections);
+    uint64_t hash = str_hash(n->tenant, strlen(n->tenant)) + limit_per_part(n->connections);
     return (uint32_t) (hash * NET__SHARE_PARTS);
 }
 
@@ -135,15 +134,15 @@ static int add_shares(struct net__state *s, const struct net_view *view, struct 
         const Orlop__ViewNetwork *v = view->networks[i];
         if (!v->connections || (v->id & 0xffff0000) != NET__GROUP_BASE) continue;
         s->shares[s->n_shares++] = (struct net__share){
-            .network = v->id, .owner = net_owner(v), .each = part_of(v->connections)};
+            .network = v->id, .owner = net_owner(v), .each = limit_per_part(v->connections)};
     }
     if (s->n_shares) qsort(s->shares, s->n_shares, sizeof *s->shares, compare_u32);
     return 0;
 }
 
-/* --- what is wrong with a service --- */
+/* --- service validation --- */
 
-static const char *wrong_port(const Orlop__Port *p) {
+static const char *port_error(const Orlop__Port *p) {
     uint32_t address;
     if (p->published == 0) return NULL; /* not chosen yet */
     if (p->published > UINT16_MAX || p->target == 0 || p->target > UINT16_MAX)
@@ -154,7 +153,7 @@ static const char *wrong_port(const Orlop__Port *p) {
                : NULL;
 }
 
-static const char *what_is_wrong(const struct net__state *s, const struct net_config *cfg,
+static const char *service_error(const struct net__state *s, const struct net_config *cfg,
                                  const Orlop__ViewService *v) {
     const struct net__network *net = net__state_network(s, v->network);
     const char *wrong = NULL;
@@ -165,14 +164,15 @@ static const char *what_is_wrong(const struct net__state *s, const struct net_co
     for (size_t i = 0; i < v->n_endpoints; i++)
         if (!inside(v->endpoints[i]->address, net->subnet, net->prefix_len))
             return "a replica's address is outside its network";
-    for (size_t i = 0; !wrong && i < v->n_ports; i++) wrong = wrong_port(v->ports[i]);
+    for (size_t i = 0; !wrong && i < v->n_ports; i++) wrong = port_error(v->ports[i]);
     return wrong;
 }
 
-/* --- how much there may be --- */
+/* --- capacity limit --- */
 
-struct load {                 /* of a service */
-    uint64_t targets, weight; /* the latter: with all others of its tenant, if it has one */
+struct load { /* of a service */
+    /* Weight: the tenant's total targets, or the service's if it has no tenant. */
+    uint64_t targets, weight;
     size_t service;
     const char *wrong;
 };
@@ -181,9 +181,9 @@ static uint32_t ip_protocol(const Orlop__Port *p) {
     return p->protocol == ORLOP__PORT__PROTOCOL__UDP ? IPPROTO_UDP : IPPROTO_TCP;
 }
 
-/* Every replica, also one that does not serve yet, or not any more: another machine that has chosen it may
- * know better, or does not know yet. Into RET unless it is NULL: how many. */
-static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
+/* Includes replicas that are not serving, because the node that picked one may have a newer or
+ * older view. Fills RET unless it is NULL, and returns the count. */
+static size_t list_open_targets(const Orlop__ViewService *v, struct net__open *ret) {
     size_t n = 0;
     for (size_t k = 0; k < v->n_route_ports; k++)
         for (size_t i = 0; i < v->n_endpoints; i++, n++)
@@ -194,7 +194,7 @@ static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
                                             (uint16_t) v->route_ports[k]};
     for (size_t k = 0; k < v->n_ports; k++) {
         const Orlop__Port *p = v->ports[k];
-        if (!p->published || p->host) continue; /* mode: host: it is its own machine's alone */
+        if (!p->published || p->host) continue; /* mode: host is never forwarded between nodes */
         struct net__open o = {.service = {(uint32_t) v->id, (uint32_t) (v->id >> 32)},
                               .protocol = ip_protocol(p),
                               .port = p->target};
@@ -208,8 +208,8 @@ static size_t opens_of(const Orlop__ViewService *v, struct net__open *ret) {
     return n;
 }
 
-static uint64_t targets_of(const struct net__state *s, const Orlop__ViewService *v) {
-    uint64_t serving = 0, n = 0, opens = s->own.number ? opens_of(v, NULL) : 0;
+static uint64_t count_targets(const struct net__state *s, const Orlop__ViewService *v) {
+    uint64_t serving = 0, n = 0, opens = s->own.number ? list_open_targets(v, NULL) : 0;
     for (size_t i = 0; i < v->n_endpoints; i++) serving += v->endpoints[i]->serving ? 1 : 0;
     if (v->vip) n += serving;
     for (size_t i = 0; i < v->n_ports; i++)
@@ -224,15 +224,15 @@ static int by_weight(const void *a, const void *b) {
     return (x->service > y->service) - (x->service < y->service);
 }
 
-static int by_place(const void *a, const void *b) {
+static int by_index(const void *a, const void *b) {
     const struct load *x = a, *y = b;
     return (x->service > y->service) - (x->service < y->service);
 }
 
-/* A tenant chooses into how many services it cuts what it has. */
+/* Weights are per tenant, because a tenant could split its targets over many small services. */
 static int add_weights(struct load *loads, Orlop__ViewService *const *services, size_t n) {
     char tenant[TENANT_FULL_MAX];
-    struct map firsts = {0}; /* of each tenant: the load that has the sum */
+    struct map firsts = {0}; /* tenant -> the load that holds its total */
     int r = 0;
     for (size_t i = 0; r == 0 && i < n; i++) {
         struct load *first = map_get(&firsts, tenant_beside(services[i]->app, "", tenant));
@@ -247,8 +247,8 @@ static int add_weights(struct load *loads, Orlop__ViewService *const *services, 
     return r;
 }
 
-/* Who has the most gives way first. */
-static int leave_out_largest(struct load *loads, Orlop__ViewService *const *services, size_t n) {
+/* Above NET__TARGETS_MAX, rejects the services with the highest weight first. */
+static int reject_largest(struct load *loads, Orlop__ViewService *const *services, size_t n) {
     uint64_t all = 0;
     for (size_t i = 0; i < n; i++) all += loads[i].targets;
     if (all <= NET__TARGETS_MAX) return 0;
@@ -262,26 +262,26 @@ static int leave_out_largest(struct load *loads, Orlop__ViewService *const *serv
             loads[i].wrong = "its replicas times its published ports exceed the node's remaining "
                              "load balancer capacity";
     }
-    qsort(loads, n, sizeof *loads, by_place);
+    qsort(loads, n, sizeof *loads, by_index);
     return 0;
 }
 
-static int weigh(const struct net__state *s, const struct net_config *cfg,
-                 Orlop__ViewService *const *services, size_t n, struct load **ret) {
+static int compute_loads(const struct net__state *s, const struct net_config *cfg,
+                         Orlop__ViewService *const *services, size_t n, struct load **ret) {
     auto_free struct load *loads = mem_array(n + 1, sizeof *loads);
     if (!loads) return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
-        loads[i] = (struct load){.service = i, .wrong = what_is_wrong(s, cfg, services[i])};
-        if (!loads[i].wrong) loads[i].targets = targets_of(s, services[i]);
+        loads[i] = (struct load){.service = i, .wrong = service_error(s, cfg, services[i])};
+        if (!loads[i].wrong) loads[i].targets = count_targets(s, services[i]);
     }
-    int r = leave_out_largest(loads, services, n);
+    int r = reject_largest(loads, services, n);
     if (r == 0) *ret = steal_ptr(&loads);
     return r;
 }
 
 /* --- forwards --- */
 
-/* Serving endpoints of V, or that of SLOT alone, as targets with PORT; sorted, doubles thrown out. */
+/* Collects V's serving endpoints (only SLOT's, if set) as sorted, unique targets with PORT. */
 static int collect_targets(const Orlop__ViewService *v, uint16_t port, uint32_t slot,
                            struct net__forward *f) {
     f->slots = mem_array(v->n_endpoints + 1, sizeof *f->slots);
@@ -353,19 +353,20 @@ static int add_service(struct net__state *s, const struct net_config *cfg,
     return r;
 }
 
-/* Where other machines may lead clients to. */
+/* Lists the targets to which other nodes may forward clients. */
 static int add_opens(struct net__state *s, Orlop__ViewService *const *services, size_t n_services,
                      const struct load *loads) {
     size_t n = 0, kept = 0;
     if (!s->own.number) n_services = 0;
-    for (size_t i = 0; i < n_services; i++) n += loads[i].wrong ? 0 : opens_of(services[i], NULL);
+    for (size_t i = 0; i < n_services; i++)
+        n += loads[i].wrong ? 0 : list_open_targets(services[i], NULL);
     s->opens = mem_array(n + 1, sizeof *s->opens);
     if (!s->opens) return -ENOMEM;
     n = 0;
     for (size_t i = 0; i < n_services; i++)
-        n += loads[i].wrong ? 0 : opens_of(services[i], &s->opens[n]);
+        n += loads[i].wrong ? 0 : list_open_targets(services[i], &s->opens[n]);
     if (n > 1) qsort(s->opens, n, sizeof *s->opens, net__by_open);
-    for (size_t i = 0; i < n; i++) /* two published ports may lead to one */
+    for (size_t i = 0; i < n; i++) /* published ports may share a target */
         if (kept == 0 || net__by_open(&s->opens[kept - 1], &s->opens[i]))
             s->opens[kept++] = s->opens[i];
     s->n_opens = kept;
@@ -388,7 +389,7 @@ static int add_services(struct net__state *s, const struct net_config *cfg,
                         Orlop__ViewService *const *services, size_t n_services, struct err *err) {
     auto_free struct load *loads = NULL;
     size_t n = n_services, n_left = 0;
-    int r = weigh(s, cfg, services, n_services, &loads);
+    int r = compute_loads(s, cfg, services, n_services, &loads);
     if (r < 0) return err_set(err, r, "services");
     for (size_t i = 0; i < n_services; i++) {
         n += services[i]->n_ports;
@@ -408,10 +409,9 @@ static int add_services(struct net__state *s, const struct net_config *cfg,
     return r < 0 ? err_set(err, r, "services") : 0;
 }
 
-/* Two services with one VIP or one published port: the scheduler and the proxy's holding socket
- * refuse that before; should it come here nevertheless, one of them gets it rather than nobody
- * anything. */
-static void drop_doubles(struct net__state *s) {
+/* The scheduler and the proxy's port reservation normally prevent two services from sharing a VIP
+ * or a published port. If it still happens, one of them wins, so that the update does not fail. */
+static void drop_duplicates(struct net__state *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_forwards; i++) {
         if (n > 0 && net__by_key(&s->forwards[n - 1], &s->forwards[i]) == 0) {
@@ -428,7 +428,7 @@ static void drop_doubles(struct net__state *s) {
 
 static void sort_forwards(struct net__state *s) {
     if (s->n_forwards > 1) qsort(s->forwards, s->n_forwards, sizeof *s->forwards, net__by_key);
-    drop_doubles(s);
+    drop_duplicates(s);
 }
 
 /* --- tasks of this node --- */
@@ -444,9 +444,8 @@ static void add_self(struct net__state *s, uint32_t source, uint32_t destination
     s->selfs[s->n_selfs++] = (struct net__self){source, destination, gateway};
 }
 
-/* A task in several networks asks a VIP of the second one by its default route, that is by its link
- * (and with its address) in the first: let it through and give it the address that belongs there.
- */
+/* A task in several networks reaches a VIP of network B through its default route, with its link
+ * and source address in network A. Allow that, and SNAT it to the task's address in B. */
 static void cross_pair(struct net__state *s, const struct net_local *a, const struct net_local *b) {
     const struct net__network *n = s->own.number ? net__state_network(s, b->network) : NULL;
     s->crosses[s->n_crosses++] = (struct net__cross){.source = a->address,
@@ -457,8 +456,10 @@ static void cross_pair(struct net__state *s, const struct net_local *a, const st
     add_self(s, a->address, b->address, b->gateway);
 }
 
-/* From the address that a task asks by to its others; put into FILL unless it is NULL. */
-static size_t pairs(const struct net_local *const *local, size_t n, struct net__state *fill) {
+/* Counts the pairs from a task's default-route address to its other addresses, and adds them to
+ * FILL unless it is NULL. */
+static size_t cross_network_pairs(const struct net_local *const *local, size_t n,
+                                  struct net__state *fill) {
     size_t count = 0;
     for (size_t i = 0, end; i < n; i = end) {
         for (end = i + 1; end < n && str_eq(local[end]->task, local[i]->task);) end++;
@@ -483,7 +484,8 @@ static size_t unique_pairs(void *array, size_t n, size_t size) {
     return kept;
 }
 
-/* Every address and itself; and the others of its task. Of too many some are left out: net_has_task. */
+/* Pairs each local address with itself and with its task's other addresses. Addresses beyond
+ * NET__LOCAL_MAX are omitted; see net_has_task(). */
 static int add_local(struct net__state *s, const struct net_local *local, size_t n_local,
                      struct err *err) {
     auto_free const struct net_local **sorted = mem_array(n_local + 1, sizeof *sorted);
@@ -491,19 +493,19 @@ static int add_local(struct net__state *s, const struct net_local *local, size_t
     for (size_t i = 0; i < n_local; i++) sorted[i] = &local[i];
     if (n_local > 1) qsort(sorted, n_local, sizeof *sorted, by_task);
     if (n_local > NET__LOCAL_MAX) n_local = NET__LOCAL_MAX;
-    size_t n = pairs(sorted, n_local, NULL);
+    size_t n = cross_network_pairs(sorted, n_local, NULL);
     s->crosses = mem_array(n + 1, sizeof *s->crosses);
     s->selfs = mem_array(n_local + n + 1, sizeof *s->selfs);
     if (!s->selfs || !s->crosses) return err_set(err, -ENOMEM, "task addresses");
     for (size_t i = 0; i < n_local; i++)
         add_self(s, sorted[i]->address, sorted[i]->address, sorted[i]->gateway);
-    pairs(sorted, n_local, s);
+    cross_network_pairs(sorted, n_local, s);
     s->n_selfs = unique_pairs(s->selfs, s->n_selfs, sizeof *s->selfs);
     s->n_crosses = unique_pairs(s->crosses, s->n_crosses, sizeof *s->crosses);
     return 0;
 }
 
-/* --- all of it --- */
+/* --- entry points --- */
 
 int net__state_from_view(const struct net_config *cfg, const struct net_view *view,
                          struct net__state **ret, struct err *err) {
@@ -526,7 +528,7 @@ int net__state_from_view(const struct net_config *cfg, const struct net_view *vi
     return 0;
 }
 
-/* Only what CHANGE names, in the networks of LOADED. */
+/* Builds a partial state with only the items in CHANGE, using the networks of LOADED. */
 int net__state_from_change(const struct net_config *cfg, const struct net__state *loaded,
                            const struct net_change *change, struct net__state **ret,
                            struct err *err) {
@@ -538,9 +540,9 @@ int net__state_from_change(const struct net_config *cfg, const struct net__state
     s->dual_stack = loaded->dual_stack;
     s->ipv6 = loaded->ipv6;
     int r = add_services(s, cfg, change->services, change->n_services, err);
-    if (r == 0 && s->n_left) r = -EAGAIN; /* noted with all others */
-    for (size_t i = 0; r == 0 && i < s->n_forwards; i++)
-        if (s->forwards[i].here && s->own.number) r = -EAGAIN; /* who is here? */
+    if (r == 0 && s->n_left) r = -EAGAIN;                /* rejections need a full update */
+    for (size_t i = 0; r == 0 && i < s->n_forwards; i++) /* Needs the full list of local tasks. */
+        if (s->forwards[i].here && s->own.number) r = -EAGAIN;
     if (r == 0) sort_forwards(s);
     if (r == 0) r = add_local(s, change->local, change->n_local, err);
     s->networks = NULL;

@@ -29,7 +29,7 @@ enum {
 
 /* --- generic netlink --- */
 
-static struct nlmsghdr *begin(void *buf, uint16_t family, uint8_t command) {
+static struct nlmsghdr *genl_begin(void *buf, uint16_t family, uint8_t command) {
     struct genlmsghdr *g;
     struct nlmsghdr *h = netlink_begin(buf, family, 0, sizeof *g, &g);
     g->cmd = command;
@@ -48,10 +48,10 @@ static int on_family(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-/* The question loads the module. */
+/* This request also loads the kernel module. */
 static int find_family(struct wireguard *w) {
     _Alignas(struct nlmsghdr) char buf[256];
-    struct nlmsghdr *h = begin(buf, GENL_ID_CTRL, CTRL_CMD_GETFAMILY);
+    struct nlmsghdr *h = genl_begin(buf, GENL_ID_CTRL, CTRL_CMD_GETFAMILY);
     mnl_attr_put_strz(h, CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
     int r = netlink_get(&w->genl, h, on_family, &w->family);
     if (r == -ENOENT || (r == 0 && !w->family)) return -EOPNOTSUPP;
@@ -60,8 +60,8 @@ static int find_family(struct wireguard *w) {
 
 /* --- the key --- */
 
-/* The bits that a key of Curve25519 has to have. The kernel sets them, too; but it compares what comes with
- * what it has, and takes any other bytes for a new key: then all peers have to agree on secrets anew. */
+/* Curve25519 key clamping. The kernel clamps too, but compares the unclamped input with its stored
+ * key. A difference counts as a key change and forces a new handshake with every peer. */
 void wireguard__clamp(uint8_t key[static NET_KEY_BYTES]) {
     key[0] &= 248;
     key[NET_KEY_BYTES - 1] = (uint8_t) ((key[NET_KEY_BYTES - 1] & 127) | 64);
@@ -80,7 +80,7 @@ static int read_key(const char *path, uint8_t ret[static NET_KEY_BYTES]) {
     return n == NET_KEY_BYTES ? 0 : -EBADMSG;
 }
 
-/* Any 32 bytes are one, once it is read. */
+/* Any 32 bytes are a valid key, because read_key() clamps them. */
 static int make_key(const char *path) {
     uint8_t key[NET_KEY_BYTES];
     if (getrandom(key, sizeof key, 0) != sizeof key) return -EIO;
@@ -110,7 +110,7 @@ static int set_key(struct wireguard *w) {
     uint8_t key[NET_KEY_BYTES];
     int r = read_key(w->path, key);
     if (r < 0) return r;
-    struct nlmsghdr *h = begin(buf, w->family, WG_CMD_SET_DEVICE);
+    struct nlmsghdr *h = genl_begin(buf, w->family, WG_CMD_SET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     mnl_attr_put(h, WGDEVICE_A_PRIVATE_KEY, sizeof key, key);
     mnl_attr_put_u16(h, WGDEVICE_A_LISTEN_PORT, DEFAULT_WIREGUARD_PORT);
@@ -120,16 +120,16 @@ static int set_key(struct wireguard *w) {
     return r;
 }
 
-struct look {
+struct device_query {
     uint8_t *public_key;
-    const struct net__state *want; /* NULL: peers are of no interest */
+    const struct net__state *want; /* NULL: ignore peers */
     uint8_t strays[STRAYS_MAX][NET_KEY_BYTES];
     size_t n;
     bool present[NET__PEERS_MAX]; /* by index in want->peers */
 };
 
 static void on_peer(void *arg, const uint8_t *key) {
-    struct look *l = arg;
+    struct device_query *l = arg;
     for (size_t i = 0; l->want && i < l->want->n_peers; i++) {
         if (memcmp(l->want->peers[i].key, key, NET_KEY_BYTES) != 0) continue;
         l->present[i] = true;
@@ -158,14 +158,14 @@ void wireguard__parse(const struct nlmsghdr *h, uint8_t public_key[static NET_KE
 }
 
 static int on_device(const struct nlmsghdr *h, void *arg) {
-    struct look *l = arg;
+    struct device_query *l = arg;
     wireguard__parse(h, l->public_key, on_peer, l);
     return 0;
 }
 
-static int look(struct wireguard *w, struct look *l) {
+static int query_device(struct wireguard *w, struct device_query *l) {
     _Alignas(struct nlmsghdr) char buf[256];
-    struct nlmsghdr *h = begin(buf, w->family, WG_CMD_GET_DEVICE);
+    struct nlmsghdr *h = genl_begin(buf, w->family, WG_CMD_GET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     l->public_key = w->public_key;
     l->n = 0;
@@ -209,7 +209,7 @@ static void put_allowed(struct nlmsghdr *h, const struct host_ip *ip) {
 static int change_peer(struct wireguard *w, const void *key, const struct net__peer *p,
                        enum endpoint which) {
     _Alignas(struct nlmsghdr) char buf[512];
-    struct nlmsghdr *h = begin(buf, w->family, WG_CMD_SET_DEVICE);
+    struct nlmsghdr *h = genl_begin(buf, w->family, WG_CMD_SET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     struct nlattr *peers = mnl_attr_nest_start(h, WGDEVICE_A_PEERS);
     struct nlattr *peer = mnl_attr_nest_start(h, 0);
@@ -263,11 +263,12 @@ int wireguard_reconnect(struct wireguard *w, const struct net__peer *p, bool alt
     return r < 0 ? r : put_peer(w, p, alternate ? ENDPOINT_ALTERNATE : ENDPOINT_PREFERRED);
 }
 
-/* --- the way in for IPv6 --- */
+/* --- IPv6 routing --- */
 
-/* Who names the device, as the forwarding entries do, goes into it: with IPv4 that is enough, with IPv6
- * there must be a route, or else any other one is taken, in plain text. Others do not ask this table. */
-static struct nlmsghdr *way_rule(void *buf, uint16_t type, uint16_t flags) {
+/* The FDB entries name the WireGuard device as their output interface. That is enough for IPv4, but
+ * IPv6 also needs a route through the device, or it uses another route and sends plaintext. The
+ * rule restricts the table to such packets. */
+static struct nlmsghdr *build_ipv6_rule(void *buf, uint16_t type, uint16_t flags) {
     struct fib_rule_hdr *f;
     struct nlmsghdr *h = netlink_begin(buf, type, flags, sizeof *f, &f);
     f->family = AF_INET6;
@@ -279,7 +280,7 @@ static struct nlmsghdr *way_rule(void *buf, uint16_t type, uint16_t flags) {
     return h;
 }
 
-static int lead_in(struct netlink *rt) {
+static int add_ipv6_route(struct netlink *rt) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *m, &m);
@@ -290,7 +291,7 @@ static int lead_in(struct netlink *rt) {
     mnl_attr_put_u32(h, RTA_OIF, ifname_index(WIREGUARD_DEVICE));
     int r = netlink_talk(rt, h);
     if (r == 0 || r == -EEXIST)
-        r = netlink_talk(rt, way_rule(buf, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL));
+        r = netlink_talk(rt, build_ipv6_rule(buf, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL));
     return r == -EEXIST ? 0 : r;
 }
 
@@ -298,7 +299,7 @@ int wireguard_remove(struct netlink *rt) {
     _Alignas(struct nlmsghdr) char buf[256];
     uint32_t link = ifname_index(WIREGUARD_DEVICE);
     if (!link) return 0;
-    (void) !netlink_talk(rt, way_rule(buf, RTM_DELRULE, 0)); /* there may be none */
+    (void) !netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* there may be none */
     return link_delete(rt, link);
 }
 
@@ -306,16 +307,16 @@ int wireguard_remove(struct netlink *rt) {
 
 int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
                      const struct net__state *want, struct err *err) {
-    auto_free struct look *l = mem_zalloc(sizeof *l);
+    auto_free struct device_query *l = mem_zalloc(sizeof *l);
     if (!l) return err_set(err, -ENOMEM, "WireGuard");
     l->want = want;
     int r = make_device(rt);
     if (r == 0) r = set_key(w);
     bool v6 = host_is_v6(&want->own.address);
     if (r == 0) r = overlay__configure(rt, WIREGUARD_DEVICE, NET__GROUP_SEALED, mtu, v6);
-    if (r == 0 && v6) r = lead_in(rt);
+    if (r == 0 && v6) r = add_ipv6_route(rt);
     do {
-        if (r == 0) r = look(w, l);
+        if (r == 0) r = query_device(w, l);
         for (size_t i = 0; r == 0 && i < l->n; i++) r = remove_peer(w, l->strays[i]);
     } while (r == 0 && l->n == STRAYS_MAX);
     for (size_t i = 0; r == 0 && i < want->n_peers; i++)
@@ -324,7 +325,7 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
 }
 
 int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err) {
-    struct look l = {0};
+    struct device_query l = {0};
     uint8_t key[NET_KEY_BYTES];
     if (w->family) return 0;
     if (!w->path) return err_set(err, -EOPNOTSUPP, "WireGuard");
@@ -335,7 +336,7 @@ int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err)
     if (r == -ENOENT) r = make_key(w->path);
     if (r == 0) r = make_device(rt);
     if (r == 0) r = set_key(w);
-    if (r == 0) r = look(w, &l); /* the kernel makes the public part */
+    if (r == 0) r = query_device(w, &l); /* the kernel derives the public key */
     if (r < 0) w->family = 0;
     return r < 0 ? err_set(err, r, "WireGuard") : 0;
 }
