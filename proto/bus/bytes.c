@@ -40,8 +40,8 @@ int bytes_make_room(struct wire_bytes *rx, size_t need) {
     return r < 0 && rx->len < rx->cap ? 0 : r;
 }
 
-/* What was used up is reclaimed when it is a quarter of the buffer: a byte moves at most three times, and queues.c
- * counts on no larger buffer than what may wait needs. */
+/* Compacts once a quarter of the buffer is consumed. That bounds copying to three moves per byte,
+ * and keeps the buffer size close to the queue limit, which queues.c relies on. */
 uint8_t *bytes_append(struct wire_bytes *b, size_t n) {
     if (b->cap - b->len < n && b->at >= b->cap / 4) compact(b);
     if (b->cap - b->len < n) {

@@ -22,11 +22,12 @@
 #include "wire.h"
 
 enum {
-    ACCEPTS = 16, /* under way at a time: a busy loop takes so many connections a turn */
+    ACCEPTS = 16, /* concurrent accepts, and so the limit per loop iteration */
     DIAL_MS = 10000,
-    REST_MS = 30000, /* a name server's own patience */
+    DIALER_GRACE_MS = 30000, /* the resolver's own timeout */
     SHAKE_BYTES = 32 << 10,
-    SHAKE_PIECES = 4, /* so many overtake: one that drips does not hold up its lane */
+    /* Prioritized reads per handshake, so that a slow sender cannot block its lane. */
+    SHAKE_PIECES = 4,
     SOCKET_MODE = 0600,
     URL_MAX = 512,
 };
@@ -48,8 +49,8 @@ struct shake {
     struct list link;
     struct endpoint *of;
     struct wire *wire;
-    size_t bytes, pieces; /* that have come */
-    bool refused;         /* the alert is on its way */
+    size_t bytes, pieces; /* received so far */
+    bool refused;         /* an alert is being sent */
 };
 
 static void shake_free(struct shake *h) {
@@ -63,7 +64,7 @@ static void shake_end(struct shake *h) {
     shake_free(h);
 }
 
-static void end_all(struct endpoint *e) {
+static void abort_handshakes(struct endpoint *e) {
     list_each_safe (at, &e->shakes) shake_end(list_entry(at, struct shake, link));
 }
 
@@ -76,22 +77,22 @@ static void shake_done(struct shake *h) {
     e->made(e->owner, w, 0, "");
 }
 
-/* Whoever listens has nobody to tell. */
-static void tell_failure(const struct endpoint *e, int code, const char *text) {
+/* Only dialers report failed handshakes. */
+static void report_failure(const struct endpoint *e, int code, const char *text) {
     if (!e->listens) e->made(e->owner, NULL, code, text);
 }
 
-/* The wire stays until the peer has closed or the time is up: closed with bytes unread, the kernel
- * would take back the alert that says why. */
+/* Keeps the connection until the peer closes it or the deadline passes. Closing with unread data
+ * would send a TCP reset, and the peer could lose the TLS alert. */
 static void shake_refuse(struct shake *h, int code, const char *text) {
     h->refused = true;
     bool waits = wire_receive(h->wire, 0) == 0;
     struct endpoint *e = h->of;
     if (!waits) shake_end(h);
-    tell_failure(e, code, text);
+    report_failure(e, code, text);
 }
 
-static void shake_go_on(struct shake *h) {
+static void shake_continue(struct shake *h) {
     struct err err = {0};
     int r = wire_handshake(h->wire, &err);
     if (r > 0) {
@@ -128,7 +129,7 @@ static void on_received(void *owner) {
         if (h->bytes > SHAKE_BYTES || wire_receive(h->wire, 0) < 0) shake_end(h);
         return;
     }
-    shake_go_on(h);
+    shake_continue(h);
 }
 
 static void on_sent(void *owner) {
@@ -141,8 +142,8 @@ static void on_broken(void *owner, int code, const char *text) {
     bool refused = h->refused;
     shake_end(h);
     if (refused) return;
-    tell_failure(e, code,
-                 code == -ECONNRESET ? "closed by the peer during the TLS handshake" : text);
+    report_failure(e, code,
+                   code == -ECONNRESET ? "closed by the peer during the TLS handshake" : text);
 }
 
 static const struct wire_ops shake_ops = {on_received, on_sent, on_broken};
@@ -160,12 +161,12 @@ static void make_room_for_shake(struct endpoint *e) {
     }
 }
 
-/* W has its filter. A dialer speaks first. */
+/* W must have its TLS state. The dialer sends the first message. */
 static void shake_begin(struct endpoint *e, struct wire *w) {
     struct shake *h = mem_zalloc(sizeof *h);
     if (!h) {
         wire_close(w);
-        tell_failure(e, -ENOMEM, "out of memory for TLS");
+        report_failure(e, -ENOMEM, "out of memory for TLS");
         return;
     }
     if (e->listens) w->recv_mail.lane = mailbox_lane_of_address(e->pool->mailbox, wire_peer_ip(w));
@@ -176,14 +177,14 @@ static void shake_begin(struct endpoint *e, struct wire *w) {
     w->deadline_ms = clock_mono_ms() + WIRE_SHAKE_MS;
     wire_attach(w, &shake_ops, h);
     if (!e->listens)
-        shake_go_on(h);
+        shake_continue(h);
     else if (wire_receive(w, 0) < 0)
         shake_end(h);
 }
 
 /* --- connections ----------------------------------------------------------------------------- */
 
-/* The part of listener and dialer that is the same: one aio whose output is a stream. */
+/* Shared by listeners and dialers: one aio whose output is a stream. */
 struct maker {
     struct endpoint *of;
     struct mail mail;
@@ -195,7 +196,7 @@ struct maker {
 struct wire_listener {
     struct endpoint endpoint;
     struct maker makers[ACCEPTS];
-    size_t n_makers; /* that are not freed */
+    size_t n_makers; /* not freed yet */
     nng_stream_listener *nng;
     bool closing;
 };
@@ -204,7 +205,7 @@ struct wire_dialer {
     struct endpoint endpoint;
     struct maker maker;
     nng_stream_dialer *nng;
-    bool cut_short; /* closed while it dialled */
+    bool cut_short; /* closed during a dial */
 };
 
 static void on_made(void *arg) {
@@ -265,7 +266,7 @@ static void maker_close(struct maker *k) {
     if (!k->busy) mailbox_push(k->of->pool->mailbox, &k->mail);
 }
 
-/* *ret is nng's name of URL, in BUF when it is not the same. */
+/* Sets *RET to the URL to pass to nng, using BUF if it differs from URL. */
 static int check_url(struct endpoint *e, const char *url, char buf[static URL_MAX],
                      const char **ret, struct err *err) {
     *ret = url;
@@ -277,9 +278,9 @@ static int check_url(struct endpoint *e, const char *url, char buf[static URL_MA
                        "'%s': only ipc://, tls:// and tcp:// addresses are supported", url);
     if (!(e->listens ? e->pool->tls.listen : e->pool->tls.dial))
         return err_say(err, -ENOKEY, "'%s' needs a certificate, and there is none", url);
-    /* nng tries the first address of a name alone, which is of IPv6 where there is one; schedulers listen by
-     * IPv4 unless their address is one of IPv6 in brackets. Only for names: nng looks for addresses of a family
-     * that this machine has, and loopback alone is none. */
+    /* nng only tries a name's first address, which is IPv6 if there is one, but schedulers listen
+     * on IPv4 unless given an IPv6 literal. So names use tcp4. Literals do not, because nng only
+     * resolves configured address families, and loopback does not count as configured. */
     const char *host = strstr(url, "://") + strlen("://");
     bool is_name = !e->listens && *host != '[' && host[strspn(host, "0123456789.:")] != '\0';
     snprintf(buf, URL_MAX, "%s://%s", is_name ? "tcp4" : "tcp", host);
@@ -306,8 +307,8 @@ static void accept_free(struct maker *k) {
     if (--l->n_makers == 0) listener_free(l);
 }
 
-/* Somebody listens: -EADDRINUSE. Nobody does: the file that the last one left is removed. */
-static int clear_socket(const char *path, struct err *err) {
+/* Returns -EADDRINUSE if a process still listens on PATH. */
+static int remove_stale_socket(const char *path, struct err *err) {
     struct stat st;
     if (lstat(path, &st) < 0)
         return errno == ENOENT ? 0 : err_set(err, -errno, "cannot stat %s", path);
@@ -325,11 +326,11 @@ static int clear_socket(const char *path, struct err *err) {
     return 0;
 }
 
-/* The mode is set by nng between bind(2) and listen(2): before that nobody can connect. */
+/* nng sets the file mode between bind(2) and listen(2), so no client can connect earlier. */
 static int open_listener(struct wire_listener *l, const char *url, struct err *err) {
     bool ipc = str_starts(url, "ipc://");
     if (ipc) {
-        int r = clear_socket(url + strlen("ipc://"), err);
+        int r = remove_stale_socket(url + strlen("ipc://"), err);
         if (r < 0) return r;
     }
     int code = nng_stream_listener_alloc(&l->nng, url);
@@ -383,16 +384,16 @@ int wire_listener_port(const struct wire_listener *l) {
 void wire_listener_close(struct wire_listener *l) {
     if (!l || l->closing) return;
     l->closing = true;
-    end_all(&l->endpoint);
+    abort_handshakes(&l->endpoint);
     for (size_t i = 0; i < ACCEPTS; i++) maker_close(&l->makers[i]);
     nng_stream_listener_close(l->nng);
 }
 
 /* --- dialers --------------------------------------------------------------------------------- */
 
-/* nng up to 1.10 panics when a dialer is freed while nng's resolver has its address, also a numeric one: the
- * resolver's thread and the free both end the same request. So one that was closed while it dialled rests until
- * the resolver must be done; what rests at the process's end is left to that. */
+/* nng up to 1.10 panics if a dialer is freed while its address, even a numeric one, is being
+ * resolved: both threads complete the same request. A dialer closed during a dial is therefore
+ * freed only after the resolver's timeout. Any that remain at exit are not freed. */
 struct resting {
     struct list link;
     nng_stream_dialer *nng;
@@ -400,11 +401,11 @@ struct resting {
 };
 static struct list resting = {&resting, &resting}; /* the oldest first; [bus] */
 
-static void free_rested(void) {
+static void free_expired_dialers(void) {
     int64_t now_ms = clock_mono_ms();
     list_each_safe (it, &resting) {
         struct resting *r = list_entry(it, struct resting, link);
-        if (now_ms - r->since_ms < REST_MS) return;
+        if (now_ms - r->since_ms < DIALER_GRACE_MS) return;
         list_del(it);
         nng_stream_dialer_free(r->nng);
         mem_free(r);
@@ -427,7 +428,7 @@ static void dialer_free(struct maker *k) {
 int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, void *owner,
                     struct wire_dialer **ret, struct err *err) {
     char buf[URL_MAX];
-    free_rested();
+    free_expired_dialers();
     auto_free struct wire_dialer *d = mem_zalloc(sizeof *d);
     if (!d) return err_set(err, -ENOMEM, "cannot dial %s", url);
     endpoint_init(&d->endpoint, pool, made, owner);
@@ -457,7 +458,7 @@ bool wire_dialer_is_reached(const struct wire_dialer *d) {
 
 void wire_dialer_close(struct wire_dialer *d) {
     if (!d || d->maker.closing) return;
-    end_all(&d->endpoint);
+    abort_handshakes(&d->endpoint);
     d->cut_short = d->maker.busy;
     maker_close(&d->maker);
     nng_stream_dialer_close(d->nng);

@@ -24,7 +24,7 @@
 
 #define WORKERS_SOCKET "worker.sock"
 
-enum { BACKLOG = 1024, REST_MS = 1000, WORKERS_LISTENER = 3 };
+enum { BACKLOG = 1024, BACKOFF_MS = 1000, WORKERS_LISTENER = 3 };
 
 struct http_worker {
     uv_loop_t *loop;
@@ -35,8 +35,8 @@ struct http_worker {
     char *path, *cgroup_parent, *cgroup;
     bool yields, own_api, vouches;
     int dir, listener;
-    struct sockaddr_un address;  /* of that */
-    struct bus_listener *asks;   /* NULL: there was no worker yet */
+    struct sockaddr_un address;  /* of the listener */
+    struct bus_listener *asks;   /* NULL until the first worker starts */
     struct helper_watch *worker; /* NULL: none */
     pid_t pid;
     int64_t started_ms;
@@ -44,17 +44,17 @@ struct http_worker {
     struct timer rest;
 };
 
-static void *close_and_end(void *fd) {
+static void *close_thread(void *fd) {
     (void) close((int) (intptr_t) fd);
     return NULL;
 }
 
-/* Who closes a socket closes the descriptors that wait in it, and the kernel takes long for some kinds. A tenant's
- * container, whose desk has a cgroup, gets a thread for that. */
+/* Closing a socket also closes descriptors queued in it (SCM_RIGHTS), which can block. Sockets
+ * exposed to a tenant's container (d->cgroup is set) are therefore closed in a thread. */
 static void close_socket(const struct http_worker *d, int *fd) {
     pthread_t thread;
     if (!d->cgroup || *fd < 0 ||
-        pthread_create(&thread, NULL, close_and_end, (void *) (intptr_t) *fd) != 0) {
+        pthread_create(&thread, NULL, close_thread, (void *) (intptr_t) *fd) != 0) {
         fd_close(fd);
         return;
     }
@@ -62,26 +62,26 @@ static void close_socket(const struct http_worker *d, int *fd) {
     *fd = -1;
 }
 
-/* ---- its worker ---- */
+/* --- worker process --- */
 
 static void on_client(uv_poll_t *h, int status, int events);
 
 static void listen_again(struct http_worker *d) {
-    (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* nobody else polls it */
+    (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* the only poller */
 }
 
-static void on_rested(void *ctx) {
+static void on_backoff_done(void *ctx) {
     listen_again(ctx);
 }
 
-static void rest(struct http_worker *d) {
-    size_t most = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
-    for (size_t i = 0; i < most; i++) {
+static void back_off(struct http_worker *d) {
+    size_t limit = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
+    for (size_t i = 0; i < limit; i++) {
         int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
         if (client < 0) break;
         close_socket(d, &client);
     }
-    timer_start(&d->rest, d->loop, REST_MS, on_rested, d);
+    timer_start(&d->rest, d->loop, BACKOFF_MS, on_backoff_done, d);
 }
 
 static void on_worker_ended(void *ctx, int status) {
@@ -90,8 +90,8 @@ static void on_worker_ended(void *ctx, int status) {
     if (status != 0)
         log_warn("docker.worker", "of=%s status=0x%x next=\"another worker for the next client\"",
                  d->path, (unsigned) status);
-    if (clock_mono_ms() - d->started_ms < REST_MS)
-        rest(d);
+    if (clock_mono_ms() - d->started_ms < BACKOFF_MS)
+        back_off(d);
     else
         listen_again(d);
 }
@@ -134,7 +134,7 @@ static void on_client(uv_poll_t *h, int status, int events) {
     if (start_worker(d, &err) == 0) return;
     log_warn("docker.worker", "of=%s err=\"%s\" next=\"retry for the next client\"", d->path,
              err.text);
-    rest(d);
+    back_off(d);
 }
 
 /* ---- the socket ---- */
@@ -146,7 +146,7 @@ static int listen_to_clients(struct http_worker *d, const char *name) {
     if (d->listener >= 0) return uv_poll_init(d->loop, &d->clients, d->listener);
     a->sun_family = AF_UNIX;
     snprintf(a->sun_path, sizeof a->sun_path, OS_FD_PATH "/%s", d->dir, name);
-    (void) unlink(a->sun_path); /* that of an earlier process */
+    (void) unlink(a->sun_path); /* stale socket */
     d->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (d->listener < 0 || bind(d->listener, (const struct sockaddr *) a, sizeof *a) < 0 ||
         chmod(a->sun_path, 0666) < 0 || listen(d->listener, BACKLOG) < 0)
@@ -154,7 +154,7 @@ static int listen_to_clients(struct http_worker *d, const char *name) {
     return uv_poll_init(d->loop, &d->clients, d->listener);
 }
 
-static void desk_free(struct http_worker *d) {
+static void http_worker_free(struct http_worker *d) {
     close_socket(d, &d->listener);
     fd_close(&d->dir);
     mem_free(d->path);
@@ -180,10 +180,10 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
                               .dir = -1,
                               .listener = steal_fd(&given)};
     if (c->as) d->as = *c->as;
-    bool whole = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
-    int r = whole ? listen_to_clients(d, c->socket) : -ENOMEM;
+    bool allocated = d->path && (!c->cgroup || (d->cgroup_parent && d->cgroup));
+    int r = allocated ? listen_to_clients(d, c->socket) : -ENOMEM;
     if (r < 0) {
-        desk_free(d);
+        http_worker_free(d);
         return err_set(err, r, "cannot listen in %s", c->dir);
     }
     d->clients.data = d;
@@ -205,7 +205,7 @@ bool http_worker_has_worker(const struct http_worker *d) {
 
 static void on_handle_closed(uv_handle_t *h) {
     struct http_worker *d = h->data;
-    desk_free(d);
+    http_worker_free(d);
 }
 
 void http_worker_close(struct http_worker *d, bool leaving) {

@@ -17,7 +17,7 @@ bool peer__is_trusted(const struct bus_conn *c) {
     return !peer__is_anonymous(c) && (c->peer.role == ROLE_SCHEDULER || c->peer.role == ROLE_ADMIN);
 }
 
-/* To look at who asks to join takes long, and members wait meanwhile. */
+/* Anonymous peers get one frame per turn: join requests are expensive and delay members. */
 unsigned peer__frames(const struct bus_conn *c) {
     if (peer__is_trusted(c)) return FRAMES_PER_TURN;
     if (peer__is_anonymous(c) || c->group->n > FRAMES_PER_TURN) return 1;
@@ -40,7 +40,7 @@ static struct bus_group *group_of(struct bus_conn *c) {
 }
 
 static void count_receiving(struct bus_conn *c, size_t bytes) {
-    c->group->receiving += bytes - c->receiving; /* it wraps, and back */
+    c->group->receiving += bytes - c->receiving; /* unsigned wraparound is intended */
     if (c->group->of_tenant) c->listener->tenants_receiving += bytes - c->receiving;
     c->receiving = bytes;
 }
@@ -55,7 +55,7 @@ void peer__count_streams(struct bus_conn *c) {
     if (c->group) count_streams(c, c->streams.n);
 }
 
-/* One that was answered stays until its asker has ended it, which may be never. */
+/* A stream counts even after the response, until the client closes it, which it may never do. */
 bool peer__may_open_stream(const struct bus_conn *c) {
     const struct bus_group *g = c->group;
     if (peer__is_trusted(c)) return c->streams.n < BUS_STREAMS_MAX;
@@ -82,20 +82,22 @@ void peer__evict(struct bus_conn *c, const char *why) {
     conn__break(c, -EBUSY, "%s", why);
 }
 
-/* Of tenants' people the one with most bytes, or else most connections. */
-static struct bus_group *largest_of_tenants(const struct bus_listener *l, bool by_bytes) {
-    struct bus_group *most = NULL;
+/* Returns the tenant user with the most buffered bytes if BY_BYTES, otherwise with the most
+ * connections. */
+static struct bus_group *largest_tenant_group(const struct bus_listener *l, bool by_bytes) {
+    struct bus_group *largest = NULL;
     void *value;
     for (size_t i = 0; map_next(&l->members, &i, NULL, &value);) {
         struct bus_group *g = value;
-        if (g->of_tenant && (!most || (by_bytes ? g->receiving > most->receiving : g->n > most->n)))
-            most = g;
+        if (g->of_tenant &&
+            (!largest || (by_bytes ? g->receiving > largest->receiving : g->n > largest->n)))
+            largest = g;
     }
-    return most;
+    return largest;
 }
 
-/* Who has waited longest for the rest of its frame. */
-static void end_receiving(struct bus_group *g) {
+/* Evicts G's oldest connection that holds a large receive buffer. */
+static void evict_oldest_receiver(struct bus_group *g) {
     list_each (it, &g->conns) {
         struct bus_conn *c = list_entry(it, struct bus_conn, place);
         if (!c->receiving) continue;
@@ -107,13 +109,13 @@ static void end_receiving(struct bus_group *g) {
 void peer__account_rx(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
     if (peer__is_trusted(c)) return;
-    size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* who is in a group has come by TLS */
+    size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* groups imply TLS */
     count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
-    while (c->group && c->group->receiving > RECEIVING_ONE_MAX) end_receiving(c->group);
-    struct bus_group *most = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
-                                 ? largest_of_tenants(l, true)
-                                 : NULL;
-    if (most) end_receiving(most); /* one for each that grows */
+    while (c->group && c->group->receiving > RECEIVING_ONE_MAX) evict_oldest_receiver(c->group);
+    struct bus_group *largest = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
+                                    ? largest_tenant_group(l, true)
+                                    : NULL;
+    if (largest) evict_oldest_receiver(largest); /* one eviction per call */
 }
 
 static struct mail_lane *lane_of(const struct bus_conn *c) {
@@ -124,8 +126,8 @@ static struct mail_lane *lane_of(const struct bus_conn *c) {
     return mailbox_lane_of_name(mb, c->peer.name);
 }
 
-/* One that is broken already goes first. */
-static struct bus_conn *stranger_to_go(const struct bus_listener *l) {
+/* Prefers a broken connection, then the oldest one from the busiest address. */
+static struct bus_conn *pick_anonymous_victim(const struct bus_listener *l) {
     struct mail_census senders = {0};
     struct bus_conn *c = NULL;
     list_each (it, &l->strangers.conns) {
@@ -153,12 +155,13 @@ void peer__admit(struct bus_conn *c) {
     g->n++;
     c->wire->recv_mail.lane = lane_of(c);
     if (g->n > g->max && g == &c->listener->strangers)
-        peer__evict(stranger_to_go(c->listener), "too many connections without a certificate");
+        peer__evict(pick_anonymous_victim(c->listener),
+                    "too many connections without a certificate");
     else if (g->n > g->max)
         peer__evict(list_entry(g->conns.next, struct bus_conn, place),
                     "too many connections with the same certificate");
     else if (c->listener->tenants_conns > TENANTS_CONNS_MAX &&
-             (g = largest_of_tenants(c->listener, false)))
+             (g = largest_tenant_group(c->listener, false)))
         peer__evict(list_entry(g->conns.next, struct bus_conn, place),
                     "too many tenant connections");
 }

@@ -10,19 +10,19 @@ static bool is_shared(const struct bus_conn *c) {
     return c->urgent || c->peer.role == ROLE_SCHEDULER || c->listener->vouched;
 }
 
-static bool waits(const struct bus_conn *c) {
+static bool has_queued_data(const struct bus_conn *c) {
     return c->listener && c->state == CONN_UP && wire_queued(c->wire) > 0;
 }
 
 static size_t held_by(const struct bus_conn *c) {
-    return waits(c) ? c->wire->out.cap + c->wire->pending.cap : 0;
+    return has_queued_data(c) ? c->wire->out.cap + c->wire->pending.cap : 0;
 }
 
 static size_t held_by_all(const struct bus *b, bool shared) {
     size_t held = 0;
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (waits(c) && is_shared(c) == shared) held += held_by(c);
+        if (has_queued_data(c) && is_shared(c) == shared) held += held_by(c);
     }
     return held;
 }
@@ -35,11 +35,12 @@ bool queues__take_answer(const struct bus_conn *c, size_t len) {
            held_by_all(c->bus, true) <= SHARED_BYTES / 2;
 }
 
-/* One client's request may go to every node. Answers alone do not come so far, so who leaves them unread stops no request. */
+/* One client request may fan out to every node. This limit is higher than the one for responses, so
+ * unread responses cannot block requests. */
 bool queues__take_request(const struct bus_conn *c, size_t len) {
-    enum { MOST = SHARED_BYTES - SHARED_BYTES / 4 };
+    enum { LIMIT = SHARED_BYTES - SHARED_BYTES / 4 };
     if (!c->listener || len <= ERR_TEXT_MAX || !is_shared(c)) return true;
-    return c->bus->pool.held <= MOST || held_by_all(c->bus, true) <= MOST;
+    return c->bus->pool.held <= LIMIT || held_by_all(c->bus, true) <= LIMIT;
 }
 
 static void count_by_name(const struct bus *b) {
@@ -53,37 +54,40 @@ static void count_by_name(const struct bus *b) {
     }
 }
 
-/* Who fills the room by many connections goes first, however well each of them reads. To end one that holds next to nothing
- * frees next to nothing; and administrators are the last to go. */
-static int rank_of(const struct bus_conn *c) {
+/* The highest rank is evicted first. 3: a peer that fills the budget through many connections, even
+ * if each one reads. 2: other named peers. 1: administrators, schedulers and unnamed peers. 0:
+ * short queues, which would free almost nothing. */
+static int eviction_rank(const struct bus_conn *c) {
     if (!peer__is_trusted(c) && c->group->held - held_by(c) > NAME_QUEUE_MAX) return 3;
     if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;
     return *c->peer.name && c->peer.role != ROLE_ADMIN && c->peer.role != ROLE_SCHEDULER ? 2 : 1;
 }
 
-/* Then who has read nothing for longest: one that reads, be its queue the longest of all, stays. */
-static bool goes_before(const struct bus_conn *c, const struct bus_conn *other) {
-    if (rank_of(c) != rank_of(other)) return rank_of(c) > rank_of(other);
+/* Within a rank, the connection that has been stalled longest is evicted first, regardless of queue
+ * length. */
+static bool is_evicted_before(const struct bus_conn *c, const struct bus_conn *other) {
+    if (eviction_rank(c) != eviction_rank(other)) return eviction_rank(c) > eviction_rank(other);
     if (c->moved_at != other->moved_at) return c->moved_at < other->moved_at;
     return wire_queued(c->wire) > wire_queued(other->wire);
 }
 
-/* A node that gives credit for what it has not read could keep so much that others' answers are refused, and stay. Nothing
- * that others send it makes a buffer larger than BUS_QUEUE_BYTES. */
-static void end_hoarders(struct bus *b) {
-    enum { MOST = BUS_QUEUE_BYTES + NAME_QUEUE_MAX };
-    if (b->pool.held <= MOST) return;
+/* A node that grants flow-control credit without reading could hold enough memory to get other
+ * peers' responses rejected, yet avoid eviction. Traffic from other peers alone cannot grow its
+ * buffer beyond BUS_QUEUE_BYTES. */
+static void close_stalled_nodes(struct bus *b) {
+    enum { LIMIT = BUS_QUEUE_BYTES + NAME_QUEUE_MAX };
+    if (b->pool.held <= LIMIT) return;
     count_by_name(b);
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (waits(c) && is_shared(c) && !peer__is_trusted(c) && c->group->held > MOST)
+        if (has_queued_data(c) && is_shared(c) && !peer__is_trusted(c) && c->group->held > LIMIT)
             conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it",
-                        MOST >> 20);
+                        LIMIT >> 20);
     }
 }
 
 void queues__keep_bounded(struct bus *b) {
-    end_hoarders(b);
+    close_stalled_nodes(b);
     while (b->pool.held > BUS_QUEUE_BYTES) {
         bool shared = held_by_all(b, true) > SHARED_BYTES;
         struct bus_conn *first = NULL;
@@ -91,7 +95,9 @@ void queues__keep_bounded(struct bus *b) {
         count_by_name(b);
         list_each (at, &b->conns) {
             struct bus_conn *c = list_entry(at, struct bus_conn, link);
-            if (waits(c) && is_shared(c) == shared && (!first || goes_before(c, first))) first = c;
+            if (has_queued_data(c) && is_shared(c) == shared &&
+                (!first || is_evicted_before(c, first)))
+                first = c;
         }
         if (!first) return;
         conn__break(first, -EBUSY, "the peer is not reading, and %d MiB are queued in total",

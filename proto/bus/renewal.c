@@ -21,26 +21,26 @@
 #include "proto/identity/identity.h"
 #include "proto/platform/os.h"
 
-enum { ANSWER_BUDGET = 1 << 20, CAS_MAX = 64 << 10, SOON_MS = 5000 };
+enum { ANSWER_BUDGET = 1 << 20, CAS_MAX = 64 << 10, RETRY_MS = 5000 };
 
-enum step { ASK = 1, WANT, TELL }; /* what there is; a certificate; that we have it */
+enum step { ASK = 1, WANT, TELL }; /* query the CA; request a certificate; confirm it */
 
 struct renewal {
     struct bus *bus;
     const struct renewal_ops *ops;
     void *ctx;
     char dir[PATHS_FULL_MAX];
-    struct cert_info info;  /* of the present certificate */
+    struct cert_info info;  /* of the current certificate */
     struct bus_conn *conn;  /* NULL: no scheduler is up */
-    struct bus_stream *out; /* a question is under way */
-    char *key;              /* for the certificate that is asked for */
+    struct bus_stream *out; /* the request in flight */
+    char *key;              /* for the requested certificate */
     enum step step, next;   /* 0: none */
-    int refused;            /* how it ended the last time; each new cause is said once */
+    int refused;            /* the last error, to log only changes */
     uv_timer_t timer;
     bool closing, timer_closed;
 };
 
-static void ask(struct renewal *r, enum step step);
+static void send_request(struct renewal *r, enum step step);
 static void on_timer(uv_timer_t *t);
 
 static void free_if_done(struct renewal *r) {
@@ -51,7 +51,7 @@ static void free_if_done(struct renewal *r) {
 
 /* --- files ----------------------------------------------------------------------------------- */
 
-/* What somebody has written to the files is taken up. */
+/* Picks up a certificate that has changed on disk. */
 static int reload(struct renewal *r, struct err *err) {
     struct identity *id;
     int e = identity_load(r->dir, &id, err);
@@ -65,14 +65,14 @@ static int reload(struct renewal *r, struct err *err) {
     return e;
 }
 
-static bool trusts(const struct renewal *r, const char *cas) {
+static bool has_same_cas(const struct renewal *r, const char *cas) {
     char path[PATHS_FULL_MAX + 8];
     auto_free char *have = NULL;
     snprintf(path, sizeof path, "%s/ca.pem", r->dir);
     return fd_read_file(AT_FDCWD, path, CAS_MAX, &have, NULL) == 0 && str_eq(have, cas);
 }
 
-/* --- answers --------------------------------------------------------------------------------- */
+/* --- responses ------------------------------------------------------------------------------- */
 
 /* The scheduler's clock dates the next certificate and judges the present one. Older releases do not send it. */
 static int64_t scheduler_time_s(const Orlop__RenewAnswer *m) {
@@ -85,7 +85,7 @@ static bool has_wrong_dates(const struct renewal *r, const Orlop__RenewAnswer *m
            (scheduler_time_s(m) < r->info.from_s && clock_unix_ms() / 1000 < r->info.from_s);
 }
 
-static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
+static void install_certificate(struct renewal *r, const Orlop__RenewAnswer *m) {
     struct err err = {0};
     bool expired = r->info.until_s <= scheduler_time_s(m);
     enum role was = r->info.role;
@@ -102,10 +102,11 @@ static void take(struct renewal *r, const Orlop__RenewAnswer *m) {
     if (r->ops->renewed) r->ops->renewed(r->ctx, expired, was != r->info.role);
 }
 
-static bool needs_another(const struct renewal *r, const Orlop__RenewAnswer *m) {
-    if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0; /* older ones say none */
+static bool needs_renewal(const struct renewal *r, const Orlop__RenewAnswer *m) {
+    /* Older releases send no role. */
+    if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0;
     if (r->info.role == ROLE_SCHEDULER) return false;
-    return has_wrong_dates(r, m) || !str_eq(m->ca, r->info.issuer) || !trusts(r, m->cas);
+    return has_wrong_dates(r, m) || !str_eq(m->ca, r->info.issuer) || !has_same_cas(r, m->cas);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -114,13 +115,13 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     (void) s;
     const Orlop__RenewAnswer *m = arena_unpack(&a, &orlop__renew_answer__descriptor, body, len);
     if (m && r->step == WANT && *m->cert)
-        take(r, m);
-    else if (m && r->step == ASK && needs_another(r, m))
+        install_certificate(r, m);
+    else if (m && r->step == ASK && needs_renewal(r, m))
         r->next = WANT;
 }
 
-static uint64_t some_time(void) {
-    return SOON_MS + os_random_nonblocking() % RENEWAL_ASK_MS;
+static uint64_t random_delay_ms(void) {
+    return RETRY_MS + os_random_nonblocking() % RENEWAL_ASK_MS;
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -134,17 +135,17 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (err->code && err->code != -ECONNRESET && err->code != r->refused)
         log_info("identity.renew", "error=\"%s\" next=\"retry later\"", err->text);
     if (err->code != -ECONNRESET) r->refused = err->code;
-    if (err->code == -EAGAIN) /* nobody leads: this one cannot sign now */
-        (void) uv_timer_start(&r->timer, on_timer, SOON_MS, RENEWAL_ASK_MS);
-    if (err->code == -EBUSY) /* all want one at once: each comes again at another time */
-        (void) uv_timer_start(&r->timer, on_timer, some_time(), RENEWAL_ASK_MS);
-    if (err->code == 0 && r->next) ask(r, r->next);
+    if (err->code == -EAGAIN) /* no leader, so signing is unavailable */
+        (void) uv_timer_start(&r->timer, on_timer, RETRY_MS, RENEWAL_ASK_MS);
+    if (err->code == -EBUSY) /* overloaded: retry with jitter */
+        (void) uv_timer_start(&r->timer, on_timer, random_delay_ms(), RENEWAL_ASK_MS);
+    if (err->code == 0 && r->next) send_request(r, r->next);
 }
 
-/* --- questions ------------------------------------------------------------------------------- */
+/* --- requests -------------------------------------------------------------------------------- */
 
-/* For the key that we have: the cluster takes no other. */
-static int make_request(struct renewal *r, char **ret) {
+/* Uses the existing key, because the cluster rejects any other. */
+static int make_signing_request(struct renewal *r, char **ret) {
     struct identity *id;
     cert_forget_key(r->key);
     r->key = NULL;
@@ -155,12 +156,12 @@ static int make_request(struct renewal *r, char **ret) {
     return e < 0 ? e : cert_request(r->key, ret, NULL);
 }
 
-static void ask(struct renewal *r, enum step step) {
+static void send_request(struct renewal *r, enum step step) {
     static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     auto_free char *request = NULL;
     if (!r->conn || r->out || r->closing) return;
-    if (step == WANT && make_request(r, &request) < 0) return; /* again later */
+    if (step == WANT && make_signing_request(r, &request) < 0) return; /* retried later */
     if (request) q.request = request;
     q.ca = r->info.issuer;
     q.keeps_key = true;
@@ -169,33 +170,33 @@ static void ask(struct renewal *r, enum step step) {
     if (bus_request_pb(r->conn, ORLOP__METHOD__RENEW, &q.base, &ops, r, &r->out) < 0) r->out = NULL;
 }
 
-static void look(struct renewal *r) {
+static void check_certificate(struct renewal *r) {
     struct err err = {0};
     if (reload(r, &err) < 0)
         log_warn("identity.load", "error=\"%s\" next=\"keep the current certificate\"", err.text);
-    if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) ask(r, ASK);
+    if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) send_request(r, ASK);
 }
 
 static void on_timer(uv_timer_t *t) {
-    look(t->data);
+    check_certificate(t->data);
 }
 
 void renewal_up(struct renewal *r, struct bus_conn *conn) {
     r->conn = conn;
-    look(r);
+    check_certificate(r);
 }
 
-/* Maybe because it takes our certificate no more, and the next one is there. */
+/* The scheduler may have rejected the certificate, so check for a newer one on disk. */
 void renewal_down(struct renewal *r, const struct bus_conn *conn) {
     if (r->conn == conn) r->conn = NULL;
-    if (!r->closing) (void) reload(r, NULL); /* else the present one stays */
+    if (!r->closing) (void) reload(r, NULL); /* on failure, keep the current one */
 }
 
 int64_t renewal_expiry_s(const struct renewal *r) {
     return r->info.role == ROLE_SCHEDULER ? 0 : r->info.until_s;
 }
 
-/* --- life ------------------------------------------------------------------------------------ */
+/* --- lifecycle ------------------------------------------------------------------------------- */
 
 int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir, const struct renewal_ops *ops,
                 void *ctx, struct renewal **ret, struct err *err) {

@@ -14,15 +14,16 @@
 
 enum {
     SEAL_MAX = 64 << 10,       /* encrypted at a time */
-    CHAIN_MAX_BYTES = 8 << 10, /* of certificates, from a peer that nobody knows yet */
-    CHAIN_MAX = 8,             /* a scheduler shows four at most */
-    IDLE_MAX = 64,        /* records that bring nothing, as demands for new keys, for each... */
-    IDLE_BYTES = 1 << 20, /* ...so much that something brought */
+    CHAIN_MAX_BYTES = 8 << 10, /* certificate bytes from an unauthenticated peer */
+    CHAIN_MAX = 8,             /* a scheduler sends at most four */
+    IDLE_MAX = 64,             /* records without data, such as key updates, allowed per... */
+    IDLE_BYTES = 1 << 20,      /* ...this many bytes of application data */
 };
 
 /* --- errors ---------------------------------------------------------------------------------- */
 
-/* What the peer has said of us in an alert, which comes behind its own part of the handshake. */
+/* Messages for TLS alerts and protocol mismatches. In TLS 1.3, an alert about the client's
+ * certificate arrives after the client has finished its handshake. */
 static const struct {
     int reason;
     int code;
@@ -38,7 +39,7 @@ static const struct {
     {SSL_R_UNSUPPORTED_PROTOCOL, -EPROTO, "the server at this address is not a scheduler"},
 };
 
-static int no_trust(const SSL *ssl, struct err *err) {
+static int explain_verify_error(const SSL *ssl, struct err *err) {
     long why = SSL_get_verify_result(ssl);
     if (why == X509_V_ERR_CERT_HAS_EXPIRED)
         return err_say(err, -EACCES, "the peer's certificate has expired; check the local clock");
@@ -47,14 +48,14 @@ static int no_trust(const SSL *ssl, struct err *err) {
     return err_say(err, -EACCES, "the scheduler there belongs to another cluster");
 }
 
-/* Of the thread's queue of errors, which is empty then. */
+/* Converts the thread's OpenSSL error queue to ERR, and clears the queue. */
 static int explain(const SSL *ssl, struct err *err) {
     unsigned long code = ERR_peek_last_error();
     int reason = ERR_GET_REASON(code);
     char text[160];
     ERR_error_string_n(code, text, sizeof text);
     ERR_clear_error();
-    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) return no_trust(ssl, err);
+    if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) return explain_verify_error(ssl, err);
     if (reason == ERR_R_MALLOC_FAILURE) return err_set(err, -ENOMEM, "TLS");
     for (size_t i = 0; i < array_len(alerts); i++)
         if (alerts[i].reason == reason) return err_say(err, alerts[i].code, "%s", alerts[i].text);
@@ -91,7 +92,7 @@ static long bio_ctrl(BIO *b, int cmd, long arg, void *p) {
 }
 
 static BIO_METHOD *bio_method;
-static int pin_index = -1; /* of an SSL_CTX: the digest that it trusts */
+static int pin_index = -1; /* SSL_CTX ex_data index of the pinned CA digest */
 
 static void free_pin(void *ctx, void *pin, CRYPTO_EX_DATA *data, int index, long arg, void *p) {
     (void) ctx, (void) data, (void) index, (void) arg, (void) p;
@@ -107,9 +108,9 @@ static void init_once(void) {
     pin_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_pin);
 }
 
-/* --- whom we trust --------------------------------------------------------------------------- */
+/* --- peer verification ----------------------------------------------------------------------- */
 
-/* BODY is of a message Certificate (RFC 8446, 4.4.2). Whether its lengths add up is left to OpenSSL. */
+/* BODY is a Certificate message (RFC 8446, 4.4.2). OpenSSL validates its lengths later. */
 static bool is_cheap_chain(const uint8_t *body, size_t len) {
     size_t n = 0;
     for (size_t at = 1 + (size_t) body[0] + 3; at + 3 <= len; n++) {
@@ -119,8 +120,9 @@ static bool is_cheap_chain(const uint8_t *body, size_t len) {
     return n <= CHAIN_MAX && !cert__has_own_curve(body, len);
 }
 
-/* OpenSSL decodes all keys of a chain before it asks whom we trust, which can be made to take seconds. This is the one
- * call between reading and decoding, and it cannot refuse: so it spoils the message, and the handshake fails at once. */
+/* OpenSSL decodes every key in a chain before verifying it, and a crafted chain takes seconds. This
+ * is the only callback before decoding, and it cannot return an error. It overwrites the message
+ * instead, so that the handshake fails immediately. */
 static void on_message(int sent, int version, int type, const void *message, size_t len, SSL *ssl,
                        void *arg) {
     uint8_t *m = (uint8_t *) (uintptr_t) message;
@@ -138,11 +140,11 @@ static bool has_expired(const struct cert_info *peer) {
     return peer->role != ROLE_SCHEDULER && peer->until_s <= clock_unix_ms() / 1000;
 }
 
-static int check_role(int good, X509_STORE_CTX *ctx, bool node_will_do) {
+static int check_role(int good, X509_STORE_CTX *ctx, bool allow_node) {
     if (!good || X509_STORE_CTX_get_error_depth(ctx) > 0) return good;
     struct cert_info peer;
     cert__inspect(X509_STORE_CTX_get_current_cert(ctx), &peer);
-    bool has_role = peer.role == ROLE_SCHEDULER || (node_will_do && peer.role == ROLE_NODE);
+    bool has_role = peer.role == ROLE_SCHEDULER || (allow_node && peer.role == ROLE_NODE);
     if (has_role && !has_expired(&peer)) return 1;
     X509_STORE_CTX_set_error(ctx, has_role ? X509_V_ERR_CERT_HAS_EXPIRED
                                            : X509_V_ERR_APPLICATION_VERIFICATION);
@@ -166,8 +168,8 @@ static X509 *find_pinned(STACK_OF(X509) * sent, const uint8_t *pin) {
     return NULL;
 }
 
-/* Instead of the usual check: the CA is among what the scheduler sends. The clock has no say: that
- * it is off is told when both times are known. */
+/* Replaces the default verification: the pinned CA must be in the chain that the scheduler sends.
+ * Dates are ignored; clock skew is reported later, when both clocks are known. */
 static int check_pinned(X509_STORE_CTX *ctx, void *arg) {
     (void) arg;
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
@@ -192,11 +194,11 @@ static SSL_CTX *context_new(void) {
     SSL_CTX *c = SSL_CTX_new(TLS_method());
     if (!c) return NULL;
     SSL_CTX_set_mode(c, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    SSL_CTX_clear_mode(c, SSL_MODE_AUTO_RETRY); /* tls_open counts what comes */
+    SSL_CTX_clear_mode(c, SSL_MODE_AUTO_RETRY); /* tls_open() counts records */
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(c, CHAIN_MAX_BYTES);
     SSL_CTX_set_msg_callback(c, on_message);
-#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message could not look into it */
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* on_message() cannot decompress */
     SSL_CTX_set_options(c, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
 #endif
     if (SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1 &&
@@ -206,7 +208,7 @@ static SSL_CTX *context_new(void) {
     return NULL;
 }
 
-static bool trust(SSL_CTX *c, const struct identity *id) {
+static bool add_trusted_cas(SSL_CTX *c, const struct identity *id) {
     for (int i = 0; i < sk_X509_num(id->cas); i++)
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(c), sk_X509_value(id->cas, i)) != 1)
             return false;
@@ -215,15 +217,15 @@ static bool trust(SSL_CTX *c, const struct identity *id) {
 }
 
 /* With our CA as signed by the previous one: a peer that was off during the rotation trusts only that. */
-static bool show(SSL_CTX *c, const struct identity *id) {
+static bool use_certificate_chain(SSL_CTX *c, const struct identity *id) {
     if (SSL_CTX_use_certificate(c, sk_X509_value(id->certs, 0)) != 1) return false;
     for (int i = 1; i < sk_X509_num(id->certs); i++)
         if (SSL_CTX_add1_chain_cert(c, sk_X509_value(id->certs, i)) != 1) return false;
     return SSL_CTX_use_PrivateKey(c, id->key) == 1;
 }
 
-/* A machine that joins knows only the digest of a CA. */
-static bool show_cas(SSL_CTX *c, const struct identity *id) {
+/* A joining node knows only the CA's digest, so it needs the certificate. */
+static bool add_cas_to_chain(SSL_CTX *c, const struct identity *id) {
     for (int i = 0; i < sk_X509_num(id->cas); i++)
         if (SSL_CTX_add1_chain_cert(c, sk_X509_value(id->cas, i)) != 1) return false;
     return true;
@@ -245,7 +247,7 @@ static bool make_dial(struct tls_contexts *c, const struct identity *id) {
     if (!c->dial) return false;
     SSL_CTX_set_verify(c->dial, SSL_VERIFY_PEER, check_listener);
     if (id->pinned) return pin(c->dial, id);
-    return trust(c->dial, id) && (!id->certs || show(c->dial, id));
+    return add_trusted_cas(c->dial, id) && (!id->certs || use_certificate_chain(c->dial, id));
 }
 
 static bool make_listen(struct tls_contexts *c, const struct identity *id) {
@@ -254,7 +256,8 @@ static bool make_listen(struct tls_contexts *c, const struct identity *id) {
     if (!c->listen) return false;
     /* An expired certificate passes, so that its owner can renew it (tls_peer: no role). */
     SSL_CTX_set_verify(c->listen, SSL_VERIFY_PEER, NULL);
-    return trust(c->listen, id) && show(c->listen, id) && show_cas(c->listen, id);
+    return add_trusted_cas(c->listen, id) && use_certificate_chain(c->listen, id) &&
+           add_cas_to_chain(c->listen, id);
 }
 
 static uv_once_t once = UV_ONCE_INIT;
@@ -267,9 +270,9 @@ int tls_contexts_init(struct tls_contexts *c, const struct identity *id, struct 
     return err_wrap(err, explain(NULL, err), "cannot prepare TLS");
 }
 
-static char no_password[] = ""; /* else the terminal is asked for one */
+static char no_password[] = ""; /* prevents a password prompt */
 
-static bool show_pem_chain(SSL_CTX *c, const char *chain) {
+static bool use_pem_chain(SSL_CTX *c, const char *chain) {
     BIO *b = BIO_new_mem_buf(chain, -1);
     size_t n = 0;
     bool good = b;
@@ -294,8 +297,8 @@ int tls_contexts_init_public(struct tls_contexts *c, const char *chain, const ch
                              struct err *err) {
     uv_once(&once, init_once);
     *c = (struct tls_contexts){.listen = bio_method ? context_new() : NULL};
-    const char *fault = !c->listen                          ? "out of memory"
-                        : !show_pem_chain(c->listen, chain) ? "no PEM certificate found"
+    const char *fault = !c->listen                         ? "out of memory"
+                        : !use_pem_chain(c->listen, chain) ? "no PEM certificate found"
                         : !use_pem_key(c->listen, key)
                             ? "the key must match the certificate, and be in PEM without a password"
                             : NULL;
@@ -335,8 +338,8 @@ void tls_free(struct tls *t) {
     mem_free(t);
 }
 
-/* Only when there is something to say or to read: a silent peer costs no SSL. */
-static int begin(struct tls *t) {
+/* Called lazily, so that a silent peer costs no SSL object. */
+static int create_ssl(struct tls *t) {
     t->ssl = SSL_new(t->ctx);
     BIO *bio = t->ssl ? BIO_new(bio_method) : NULL;
     if (!bio) return -ENOMEM;
@@ -349,13 +352,13 @@ static int begin(struct tls *t) {
         SSL_set_connect_state(t->ssl);
     if (!t->to_node) return 0;
     SSL_set_verify(t->ssl, SSL_VERIFY_PEER, check_node);
-    /* A node's certificate says that it dials: that is what every machine of a cluster has. */
+    /* Node certificates only have the clientAuth usage, so verify the server for that purpose. */
     return SSL_set_purpose(t->ssl, X509_PURPOSE_SSL_CLIENT) == 1 ? 0 : -ENOMEM;
 }
 
 int tls_handshake(struct tls *t, struct err *err) {
     ERR_clear_error();
-    if (!t->ssl && begin(t) < 0) return err_set(err, -ENOMEM, "TLS");
+    if (!t->ssl && create_ssl(t) < 0) return err_set(err, -ENOMEM, "TLS");
     int r = SSL_do_handshake(t->ssl);
     if (r == 1) {
         t->up = true;
@@ -364,9 +367,9 @@ int tls_handshake(struct tls *t, struct err *err) {
     return SSL_get_error(t->ssl, r) == SSL_ERROR_WANT_READ ? 0 : explain(t->ssl, err);
 }
 
-/* A key made costs as much as thousands of bytes read, and a peer may demand new ones in each record: the whole
- * loop would wait for it. */
-static bool is_patient(struct tls *t, size_t brought) {
+/* A key update costs as much CPU as reading thousands of bytes. Without a limit, a peer could
+ * request one in every record and stall the event loop. */
+static bool is_within_idle_limit(struct tls *t, size_t brought) {
     t->brought += brought;
     if (t->brought >= IDLE_BYTES) t->brought = t->idle = 0;
     if (!brought) t->idle++;
@@ -380,13 +383,12 @@ int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err) {
         int r = SSL_read_ex(t->ssl, rx->p + rx->len, rx->cap - rx->len, &n);
         if (r != 1) n = 0;
         int why = r == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, r);
-        bool idle =
-            why == SSL_ERROR_WANT_READ && bytes_left(&t->in) > 0; /* there is another record */
-        if ((idle || r == 1) && !is_patient(t, n))
+        bool idle = why == SSL_ERROR_WANT_READ && bytes_left(&t->in) > 0; /* more records follow */
+        if ((idle || r == 1) && !is_within_idle_limit(t, n))
             return err_say(err, -EPROTO, "the peer requests too many TLS key updates");
         if (idle || r == 1) continue;
         t->dry = why == SSL_ERROR_WANT_READ;
-        if (t->dry || rx->len > before) break; /* what came before an error counts */
+        if (t->dry || rx->len > before) break; /* deliver data received before an error */
         if (why == SSL_ERROR_ZERO_RETURN) return err_say(err, -ECONNRESET, "closed by the peer");
         return explain(t->ssl, err);
     }
@@ -404,7 +406,7 @@ int tls_seal(struct tls *t, struct wire_bytes *plain) {
 }
 
 void tls_end(struct tls *t) {
-    (void) SSL_shutdown(t->ssl); /* else the peer sees the end of the connection alone */
+    (void) SSL_shutdown(t->ssl); /* best-effort close_notify */
     ERR_clear_error();
 }
 

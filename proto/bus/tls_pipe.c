@@ -11,12 +11,12 @@
 #include "proto/base/mem.h"
 #include "proto/platform/os.h"
 
-enum { BLOCK = 15 << 10 /* it fits a record, and the stack */ };
+enum { BLOCK = 15 << 10 /* fits in one TLS record, and on the stack */ };
 
 struct side {
-    int fd; /* -1: there is none yet */
+    int fd; /* -1: not connected yet */
     uv_poll_t poll;
-    bool ended; /* it sends no more */
+    bool ended; /* EOF received */
 };
 
 struct tls_pipe {
@@ -26,7 +26,7 @@ struct tls_pipe {
     struct side outer, inner;
     uint64_t sender;
     size_t shake_bytes;
-    bool shut; /* nothing more goes to inner */
+    bool shut; /* inner is closed for writing */
     unsigned handles;
     struct wire_bytes up;
     uint8_t up_bytes[BLOCK];
@@ -34,7 +34,7 @@ struct tls_pipe {
 
 static void on_ready(uv_poll_t *h, int status, int events);
 
-static int give(const struct side *s, struct wire_bytes *b) {
+static int send_buffered(const struct side *s, struct wire_bytes *b) {
     ssize_t n = bytes_left(b) ? send(s->fd, b->p + b->at, bytes_left(b), MSG_NOSIGNAL) : 0;
     if (n < 0) return errno == EAGAIN || errno == EINTR ? 0 : -errno;
     b->at += (size_t) n;
@@ -64,13 +64,13 @@ static int read_outer(struct tls_pipe *p) {
     return 0;
 }
 
-static int shake(struct tls_pipe *p) {
-    struct bus_peer who = {.uid = (uid_t) -1};
+static int continue_handshake(struct tls_pipe *p) {
+    struct bus_peer peer = {.uid = (uid_t) -1};
     if (p->outer.ended || p->shake_bytes > TLS_PIPE_SHAKE_BYTES) return -EPROTO;
     int r = p->shake_bytes ? tls_handshake(p->tls, NULL) : 0;
     if (r <= 0) return r;
-    tls_peer(p->tls, &who);
-    auto_fd int fd = p->ops->shaken(p->ctx, &who);
+    tls_peer(p->tls, &peer);
+    auto_fd int fd = p->ops->shaken(p->ctx, &peer);
     r = fd < 0 ? fd : uv_poll_init(p->outer.poll.loop, &p->inner.poll, fd);
     if (r < 0) return r;
     p->inner.fd = steal_fd(&fd);
@@ -79,23 +79,24 @@ static int shake(struct tls_pipe *p) {
     return 0;
 }
 
-/* Until the worker takes no more, or all has gone. One that has answered and closed takes nothing: its answer still counts. */
-static int go_up(struct tls_pipe *p) {
+/* Forwards until the worker's socket is full or no data is left. A send error is not fatal: the
+ * worker may have responded and closed, and that response must still be delivered. */
+static int forward_to_inner(struct tls_pipe *p) {
     while (!p->shut) {
-        p->shut = give(&p->inner, &p->up) < 0;
+        p->shut = send_buffered(&p->inner, &p->up) < 0;
         if (p->shut || bytes_left(&p->up)) break;
         int r = p->tls->dry ? 0 : tls_open(p->tls, &p->up, NULL);
         if (r > 0) continue;
         if (r < 0 && r != -ECONNRESET) return r;
         if (r == 0 && !p->outer.ended) return 0;
         p->shut = true;
-        (void) shutdown(p->inner.fd, SHUT_WR); /* it may be gone */
+        (void) shutdown(p->inner.fd, SHUT_WR); /* may be closed already */
     }
     if (p->shut) p->outer.ended = true;
     return 0;
 }
 
-static int go_down(struct tls_pipe *p) {
+static int forward_to_outer(struct tls_pipe *p) {
     uint8_t block[BLOCK];
     ssize_t n = recv(p->inner.fd, block, sizeof block, 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
@@ -105,17 +106,17 @@ static int go_down(struct tls_pipe *p) {
     return 0;
 }
 
-static void watch(struct side *s, bool reads, bool writes) {
+static void update_poll(struct side *s, bool reads, bool writes) {
     int events = (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
-    if (s->fd >= 0) (void) uv_poll_start(&s->poll, events, on_ready); /* nobody else polls it */
+    if (s->fd >= 0) (void) uv_poll_start(&s->poll, events, on_ready); /* the only poller */
 }
 
 static int step(struct tls_pipe *p) {
     int r = wants_outer(p) ? read_outer(p) : 0;
-    if (r == 0 && !p->tls->up) r = shake(p);
-    if (r == 0 && p->tls->up) r = go_up(p);
-    if (r == 0 && wants_inner(p)) r = go_down(p);
-    int sent = give(&p->outer, &p->tls->out); /* also an alert, that says why not */
+    if (r == 0 && !p->tls->up) r = continue_handshake(p);
+    if (r == 0 && p->tls->up) r = forward_to_inner(p);
+    if (r == 0 && wants_inner(p)) r = forward_to_outer(p);
+    int sent = send_buffered(&p->outer, &p->tls->out); /* also on error, to send the alert */
     return r < 0 ? r : sent;
 }
 
@@ -127,8 +128,8 @@ static void on_ready(uv_poll_t *h, int status, int events) {
         p->ops->over(p->ctx);
         return;
     }
-    watch(&p->outer, wants_outer(p), bytes_left(&p->tls->out) > 0);
-    watch(&p->inner, wants_inner(p), !p->shut && bytes_left(&p->up) > 0);
+    update_poll(&p->outer, wants_outer(p), bytes_left(&p->tls->out) > 0);
+    update_poll(&p->inner, wants_inner(p), !p->shut && bytes_left(&p->up) > 0);
 }
 
 static void pipe_free(struct tls_pipe *p) {
@@ -138,7 +139,7 @@ static void pipe_free(struct tls_pipe *p) {
     mem_free(p);
 }
 
-/* Of IPv6 a /64 is one. 0: it is not known. */
+/* Returns the peer's IPv4 address or IPv6 /64 prefix, or 0 if unknown. */
 static uint64_t sender_of(int fd) {
     union {
         struct sockaddr any;
@@ -150,17 +151,17 @@ static uint64_t sender_of(int fd) {
     if (getpeername(fd, &a.any, &len) < 0) return 0;
     if (a.any.sa_family != AF_INET6) return a.v4.sin_addr.s_addr;
     memcpy(halves, &a.v6.sin6_addr, sizeof halves);
-    return halves[0] ? halves[0] : halves[1]; /* IPv4, at a socket for both */
+    return halves[0] ? halves[0] : halves[1]; /* the latter: IPv4-mapped */
 }
 
 void *tls_pipe_victim(struct tls_pipe *const *pipes, size_t n) {
     size_t first = 0, most = 0;
     for (size_t i = 0; n - i > most; i++) {
-        size_t its = 0;
-        for (size_t k = i; k < n; k++) its += pipes[k]->sender == pipes[i]->sender;
-        if (its <= most) continue;
+        size_t count = 0;
+        for (size_t k = i; k < n; k++) count += pipes[k]->sender == pipes[i]->sender;
+        if (count <= most) continue;
         first = i;
-        most = its;
+        most = count;
     }
     return pipes[first]->ctx;
 }
@@ -185,7 +186,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
     }
     p->outer.poll.data = p;
     p->handles = 1;
-    watch(&p->outer, true, false);
+    update_poll(&p->outer, true, false);
     return p;
 }
 

@@ -14,14 +14,14 @@ enum { TUNNEL_MESSAGE = TUNNEL_PIECE + 16 };
 
 struct tunnel_bytes {
     struct buf buf;
-    size_t credit; /* of the messages that brought them */
+    size_t credit; /* flow-control credit to return once they are written */
 };
 
 struct tunnel {
     uv_tcp_t tcp;
-    struct bus_stream *stream; /* NULL: it is over */
+    struct bus_stream *stream; /* NULL: closed */
     struct err err;
-    bool closed; /* the socket */
+    bool closed; /* the socket is closed */
     tunnel_over over;
     void *ctx;
 
@@ -35,11 +35,11 @@ struct tunnel {
     bool heard_eof, heard_reset, shut;
 };
 
-static void go_on(struct tunnel *t);
+static void advance(struct tunnel *t);
 
 static void reset_at_close(int fd) {
     const struct linger at_once = {.l_onoff = 1};
-    (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once); /* else it just ends */
+    (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once); /* best effort */
 }
 
 void tunnel_reset_socket(int *fd) {
@@ -47,7 +47,7 @@ void tunnel_reset_socket(int *fd) {
     fd_close(fd);
 }
 
-static void free_when_over(struct tunnel *t) {
+static void free_if_done(struct tunnel *t) {
     if (t->stream || !t->closed) return;
     t->over(t->ctx, &t->err);
     buf_fini(&t->writing.buf);
@@ -58,7 +58,7 @@ static void free_when_over(struct tunnel *t) {
 static void on_socket_closed(uv_handle_t *h) {
     struct tunnel *t = h->data;
     t->closed = true;
-    free_when_over(t);
+    free_if_done(t);
 }
 
 static bool is_closing(const struct tunnel *t) {
@@ -72,7 +72,7 @@ static void close_socket(struct tunnel *t, bool reset) {
     uv_close((uv_handle_t *) &t->tcp, on_socket_closed);
 }
 
-static void give_up(struct tunnel *t, int code, const char *why) {
+static void fail_tunnel(struct tunnel *t, int code, const char *why) {
     if (t->stream) bus_fail(t->stream, code, "%s", why);
     close_socket(t, true);
 }
@@ -84,7 +84,7 @@ void tunnel_abort(struct tunnel *t) {
 
 /* --- from the socket -------------------------------------------------------------------------- */
 
-/* The connection's queue is shared: that there was room a moment ago says nothing. */
+/* Checks for space before every read, because other streams share the connection's queue. */
 static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
     static char piece[TUNNEL_PIECE]; /* [loop]: sent before the next is read */
     struct tunnel *t = h->data;
@@ -92,7 +92,7 @@ static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
     *ret = uv_buf_init(piece, bus_may_send(t->stream, TUNNEL_MESSAGE) ? sizeof piece : 0);
 }
 
-/* libuv takes a hang-up behind a short read for an end, without asking. */
+/* libuv reports a hangup after a short read as EOF, without checking for a socket error. */
 static bool has_error(const struct tunnel *t) {
     int fd, error = 0;
     return uv_fileno((const uv_handle_t *) &t->tcp, &fd) < 0 ||
@@ -105,39 +105,39 @@ static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
         Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
         m.data = (ProtobufCBinaryData){(size_t) n, (uint8_t *) piece->base};
         int r = bus_send_pb(t->stream, &m.base);
-        if (r < 0) give_up(t, r, "cannot forward data");
+        if (r < 0) fail_tunnel(t, r, "cannot forward data");
     }
     if (n >= 0) return;
     uv_read_stop(tcp);
     t->reading = false;
-    if (n == UV_ENOBUFS) return; /* writable() follows */
+    if (n == UV_ENOBUFS) return; /* resumed by on_writable() */
     t->read_all = true;
     t->broken |= n != UV_EOF || has_error(t);
-    go_on(t);
+    advance(t);
 }
 
-static void tell_end(struct tunnel *t) {
+static void send_eof(struct tunnel *t) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
     if (t->told_eof && t->told_reset == t->broken) return;
     m.eof = true;
     m.reset = t->broken;
     int r = bus_send_pb(t->stream, &m.base);
     if (r == -EAGAIN) return;
-    if (r < 0) give_up(t, r, "cannot forward end of file");
+    if (r < 0) fail_tunnel(t, r, "cannot forward end of file");
     t->told_eof = true;
     t->told_reset = m.reset;
 }
 
-static void read_on(struct tunnel *t) {
+static void resume_reading(struct tunnel *t) {
     if (t->read_all)
-        tell_end(t);
+        send_eof(t);
     else if (!t->reading)
         t->reading = uv_read_start((uv_stream_t *) &t->tcp, on_alloc, on_read) == 0;
 }
 
 /* --- to the socket ---------------------------------------------------------------------------- */
 
-static void forget_bytes(struct tunnel *t, struct tunnel_bytes *b) {
+static void release_bytes(struct tunnel *t, struct tunnel_bytes *b) {
     if (t->stream) bus_consumed(t->stream, b->credit);
     buf_fini(&b->buf);
     buf_init(&b->buf, 2 * BUS_WINDOW);
@@ -147,11 +147,11 @@ static void forget_bytes(struct tunnel *t, struct tunnel_bytes *b) {
 static void on_written(uv_write_t *w, int status) {
     struct tunnel *t = w->handle->data;
     t->broken |= status < 0;
-    forget_bytes(t, &t->writing);
-    go_on(t);
+    release_bytes(t, &t->writing);
+    advance(t);
 }
 
-static void write_on(struct tunnel *t) {
+static void resume_writing(struct tunnel *t) {
     int fd;
     if (t->writing.buf.len) return;
     if (t->next.buf.len) {
@@ -162,18 +162,18 @@ static void write_on(struct tunnel *t) {
         if (!t->broken && uv_write(&t->write, (uv_stream_t *) &t->tcp, &all, 1, on_written) == 0)
             return;
         t->broken = true;
-        forget_bytes(t, &t->writing);
+        release_bytes(t, &t->writing);
     }
     if (!t->heard_eof || t->shut) return;
     t->shut = true;
     if (!t->heard_reset && uv_fileno((uv_handle_t *) &t->tcp, &fd) == 0)
-        (void) shutdown(fd, SHUT_WR); /* that it is gone, a read says */
+        (void) shutdown(fd, SHUT_WR); /* the next read reports errors */
 }
 
-static void go_on(struct tunnel *t) {
+static void advance(struct tunnel *t) {
     if (is_closing(t)) return;
-    write_on(t);
-    if (t->stream && !t->heard_reset) read_on(t);
+    resume_writing(t);
+    if (t->stream && !t->heard_reset) resume_reading(t);
     if (!t->told_reset && !(t->shut && (t->told_eof || t->heard_reset))) return;
     if (t->stream) bus_end(t->stream);
     close_socket(t, t->heard_reset);
@@ -181,7 +181,7 @@ static void go_on(struct tunnel *t) {
 
 /* --- the stream ------------------------------------------------------------------------------- */
 
-static void hear_reset(struct tunnel *t) {
+static void handle_peer_reset(struct tunnel *t) {
     t->heard_eof = t->heard_reset = true;
     if (!is_closing(t)) uv_read_stop((uv_stream_t *) &t->tcp);
 }
@@ -195,30 +195,30 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         len <= TUNNEL_MESSAGE ? arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len)
                               : NULL;
     if (!m || (m->data.len && t->heard_eof)) {
-        give_up(t, -EBADMSG, "a message is malformed, too large, or follows end of file");
+        fail_tunnel(t, -EBADMSG, "a message is malformed, too large, or follows end of file");
     } else if (m->data.len && buf_add(&t->next.buf, m->data.data, m->data.len) < 0) {
-        give_up(t, -ENOMEM, "out of memory");
+        fail_tunnel(t, -ENOMEM, "out of memory");
     } else {
         if (m->data.len) bus_stream_hold(s);
         if (m->data.len) t->next.credit += len;
         t->heard_eof |= m->eof;
-        if (m->reset) hear_reset(t);
+        if (m->reset) handle_peer_reset(t);
     }
     arena_fini(&a);
-    go_on(t);
+    advance(t);
 }
 
-/* The other end goes when both directions are over; else something has broken there. */
+/* The peer normally ends the stream after EOF in both directions. An earlier end is a reset. */
 static void on_end(void *ctx, struct bus_stream *s) {
     struct tunnel *t = ctx;
     (void) s;
-    if (!t->heard_eof || !t->told_eof) hear_reset(t);
-    go_on(t);
+    if (!t->heard_eof || !t->told_eof) handle_peer_reset(t);
+    advance(t);
 }
 
 static void on_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    go_on(ctx);
+    advance(ctx);
 }
 
 static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -226,8 +226,8 @@ static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *
     (void) s;
     t->stream = NULL;
     t->err = *err;
-    close_socket(t, true); /* it is closed already, unless the stream has failed */
-    free_when_over(t);
+    close_socket(t, true); /* already closed, unless the stream failed */
+    free_if_done(t);
 }
 
 struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tunnel_over over,
@@ -238,13 +238,13 @@ struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tu
     *t = (struct tunnel){.stream = stream, .over = over, .ctx = ctx};
     buf_init(&t->writing.buf, 2 * BUS_WINDOW);
     buf_init(&t->next.buf, 2 * BUS_WINDOW);
-    ensure(uv_tcp_init(loop, &t->tcp) == 0); /* it makes no socket */
+    ensure(uv_tcp_init(loop, &t->tcp) == 0); /* creates no socket, so cannot fail */
     t->tcp.data = t;
     bus_stream_accept(stream, &ops, t);
     int r = uv_tcp_open(&t->tcp, fd);
     if (r < 0) fd_close(&fd);
     if (r == 0) (void) uv_tcp_nodelay(&t->tcp, 1); /* a Unix socket has no such option */
-    if (r < 0) give_up(t, r, "cannot set up the socket");
-    go_on(t);
+    if (r < 0) fail_tunnel(t, r, "cannot set up the socket");
+    advance(t);
     return t;
 }
