@@ -17,9 +17,9 @@
 #include "proto/base/str.h"
 
 enum {
-    PART = 64 << 10,
-    HEAD_MAX = 16 << 10,
-    SCRYPT_LOG_MAX = 20, /* 1 GiB: more is asked by who wants to harm */
+    CHUNK = 64 << 10,
+    HEADER_MAX = 16 << 10,
+    SCRYPT_LOG_MAX = 20, /* 1 GiB; bounds the cost of an untrusted file */
 };
 
 static const char intro[] = "age-encryption.org/v1\n";
@@ -32,7 +32,7 @@ struct age {
     EVP_CIPHER_CTX *cipher;
     uint8_t key[AGE_KEY_LEN], nonce[AGE_NONCE];
     size_t n;
-    uint8_t part[PART + AGE_TAG];
+    uint8_t part[CHUNK + AGE_TAG];
 };
 
 static void next_nonce(uint8_t nonce[static AGE_NONCE]) {
@@ -41,11 +41,11 @@ static void next_nonce(uint8_t nonce[static AGE_NONCE]) {
 
 static bool put_passphrase(struct buf *head, const char *passphrase, const uint8_t *file_key) {
     uint8_t salt[AGE_SALT], key[AGE_KEY_LEN], sealed[AGE_SEALED_KEY];
-    bool good = RAND_bytes(salt, sizeof salt) == 1 &&
-                age__stretch(passphrase, salt, AGE_SCRYPT_LOG, key) &&
-                age__wrap(key, file_key, sealed);
+    bool ok = RAND_bytes(salt, sizeof salt) == 1 &&
+              age__stretch(passphrase, salt, AGE_SCRYPT_LOG, key) &&
+              age__wrap(key, file_key, sealed);
     OPENSSL_cleanse(key, sizeof key);
-    if (!good) return false;
+    if (!ok) return false;
     buf_puts(head, "-> scrypt ");
     age__put_base64(head, salt, sizeof salt);
     buf_printf(head, " %d\n", AGE_SCRYPT_LOG);
@@ -55,12 +55,12 @@ static bool put_passphrase(struct buf *head, const char *passphrase, const uint8
 
 static bool put_recipient(struct buf *head, const uint8_t *recipient, const uint8_t *file_key) {
     uint8_t own[AGE_KEY_LEN], share[AGE_KEY_LEN], key[AGE_KEY_LEN], sealed[AGE_SEALED_KEY];
-    bool good = RAND_bytes(own, sizeof own) == 1 && age__public_of(own, share) &&
-                age__x25519(own, recipient, share, recipient, key) &&
-                age__wrap(key, file_key, sealed);
+    bool ok = RAND_bytes(own, sizeof own) == 1 && age__public_of(own, share) &&
+              age__x25519(own, recipient, share, recipient, key) &&
+              age__wrap(key, file_key, sealed);
     OPENSSL_cleanse(own, sizeof own);
     OPENSSL_cleanse(key, sizeof key);
-    if (!good) return false;
+    if (!ok) return false;
     buf_puts(head, "-> X25519 ");
     age__put_base64(head, share, sizeof share);
     buf_putc(head, '\n');
@@ -68,7 +68,7 @@ static bool put_recipient(struct buf *head, const uint8_t *recipient, const uint
     return buf_putc(head, '\n') == 0;
 }
 
-static bool put_head(struct buf *head, const struct age_keys *w, const uint8_t *file_key) {
+static bool put_header(struct buf *head, const struct age_keys *w, const uint8_t *file_key) {
     uint8_t mac[AGE_MAC];
     buf_puts(head, intro);
     if (w->passphrase && !put_passphrase(head, w->passphrase, file_key)) return false;
@@ -90,14 +90,14 @@ int age_begin(const struct age_keys *w, int (*out)(void *ctx, const uint8_t *dat
     a->out = out;
     a->ctx = ctx;
     a->cipher = EVP_CIPHER_CTX_new();
-    buf_init(&head, HEAD_MAX);
-    bool good = a->cipher && RAND_bytes(file_key, sizeof file_key) == 1 &&
-                RAND_bytes(nonce, sizeof nonce) == 1 && put_head(&head, w, file_key) &&
-                age__hkdf(file_key, sizeof file_key, nonce, sizeof nonce, "payload", a->key) &&
-                buf_add(&head, nonce, sizeof nonce) == 0;
+    buf_init(&head, HEADER_MAX);
+    bool ok = a->cipher && RAND_bytes(file_key, sizeof file_key) == 1 &&
+              RAND_bytes(nonce, sizeof nonce) == 1 && put_header(&head, w, file_key) &&
+              age__hkdf(file_key, sizeof file_key, nonce, sizeof nonce, "payload", a->key) &&
+              buf_add(&head, nonce, sizeof nonce) == 0;
     OPENSSL_cleanse(file_key, sizeof file_key);
-    int r = good ? out(ctx, (const uint8_t *) head.data, head.len)
-                 : err_say(err, -ENOMEM, "cannot encrypt: out of memory, or invalid key");
+    int r = ok ? out(ctx, (const uint8_t *) head.data, head.len)
+               : err_say(err, -ENOMEM, "cannot encrypt: out of memory, or invalid key");
     buf_fini(&head);
     if (r < 0)
         age_free(a);
@@ -106,7 +106,7 @@ int age_begin(const struct age_keys *w, int (*out)(void *ctx, const uint8_t *dat
     return r;
 }
 
-static int flush(struct age *a, bool last) {
+static int flush_chunk(struct age *a, bool last) {
     a->nonce[AGE_NONCE - 1] = last;
     if (!age__seal(a->cipher, a->key, a->nonce, a->part, a->n, a->part)) return -ENOMEM;
     int r = a->out(a->ctx, a->part, a->n + AGE_TAG);
@@ -117,9 +117,9 @@ static int flush(struct age *a, bool last) {
 
 int age_add(struct age *a, const uint8_t *data, size_t len) {
     while (len) {
-        int r = a->n == PART ? flush(a, false) : 0;
+        int r = a->n == CHUNK ? flush_chunk(a, false) : 0;
         if (r < 0) return r;
-        size_t n = len < PART - a->n ? len : PART - a->n;
+        size_t n = len < CHUNK - a->n ? len : CHUNK - a->n;
         memcpy(a->part + a->n, data, n);
         a->n += n;
         data += n;
@@ -129,7 +129,7 @@ int age_add(struct age *a, const uint8_t *data, size_t len) {
 }
 
 int age_end(struct age *a) {
-    return flush(a, true);
+    return flush_chunk(a, true);
 }
 
 void age_free(struct age *a) {
@@ -145,10 +145,10 @@ struct lines {
     const char *at, *end;
 };
 
-/* The next line, without its end. False: there is none, or none that a head has. */
+/* Returns the next line without its newline, or false if it is missing or too long. */
 static bool next_line(struct lines *l, const char **ret, size_t *len) {
     size_t left = (size_t) (l->end - l->at);
-    const char *end = memchr(l->at, '\n', left < HEAD_MAX ? left : HEAD_MAX);
+    const char *end = memchr(l->at, '\n', left < HEADER_MAX ? left : HEADER_MAX);
     if (!end) return false;
     *ret = l->at;
     *len = (size_t) (end - l->at);
@@ -156,7 +156,7 @@ static bool next_line(struct lines *l, const char **ret, size_t *len) {
     return true;
 }
 
-static bool begins(const char *line, size_t len, const char *with) {
+static bool has_prefix(const char *line, size_t len, const char *with) {
     size_t n = strlen(with);
     return len >= n && memcmp(line, with, n) == 0;
 }
@@ -164,7 +164,7 @@ static bool begins(const char *line, size_t len, const char *with) {
 static bool skip_intro(const uint8_t *data, size_t len, struct lines *ret) {
     ret->at = (const char *) data;
     ret->end = ret->at + len;
-    if (!begins(ret->at, len, intro)) return false;
+    if (!has_prefix(ret->at, len, intro)) return false;
     ret->at += sizeof intro - 1;
     return true;
 }
@@ -172,10 +172,10 @@ static bool skip_intro(const uint8_t *data, size_t len, struct lines *ret) {
 enum age_lock age_detect(const uint8_t *data, size_t len) {
     struct lines l;
     if (!skip_intro(data, len, &l)) return AGE_OPEN;
-    return begins(l.at, (size_t) (l.end - l.at), "-> scrypt ") ? AGE_PASSPHRASE : AGE_KEY;
+    return has_prefix(l.at, (size_t) (l.end - l.at), "-> scrypt ") ? AGE_PASSPHRASE : AGE_KEY;
 }
 
-/* "SALT LOG" */
+/* ARGS is "SALT LOG". */
 static bool try_passphrase(const char *args, size_t len, const uint8_t *sealed, const char *pass,
                            uint8_t *file_key) {
     uint8_t salt[AGE_SALT], key[AGE_KEY_LEN];
@@ -184,42 +184,43 @@ static bool try_passphrase(const char *args, size_t len, const uint8_t *sealed, 
     enum { SALT_TEXT = (AGE_SALT * 4 + 2) / 3 };
     if (len < SALT_TEXT + 2 || len > SALT_TEXT + 3 || args[SALT_TEXT] != ' ') return false;
     memcpy(number, args + SALT_TEXT + 1, len - SALT_TEXT - 1);
-    bool good = age__get_base64(args, SALT_TEXT, salt, sizeof salt) &&
-                str_to_u32(number, SCRYPT_LOG_MAX, &log) == 0 && log > 0 &&
-                age__stretch(pass, salt, log, key) && age__unwrap(key, sealed, file_key);
+    bool ok = age__get_base64(args, SALT_TEXT, salt, sizeof salt) &&
+              str_to_u32(number, SCRYPT_LOG_MAX, &log) == 0 && log > 0 &&
+              age__stretch(pass, salt, log, key) && age__unwrap(key, sealed, file_key);
     OPENSSL_cleanse(key, sizeof key);
-    return good;
+    return ok;
 }
 
 static bool try_keys(const char *args, size_t len, const uint8_t *sealed, const struct age_keys *w,
                      uint8_t *file_key) {
     uint8_t share[AGE_KEY_LEN], own[AGE_KEY_LEN], key[AGE_KEY_LEN];
-    bool good = false;
+    bool ok = false;
     if (!age__get_base64(args, len, share, sizeof share)) return false;
-    for (size_t i = 0; i < w->n_keys && !good; i++)
-        good = age__public_of(w->keys[i], own) && age__x25519(w->keys[i], share, share, own, key) &&
-               age__unwrap(key, sealed, file_key);
+    for (size_t i = 0; i < w->n_keys && !ok; i++)
+        ok = age__public_of(w->keys[i], own) && age__x25519(w->keys[i], share, share, own, key) &&
+             age__unwrap(key, sealed, file_key);
     OPENSSL_cleanse(key, sizeof key);
-    return good;
+    return ok;
 }
 
-/* One who may open it: its line is ARGS, its lines behind that are read here. */
-static bool try_one(struct lines *l, const char *line, size_t len, const struct age_keys *w,
-                    uint8_t *file_key, bool *ret_opened) {
+/* Reads the body of the recipient stanza that starts with LINE, and tries to unwrap the file key.
+ * Returns false if the stanza is malformed. */
+static bool read_stanza(struct lines *l, const char *line, size_t len, const struct age_keys *w,
+                        uint8_t *file_key, bool *ret_opened) {
     static const char scrypt[] = "-> scrypt ", key[] = "-> X25519 ";
     enum { FULL = 64 };
     const char *body, *more;
     size_t n, n_more;
     uint8_t sealed[AGE_SEALED_KEY];
-    if (!begins(line, len, "-> ") || !next_line(l, &body, &n) || n > FULL) return false;
+    if (!has_prefix(line, len, "-> ") || !next_line(l, &body, &n) || n > FULL) return false;
     for (n_more = n; n_more == FULL;)
         if (!next_line(l, &more, &n_more) || n_more > FULL) return false;
     if (*ret_opened || !age__get_base64(body, n, sealed, sizeof sealed))
-        return true; /* of a kind to come */
-    if (w->passphrase && begins(line, len, scrypt))
+        return true; /* already unwrapped, or an unknown stanza type */
+    if (w->passphrase && has_prefix(line, len, scrypt))
         *ret_opened = try_passphrase(line + sizeof scrypt - 1, len - sizeof scrypt + 1, sealed,
                                      w->passphrase, file_key);
-    else if (!w->passphrase && begins(line, len, key))
+    else if (!w->passphrase && has_prefix(line, len, key))
         *ret_opened = try_keys(line + sizeof key - 1, len - sizeof key + 1, sealed, w, file_key);
     return true;
 }
@@ -228,19 +229,20 @@ static int damaged(struct err *err) {
     return err_say(err, -EBADMSG, "the file is damaged, truncated or modified");
 }
 
-/* L comes to stand behind the head. */
-static int open_head(struct lines *l, const char *begin, const struct age_keys *w,
-                     uint8_t *file_key, struct err *err) {
+/* Unwraps the file key, verifies the header's MAC, and leaves L at the payload. */
+static int read_header(struct lines *l, const char *begin, const struct age_keys *w,
+                       uint8_t *file_key, struct err *err) {
     const char *line;
     size_t len;
-    bool opened = false, alone = false;
+    bool opened = false, has_scrypt = false;
     uint8_t want[AGE_MAC], mac[AGE_MAC];
     for (bool first = true;; first = false) {
-        if (!next_line(l, &line, &len) || l->at - begin > HEAD_MAX) return damaged(err);
-        if (begins(line, len, "---")) break;
-        alone |= begins(line, len, "-> scrypt "); /* says the format: each try takes seconds */
-        if (alone && !first) return damaged(err);
-        if (!try_one(l, line, len, w, file_key, &opened)) return damaged(err);
+        if (!next_line(l, &line, &len) || l->at - begin > HEADER_MAX) return damaged(err);
+        if (has_prefix(line, len, "---")) break;
+        /* The format requires scrypt to be the only stanza. Each attempt can take seconds. */
+        has_scrypt |= has_prefix(line, len, "-> scrypt ");
+        if (has_scrypt && !first) return damaged(err);
+        if (!read_stanza(l, line, len, w, file_key, &opened)) return damaged(err);
     }
     if (!opened)
         return err_say(err, -EACCES,
@@ -253,25 +255,25 @@ static int open_head(struct lines *l, const char *begin, const struct age_keys *
     return 0;
 }
 
-static bool open_parts(const uint8_t *in, size_t len, const uint8_t *key, uint8_t *out,
-                       size_t *ret_len) {
+static bool decrypt_chunks(const uint8_t *in, size_t len, const uint8_t *key, uint8_t *out,
+                           size_t *ret_len) {
     EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
     uint8_t nonce[AGE_NONCE] = {0};
-    bool good = c != NULL, last = false;
+    bool ok = c != NULL, last = false;
     *ret_len = 0;
-    while (good && !last) {
-        last = len <= PART + AGE_TAG;
-        size_t n = last ? len : PART + AGE_TAG;
+    while (ok && !last) {
+        last = len <= CHUNK + AGE_TAG;
+        size_t n = last ? len : CHUNK + AGE_TAG;
         nonce[AGE_NONCE - 1] = last;
-        good = n >= AGE_TAG && (n > AGE_TAG || *ret_len == 0) &&
-               age__unseal(c, key, nonce, in, n - AGE_TAG, out + *ret_len);
-        if (good) *ret_len += n - AGE_TAG;
+        ok = n >= AGE_TAG && (n > AGE_TAG || *ret_len == 0) &&
+             age__unseal(c, key, nonce, in, n - AGE_TAG, out + *ret_len);
+        if (ok) *ret_len += n - AGE_TAG;
         in += n;
         len -= n;
         next_nonce(nonce);
     }
     EVP_CIPHER_CTX_free(c);
-    return good;
+    return ok;
 }
 
 int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
@@ -279,7 +281,7 @@ int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t 
     struct lines l;
     uint8_t file_key[AGE_FILE_KEY], key[AGE_KEY_LEN];
     if (!skip_intro(data, len, &l)) return damaged(err);
-    int r = open_head(&l, (const char *) data, w, file_key, err);
+    int r = read_header(&l, (const char *) data, w, file_key, err);
     if (r < 0) return r;
     size_t left = (size_t) (l.end - l.at);
     const uint8_t *body = (const uint8_t *) l.at;
@@ -288,10 +290,10 @@ int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t 
         return damaged(err);
     uint8_t *out = mem_alloc(left);
     if (!out) return err_set(err, -ENOMEM, "decrypt");
-    bool good = open_parts(body + AGE_SALT, left - AGE_SALT, key, out, ret_len);
+    bool ok = decrypt_chunks(body + AGE_SALT, left - AGE_SALT, key, out, ret_len);
     OPENSSL_cleanse(file_key, sizeof file_key);
     OPENSSL_cleanse(key, sizeof key);
-    if (!good) {
+    if (!ok) {
         OPENSSL_cleanse(out, left);
         mem_free(out);
         return damaged(err);

@@ -26,10 +26,10 @@ bool age__hkdf(const uint8_t *key, size_t len, const uint8_t *salt, size_t salt_
     if (salt_len)
         p[3] = OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_SALT, (void *) (uintptr_t) salt,
                                                  salt_len);
-    bool good = c && EVP_KDF_derive(c, ret, AGE_KEY_LEN, p) == 1;
+    bool ok = c && EVP_KDF_derive(c, ret, AGE_KEY_LEN, p) == 1;
     EVP_KDF_CTX_free(c);
     EVP_KDF_free(kdf);
-    return good;
+    return ok;
 }
 
 bool age__seal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, const uint8_t *in,
@@ -55,17 +55,17 @@ bool age__unseal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, co
 bool age__wrap(const uint8_t *key, const uint8_t *file_key, uint8_t *ret) {
     static const uint8_t nonce[AGE_NONCE];
     EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    bool good = c && age__seal(c, key, nonce, file_key, AGE_FILE_KEY, ret);
+    bool ok = c && age__seal(c, key, nonce, file_key, AGE_FILE_KEY, ret);
     EVP_CIPHER_CTX_free(c);
-    return good;
+    return ok;
 }
 
 bool age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret) {
     static const uint8_t nonce[AGE_NONCE];
     EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    bool good = c && age__unseal(c, key, nonce, sealed, AGE_FILE_KEY, ret);
+    bool ok = c && age__unseal(c, key, nonce, sealed, AGE_FILE_KEY, ret);
     EVP_CIPHER_CTX_free(c);
-    return good;
+    return ok;
 }
 
 bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], unsigned log,
@@ -81,23 +81,23 @@ bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], u
 bool age__public_of(const uint8_t *secret, uint8_t ret[static AGE_KEY_LEN]) {
     size_t n = AGE_KEY_LEN;
     EVP_PKEY *k = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, secret, AGE_KEY_LEN);
-    bool good = k && EVP_PKEY_get_raw_public_key(k, ret, &n) == 1;
+    bool ok = k && EVP_PKEY_get_raw_public_key(k, ret, &n) == 1;
     EVP_PKEY_free(k);
-    return good;
+    return ok;
 }
 
-/* What SECRET and the owner of OTHER have in common. */
-static bool agree(const uint8_t *secret, const uint8_t *other, uint8_t ret[static AGE_KEY_LEN]) {
+static bool derive_shared_secret(const uint8_t *secret, const uint8_t *other,
+                                 uint8_t ret[static AGE_KEY_LEN]) {
     size_t n = AGE_KEY_LEN;
     EVP_PKEY *k = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, secret, AGE_KEY_LEN);
     EVP_PKEY *o = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL, other, AGE_KEY_LEN);
     EVP_PKEY_CTX *c = k && o ? EVP_PKEY_CTX_new(k, NULL) : NULL;
-    bool good = c && EVP_PKEY_derive_init(c) == 1 && EVP_PKEY_derive_set_peer(c, o) == 1 &&
-                EVP_PKEY_derive(c, ret, &n) == 1;
+    bool ok = c && EVP_PKEY_derive_init(c) == 1 && EVP_PKEY_derive_set_peer(c, o) == 1 &&
+              EVP_PKEY_derive(c, ret, &n) == 1;
     EVP_PKEY_CTX_free(c);
     EVP_PKEY_free(o);
     EVP_PKEY_free(k);
-    return good;
+    return ok;
 }
 
 bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
@@ -105,10 +105,10 @@ bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *sha
     uint8_t common[AGE_KEY_LEN], salt[2 * AGE_KEY_LEN];
     memcpy(salt, share, AGE_KEY_LEN);
     memcpy(salt + AGE_KEY_LEN, recipient, AGE_KEY_LEN);
-    bool good = agree(secret, other, common) &&
-                age__hkdf(common, sizeof common, salt, sizeof salt, for_x25519, ret);
+    bool ok = derive_shared_secret(secret, other, common) &&
+              age__hkdf(common, sizeof common, salt, sizeof salt, for_x25519, ret);
     OPENSSL_cleanse(common, sizeof common);
-    return good;
+    return ok;
 }
 
 bool age__mac_of(const uint8_t *file_key, const char *head, size_t len,

@@ -19,29 +19,30 @@ void age__put_base64(struct buf *b, const uint8_t *data, int len) {
 }
 
 bool age__get_base64(const char *text, size_t n, uint8_t *ret, size_t len) {
-    char padded[TEXT_MAX] = "", again[TEXT_MAX];
+    char padded[TEXT_MAX] = "", reencoded[TEXT_MAX];
     uint8_t out[TEXT_MAX];
     if (n != (len * 4 + 2) / 3 || n + 3 >= sizeof padded) return false;
     memcpy(padded, text, n);
     for (size_t i = n; i % 4; i++) padded[i] = '=';
     if (EVP_DecodeBlock(out, (const unsigned char *) padded, (int) ((n + 3) / 4 * 4)) < 0)
         return false;
-    (void) EVP_EncodeBlock((unsigned char *) again, out, (int) len);
+    (void) EVP_EncodeBlock((unsigned char *) reencoded, out, (int) len);
     memcpy(ret, out, len);
-    return str_eq(padded, again);
+    return str_eq(padded, reencoded);
 }
 
-/* Bech32, as keys are written: 5 bits a letter, and six letters for its checksum. */
+/* Keys are in Bech32 (BIP 173): 5 bits per character, and a six-character checksum. */
 static uint32_t bech32_step(uint32_t sum, uint32_t value) {
-    static const uint32_t with[] = {0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3};
+    static const uint32_t generator[] = {0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd,
+                                         0x2a1462b3};
     uint32_t top = sum >> 25;
     sum = (sum & 0x1ffffff) << 5 ^ value;
-    for (size_t i = 0; i < array_len(with); i++)
-        if (top >> i & 1) sum ^= with[i];
+    for (size_t i = 0; i < array_len(generator); i++)
+        if (top >> i & 1) sum ^= generator[i];
     return sum;
 }
 
-static bool get_key(const char *text, const char *prefix, bool upper, uint8_t *ret) {
+static bool decode_key(const char *text, const char *prefix, bool upper, uint8_t *ret) {
     static const char letters[] = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
     enum { LETTERS = 52, CHECK = 6 };
     size_t n = strlen(prefix);
@@ -71,10 +72,10 @@ static bool get_key(const char *text, const char *prefix, bool upper, uint8_t *r
 int age_add_public(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "a file can be encrypted for at most %d keys", AGE_KEYS_MAX);
-    if (strncasecmp(text, "age-secret-key-", 15) == 0) /* and is not repeated */
+    if (strncasecmp(text, "age-secret-key-", 15) == 0) /* never echo a private key */
         return err_say(err, -EINVAL,
                        "this is a private key: encrypt the backup with the public key (age1...)");
-    if (!get_key(text, "age", false, w->keys[w->n_keys]))
+    if (!decode_key(text, "age", false, w->keys[w->n_keys]))
         return err_say(err, -EINVAL,
                        "'%.80s' is not an age public key (age1...); 'age-keygen' creates one",
                        text);
@@ -85,7 +86,7 @@ int age_add_public(struct age_keys *w, const char *text, struct err *err) {
 int age_add_private(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "at most %d keys are tried", AGE_KEYS_MAX);
-    if (!get_key(text, "age-secret-key-", true, w->keys[w->n_keys]))
+    if (!decode_key(text, "age-secret-key-", true, w->keys[w->n_keys]))
         return err_say(err, -EINVAL, "this is not an age private key (AGE-SECRET-KEY-1...)");
     w->n_keys++;
     return 0;

@@ -13,9 +13,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-/* Of OpenSSL's reasons there are two: no memory, and what was given is not what it should be. The
- * queue of errors is a thread's, and would be found by the next one who looks. */
-static int failed(struct err *err, const char *what) {
+/* Maps OpenSSL's error to -ENOMEM or -EBADMSG. Clears the thread's error queue, so that a later
+ * caller does not see a stale error. */
+static int openssl_error(struct err *err, const char *what) {
     unsigned long code = ERR_peek_last_error();
     bool memory = ERR_GET_REASON(code) == ERR_R_MALLOC_FAILURE;
     char text[160];
@@ -27,18 +27,19 @@ static int failed(struct err *err, const char *what) {
 
 /* --- PEM ------------------------------------------------------------------------------------- */
 
-/* Keys and certificates of ours have no password: nobody must be asked for one. */
+/* Prevents a password prompt. Orlop's keys are not encrypted. */
 static int no_password(char *buf, int size, int rwflag, void *arg) {
     (void) buf, (void) size, (void) rwflag, (void) arg;
     return -1;
 }
 
-static BIO *reader(const char *pem) {
+static BIO *pem_reader(const char *pem) {
     size_t n = strnlen(pem, CERT_PEM_MAX * 8);
     return BIO_new_mem_buf(pem, (int) n);
 }
 
-/* Such a curve names its kind of field by an OID below 1.2.840.10045.1, and even BER has one way to write an OID. */
+/* Explicit curve parameters contain a field type OID under 1.2.840.10045.1. An OID has only one
+ * encoding, even in BER, so a byte search finds it. */
 bool cert__has_own_curve(const uint8_t *der, size_t len) {
     static const uint8_t field_type[] = {0x2a, 0x86, 0x48, 0xce, 0x3d, 0x01};
     return memmem(der, len, field_type, sizeof field_type) != NULL;
@@ -57,7 +58,7 @@ void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item) {
 }
 
 X509 *cert__parse(const char *pem) {
-    BIO *in = reader(pem);
+    BIO *in = pem_reader(pem);
     X509 *x = in ? PEM_read_bio_X509(in, NULL, no_password, NULL) : NULL;
     BIO_free(in);
     ERR_clear_error();
@@ -65,7 +66,7 @@ X509 *cert__parse(const char *pem) {
 }
 
 EVP_PKEY *cert__parse_key(const char *pem) {
-    BIO *in = reader(pem);
+    BIO *in = pem_reader(pem);
     EVP_PKEY *k = in ? PEM_read_bio_PrivateKey(in, NULL, no_password, NULL) : NULL;
     BIO_free(in);
     ERR_clear_error();
@@ -74,7 +75,7 @@ EVP_PKEY *cert__parse_key(const char *pem) {
 
 STACK_OF(X509) * cert__parse_all(const char *pem) {
     STACK_OF(X509) *all = sk_X509_new_null();
-    BIO *in = reader(pem);
+    BIO *in = pem_reader(pem);
     for (X509 *x; all && in && (x = PEM_read_bio_X509(in, NULL, no_password, NULL));)
         if (!sk_X509_push(all, x)) X509_free(x);
     BIO_free(in);
@@ -82,13 +83,13 @@ STACK_OF(X509) * cert__parse_all(const char *pem) {
     return all;
 }
 
-/* What OUT has; frees it. */
-static int text_of(BIO *out, bool written, char **ret, struct err *err) {
+/* Frees OUT. */
+static int bio_to_string(BIO *out, bool written, char **ret, struct err *err) {
     char *data;
     long n = BIO_get_mem_data(out, &data);
     char *text = written ? mem_strndup(data, (size_t) n) : NULL;
     BIO_free(out);
-    if (!written) return failed(err, "write PEM");
+    if (!written) return openssl_error(err, "write PEM");
     if (!text) return err_set(err, -ENOMEM, "cannot write PEM");
     *ret = text;
     return 0;
@@ -96,7 +97,7 @@ static int text_of(BIO *out, bool written, char **ret, struct err *err) {
 
 static int write_cert(const X509 *x, char **ret, struct err *err) {
     BIO *out = BIO_new(BIO_s_mem());
-    return text_of(out, out && PEM_write_bio_X509(out, x) == 1, ret, err);
+    return bio_to_string(out, out && PEM_write_bio_X509(out, x) == 1, ret, err);
 }
 
 /* --- keys ------------------------------------------------------------------------------------ */
@@ -104,12 +105,12 @@ static int write_cert(const X509 *x, char **ret, struct err *err) {
 int cert__write_key(const EVP_PKEY *k, char **ret_key, struct err *err) {
     BIO *out = BIO_new(BIO_s_secmem());
     bool written = out && PEM_write_bio_PKCS8PrivateKey(out, k, NULL, NULL, 0, NULL, NULL) == 1;
-    return text_of(out, written, ret_key, err);
+    return bio_to_string(out, written, ret_key, err);
 }
 
 int cert_new_key(char **ret_key, struct err *err) {
     auto_key EVP_PKEY *k = EVP_EC_gen("P-256");
-    return k ? cert__write_key(k, ret_key, err) : failed(err, "generate a key");
+    return k ? cert__write_key(k, ret_key, err) : openssl_error(err, "generate a key");
 }
 
 void cert_forget_key(char *key) {
@@ -117,7 +118,7 @@ void cert_forget_key(char *key) {
     mem_free(key);
 }
 
-/* --- making certificates --------------------------------------------------------------------- */
+/* --- issuing --------------------------------------------------------------------------------- */
 
 static bool add_name(X509_NAME *n, const char *field, const char *value) {
     return X509_NAME_add_entry_by_txt(n, field, MBSTRING_UTF8, (const unsigned char *) value, -1,
@@ -140,7 +141,7 @@ static bool set_serial(X509 *x) {
            ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial >> 1 | 1) == 1;
 }
 
-static X509 *begin_between(EVP_PKEY *subject_key, int64_t from_s, int64_t until_s) {
+static X509 *new_cert_between(EVP_PKEY *subject_key, int64_t from_s, int64_t until_s) {
     X509 *x = X509_new();
     if (x && X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) &&
         ASN1_TIME_set(X509_getm_notBefore(x), from_s) &&
@@ -150,18 +151,19 @@ static X509 *begin_between(EVP_PKEY *subject_key, int64_t from_s, int64_t until_
     return NULL;
 }
 
-static X509 *begin(EVP_PKEY *subject_key, int64_t now_s, unsigned days) {
-    return begin_between(subject_key, now_s - CERT_EARLY_S, now_s + (int64_t) days * 86400);
+static X509 *new_leaf_cert(EVP_PKEY *subject_key, int64_t now_s, unsigned days) {
+    return new_cert_between(subject_key, now_s - CERT_EARLY_S, now_s + (int64_t) days * 86400);
 }
 
 /* Nothing renews a CA, so it must not depend on the clock of the day on which it was made. */
-static X509 *begin_ca(EVP_PKEY *subject_key) {
+static X509 *new_ca_cert(EVP_PKEY *subject_key) {
     static const int64_t no_expiry_s = INT64_C(253402300799); /* RFC 5280, 4.1.2.5 */
-    return begin_between(subject_key, 0, no_expiry_s);
+    return new_cert_between(subject_key, 0, no_expiry_s);
 }
 
-/* What makes it a CA's, which may sign others but no further CA's but its own successor. */
-static bool end_ca(X509 *x, X509 *issuer, EVP_PKEY *issuer_key) {
+/* Adds the CA extensions and signs. There is no path length limit, because a CA cross-signs its
+ * successor. */
+static bool sign_ca(X509 *x, X509 *issuer, EVP_PKEY *issuer_key) {
     return X509_set_issuer_name(x, X509_get_subject_name(issuer)) == 1 &&
            add_extension(x, issuer, NID_basic_constraints, "critical,CA:TRUE") &&
            add_extension(x, issuer, NID_key_usage, "critical,keyCertSign") &&
@@ -174,13 +176,14 @@ int cert_new_ca(const char *key, char **ret_cert, struct err *err) {
     if (!k)
         return err_say(err, -EBADMSG,
                        "cannot create a CA: the private key supplied for it is damaged");
-    auto_x509 X509 *x = begin_ca(k);
+    auto_x509 X509 *x = new_ca_cert(k);
     char name[CERT_NAME_MAX + 1];
     uint32_t id;
-    if (!x || RAND_bytes((unsigned char *) &id, sizeof id) != 1) return failed(err, "create a CA");
+    if (!x || RAND_bytes((unsigned char *) &id, sizeof id) != 1)
+        return openssl_error(err, "create a CA");
     snprintf(name, sizeof name, "Orlop CA %08x", id);
-    if (!add_name(X509_get_subject_name(x), "CN", name) || !end_ca(x, x, k))
-        return failed(err, "create a CA");
+    if (!add_name(X509_get_subject_name(x), "CN", name) || !sign_ca(x, x, k))
+        return openssl_error(err, "create a CA");
     return write_cert(x, ret_cert, err);
 }
 
@@ -190,9 +193,9 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
     auto_key EVP_PKEY *by_k = cert__parse_key(by_key);
     if (!of || !by || !by_k)
         return err_say(err, -EBADMSG, "cannot cross-sign a CA: a certificate or key is damaged");
-    auto_x509 X509 *x = begin_ca(X509_get0_pubkey(of));
-    if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !end_ca(x, by, by_k))
-        return failed(err, "sign a CA");
+    auto_x509 X509 *x = new_ca_cert(X509_get0_pubkey(of));
+    if (!x || X509_set_subject_name(x, X509_get_subject_name(of)) != 1 || !sign_ca(x, by, by_k))
+        return openssl_error(err, "sign a CA");
     return write_cert(x, ret_cert, err);
 }
 
@@ -202,20 +205,20 @@ int cert_request(const char *key, char **ret_request, struct err *err) {
         return err_say(err, -EBADMSG, "cannot create a certificate request: the key is damaged");
     auto_req X509_REQ *r = X509_REQ_new();
     if (!r || X509_REQ_set_pubkey(r, k) != 1 || X509_REQ_sign(r, k, EVP_sha256()) <= 0)
-        return failed(err, "create a certificate request");
+        return openssl_error(err, "create a certificate request");
     BIO *out = BIO_new(BIO_s_mem());
-    return text_of(out, out && PEM_write_bio_X509_REQ(out, r) == 1, ret_request, err);
+    return bio_to_string(out, out && PEM_write_bio_X509_REQ(out, r) == 1, ret_request, err);
 }
 
-/* The public key in REQUEST; NULL unless the asker has the private one, and it is of our kind. */
+/* Returns REQUEST's public key, or NULL unless it is P-256 and the signature proves possession. */
 static EVP_PKEY *key_of_request(const char *request) {
-    BIO *in = reader(request);
+    BIO *in = pem_reader(request);
     auto_req X509_REQ *r = cert__read_foreign(in, PEM_STRING_X509_REQ, ASN1_ITEM_rptr(X509_REQ));
     BIO_free(in);
     EVP_PKEY *k = r ? X509_REQ_get_pubkey(r) : NULL;
     char group[32] = "";
     if (k && EVP_PKEY_get_id(k) == EVP_PKEY_EC)
-        (void) EVP_PKEY_get_group_name(k, group, sizeof group, NULL); /* "" then */
+        (void) EVP_PKEY_get_group_name(k, group, sizeof group, NULL); /* "" on failure */
     bool good = str_eq(group, "prime256v1") && X509_REQ_verify(r, k) == 1;
     ERR_clear_error();
     if (good) return k;
@@ -223,7 +226,7 @@ static EVP_PKEY *key_of_request(const char *request) {
     return NULL;
 }
 
-static const char *use_of(enum role role) {
+static const char *ext_key_usage_of(enum role role) {
     return role == ROLE_SCHEDULER ? "serverAuth,clientAuth" : "clientAuth";
 }
 
@@ -233,7 +236,7 @@ int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
     auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = key_of_request(request);
     if (!ca || !ca_k) return err_say(err, -EIO, "cannot sign a certificate: the CA is damaged");
     if (!k) return err_say(err, -EBADMSG, "the request for a certificate is malformed");
-    auto_x509 X509 *x = begin(k, grant->now_s, grant->days);
+    auto_x509 X509 *x = new_leaf_cert(k, grant->now_s, grant->days);
     X509_NAME *name = x ? X509_get_subject_name(x) : NULL;
     char id[17];
     snprintf(id, sizeof id, "%016lx", (unsigned long) grant->id);
@@ -242,9 +245,9 @@ int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
         !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||
-        !add_extension(x, ca, NID_ext_key_usage, use_of(grant->role)) ||
+        !add_extension(x, ca, NID_ext_key_usage, ext_key_usage_of(grant->role)) ||
         X509_sign(x, ca_k, EVP_sha256()) <= 0)
-        return failed(err, "sign a certificate");
+        return openssl_error(err, "sign a certificate");
     return write_cert(x, ret_cert, err);
 }
 
@@ -254,18 +257,18 @@ int cert_issue_server(const char *ca_cert, const char *ca_key, const char *key, 
     auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = cert__parse_key(key);
     if (!ca || !ca_k || !k)
         return err_say(err, -EIO, "cannot sign a certificate: a key is damaged");
-    auto_x509 X509 *x = begin(k, now_s, CERT_DAYS);
+    auto_x509 X509 *x = new_leaf_cert(k, now_s, CERT_DAYS);
     if (!x || !add_name(X509_get_subject_name(x), "CN", "Docker's API") ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
         !add_extension(x, ca, NID_key_usage, "critical,digitalSignature") ||
         !add_extension(x, ca, NID_ext_key_usage, "serverAuth") ||
         !add_extension(x, ca, NID_subject_alt_name, names) || X509_sign(x, ca_k, EVP_sha256()) <= 0)
-        return failed(err, "sign a certificate");
+        return openssl_error(err, "sign a certificate");
     return write_cert(x, ret_cert, err);
 }
 
-/* --- reading them ---------------------------------------------------------------------------- */
+/* --- inspection ------------------------------------------------------------------------------ */
 
 static bool hash_key(const EVP_PKEY *k, uint8_t ret[static CERT_KEY_LEN]) {
     unsigned char *der = NULL;
@@ -275,7 +278,7 @@ static bool hash_key(const EVP_PKEY *k, uint8_t ret[static CERT_KEY_LEN]) {
     return known;
 }
 
-/* "" when there is none, or one that no certificate of ours has. */
+/* Returns "" if the field is missing or contains a NUL byte. */
 static void get_name(const X509_NAME *n, int nid, char ret[static CERT_NAME_MAX + 1]) {
     int len = X509_NAME_get_text_by_NID(n, nid, ret, CERT_NAME_MAX + 1);
     if (len < 0 || strnlen(ret, CERT_NAME_MAX + 1) != (size_t) len) *ret = 0;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "container_id.h"
 
-#define OPENSSL_API_COMPAT 10101 /* digest_of */
+#define OPENSSL_API_COMPAT 10101 /* for SHA256_Init() */
 #include <openssl/sha.h>
 #include <string.h>
 
 #include "proto/base/err.h"
 
-/* For each task, when one is looked for. By EVP it takes five times as long. */
+/* A lookup by ID calls this for every task, and the EVP interface is five times slower. */
 static void digest_of(const char *root, unsigned char ret[static SHA256_DIGEST_LENGTH]) {
     SHA256_CTX c;
     ensure(SHA256_Init(&c) && SHA256_Update(&c, root, strlen(root)) && SHA256_Final(ret, &c));

@@ -12,8 +12,8 @@
 
 enum { FILE_MAX = 64 << 10 };
 
-static int fill(struct identity *id, const char *cas, const char *cert, const char *key,
-                struct err *err) {
+static int parse_identity(struct identity *id, const char *cas, const char *cert, const char *key,
+                          struct err *err) {
     id->cas = cert__parse_all(cas);
     if (!id->cas) return err_set(err, -ENOMEM, "cannot read the CAs");
     if (sk_X509_num(id->cas) == 0) return err_say(err, -EBADMSG, "no CA certificate found");
@@ -35,7 +35,7 @@ int identity_new(const char *cas, const char *cert, const char *key, struct iden
                  struct err *err) {
     struct identity *id = mem_zalloc(sizeof *id);
     if (!id) return err_set(err, -ENOMEM, "cannot read the TLS certificate and key");
-    int r = fill(id, cas, cert, key, err);
+    int r = parse_identity(id, cas, cert, key, err);
     if (r < 0)
         identity_free(id);
     else

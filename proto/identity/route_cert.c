@@ -11,14 +11,14 @@
 #include "proto/base/mem.h"
 #include "proto/validate/route.h"
 
-enum { LEAST_SECURITY_BITS = 112, MOST_RSA_BITS = 4096, COORDINATE_BYTES = 32 };
+enum { SECURITY_BITS_MIN = 112, RSA_BITS_MAX = 4096, COORDINATE_BYTES = 32 };
 enum { CLOCK_SKEW_S = 300, SELF_SIGNED_S = 365 * 86400 };
-enum { SITE_CHAIN_MAX = 10 }; /* fifty tiny ones would fit, and each takes milliseconds to read */
+enum { SITE_CHAIN_MAX = 10 }; /* the size limit allows 50, at milliseconds each to parse */
 
 openssl__auto(site_free_bio, BIO, BIO_free);
 #define auto_bio __attribute__((cleanup(site_free_bio)))
 
-/* Without it OpenSSL would ask the terminal. */
+/* Prevents OpenSSL's passphrase prompt. */
 static int no_passphrase(char *buf, int size, int writing, void *ctx) {
     (void) writing;
     (void) ctx;
@@ -31,7 +31,7 @@ static X509 *next_certificate(BIO *in) {
 }
 
 /* OpenSSL silently skips a block that does not start at the beginning of a line. */
-static BIO *reader(const void *pem, size_t len) {
+static BIO *pem_reader(const void *pem, size_t len) {
     static const char begin[] = "-----BEGIN ";
     const char *at = pem;
     BIO *out = len && len <= ROUTE_PEM_MAX ? BIO_new(BIO_s_secmem()) : NULL;
@@ -71,7 +71,7 @@ int route_cert_inspect(const void *pem, size_t len, const char *host, struct sit
     if (len > ROUTE_PEM_MAX)
         return err_say(err, -EINVAL, "certificates and key have more than %d KiB",
                        ROUTE_PEM_MAX >> 10);
-    auto_bio BIO *in = reader(pem, len);
+    auto_bio BIO *in = pem_reader(pem, len);
     auto_x509 X509 *x = next_certificate(in);
     if (!x) return err_say(err, -EINVAL, "no PEM certificate found");
     bool fits = is_for_host(x, host);
@@ -84,10 +84,10 @@ int route_cert_inspect(const void *pem, size_t len, const char *host, struct sit
 static bool is_strong(X509 *x) {
     const EVP_PKEY *k = X509_get0_pubkey(x);
     int signature = 0;
-    if (!k || EVP_PKEY_get_security_bits(k) < LEAST_SECURITY_BITS) return false;
-    if (X509_get_extension_flags(x) & EXFLAG_SS) return true; /* nobody goes by its signature */
+    if (!k || EVP_PKEY_get_security_bits(k) < SECURITY_BITS_MIN) return false;
+    if (X509_get_extension_flags(x) & EXFLAG_SS) return true; /* self-signatures are not verified */
     return X509_get_signature_info(x, NULL, NULL, &signature, NULL) == 1 &&
-           signature >= LEAST_SECURITY_BITS;
+           signature >= SECURITY_BITS_MIN;
 }
 
 static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err *err) {
@@ -107,83 +107,86 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
     }
 }
 
-/* PKCS #8 may have the key in pieces, which OpenSSL joins. */
+/* PKCS #8 may split the key into BER fragments, so the reassembled key is checked too. */
 static bool key_has_own_curve(const uint8_t *der, long len) {
     const uint8_t *at = der, *inner = NULL;
     int n = 0;
     PKCS8_PRIV_KEY_INFO *p8 = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, len);
-    if (p8) (void) PKCS8_pkey_get0(NULL, &inner, &n, NULL, p8); /* it cannot fail */
+    if (p8) (void) PKCS8_pkey_get0(NULL, &inner, &n, NULL, p8); /* cannot fail */
     bool has =
         cert__has_own_curve(der, (size_t) len) || (n > 0 && cert__has_own_curve(inner, (size_t) n));
     PKCS8_PRIV_KEY_INFO_free(p8);
     return has;
 }
 
-/* Only as TYPE: to decode a DSA or DH key is to raise one of its numbers to the power of another, however long that takes. */
+/* Restricted to TYPE, because decoding a DSA or DH key runs a modular exponentiation whose cost the
+ * sender controls. */
 static EVP_PKEY *decode_site_key(const char *type, const uint8_t *der, size_t len) {
     EVP_PKEY *key = NULL;
     OSSL_DECODER_CTX *d =
         OSSL_DECODER_CTX_new_for_pkey(&key, "DER", NULL, type, EVP_PKEY_KEYPAIR, NULL, NULL);
-    if (d) (void) OSSL_DECODER_from_data(d, &der, &len); /* else KEY stays NULL */
+    if (d) (void) OSSL_DECODER_from_data(d, &der, &len); /* KEY stays NULL on failure */
     OSSL_DECODER_CTX_free(d);
     return key;
 }
 
-/* 0: it has no such number. */
-static int bits_in_key(const EVP_PKEY *key, const char *name) {
+/* Returns 0 if the key has no such parameter. */
+static int key_param_bits(const EVP_PKEY *key, const char *name) {
     BIGNUM *n = NULL;
     int bits = EVP_PKEY_get_bn_param(key, name, &n) == 1 ? BN_num_bits(n) : 0;
     BN_clear_free(n);
     return bits;
 }
 
-/* The proxy, which is everybody's, computes with each of them in each handshake; the certificate tells only the first two. */
+/* The shared proxy uses these parameters in every handshake, so their size is limited. The
+ * certificate only reveals N and E. */
 static bool is_cheap_rsa(const EVP_PKEY *key) {
     static const char *const numbers[] = {
         OSSL_PKEY_PARAM_RSA_N,        OSSL_PKEY_PARAM_RSA_E,       OSSL_PKEY_PARAM_RSA_D,
         OSSL_PKEY_PARAM_RSA_FACTOR1,  OSSL_PKEY_PARAM_RSA_FACTOR2, OSSL_PKEY_PARAM_RSA_EXPONENT1,
         OSSL_PKEY_PARAM_RSA_EXPONENT2};
     for (size_t i = 0; i < array_len(numbers); i++) {
-        int bits = bits_in_key(key, numbers[i]);
-        if (!bits || bits > MOST_RSA_BITS) return false;
+        int bits = key_param_bits(key, numbers[i]);
+        if (!bits || bits > RSA_BITS_MAX) return false;
     }
-    return !bits_in_key(key, OSSL_PKEY_PARAM_RSA_FACTOR3);
+    return !key_param_bits(key, OSSL_PKEY_PARAM_RSA_FACTOR3);
 }
 
-/* Those that browsers know. The proxy refuses some others, and would have a fault for good. */
-static bool is_of_usual_curve(const EVP_PKEY *key) {
+/* The curves that browsers support. The proxy rejects some others, which would leave it with a
+ * permanent error. */
+static bool has_supported_curve(const EVP_PKEY *key) {
     char name[32];
     if (EVP_PKEY_get_group_name(key, name, sizeof name, NULL) != 1) return false;
     return str_eq(name, SN_X9_62_prime256v1) || str_eq(name, SN_secp384r1) ||
            str_eq(name, SN_secp521r1);
 }
 
-/* *RET is the caller's, whatever is returned. */
+/* The caller frees *RET, even on failure. */
 static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     uint8_t *der = NULL;
     char *kind = NULL;
     long len = 0;
-    bool open =
+    bool unencrypted =
         PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
         !str_eq(kind, PEM_STRING_PKCS8);
-    bool own_curve = open && key_has_own_curve(der, len);
-    if (open && !own_curve) *ret = decode_site_key("RSA", der, (size_t) len);
+    bool own_curve = unencrypted && key_has_own_curve(der, len);
+    if (unencrypted && !own_curve) *ret = decode_site_key("RSA", der, (size_t) len);
     bool rsa = *ret != NULL;
-    if (open && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
+    if (unencrypted && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
     OPENSSL_clear_free(der, (size_t) len);
     OPENSSL_free(kind);
-    if (!open) return err_say(err, -EINVAL, "no PEM key found, or it has a passphrase");
+    if (!unencrypted) return err_say(err, -EINVAL, "no PEM key found, or it has a passphrase");
     if (own_curve)
         return err_say(err, -EINVAL, "an ECDSA key must use a named curve: P-256, P-384 or P-521");
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
-    if (rsa ? is_cheap_rsa(*ret) : is_of_usual_curve(*ret)) return 0;
+    if (rsa ? is_cheap_rsa(*ret) : has_supported_curve(*ret)) return 0;
     if (!rsa) return err_say(err, -EINVAL, "an ECDSA key must use P-256, P-384 or P-521");
     return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits",
-                   MOST_RSA_BITS);
+                   RSA_BITS_MAX);
 }
 
-static int copy_all(const void *pem, size_t len, BIO *out, struct err *err) {
-    auto_bio BIO *keys = reader(pem, len), *in = reader(pem, len);
+static int copy_chain_and_key(const void *pem, size_t len, BIO *out, struct err *err) {
+    auto_bio BIO *keys = pem_reader(pem, len), *in = pem_reader(pem, len);
     if (!keys || !in || !out) return err_set(err, -ENOMEM, "cannot read a certificate");
     auto_key EVP_PKEY *key = NULL;
     int r = read_site_key(keys, &key, err);
@@ -196,7 +199,7 @@ int route_cert_read(const void *pem, size_t len, const char *host, struct site_t
                     struct buf *clean, struct err *err) {
     auto_bio BIO *out = BIO_new(BIO_s_secmem());
     int r = route_cert_inspect(pem, len, host, ret, err);
-    if (!r) r = copy_all(pem, len, out, err);
+    if (!r) r = copy_chain_and_key(pem, len, out, err);
     ERR_clear_error();
     if (r < 0 || !clean) return r;
     char *text = NULL;
@@ -206,7 +209,7 @@ int route_cert_read(const void *pem, size_t len, const char *host, struct site_t
 }
 
 int route_cert_check_key(const void *pem, size_t len, struct err *err) {
-    auto_bio BIO *in = reader(pem, len);
+    auto_bio BIO *in = pem_reader(pem, len);
     auto_key EVP_PKEY *key = NULL;
     int r = in ? read_site_key(in, &key, err) : err_say(err, -EINVAL, "no PEM key found");
     ERR_clear_error();
@@ -269,7 +272,7 @@ static int check_chain_of(X509 *leaf, BIO *rest, int64_t now_s, bool need_issuer
 
 int route_cert_check_chain(const void *pem, size_t len, int64_t now_s, bool need_issuer,
                            struct err *err) {
-    auto_bio BIO *in = reader(pem, len);
+    auto_bio BIO *in = pem_reader(pem, len);
     auto_x509 X509 *leaf = next_certificate(in);
     if (!leaf) return err_say(err, -EBADMSG, "no PEM certificate found");
     int r = check_chain_of(leaf, in, now_s, need_issuer, err);
@@ -278,7 +281,7 @@ int route_cert_check_chain(const void *pem, size_t len, int64_t now_s, bool need
 }
 
 void route_cert_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]) {
-    auto_bio BIO *in = reader(pem, len);
+    auto_bio BIO *in = pem_reader(pem, len);
     auto_x509 X509 *x = next_certificate(in);
     const ASN1_OCTET_STRING *key_id = x ? X509_get0_authority_key_id(x) : NULL;
     uint8_t *serial = NULL;
@@ -365,7 +368,7 @@ int route_cert_account(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
     unsigned n = 0;
     struct buf b;
     buf_init(&b, ROUTE_CERT_JWK_MAX);
-    buf_puts(&b, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\""); /* the order is the digest's */
+    buf_puts(&b, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\""); /* RFC 7638 field order */
     bool ok = k && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_X);
     buf_puts(&b, "\",\"y\":\"");
     ok = ok && add_coordinate(&b, k, OSSL_PKEY_PARAM_EC_PUB_Y);

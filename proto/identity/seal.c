@@ -26,7 +26,7 @@ struct head {
 struct seal {
     char dir[PATHS_FULL_MAX];
     size_t n;
-    uint8_t (*keys)[SEAL_KEY_LEN]; /* the first one seals */
+    uint8_t (*keys)[SEAL_KEY_LEN]; /* the first one encrypts */
     EVP_CIPHER_CTX *ctx;
 };
 
@@ -38,25 +38,25 @@ void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_N
     memcpy(ret, hash, SEAL_NAME_LEN);
 }
 
-/* S->n: there is none of that name. */
-static size_t find(const struct seal *s, const uint8_t *name) {
-    uint8_t its[SEAL_NAME_LEN];
+/* Returns S->n if no key has that name. */
+static size_t find_key_index(const struct seal *s, const uint8_t *name) {
+    uint8_t key_name[SEAL_NAME_LEN];
     size_t i = 0;
     for (; i < s->n; i++) {
-        seal_name(s->keys[i], its);
-        if (memcmp(its, name, sizeof its) == 0) break;
+        seal_name(s->keys[i], key_name);
+        if (memcmp(key_name, name, sizeof key_name) == 0) break;
     }
     return i;
 }
 
-static bool knows(const struct seal *s, const uint8_t *key) {
+static bool has_key(const struct seal *s, const uint8_t *key) {
     for (size_t i = 0; i < s->n; i++)
         if (memcmp(s->keys[i], key, SEAL_KEY_LEN) == 0) return true;
     return false;
 }
 
-/* For MORE keys behind those that there are. No copy of them stays in what is freed. */
-static int make_room(struct seal *s, size_t more, struct err *err) {
+/* Grows the array by MORE keys. Avoids realloc(), so that the old copy can be wiped. */
+static int reserve_keys(struct seal *s, size_t more, struct err *err) {
     void *keys = mem_array(s->n + more, SEAL_KEY_LEN);
     if (!keys) return err_set(err, -ENOMEM, "cannot store the Raft log keys");
     if (s->n) memcpy(keys, s->keys, s->n * SEAL_KEY_LEN);
@@ -73,7 +73,7 @@ static int load_others(struct seal *s, struct err *err) {
     int r = fd_read_file(AT_FDCWD, path, KEYS_FILE_MAX, &data, &n);
     if (r == -ENOENT) return 0;
     if (r < 0) return err_set(err, r, "cannot read %s", path);
-    r = make_room(s, n / SEAL_KEY_LEN, err);
+    r = reserve_keys(s, n / SEAL_KEY_LEN, err);
     for (size_t i = 0; !r && i + SEAL_KEY_LEN <= n; i += SEAL_KEY_LEN)
         if (memcmp(s->keys[0], data + i, SEAL_KEY_LEN) != 0)
             memcpy(s->keys[s->n++], data + i, SEAL_KEY_LEN);
@@ -100,8 +100,8 @@ static int load_key(struct seal *s, struct err *err) {
     return load_others(s, err);
 }
 
-static int save(const char *path, const char *name, const uint8_t *data, size_t len,
-                struct err *err) {
+static int save_file(const char *path, const char *name, const uint8_t *data, size_t len,
+                     struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -111,14 +111,14 @@ static int save(const char *path, const char *name, const uint8_t *data, size_t 
 }
 
 int seal_save_key(const char *path, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
-    return save(path, "key", key, SEAL_KEY_LEN, err);
+    return save_file(path, "key", key, SEAL_KEY_LEN, err);
 }
 
 int seal_save_others(const char *path, const uint8_t *keys, size_t len, struct err *err) {
-    return save(path, "keys", keys, len, err);
+    return save_file(path, "keys", keys, len, err);
 }
 
-static int need_key(struct seal *s, struct err *err) {
+static int ensure_key(struct seal *s, struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     if (s->n) return 0;
     if (os_random(key, sizeof key) < 0) return err_set(err, -EIO, "cannot generate a key");
@@ -133,7 +133,8 @@ int seal_new(const char *dir, struct seal **ret, struct err *err) {
     if (!s) return err_set(err, -ENOMEM, "cannot read the Raft log key");
     snprintf(s->dir, sizeof s->dir, "%s", dir);
     s->ctx = EVP_CIPHER_CTX_new();
-    int r = s->ctx ? make_room(s, 1, err) : err_set(err, -ENOMEM, "cannot read the Raft log key");
+    int r =
+        s->ctx ? reserve_keys(s, 1, err) : err_set(err, -ENOMEM, "cannot read the Raft log key");
     if (!r) r = load_key(s, err);
     if (r < 0)
         seal_free(s);
@@ -151,7 +152,7 @@ void seal_free(struct seal *s) {
 }
 
 int seal_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err) {
-    int r = need_key(s, err);
+    int r = ensure_key(s, err);
     if (r == 0) memcpy(ret, s->keys[0], SEAL_KEY_LEN);
     return r;
 }
@@ -165,9 +166,9 @@ const uint8_t *seal_others(const struct seal *s, size_t *ret_len) {
 
 int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
     size_t len;
-    int r = need_key(s, err);
-    if (r < 0 || knows(s, key)) return r;
-    if ((r = make_room(s, 1, err)) < 0) return r;
+    int r = ensure_key(s, err);
+    if (r < 0 || has_key(s, key)) return r;
+    if ((r = reserve_keys(s, 1, err)) < 0) return r;
     memcpy(s->keys[s->n++], key, SEAL_KEY_LEN);
     const uint8_t *others = seal_others(s, &len);
     r = seal_save_others(s->dir, others, len, err);
@@ -175,10 +176,10 @@ int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err 
     return r;
 }
 
-/* All are in `keys` before another one is `key`: cut short anywhere, none is lost. */
+/* Writes all keys to `keys` before replacing `key`, so that a crash at any point loses none. */
 int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
-    size_t i = find(s, name);
+    size_t i = find_key_index(s, name);
     if (i == s->n) return err_say(err, -ENOKEY, "this node does not have the new Raft log key");
     if (i == 0) return 0;
     memcpy(key, s->keys[i], sizeof key);
@@ -192,9 +193,10 @@ int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct er
     return r;
 }
 
-/* --- sealing --------------------------------------------------------------------------------- */
+/* --- encryption ------------------------------------------------------------------------------ */
 
-/* In place: AES-GCM has no padding. It has its memory since the init and cannot fail. */
+/* Encrypts in place; AES-GCM has no padding. Cannot fail, because the init call has allocated
+ * everything. */
 static bool encrypt(struct seal *s, struct head *h, uint8_t *p, int n) {
     int done;
     return EVP_EncryptUpdate(s->ctx, p, &done, p, n) == 1 &&
@@ -204,7 +206,7 @@ static bool encrypt(struct seal *s, struct head *h, uint8_t *p, int n) {
 
 int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     struct head h = {.version = VERSION};
-    int r = need_key(s, err);
+    int r = ensure_key(s, err);
     if (r < 0) return r;
     if (*len > INT_MAX - sizeof h) return err_say(err, -EFBIG, "the data is too large to encrypt");
     if (os_random(h.nonce, sizeof h.nonce) < 0)
@@ -230,23 +232,22 @@ static bool decrypt(struct seal *s, const uint8_t *key, struct head *h, const ui
            EVP_DecryptFinal_ex(s->ctx, out + n, &done) == 1;
 }
 
-static int refuse_key(const struct seal *s, struct err *err) {
+static int key_error(const struct seal *s, struct err *err) {
     return err_say(err, -ENOKEY,
                    "cannot decrypt: %s/key %s; restore it from a backup or from another scheduler",
                    s->dir, s->n ? "is the wrong key" : "is missing");
 }
 
 int seal_expect_key(const struct seal *s, struct err *err) {
-    return s->n ? 0 : refuse_key(s, err);
+    return s->n ? 0 : key_error(s, err);
 }
 
-/* The key that it was sealed with. */
 static int find_key(const struct seal *s, const struct head *h, const uint8_t **ret,
                     struct err *err) {
     if (h->version != VERSION)
         return err_say(err, -ENOTSUP, "the data was encrypted by a newer version of Orlop");
-    size_t i = find(s, h->name);
-    if (i == s->n) return refuse_key(s, err);
+    size_t i = find_key_index(s, h->name);
+    if (i == s->n) return key_error(s, err);
     *ret = s->keys[i];
     return 0;
 }

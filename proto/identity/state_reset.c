@@ -12,7 +12,7 @@
 
 static const struct {
     const char *who, *file, *store;
-    const char *key; /* the row of the node that it was may still have it; NULL: none */
+    const char *key; /* key file to delete, as the old node record may still list it; or NULL */
 } parts[] = {
     {"scheduler", "fresh-scheduler", "raft", NULL},
     {"agent", "fresh-agent", "agent", "cluster/wireguard.key"},

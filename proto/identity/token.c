@@ -21,8 +21,8 @@ static char *put_hex(char *p, const uint8_t *bytes, size_t n) {
     return p;
 }
 
-/* N bytes of lower-case digits; NULL: they are not. */
-static const char *take_hex(const char *p, uint8_t *bytes, size_t n) {
+/* Parses N bytes from lower-case hex. Returns the end, or NULL if the text is invalid. */
+static const char *parse_hex(const char *p, uint8_t *bytes, size_t n) {
     static const char digits[] = "0123456789abcdef";
     for (size_t i = 0; i < 2 * n; i++, p++) {
         const char *d = *p ? strchr(digits, *p) : NULL;
@@ -39,8 +39,8 @@ void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]) {
     (void) put_hex(p, t->secret, sizeof t->secret);
 }
 
-/* TEXT without the blanks and line breaks that files, mails and terminals put into it. */
-static void join(const char *text, char ret[static TOKEN_TEXT_MAX]) {
+/* Files, email and terminals can add spaces and line breaks to a token. */
+static void strip_whitespace(const char *text, char ret[static TOKEN_TEXT_MAX]) {
     size_t n = 0;
     if (str_starts(text, "\xef\xbb\xbf")) text += 3; /* a byte order mark */
     for (; *text && n + 1 < TOKEN_TEXT_MAX; text++)
@@ -51,10 +51,10 @@ static void join(const char *text, char ret[static TOKEN_TEXT_MAX]) {
 int token_parse(const char *typed, struct token *ret, struct err *err) {
     struct token t;
     char text[TOKEN_TEXT_MAX];
-    join(typed, text);
+    strip_whitespace(typed, text);
     const char *p = str_starts(text, prefix) ? text + strlen(prefix) : NULL;
-    if (p) p = take_hex(p, t.pin, sizeof t.pin);
-    p = p && *p == '-' ? take_hex(p + 1, t.secret, sizeof t.secret) : NULL;
+    if (p) p = parse_hex(p, t.pin, sizeof t.pin);
+    p = p && *p == '-' ? parse_hex(p + 1, t.secret, sizeof t.secret) : NULL;
     if (!p || *p)
         return err_say(err, -EINVAL,
                        "invalid or incomplete token: expected %s<32 digits>-<32 digits>", prefix);
@@ -81,7 +81,7 @@ void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
 int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]) {
     memset(ret, 0, TOKEN_SECRET_LEN);
     if (!str_starts(text, api_prefix)) return -EINVAL;
-    const char *end = take_hex(text + strlen(api_prefix), ret, TOKEN_SECRET_LEN);
+    const char *end = parse_hex(text + strlen(api_prefix), ret, TOKEN_SECRET_LEN);
     return end && !*end ? 0 : -EINVAL;
 }
 
