@@ -25,27 +25,27 @@ static const struct usage usage = {
 };
 
 struct report {
-    json_t *list; /* NULL: text */
+    json_t *list; /* NULL: text output */
     bool lacks;
 };
 
-static void say(void *ctx, enum doctor_severity grade, const char *what, const char *text,
-                const char *mend) {
+static void report_check(void *ctx, enum doctor_severity severity, const char *what,
+                         const char *text, const char *remedy) {
     static const char *const grades[] = {"ok", "note", "lacks"};
     struct report *r = ctx;
-    r->lacks |= grade == DOCTOR_ERROR;
+    r->lacks |= severity == DOCTOR_ERROR;
     if (r->list) {
-        json_t *j = need(json_pack("{s:s, s:s, s:s, s:s}", "check", what, "state", grades[grade],
-                                   "text", text, "mend", mend));
+        json_t *j = need(json_pack("{s:s, s:s, s:s, s:s}", "check", what, "state", grades[severity],
+                                   "text", text, "mend", remedy));
         ensure(json_array_append_new(r->list, j) == 0);
         return;
     }
-    printf("%-6s %-9s %s\n", grades[grade], what, text);
-    if (*mend) printf("%-16s   %s\n", "", mend);
+    printf("%-6s %-9s %s\n", grades[severity], what, text);
+    if (*remedy) printf("%-16s   %s\n", "", remedy);
 }
 
-/* Of PATH, or of what it would be made in. */
-static void look_at_state(const char *path, struct doctor_host *m) {
+/* Uses the nearest existing ancestor if PATH does not exist yet. */
+static void inspect_state_fs(const char *path, struct doctor_host *m) {
     struct statfs fs;
     auto_free char *at = need(mem_strdup(path));
     while (statfs(at, &fs) < 0) {
@@ -57,7 +57,7 @@ static void look_at_state(const char *path, struct doctor_host *m) {
     m->state_on_overlay = fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
-static int look(struct cli *cli, struct report *r) {
+static int run_checks(struct cli *cli, struct report *r) {
     struct utsname u;
     struct timex clock = {.modes = 0};
     int e = cli_paths(cli);
@@ -67,16 +67,16 @@ static int look(struct cli *cli, struct report *r) {
     if (uname(&u) == 0) m.release = u.release;
     m.clock_is_set = adjtimex(&clock) >= 0 && !(clock.status & STA_UNSYNC);
     m.orlop_runs = anchor_holder(&cli->paths, "anchor") > 0;
-    look_at_state(m.state, &m);
+    inspect_state_fs(m.state, &m);
     struct host_subnets reaches;
     struct pools pools;
     if (host_subnets_scan(&reaches, NULL) == 0) m.reaches = &reaches;
     if (m.orlop_runs && pools_read_saved(&cli->paths, &pools)) m.pools = &pools;
-    doctor_check(&m, say, r);
+    doctor_check(&m, report_check, r);
     struct probe_result probes;
     probe_result_load(&cli->paths, &probes);
     if (m.orlop_runs && probes.state == PROBES_FAILED)
-        say(r, DOCTOR_NOTE, "network", probes.text, probes.remedy);
+        report_check(r, DOCTOR_NOTE, "network", probes.text, probes.remedy);
     return 0;
 }
 
@@ -93,8 +93,8 @@ int cmd_doctor(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = args_format(&usage, format, &json);
     if (!r && json) report.list = need(json_array());
-    if (!r) r = look(cli, &report);
-    if (!r && microvm) doctor_check_microvm(say, &report);
+    if (!r) r = run_checks(cli, &report);
+    if (!r && microvm) doctor_check_microvm(report_check, &report);
     if (report.list) {
         int e = render_json(report.list);
         if (!r) r = e;

@@ -29,9 +29,10 @@ static const struct usage usage = {
     .examples = "orlop init\n"
                 "orlop init --address 192.0.2.1"};
 
-/* --- the own address ------------------------------------------------------------------------- */
+/* --- address detection ----------------------------------------------------------------------- */
 
-/* The device of the default route; "": there is none. /proc/net/route: device, destination, ... */
+/* Returns the default route's device, or "". Lines of /proc/net/route start with the device and the
+ * destination. */
 static void default_device(char ret[static IF_NAMESIZE]) {
     auto_free char *text = NULL;
     char device[IF_NAMESIZE], to[9];
@@ -46,11 +47,11 @@ static void default_device(char ret[static IF_NAMESIZE]) {
 
 static bool is_candidate(const struct ifaddrs *i, int family, const char *device) {
     if (!i->ifa_addr || i->ifa_addr->sa_family != family || !(i->ifa_flags & IFF_UP)) return false;
-    bool ours = str_starts(i->ifa_name, "ol"); /* devices of Orlop, which runs already */
+    bool ours = str_starts(i->ifa_name, "ol"); /* Orlop's own devices */
     return *device ? str_eq(i->ifa_name, device) : !(i->ifa_flags & IFF_LOOPBACK) && !ours;
 }
 
-/* The candidates of FAMILY into LIST, the first one into RET: how many there are. */
+/* Appends the candidates of FAMILY to LIST, copies the first to RET, and returns their number. */
 static unsigned list_addresses(const struct ifaddrs *all, int family, const char *device,
                                struct buf *list, char ret[static ADDRESS_MAX]) {
     unsigned n = 0;
@@ -61,7 +62,7 @@ static unsigned list_addresses(const struct ifaddrs *all, int family, const char
             family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
         if (!is_candidate(i, family, device) ||
             getnameinfo(i->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0 ||
-            !host_to_ip(text, &ip)) /* link-local: it has its device behind it */
+            !host_to_ip(text, &ip)) /* rejects link-local addresses (%zone suffix) */
             continue;
         buf_printf(list, "%s%s", n++ ? ", " : "", text);
         if (n == 1) snprintf(ret, ADDRESS_MAX, "%.*s", ADDRESS_MAX - 1, text);
@@ -69,9 +70,9 @@ static unsigned list_addresses(const struct ifaddrs *all, int family, const char
     return n;
 }
 
-/* On the device of the default route, or else the only one that there is; IPv6 where there is no
- * IPv4. */
-static int own_address(char ret[static ADDRESS_MAX]) {
+/* Requires exactly one IPv4 address on the default route's device, or on any device if there is no
+ * default route. Falls back to IPv6 if there is none. */
+static int detect_address(char ret[static ADDRESS_MAX]) {
     struct ifaddrs *all;
     char device[IF_NAMESIZE];
     struct buf list;
@@ -92,11 +93,11 @@ static int own_address(char ret[static ADDRESS_MAX]) {
 
 /* --- init ------------------------------------------------------------------------------------ */
 
-static int print_command(struct client *c, const Orlop__Cluster *cluster, const char *role,
-                         const char *why) {
-    const struct token_options wish = {.role = role, .ttl_ms = TOKENS_MS};
+static int print_join_command(struct client *c, const Orlop__Cluster *cluster, const char *role,
+                              const char *why) {
+    const struct token_options options = {.role = role, .ttl_ms = TOKENS_MS};
     char token[TOKEN_TEXT_MAX], host[ADDRESS_MAX];
-    int r = client_create_token(c, cluster, &wish, token);
+    int r = client_create_token(c, cluster, &options, token);
     if (r) return r;
     const char *address = cluster->n_members ? cluster->members[0]->address : "HOST";
     printf("\n%s, run there:\n\n    orlop join %s " TOKEN_BY_STDIN "\n", why,
@@ -104,8 +105,9 @@ static int print_command(struct client *c, const Orlop__Cluster *cluster, const 
     return 0;
 }
 
-/* Behind address translation it is meant so. Mistyped, it is found by the others only when they join. */
-static void check_given(const char *address) {
+/* A non-local address is correct behind NAT, but a typo would otherwise only show when another node
+ * joins. */
+static void warn_if_not_local(const char *address) {
     char host[HOST_MAX];
     if (!host_is_local(host_of(address, host, NULL)))
         fprintf(stderr,
@@ -152,16 +154,16 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
     if (!r && cluster->was_there && given && !has_address(cluster, address))
         fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
                         "announced automatically\n");
-    if (!r && !cluster->was_there && given) check_given(address);
+    if (!r && !cluster->was_there && given) warn_if_not_local(address);
     if (!r && given) r = save_endpoint(cli, cluster, address);
     if (!r) {
         puts(cluster->was_there ? "The cluster is already initialized."
                                 : "Cluster initialized. Existing apps keep running.");
-        r = print_command(c, cluster, "node", "To add a worker node");
+        r = print_join_command(c, cluster, "node", "To add a worker node");
     }
     if (!r)
-        r = print_command(c, cluster, "scheduler",
-                          "To add a scheduler (three tolerate one failure)");
+        r = print_join_command(c, cluster, "scheduler",
+                               "To add a scheduler (three tolerate one failure)");
     if (!r) puts("\nBoth tokens are valid for 24 hours; 'orlop token create' creates more.");
     return r;
 }
@@ -179,7 +181,7 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = pools_check_options(&pools, &usage);
-    if (!r && !given) r = own_address(own);
+    if (!r && !given) r = detect_address(own);
     if (r) return r;
     if (!*address_full(given ? given : own, full))
         return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);

@@ -25,7 +25,7 @@
 #include "proto/model/node_files.h"
 #include "snapshot_api.pb-c.h"
 
-enum { ANSWER_MS = 10000, RESTART_S = 30 };
+enum { RESPONSE_TIMEOUT_MS = 10000, RESTART_S = 30 };
 
 static const struct usage usage = {
     .line = "join [OPTIONS] ADDRESS --token -",
@@ -41,7 +41,7 @@ struct join {
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
 };
 
-/* --- what is here already -------------------------------------------------------------------- */
+/* --- preconditions --------------------------------------------------------------------------- */
 
 static int check_identity(const struct join *j) {
     struct identity *id;
@@ -55,7 +55,7 @@ static int check_identity(const struct join *j) {
     return r;
 }
 
-static int say_apps(const Orlop__AppListAnswer *list) {
+static int fail_has_apps(const Orlop__AppListAnswer *list) {
     struct buf names;
     buf_init(&names, 1000);
     for (size_t i = 0; i < list->n_apps; i++)
@@ -69,7 +69,7 @@ static int say_apps(const Orlop__AppListAnswer *list) {
     return r;
 }
 
-/* The apps are those of all nodes then, and `orlop down` would end them everywhere. */
+/* With other nodes, the app list is cluster-wide, and suggesting `orlop down` would be harmful. */
 static bool has_other_nodes(struct client *c, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
@@ -79,8 +79,8 @@ static bool has_other_nodes(struct client *c, struct arena *a) {
     return r < 0 || ((const Orlop__NodeListAnswer *) answer)->n_nodes > 1;
 }
 
-/* 0: it is in no cluster. */
-static int say_member(const struct join *j, bool schedules) {
+/* Returns 0 if this machine is not in a cluster. */
+static int fail_if_member(const struct join *j, bool schedules) {
     struct identity *id;
     if (identity_load(j->dir, &id, NULL) < 0) return 0;
     const char *name = identity_info(id)->name;
@@ -112,8 +112,7 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
                                  "export', then join with --force");
 }
 
-/* No list has a machine that is only a node, and a scheduler that its cluster has given up: the apps
- * are the cluster's. */
+/* A worker node and a removed scheduler cannot list apps. Neither has apps of its own. */
 static int check_apps(struct cli *cli, const struct join *j) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -121,43 +120,43 @@ static int check_apps(struct cli *cli, const struct join *j) {
     void *answer;
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     q.everybody = true;
-    int r = client_try_open(cli, ANSWER_MS, &c, &err);
+    int r = client_try_open(cli, RESPONSE_TIMEOUT_MS, &c, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot reach the local Orlop: %s", err.text);
     r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
                    &answer, &err);
     const Orlop__AppListAnswer *list = answer;
     bool demoted = r == -EPERM || r == -EACCES;
     bool shared = r == 0 && list->n_apps && has_other_nodes(c, &a);
-    int member = demoted || shared ? say_member(j, shared) : 0;
+    int member = demoted || shared ? fail_if_member(j, shared) : 0;
     if (member)
         r = member;
     else if (r == 0)
-        r = list->n_apps ? say_apps(list) : check_snapshots(c, &a, j);
+        r = list->n_apps ? fail_has_apps(list) : check_snapshots(c, &a, j);
     else
         r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
     return r;
 }
 
-static int start_here(struct cli *cli) {
+static int start_daemons(struct cli *cli) {
     char *argv[] = {(char[]){"dev"}, (char[]){"--detach"}, NULL};
     return cmd_dev(cli, 2, argv);
 }
 
-/* One that has never run has no apps, and is started when it knows who it is. */
+/* If Orlop has never run here, there are no apps, and it is started only after enrollment. */
 static int check_machine(struct cli *cli, const struct join *j, bool *ret_runs) {
     char raft[PATHS_FULL_MAX];
     int r = check_identity(j);
     if (r) return r;
     *ret_runs = anchor_holder(&cli->paths, "anchor") > 0;
     if (!*ret_runs && access(paths_state(&cli->paths, "raft", raft), F_OK) < 0) return 0;
-    if (!*ret_runs) r = start_here(cli);
+    if (!*ret_runs) r = start_daemons(cli);
     *ret_runs = true;
     return r ? r : check_apps(cli, j);
 }
 
-/* --- who we are from now on ------------------------------------------------------------------ */
+/* --- saving the new identity ----------------------------------------------------------------- */
 
-/* A scheduler finds itself among the others, still without a number (scheduler/cluster). */
+/* A scheduler adds itself to the member list, without an ID yet (see scheduler/cluster). */
 static int save_members(const struct join *j, const struct admission *a, struct err *err) {
     const Orlop__JoinAnswer *m = a->answer;
     Orlop__Members all = ORLOP__MEMBERS__INIT;
@@ -176,7 +175,7 @@ static int save_members(const struct join *j, const struct admission *a, struct 
     return r;
 }
 
-static int take_up(const struct join *j, const struct admission *a) {
+static int save_admission(const struct join *j, const struct admission *a) {
     const Orlop__JoinAnswer *m = a->answer;
     struct err err = {0};
     enum role role = role_of_name(m->role);
@@ -194,8 +193,9 @@ static int take_up(const struct join *j, const struct admission *a) {
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : enroll_save(j->dir, a);
 }
 
-/* It was let in by the address that was typed; from then on it uses those that the cluster has. */
-static void say_members(const Orlop__Members *m) {
+/* Enrollment used the address on the command line, but the node then connects to the schedulers'
+ * advertised addresses, which may be unreachable. */
+static void print_reachability_hint(const Orlop__Members *m) {
     fprintf(stderr, "orlop: this node was admitted; check that it can reach the schedulers:");
     for (size_t i = 0; i < m->n_members; i++)
         fprintf(stderr, "%s %s", i ? "," : "", m->members[i]->address);
@@ -205,7 +205,7 @@ static void say_members(const Orlop__Members *m) {
 }
 
 /* The scheduler adds "-2" to a name that is taken. */
-static void say_taken(const char *wanted, const char *got) {
+static void warn_name_taken(const char *wanted, const char *got) {
     if (!wanted || !str_starts(got, wanted) || got[strlen(wanted)] != '-') return;
     fprintf(stderr,
             "orlop: the name %s is taken. If this machine used it before, remove the old node with "
@@ -223,20 +223,20 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     r = anchor_make_dirs(&cli->paths);
     if (r) return r;
     r = enroll_request(j->dir, to, j->token, j->name, &a);
-    if (!r) r = take_up(j, &a);
+    if (!r) r = save_admission(j, &a);
     if (!r) {
         const struct probe_result unknown = {.state = PROBES_UNKNOWN};
-        (void) !probe_result_save(&cli->paths, &unknown); /* that of an earlier cluster */
-        r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_here(cli);
+        (void) !probe_result_save(&cli->paths, &unknown); /* clears a stale result */
+        r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_daemons(cli);
         if (!r) r = join_check(cli, a.answer);
-        if (r && a.answer->members) say_members(a.answer->members);
+        if (r && a.answer->members) print_reachability_hint(a.answer->members);
         if (!r) r = join_check_paths(cli, a.answer);
     }
     if (!r) {
         struct pools pools = pools_take(a.answer->pools);
         printf("This machine joined the cluster as %s %s.\n", a.answer->role, a.answer->name);
         fflush(stdout);
-        say_taken(j->name, a.answer->name);
+        warn_name_taken(j->name, a.answer->name);
         pools_warn(&pools);
     }
     enroll_fini(&a);
@@ -276,7 +276,7 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
                        endpoint);
     if (!r) r = cli_paths(cli);
     if (!r && geteuid() != 0) r = cli_fail(EXIT_NOT_PERMITTED, "orlop join needs root");
-    cli->context = "default"; /* it is about this machine */
+    cli->context = "default"; /* always the local machine */
     paths_state(&cli->paths, "cluster", j.dir);
     if (!r) r = join(cli, &j, args.operands[0]);
     prompt_free_secret(token);

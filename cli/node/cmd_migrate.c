@@ -53,7 +53,7 @@ static void print_apps(json_t *apps, json_t *moves) {
     table_print(&t);
 }
 
-static int list_movable(struct cli *cli, const char *host) {
+static int list_candidates(struct cli *cli, const char *host) {
     struct engine engine;
     json_t *apps = NULL, *moves = journal_all(&cli->paths);
     int r = engine_open(&engine, host, &cli->paths);
@@ -64,7 +64,7 @@ static int list_movable(struct cli *cli, const char *host) {
     return r;
 }
 
-static int check_here(struct cli *cli) {
+static int check_local_root(struct cli *cli) {
     char context[CONTEXT_NAME_MAX];
     if (context_current(cli, context) || !str_empty(cli->tenant) ||
         !str_empty(getenv("ORLOP_TENANT")))
@@ -74,7 +74,7 @@ static int check_here(struct cli *cli) {
     return cli_paths(cli);
 }
 
-static int move_named(struct move *m, const char *host, bool undo, bool confirm) {
+static int migrate_app(struct move *m, const char *host, bool undo, bool confirm) {
     if (!check_is_app_name(m->name))
         return args_error(&usage,
                           "invalid app name '%s': use up to %d characters of [a-z0-9][a-z0-9_-]",
@@ -127,8 +127,8 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
             "--profile: all services deployed in Docker are migrated, regardless of profiles");
     else if (!cli->project.files.n && (cli->project.env_files.n || cli->project.directory))
         r = args_error(&usage, "--env-file and --project-directory require -f");
-    if (!r) r = check_here(cli);
-    if (!r) r = m.name ? move_named(&m, host, undo, confirm) : list_movable(cli, host);
+    if (!r) r = check_local_root(cli);
+    if (!r) r = m.name ? migrate_app(&m, host, undo, confirm) : list_candidates(cli, host);
     strv_fini(&m.skipped);
     return r;
 }

@@ -34,10 +34,10 @@ enum {
     TOKEN_MS = 600000
 };
 
-/* To join with; in memory that a child shares with us. */
+/* Join tokens. A child process fills them in, so this is in shared memory. */
 struct tokens {
-    struct pools_options pools; /* of the first one */
-    char first[16];             /* the address of who gives them */
+    struct pools_options pools; /* for the first node */
+    char first[16];             /* the first node's address */
     char scheduler[TOKEN_TEXT_MAX], node[TOKEN_TEXT_MAX];
 };
 
@@ -49,11 +49,11 @@ bool dev_cluster_exists(const struct paths *p) {
 
 /* --- stop ------------------------------------------------------------------------------------- */
 
-static int end_lan(const struct paths *p) {
+static int kill_lan(const struct paths *p) {
     pid_t pid = anchor_holder(p, "lan");
     if (pid <= 0) return 0;
     auto_fd int fd = sys_pidfd_open(pid, 0);
-    if (fd < 0 || anchor_holder(p, "lan") != pid) return 0; /* it has just ended */
+    if (fd < 0 || anchor_holder(p, "lan") != pid) return 0; /* already exited */
     struct pollfd f = {.fd = fd, .events = POLLIN};
     int r = sys_pidfd_send_signal(fd, SIGKILL);
     if (r == 0 && poll(&f, 1, OFF_MS) == 1) return 0;
@@ -71,7 +71,7 @@ static int remove_files(const struct paths *p) {
 }
 
 int cluster_stop(const struct paths *p) {
-    int r = end_lan(p);
+    int r = kill_lan(p);
     for (unsigned i = 1; i <= MACHINES_MAX && !r; i++) {
         struct machine m;
         r = machine_at(p, i, &m);
@@ -82,7 +82,8 @@ int cluster_stop(const struct paths *p) {
 
 /* --- start ------------------------------------------------------------------------------------ */
 
-/* The images that this machine has are the first node's too: hard links, as nobody writes into one. */
+/* Gives the first node the host's images. Hard links are safe, because image files are never
+ * modified in place. */
 static void share_images(const struct paths *p, const struct machine *m) {
     static const char *const parts[] = {"oci-layout", "blobs", "layers", "index.json"};
     char from[array_len(parts)][PATHS_FULL_MAX], to[PATHS_FULL_MAX], output[OUTPUT_MAX];
@@ -100,7 +101,7 @@ static void share_images(const struct paths *p, const struct machine *m) {
     if (r == 0) return;
     fprintf(stderr, "orlop: %s starts without the host's images: %s\n", m->name,
             r < 0 ? err_text(r) : output);
-    (void) !fd_remove_tree(AT_FDCWD, to); /* half of them would be damaged ones */
+    (void) !fd_remove_tree(AT_FDCWD, to); /* a partial copy would be corrupt */
 }
 
 static int start_orlop(struct cli *cli, void *ctx) {
@@ -109,8 +110,8 @@ static int start_orlop(struct cli *cli, void *ctx) {
     return cmd_dev(cli, 2, argv);
 }
 
-/* `orlop init`, without its words. */
-static int found(struct cli *cli, void *ctx) {
+/* Like `orlop init`, without its output. */
+static int init_cluster(struct cli *cli, void *ctx) {
     struct tokens *t = ctx;
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
     const struct token_options scheduler = {.role = "scheduler", .ttl_ms = TOKEN_MS},
@@ -136,7 +137,7 @@ struct joining {
 
 static int join(struct cli *cli, void *ctx) {
     struct joining *j = ctx;
-    auto_free char *token = need(mem_strdup(j->token)); /* it is overwritten */
+    auto_free char *token = need(mem_strdup(j->token)); /* cmd_join() wipes it */
     char *argv[] = {(char[]){"join"}, j->address, (char[]){"--token"}, token, NULL};
     return cmd_join(cli, 4, argv);
 }
@@ -153,11 +154,12 @@ static int add_machine(const struct paths *p, unsigned number, struct tokens *t)
     memcpy(t->first, m.address, sizeof t->first);
     share_images(p, &m);
     r = machine_run(&m, start_orlop, NULL);
-    return r ? r : machine_run(&m, found, t);
+    return r ? r : machine_run(&m, init_cluster, t);
 }
 
-/* All N are up, and those schedulers have a vote that will have one: never two. */
-static bool is_whole(struct client *c, unsigned n) {
+/* All N nodes are connected, and the expected schedulers are voters. A cluster never has exactly
+ * two voters. */
+static bool is_cluster_ready(struct client *c, unsigned n) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
@@ -174,12 +176,12 @@ static bool is_whole(struct client *c, unsigned n) {
     return connected == n && voters == (n < MACHINES_SCHEDULERS ? 1 : MACHINES_SCHEDULERS);
 }
 
-static int wait_whole(struct cli *cli, unsigned n, int signals) {
+static int wait_until_ready(struct cli *cli, unsigned n, int signals) {
     auto_client struct client *c = NULL;
     int64_t deadline_ms = clock_mono_ms() + READY_MS;
     int r = client_open(cli, &c);
-    while (!r && !is_whole(c, n)) {
-        (void) client_wait(c, RETRY_MS); /* nobody catches ^C in there */
+    while (!r && !is_cluster_ready(c, n)) {
+        (void) client_wait(c, RETRY_MS); /* ^C is checked below */
         if (signals_readable(signals))
             r = EXIT_INTERRUPTED;
         else if (clock_mono_ms() > deadline_ms)
@@ -196,26 +198,26 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools
         mmap(NULL, sizeof *tokens, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     ensure(tokens != MAP_FAILED);
     tokens->pools = *pools;
-    int r = cluster_stop(p); /* what a kill or a reboot has left */
+    int r = cluster_stop(p); /* leftovers from a kill or a reboot */
     if (!r) r = anchor_make_dirs(p);
     if (!r && paths_check_state(p, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (!r) r = dev_daemon_start(p, "lan");
-    bool begun = !r;
+    bool lan_started = !r;
     for (unsigned i = 1; i <= n && !r; i++)
         r = signals_readable(signals) ? EXIT_INTERRUPTED : add_machine(p, i, tokens);
-    if (!r) r = wait_whole(cli, n, signals);
+    if (!r) r = wait_until_ready(cli, n, signals);
     if (!r) return 0;
     if (r == EXIT_INTERRUPTED)
         fprintf(stderr, "\norlop: interrupted; stopping what was started\n");
-    else if (begun && anchor_holder(p, "lan") <= 0) /* its machines died without a word */
+    else if (lan_started && anchor_holder(p, "lan") <= 0) /* stopped by another process */
         r = cli_fail(EXIT_FAILED, "the cluster was stopped during startup");
-    int stopped = cluster_stop(p); /* nothing half-made stays */
+    int stopped = cluster_stop(p); /* remove the partial cluster */
     return stopped ? stopped : r;
 }
 
 /* --- power ------------------------------------------------------------------------------------ */
 
-static int find(const struct paths *p, const char *node, struct machine *ret) {
+static int find_machine(const struct paths *p, const char *node, struct machine *ret) {
     char path[PATHS_FULL_MAX];
     for (unsigned i = 1; i <= MACHINES_MAX; i++) {
         int r = machine_at(p, i, ret);
@@ -233,19 +235,21 @@ static int find(const struct paths *p, const char *node, struct machine *ret) {
 
 int cluster_kill(const struct paths *p, const char *node) {
     struct machine m;
-    int r = find(p, node, &m);
+    int r = find_machine(p, node, &m);
     if (r) return r;
     pid_t init = machine_init(&m);
     if (init <= 0) return cli_fail(EXIT_FAILED, "%s is already powered off", node);
-    /* First: the kernel takes its time with a namespace that nobody is in, and --revive needs the name. */
+    /* Delete the link first: the kernel frees an empty network namespace asynchronously, and
+     * --revive needs the link's name. */
     r = ip_batch(init, "link delete eth0\n");
     if (!r) r = machine_off(&m);
     if (!r) printf("%s is powered off; 'orlop dev --revive %s' restarts it\n", node, node);
     return r;
 }
 
-/* What the cluster was started with, as --docker-api: the process of its network still has it. */
-static int take_environment(pid_t lan) {
+/* Restores the ORLOP_* variables that the cluster was started with (for example by --docker-api)
+ * from the LAN process's environment. */
+static int inherit_environment(pid_t lan) {
     char path[64];
     auto_free char *all = NULL;
     size_t len = 0;
@@ -263,10 +267,9 @@ static int take_environment(pid_t lan) {
 
 int cluster_revive(const struct paths *p, const char *node) {
     struct machine m;
-    int r = find(p, node, &m);
+    int r = find_machine(p, node, &m);
     if (r) return r;
-    bool powered =
-        machine_init(&m) > 0; /* and nothing of Orlop runs there: somebody has killed it */
+    bool powered = machine_init(&m) > 0; /* can be true if only Orlop was killed */
     if (powered && anchor_holder(&m.paths, "anchor") > 0)
         return cli_fail(EXIT_FAILED, "%s is already running", node);
     pid_t lan = anchor_holder(p, "lan");
@@ -274,7 +277,7 @@ int cluster_revive(const struct paths *p, const char *node) {
         return cli_fail(
             EXIT_FAILED,
             "the cluster's network process was killed; run 'orlop dev --stop' to clean up");
-    r = take_environment(lan);
+    r = inherit_environment(lan);
     if (!r && !powered) r = machine_on(&m, lan);
     if (!r) r = machine_run(&m, start_orlop, NULL);
     if (!r) printf("%s is running again\n", node);

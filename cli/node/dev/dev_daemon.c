@@ -33,7 +33,7 @@ int dev_daemon_start(const struct paths *p, const char *role) {
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot start %s: %s", self, err_text(r));
     fd_close(&to);
     bool is_ready = fd_read_full(from, &byte, 1) == 1;
-    (void) program_wait(pid); /* it has left a child behind, or said why not */
+    (void) program_wait(pid); /* it has daemonized, or printed an error */
     return is_ready ? 0 : EXIT_FAILED;
 }
 
@@ -47,7 +47,7 @@ int dev_daemon_leave_parent(void) {
 int dev_daemon_ready(const struct paths *p, const char *role) {
     char name[64], path[PATHS_FULL_MAX];
     struct err err = {0};
-    int lock; /* until the process ends */
+    int lock; /* held until exit */
     snprintf(name, sizeof name, "%s.lock", role);
     if (fd_lock_file(paths_run(p, name, path), &lock, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);

@@ -17,7 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { LOOK_MS = 100 };
+enum { POLL_MS = 100 };
 
 struct lan {
     const struct paths *paths;
@@ -27,8 +27,8 @@ struct lan {
     struct timer timer;
 };
 
-/* RUN/api.sock: as it is, while the machine that it leads to has power; else the next one. */
-static void lead_api(const struct lan *l) {
+/* Keeps RUN/api.sock pointing at a scheduler that is powered on, and changes it only if needed. */
+static void update_api_symlink(const struct lan *l) {
     char link[PATHS_FULL_MAX], fresh[PATHS_FULL_MAX], now[PATHS_FULL_MAX] = "", to[64] = "";
     paths_run(l->paths, "api.sock", link);
     if (readlink(link, now, sizeof now - 1) < 0) *now = 0;
@@ -46,22 +46,22 @@ static void lead_api(const struct lan *l) {
         log_warn("api.lead", "to=%s err=\"%s\"", to, err_text(errno));
 }
 
-static void on_time(void *ctx) {
+static void on_timer(void *ctx) {
     struct lan *l = ctx;
-    lead_api(l);
+    update_api_symlink(l);
     ports_scan(&l->ports);
 }
 
-static int open_net(int *ret) {
+static int open_netns(int *ret) {
     *ret = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     return *ret < 0 ? -errno : 0;
 }
 
 static int make_switch(int *ret_host, int *ret_here) {
     char text[256];
-    int r = open_net(ret_host);
+    int r = open_netns(ret_host);
     if (r == 0 && unshare(CLONE_NEWNET) < 0) r = -errno;
-    if (r == 0) r = open_net(ret_here);
+    if (r == 0) r = open_netns(ret_here);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(r));
     snprintf(text, sizeof text,
              "link set lo up\n"
@@ -84,7 +84,7 @@ int lan_main(const struct paths *p) {
     if (!r) r = dev_daemon_ready(p, "lan");
     if (r) return r;
     ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);
-    timer_repeat(&l.timer, &l.loop, 0, LOOK_MS, on_time, &l);
+    timer_repeat(&l.timer, &l.loop, 0, POLL_MS, on_timer, &l);
     (void) uv_run(&l.loop, UV_RUN_DEFAULT); /* until it is killed */
     return EXIT_FAILED;
 }

@@ -51,10 +51,10 @@ pid_t machine_init(const struct machine *m) {
     return anchor_holder(&m->paths, "machine");
 }
 
-/* --- on --------------------------------------------------------------------------------------- */
+/* --- power on --------------------------------------------------------------------------------- */
 
-/* The peer comes into the namespace of the switch with its end already named. */
-static int plug_in(const struct machine *m, pid_t lan) {
+/* Creates the veth pair in the LAN's namespace, with its peer as eth0 in the machine. */
+static int connect_to_lan(const struct machine *m, pid_t lan) {
     char text[512];
     pid_t init = machine_init(m);
     snprintf(text, sizeof text,
@@ -75,15 +75,15 @@ static int plug_in(const struct machine *m, pid_t lan) {
 int machine_on(const struct machine *m, pid_t lan) {
     int r = anchor_make_dirs(&m->paths);
     if (!r) r = dev_daemon_start(&m->paths, "machine");
-    return r ? r : plug_in(m, lan);
+    return r ? r : connect_to_lan(m, lan);
 }
 
-/* --- off -------------------------------------------------------------------------------------- */
+/* --- power off -------------------------------------------------------------------------------- */
 
 static int remove_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
     (void) st;
     (void) at;
-    if (type == FTW_DP) (void) rmdir(path); /* the next boot's agent meets what is left */
+    if (type == FTW_DP) (void) rmdir(path); /* the next agent handles leftovers */
     return 0;
 }
 
@@ -97,10 +97,11 @@ static int thaw_cgroup(const char *path, const struct stat *st, int type, struct
     return 0;
 }
 
-/* In every hierarchy: they have no namespace, and no boot empties them here. */
+/* Visits the machine's cgroups in every hierarchy. Unlike on a real machine, they survive a
+ * power-off. */
 static void walk_cgroups(const struct paths *p,
                          int (*visit)(const char *, const struct stat *, int, struct FTW *)) {
-    for (int each = 0; each < 2; each++) { /* v2 alone; v1 */
+    for (int each = 0; each < 2; each++) { /* the v2 layout, then v1 */
         char pattern[128];
         glob_t found = {0};
         snprintf(pattern, sizeof pattern, "/sys/fs/cgroup/%s%s", each ? "*/" : "", p->cgroup);
@@ -111,10 +112,11 @@ static void walk_cgroups(const struct paths *p,
     }
 }
 
-/* With pid 1 the kernel ends all others, and says so when the last is gone. */
+/* Killing PID 1 kills its whole PID namespace. The pidfd becomes readable after the last process
+ * has exited. */
 static int cut_power(const struct machine *m, pid_t init) {
     auto_fd int fd = sys_pidfd_open(init, 0);
-    if (fd < 0 || machine_init(m) != init) return 0; /* it has just ended */
+    if (fd < 0 || machine_init(m) != init) return 0; /* already exited */
     struct pollfd f = {.fd = fd, .events = POLLIN};
     int r = sys_pidfd_send_signal(fd, SIGKILL);
     for (int waited = 0; r == 0 && waited < OFF_MS; waited += THAW_INTERVAL_MS) {
@@ -133,15 +135,15 @@ int machine_off(const struct machine *m) {
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot remove %s: %s", m->paths.run, err_text(r)) : 0;
 }
 
-/* --- a command there -------------------------------------------------------------------------- */
+/* --- running a command in a machine ----------------------------------------------------------- */
 
-struct errand {
+struct machine_call {
     const struct machine *machine;
     int (*run)(struct cli *cli, void *ctx);
     void *ctx;
 };
 
-static int in_child(int (*run)(const struct errand *e), const struct errand *e) {
+static int run_in_child(int (*run)(const struct machine_call *e), const struct machine_call *e) {
     fflush(NULL);
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
@@ -154,7 +156,7 @@ static int in_child(int (*run)(const struct errand *e), const struct errand *e) 
     return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 }
 
-static int run_quietly(const struct errand *e) {
+static int run_quietly(const struct machine_call *e) {
     struct cli cli = {.run_dir = e->machine->paths.run,
                       .state_dir = e->machine->paths.state,
                       .context = "default"};
@@ -164,22 +166,23 @@ static int run_quietly(const struct errand *e) {
     return e->run(&cli, e->ctx);
 }
 
-/* A process can't come back from these namespaces, and only its children are in the one of pids. */
-static int go_there(const struct errand *e) {
+/* Runs in a child, so that the CLI keeps its namespaces. Forks again, because entering a PID
+ * namespace only affects new children. */
+static int enter_and_run(const struct machine_call *e) {
     auto_fd int init = sys_pidfd_open(machine_init(e->machine), 0);
     if (init < 0 || setns(init, NAMESPACES) < 0)
         return cli_fail(EXIT_FAILED, "cannot enter %s: %s", e->machine->name, err_text(errno));
-    return in_child(run_quietly, e);
+    return run_in_child(run_quietly, e);
 }
 
 int machine_run(const struct machine *m, int (*run)(struct cli *cli, void *ctx), void *ctx) {
-    const struct errand e = {m, run, ctx};
-    return in_child(go_there, &e);
+    const struct machine_call e = {m, run, ctx};
+    return run_in_child(enter_and_run, &e);
 }
 
 /* --- pid 1 ------------------------------------------------------------------------------------ */
 
-/* Who runs here must see that it was booted: a boot id of its own over the kernel's. */
+/* Bind-mounts a fresh boot ID over the kernel's, so that the daemons detect a reboot. */
 static int new_boot_id(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     auto_free char *uuid = NULL;
@@ -189,7 +192,7 @@ static int new_boot_id(const struct paths *p) {
     return r ? r : sys_mount(path, BOOT_ID, NULL, MS_BIND, NULL);
 }
 
-static int move_in(const struct paths *p) {
+static int set_up_namespaces(const struct paths *p) {
     const char *name = strrchr(p->run, '/') + 1;
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
     if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
@@ -214,7 +217,7 @@ int machine_main(const struct paths *p) {
     if (unshare(NAMESPACES) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     int r = dev_daemon_leave_parent(); /* the child is pid 1 */
-    if (!r) r = move_in(p);
+    if (!r) r = set_up_namespaces(p);
     if (!r) r = dev_daemon_ready(p, "machine");
     return r ? r : reap_for_ever();
 }

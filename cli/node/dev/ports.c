@@ -20,17 +20,17 @@
 #include "proto/model/defaults.h"
 #include "relay.h"
 
-enum { ANSWER_MAX = 8 << 10, BACKLOG = 128, RELAYS_MAX = 1024, FAMILIES = 2 };
+enum { RESPONSE_MAX = 8 << 10, BACKLOG = 128, RELAYS_MAX = 1024, FAMILIES = 2 };
 
 struct port {
     struct list node;
     struct ports *ports;
     uint16_t number;
-    unsigned machines; /* a bit each */
+    unsigned machines; /* bitmask of the machines that listen on it */
     uv_tcp_t listeners[FAMILIES];
-    unsigned open; /* listeners, or those that still close */
+    unsigned open; /* listeners, including those being closed */
     bool is_gone;
-    bool is_taken; /* by another program of the host; said once */
+    bool is_taken; /* in use on the host; logged once */
 };
 
 /* --- what the machines listen on -------------------------------------------------------------- */
@@ -41,9 +41,9 @@ static bool is_reachable(const struct inet_diag_msg *m) {
     return w[0] == htonl(INADDR_ANY) || w[0] == htonl(INADDR_LOOPBACK);
 }
 
-/* One part of the kernel's answer. 1: more follow. */
-static int read_part(int diag, void (*each)(void *ctx, uint16_t port), void *ctx) {
-    _Alignas(struct nlmsghdr) char part[ANSWER_MAX];
+/* Returns 1 if more batches follow. */
+static int read_diag_batch(int diag, void (*each)(void *ctx, uint16_t port), void *ctx) {
+    _Alignas(struct nlmsghdr) char part[RESPONSE_MAX];
     ssize_t n = recv(diag, part, sizeof part, 0);
     if (n < 0) return -errno;
     for (size_t at = 0; at + NLMSG_LENGTH(sizeof(int)) <= (size_t) n;) {
@@ -58,7 +58,8 @@ static int read_part(int diag, void (*each)(void *ctx, uint16_t port), void *ctx
     return 1;
 }
 
-/* Not by /proc/PID/net/tcp: that walks all connections of the host, and those of our clients would wait for it. */
+/* Uses sock_diag, because reading /proc/PID/net/tcp walks all of the host's connections, which
+ * would stall the relays. */
 int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx) {
     const struct {
         struct nlmsghdr head;
@@ -70,7 +71,7 @@ int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port)
             .sdiag_protocol = IPPROTO_TCP,
             .idiag_states = 1U << TCP_LISTEN}};
     int r = send(diag, &q, sizeof q, 0) < 0 ? -errno : 1;
-    while (r > 0) r = read_part(diag, each, ctx);
+    while (r > 0) r = read_diag_batch(diag, each, ctx);
     return r;
 }
 
@@ -81,7 +82,7 @@ static int socket_in(const struct ports *p, int namespace, int family) {
     int fd = family == AF_NETLINK ? socket(family, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)
                                   : socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int r = fd < 0 ? -errno : fd;
-    ensure(setns(p->here, CLONE_NEWNET) == 0); /* else all others would be made there */
+    ensure(setns(p->here, CLONE_NEWNET) == 0); /* must not stay in the other namespace */
     return r;
 }
 
@@ -113,8 +114,8 @@ static void on_relay_end(void *ctx) {
     p->relays--;
 }
 
-/* The next machine that has it; one that has lost its power meanwhile is passed over. */
-static int reach(struct port *port) {
+/* Picks round-robin among the machines that listen on PORT, skipping any that are now off. */
+static int socket_on_next_machine(struct port *port) {
     struct ports *p = port->ports;
     for (unsigned i = 0; i < p->n; i++) {
         unsigned k = p->turn++ % p->n;
@@ -130,7 +131,7 @@ static void on_connection(uv_stream_t *listener, int status) {
     if (status < 0) return;
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port->number)};
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    int fd = p->relays < RELAYS_MAX ? reach(port) : -EAGAIN;
+    int fd = p->relays < RELAYS_MAX ? socket_on_next_machine(port) : -EAGAIN;
     relay_start(listener, fd, &to, on_relay_end, p);
     p->relays++;
 }
@@ -142,7 +143,7 @@ static void on_closed(uv_handle_t *h) {
     if (--port->open == 0 && port->is_gone) mem_free(port);
 }
 
-static void drop(struct port *port) {
+static void remove_port(struct port *port) {
     list_del(&port->node);
     port->is_gone = true;
     if (port->open == 0) {
@@ -155,27 +156,27 @@ static void drop(struct port *port) {
     }
 }
 
-static int hold_one(struct port *port, uv_tcp_t *listener, int family) {
+static int open_listener(struct port *port, uv_tcp_t *listener, int family) {
     struct ports *p = port->ports;
     auto_fd int fd = listen_on_host(p, port->number, family);
     if (fd < 0) return fd;
-    (void) uv_tcp_init(p->loop, listener); /* makes no socket, so it can't fail */
+    (void) uv_tcp_init(p->loop, listener); /* creates no socket, so cannot fail */
     listener->data = port;
     port->open++;
     int r = uv_tcp_open(listener, fd);
     if (r == 0) {
-        fd = -1; /* the handle's */
+        fd = -1; /* owned by the handle */
         r = uv_listen((uv_stream_t *) listener, BACKLOG, on_connection);
     }
     if (r < 0) uv_close((uv_handle_t *) listener, on_closed);
     return r;
 }
 
-/* A host without IPv6 has the other one. */
-static void hold(struct port *port) {
-    int r = hold_one(port, &port->listeners[0], AF_INET);
+/* IPv6 is optional, because the host may not have it. */
+static void open_listeners(struct port *port) {
+    int r = open_listener(port, &port->listeners[0], AF_INET);
     if (r == 0) {
-        (void) hold_one(port, &port->listeners[1], AF_INET6);
+        (void) open_listener(port, &port->listeners[1], AF_INET6);
         log_info("port.held", "port=%u", port->number);
     } else if (!port->is_taken) {
         port->is_taken = true;
@@ -204,12 +205,12 @@ static void on_port(void *ctx, uint16_t number) {
     list_add_tail(&s->ports->all, &port->node);
 }
 
-static void look_at(struct ports *p, unsigned k) {
+static void scan_machine(struct ports *p, unsigned k) {
     struct seen s = {p, 1U << k};
     if (machine_init(&p->machines[k]) <= 0) return;
     auto_fd int diag = socket_at(p, &p->machines[k], AF_NETLINK);
     int r = diag < 0 ? diag : ports_listening(diag, AF_INET, on_port, &s);
-    if (r == 0) (void) ports_listening(diag, AF_INET6, on_port, &s); /* it may have none */
+    if (r == 0) (void) ports_listening(diag, AF_INET6, on_port, &s); /* IPv6 may be disabled */
     if (r < 0 && r != p->failed)
         log_warn("ports.look", "machine=%s err=\"%s\"", p->machines[k].name, err_text(r));
     if (r < 0) p->failed = r;
@@ -217,13 +218,13 @@ static void look_at(struct ports *p, unsigned k) {
 
 void ports_scan(struct ports *p) {
     list_each (it, &p->all) list_entry(it, struct port, node)->machines = 0;
-    for (unsigned k = 0; k < p->n; k++) look_at(p, k);
+    for (unsigned k = 0; k < p->n; k++) scan_machine(p, k);
     list_each_safe (it, &p->all) {
         struct port *port = list_entry(it, struct port, node);
         if (!port->machines)
-            drop(port);
+            remove_port(port);
         else if (!port->open)
-            hold(port);
+            open_listeners(port);
     }
 }
 

@@ -22,34 +22,34 @@
 enum { FILE_MAX = 16 << 20, WATCHES_WANTED = 65536 };
 #define FREE_WANTED (UINT64_C(2) << 30)
 
-struct look {
+struct checker {
     const struct doctor_host *m;
     doctor_report_fn say;
     void *ctx;
     const char *install_kernel; /* a command */
 };
 
-static void say(const struct look *l, enum doctor_severity grade, const char *what,
-                const char *mend, const char *fmt, ...) printf_like(5, 6);
-static void say(const struct look *l, enum doctor_severity grade, const char *what,
-                const char *mend, const char *fmt, ...) {
+static void report(const struct checker *l, enum doctor_severity severity, const char *what,
+                   const char *remedy, const char *fmt, ...) printf_like(5, 6);
+static void report(const struct checker *l, enum doctor_severity severity, const char *what,
+                   const char *remedy, const char *fmt, ...) {
     char *text = NULL;
     va_list ap;
     va_start(ap, fmt);
     ensure(vasprintf(&text, fmt, ap) >= 0);
     va_end(ap);
-    l->say(l->ctx, grade, what, text, mend);
+    l->say(l->ctx, severity, what, text, remedy);
     free(text);
 }
 
-/* "" when it is not there. */
-static char *read_text(const struct look *l, const char *path) {
+/* Returns "" if the file cannot be read. */
+static char *read_text(const struct checker *l, const char *path) {
     auto_free char *full = need(mem_printf("%s%s", l->m->root, path));
     char *text = NULL;
     return fd_read_file(AT_FDCWD, full, FILE_MAX, &text, NULL) == 0 ? text : need(mem_strdup(""));
 }
 
-static bool exists(const struct look *l, const char *pattern) {
+static bool exists(const struct checker *l, const char *pattern) {
     auto_free char *full = need(mem_printf("%s%s", l->m->root, pattern));
     glob_t matches = {0};
     bool found = glob(full, GLOB_NOSORT, NULL, &matches) == 0;
@@ -65,7 +65,7 @@ bool doctor_has_syscall(long number) {
 }
 
 /* Distributions backport features, so the version number decides nothing. */
-static void check_kernel(const struct look *l) {
+static void check_kernel(const struct checker *l) {
     static const struct {
         long number;
         const char *name, *since;
@@ -83,25 +83,25 @@ static void check_kernel(const struct look *l) {
         if (l->m->has_syscall(calls[i].number)) continue;
         bool optional = calls[i].number == SYS_quotactl_fd;
         fine &= optional;
-        say(l, optional ? DOCTOR_NOTE : DOCTOR_ERROR, "kernel", l->install_kernel,
-            "the system call %s (Linux %s) is unavailable: %s", calls[i].name, calls[i].since,
-            optional ? "disk quotas do not work" : "containers cannot start");
+        report(l, optional ? DOCTOR_NOTE : DOCTOR_ERROR, "kernel", l->install_kernel,
+               "the system call %s (Linux %s) is unavailable: %s", calls[i].name, calls[i].since,
+               optional ? "disk quotas do not work" : "containers cannot start");
     }
     /* The root cgroup has neither file. */
     if (exists(l, "/sys/fs/cgroup/cgroup.controllers") &&
         exists(l, "/sys/fs/cgroup/*/cgroup.events") && !exists(l, "/sys/fs/cgroup/*/cgroup.kill")) {
         fine = false;
-        say(l, DOCTOR_ERROR, "kernel", l->install_kernel,
-            "cgroup.kill (Linux 5.14) is unavailable: containers cannot be stopped");
+        report(l, DOCTOR_ERROR, "kernel", l->install_kernel,
+               "cgroup.kill (Linux 5.14) is unavailable: containers cannot be stopped");
     }
-    if (fine) say(l, DOCTOR_OK, "kernel", "", "Linux %s", l->m->release);
+    if (fine) report(l, DOCTOR_OK, "kernel", "", "Linux %s", l->m->release);
 }
 
 struct modules {
     char *loaded, *built_in, *loadable;
 };
 
-/* Lists write "-" and "_" as they like. */
+/* Module file names may have "-" where the module name has "_". */
 static bool has_module(const struct modules *m, const char *name) {
     auto_free char *line = need(mem_printf("\n%s ", name));
     auto_free char *file = need(mem_printf("/%s.ko", name));
@@ -113,7 +113,7 @@ static bool has_module(const struct modules *m, const char *name) {
            strstr(m->loadable, file) || strstr(m->loadable, dashed);
 }
 
-static void look_at_modules(const struct look *l) {
+static void check_modules(const struct checker *l) {
     static const struct {
         const char *name, *what;
         bool needed;
@@ -135,21 +135,22 @@ static void look_at_modules(const struct look *l) {
     const struct modules m = {a, b, c};
     size_t missing = 0;
     if (!*b && !*c) {
-        say(l, DOCTOR_NOTE, "modules", "",
-            "/lib/modules/%s is missing: cannot check the kernel modules", l->m->release);
+        report(l, DOCTOR_NOTE, "modules", "",
+               "/lib/modules/%s is missing: cannot check the kernel modules", l->m->release);
         return;
     }
     for (size_t i = 0; i < array_len(modules); i++) {
         if (has_module(&m, modules[i].name)) continue;
         missing++;
-        say(l, modules[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "modules", l->install_kernel,
-            "this kernel has no %s: %s", modules[i].name, modules[i].what);
+        report(l, modules[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "modules", l->install_kernel,
+               "this kernel has no %s: %s", modules[i].name, modules[i].what);
     }
-    if (!missing) say(l, DOCTOR_OK, "modules", "", "all required modules are available");
+    if (!missing) report(l, DOCTOR_OK, "modules", "", "all required modules are available");
 }
 
-/* A line "memory 4 162 1" of /proc/cgroups: the last number says whether it is on. */
-static int controller(const char *text, const char *name) {
+/* Returns 1 if enabled, 0 if disabled, or -1 if absent. The last field of a /proc/cgroups line
+ * ("memory 4 162 1") is the enabled flag. */
+static int controller_state(const char *text, const char *name) {
     auto_free char *key = need(mem_printf("\n%s\t", name));
     const char *line = strstr(text, key);
     if (!line) return -1;
@@ -165,7 +166,7 @@ static bool has_word(const char *text, const char *word) {
     return false;
 }
 
-static void look_at_cgroups(const struct look *l) {
+static void check_cgroups(const struct checker *l) {
     static const char *const names[] = {"cpu", "memory", "pids"};
     auto_free char *mounts = read_text(l, "/proc/self/mountinfo");
     auto_free char *list =
@@ -173,29 +174,29 @@ static void look_at_cgroups(const struct look *l) {
     auto_free char *v2 = read_text(l, "/sys/fs/cgroup/cgroup.controllers");
     bool any = strstr(mounts, " - cgroup2 ") || strstr(mounts, " - cgroup "), fine = any;
     if (!any)
-        say(l, DOCTOR_ERROR, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
-            "no cgroup file system is mounted");
+        report(l, DOCTOR_ERROR, "cgroups", "mount -t cgroup2 none /sys/fs/cgroup",
+               "no cgroup file system is mounted");
     for (size_t i = 0; i < array_len(names); i++) {
-        int on = *v2 ? has_word(v2, names[i]) : controller(list, names[i]);
+        int on = *v2 ? has_word(v2, names[i]) : controller_state(list, names[i]);
         if (on == 1 || (on < 0 && !*list)) continue;
         fine = false;
-        auto_free char *mend = need(
+        auto_free char *remedy = need(
             on < 0 ? mem_strdup("")
                    : mem_printf("add cgroup_enable=%s to the kernel's command line", names[i]));
-        say(l, DOCTOR_ERROR, "cgroups", mend, "the %s controller is %s", names[i],
-            on < 0 ? "not in this kernel" : "disabled");
+        report(l, DOCTOR_ERROR, "cgroups", remedy, "the %s controller is %s", names[i],
+               on < 0 ? "not in this kernel" : "disabled");
     }
     if (fine)
-        say(l, DOCTOR_OK, "cgroups", "",
-            !strstr(mounts, " - cgroup ")   ? "v2"
-            : strstr(mounts, " - cgroup2 ") ? "v1 and v2"
-                                            : "v1");
+        report(l, DOCTOR_OK, "cgroups", "",
+               !strstr(mounts, " - cgroup ")   ? "v2"
+               : strstr(mounts, " - cgroup2 ") ? "v1 and v2"
+                                               : "v1");
 }
 
 /* --- settings --------------------------------------------------------------------------------- */
 
-/* UINT64_MAX: it has none. */
-static uint64_t setting(const struct look *l, const char *name) {
+/* Returns UINT64_MAX if the sysctl does not exist. */
+static uint64_t read_sysctl(const struct checker *l, const char *name) {
     uint64_t value = UINT64_MAX;
     auto_free char *path = need(mem_printf("/proc/sys/%s", name));
     for (char *c = path; *c; c++)
@@ -205,7 +206,7 @@ static uint64_t setting(const struct look *l, const char *name) {
     return str_to_u64(text, UINT64_MAX, &value) == 0 ? value : UINT64_MAX;
 }
 
-static void look_at_settings(const struct look *l) {
+static void check_sysctls(const struct checker *l) {
     static const struct {
         const char *name, *what;
         uint64_t least, better;
@@ -220,42 +221,42 @@ static void look_at_settings(const struct look *l) {
     };
     bool fine = true;
     for (size_t i = 0; i < array_len(settings); i++) {
-        uint64_t value = setting(l, settings[i].name);
+        uint64_t value = read_sysctl(l, settings[i].name);
         if (value >= settings[i].least) continue;
         fine = false;
-        auto_free char *mend = need(mem_printf("sysctl -w %s=%llu", settings[i].name,
-                                               (unsigned long long) settings[i].better));
-        say(l, settings[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "sysctls", mend, "%s is %llu: %s",
-            settings[i].name, (unsigned long long) value, settings[i].what);
+        auto_free char *remedy = need(mem_printf("sysctl -w %s=%llu", settings[i].name,
+                                                 (unsigned long long) settings[i].better));
+        report(l, settings[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "sysctls", remedy,
+               "%s is %llu: %s", settings[i].name, (unsigned long long) value, settings[i].what);
     }
     if (!exists(l, "/proc/sys/kernel/seccomp")) {
         fine = false;
-        say(l, DOCTOR_ERROR, "sysctls", l->install_kernel,
-            "this kernel has no seccomp filters, which container isolation requires");
+        report(l, DOCTOR_ERROR, "sysctls", l->install_kernel,
+               "this kernel has no seccomp filters, which container isolation requires");
     }
-    if (fine) say(l, DOCTOR_OK, "sysctls", "", "limits are sufficient");
+    if (fine) report(l, DOCTOR_OK, "sysctls", "", "limits are sufficient");
 }
 
 /* --- programs --------------------------------------------------------------------------------- */
 
-static void report_missing(const struct look *l, enum doctor_severity grade, const char *name,
+static void report_missing(const struct checker *l, enum doctor_severity severity, const char *name,
                            const char *package, const char *use) {
     auto_free char *command = doctor_install_command(l->m->root, package);
-    say(l, grade, "packages", command, "%s is not installed: %s", name, use);
+    report(l, severity, "packages", command, "%s is not installed: %s", name, use);
 }
 
-static bool has_libnftables(const struct look *l) {
+static bool has_libnftables(const struct checker *l) {
     return exists(l, "/usr/lib*/libnftables.so.1") || exists(l, "/usr/lib/*/libnftables.so.1") ||
            exists(l, "/usr/local/lib*/libnftables.so.1");
 }
 
-static bool lacks_netavark(const struct look *l) {
+static bool lacks_netavark(const struct checker *l) {
     return !exists(l, "/usr/lib*/podman/netavark") &&
            !exists(l, "/usr/local/lib*/podman/netavark") &&
            doctor_buildah_needs_netavark(l->m->root);
 }
 
-static void check_packages(const struct look *l) {
+static void check_packages(const struct checker *l) {
     static const struct {
         const char *program, *package, *use;
         const char *only_with; /* a path that shows whether the host needs the program */
@@ -289,44 +290,45 @@ static void check_packages(const struct look *l) {
     if (lacks_netavark(l))
         report_missing(l, DOCTOR_NOTE, "netavark", "netavark", "Buildah cannot build without it");
     else if (fine)
-        say(l, DOCTOR_OK, "packages", "",
-            "the programs for networking, builds and backups are installed");
+        report(l, DOCTOR_OK, "packages", "",
+               "the programs for networking, builds and backups are installed");
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
 
-static void look_at_clock(const struct look *l) {
+static void check_clock(const struct checker *l) {
     auto_free char *command = doctor_install_command(l->m->root, "systemd-timesyncd");
     if (l->m->clock_is_set)
-        say(l, DOCTOR_OK, "time", "", "the clock is synchronized");
+        report(l, DOCTOR_OK, "time", "", "the clock is synchronized");
     else
-        say(l, DOCTOR_NOTE, "time", command,
-            "the clock is not synchronized: certificates and log timestamps depend on it");
+        report(l, DOCTOR_NOTE, "time", command,
+               "the clock is not synchronized: certificates and log timestamps depend on it");
 }
 
-static void look_at_disk(const struct look *l) {
+static void check_disk(const struct checker *l) {
     const char *state = l->m->state;
     const struct disk_space *d = &l->m->disk;
     char text[DISK_TEXT_MAX];
     unsigned long long mib = d->free_bytes >> 20;
     if (l->m->state_on_overlay)
-        say(l, DOCTOR_ERROR, "disk", "mount a volume or a tmpfs there",
-            "%s is on overlayfs, which cannot hold container file systems", state);
+        report(l, DOCTOR_ERROR, "disk", "mount a volume or a tmpfs there",
+               "%s is on overlayfs, which cannot hold container file systems", state);
     else if (disk_level(d) != DISK_OK)
-        say(l, disk_level(d) == DISK_FULL ? DOCTOR_ERROR : DOCTOR_NOTE, "disk", "orlop system df",
-            "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
-            disk_describe(d, text));
+        report(l, disk_level(d) == DISK_FULL ? DOCTOR_ERROR : DOCTOR_NOTE, "disk",
+               "orlop system df", "the disk of %s is %s: %s", state, disk_level_name(disk_level(d)),
+               disk_describe(d, text));
     else if (d->free_bytes < FREE_WANTED)
-        say(l, DOCTOR_NOTE, "disk", "orlop system df",
-            "%s has %llu MiB left, which images will soon fill", state, mib);
+        report(l, DOCTOR_NOTE, "disk", "orlop system df",
+               "%s has %llu MiB left, which images will soon fill", state, mib);
     else
-        say(l, DOCTOR_OK, "disk", "", "%llu GiB left for %s", mib >> 10, state);
+        report(l, DOCTOR_OK, "disk", "", "%llu GiB left for %s", mib >> 10, state);
 }
 
 /* --- network ---------------------------------------------------------------------------------- */
 
-/* "   0: 00000000:1DF6 ...": somebody has PORT. TCP: and listens. */
-static bool is_taken(const char *text, unsigned port, bool tcp) {
+/* TEXT is /proc/net/tcp or udp, with lines like " 0: 00000000:1DF6 ...". For TCP, only listening
+ * sockets count. */
+static bool is_port_in_use(const char *text, unsigned port, bool tcp) {
     for (const char *line = text; (line = strchr(line, '\n')) && *++line;) {
         unsigned local, state;
         if (sscanf(line, " %*u: %*[0-9A-F]:%x %*[0-9A-F]:%*x %x", &local, &state) == 2 &&
@@ -336,7 +338,7 @@ static bool is_taken(const char *text, unsigned port, bool tcp) {
     return false;
 }
 
-static void look_at_ports(const struct look *l) {
+static void check_ports(const struct checker *l) {
     static const struct {
         unsigned port;
         bool tcp;
@@ -352,66 +354,70 @@ static void look_at_ports(const struct look *l) {
         auto_free char *six = need(mem_printf("/proc/net/%s6", protocol));
         auto_free char *a = read_text(l, four);
         auto_free char *b = read_text(l, six);
-        if (!is_taken(a, ports[i].port, ports[i].tcp) && !is_taken(b, ports[i].port, ports[i].tcp))
+        if (!is_port_in_use(a, ports[i].port, ports[i].tcp) &&
+            !is_port_in_use(b, ports[i].port, ports[i].tcp))
             continue;
         fine = false;
-        auto_free char *mend = need(mem_printf("ss -lnp%c sport = :%u", *protocol, ports[i].port));
-        say(l, DOCTOR_NOTE, "ports", mend, "%u/%s is in use: %s; this command shows the process",
-            ports[i].port, protocol, ports[i].what);
+        auto_free char *remedy =
+            need(mem_printf("ss -lnp%c sport = :%u", *protocol, ports[i].port));
+        report(l, DOCTOR_NOTE, "ports", remedy,
+               "%u/%s is in use: %s; this command shows the process", ports[i].port, protocol,
+               ports[i].what);
     }
-    if (fine) say(l, DOCTOR_OK, "ports", "", "cluster ports are free or used by Orlop");
+    if (fine) report(l, DOCTOR_OK, "ports", "", "cluster ports are free or used by Orlop");
 }
 
-static void look_at_firewalls(const struct look *l) {
+static void check_firewalls(const struct checker *l) {
     auto_free char *ufw = read_text(l, "/etc/ufw/ufw.conf");
     bool closed = strstr(ufw, "\nENABLED=yes") || str_starts(ufw, "ENABLED=yes");
     bool firewalld = exists(l, "/run/firewalld");
     if (closed)
-        say(l, DOCTOR_NOTE, "firewall", "ufw allow 7670:7671/tcp",
-            "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
-            "command for published ports");
+        report(l, DOCTOR_NOTE, "firewall", "ufw allow 7670:7671/tcp",
+               "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+               "command for published ports");
     if (firewalld)
-        say(l, DOCTOR_NOTE, "firewall",
+        report(
+            l, DOCTOR_NOTE, "firewall",
             "firewall-cmd --add-port=7670-7671/tcp --add-port=7671-7672/udp",
             "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
             "command for published ports");
-    if (!closed && !firewalld) say(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");
+    if (!closed && !firewalld) report(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");
 }
 
-static void look_at_pools(const struct look *l) {
+static void check_pools(const struct checker *l) {
     const struct pools *p = l->m->pools;
     struct pools next;
     char sentence[POOLS_TEXT_MAX], cidr[POOLS_CIDR_MAX];
     bool fine = true;
     if (!l->m->reaches) return;
     if (!p && !pools_choose(l->m->reaches, &next)) {
-        say(l, DOCTOR_NOTE, "addresses", "orlop dev --pool CIDR --vip-pool CIDR",
-            "this machine has IP routes to all private ranges: specify the container address "
-            "pools");
+        report(l, DOCTOR_NOTE, "addresses", "orlop dev --pool CIDR --vip-pool CIDR",
+               "this machine has IP routes to all private ranges: specify the container address "
+               "pools");
         return;
     }
     for (size_t i = 0; p && i < l->m->reaches->n; i++) {
         if (!pools_overlap(p, &l->m->reaches->v[i], sentence)) continue;
         fine = false;
-        say(l, DOCTOR_NOTE, "addresses", "", "this machine %s", sentence);
+        report(l, DOCTOR_NOTE, "addresses", "", "this machine %s", sentence);
     }
     if (!p) p = &next;
     if (fine)
-        say(l, DOCTOR_OK, "addresses", "", "no conflicts with the container address pool %s",
-            pools_cidr(p->networks, p->networks_len, cidr));
+        report(l, DOCTOR_OK, "addresses", "", "no conflicts with the container address pool %s",
+               pools_cidr(p->networks, p->networks_len, cidr));
 }
 
 void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
     auto_free char *install_kernel = doctor_install_command(m->root, DOCTOR_KERNEL_PACKAGE);
-    const struct look l = {m, to, ctx, install_kernel};
+    const struct checker l = {m, to, ctx, install_kernel};
     check_kernel(&l);
-    look_at_modules(&l);
-    look_at_cgroups(&l);
-    look_at_settings(&l);
+    check_modules(&l);
+    check_cgroups(&l);
+    check_sysctls(&l);
     check_packages(&l);
-    look_at_clock(&l);
-    look_at_disk(&l);
-    look_at_ports(&l);
-    look_at_firewalls(&l);
-    look_at_pools(&l);
+    check_clock(&l);
+    check_disk(&l);
+    check_ports(&l);
+    check_firewalls(&l);
+    check_pools(&l);
 }

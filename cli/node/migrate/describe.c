@@ -9,7 +9,7 @@
 #include "proto/model/shared_ns.h"
 #include "proto/validate/check.h"
 
-enum { SHORT_ID = 12, USUAL_SHM_BYTES = 64 << 20 };
+enum { SHORT_ID = 12, DEFAULT_SHM_BYTES = 64 << 20 };
 
 static void drop(json_t *from, const char *key) {
     (void) json_object_del(from, key);
@@ -32,8 +32,9 @@ static void drop_texts(json_t *list, const json_t *texts) {
     }
 }
 
-/* The one that runs comes from Docker, under a name: no digest of a registry leads to the copy. */
-static void name_image(const json_t *found, const char *key, json_t *service) {
+/* The running image is copied from Docker. A registry digest would not resolve to that copy, so the
+ * service refers to it by name. */
+static void set_image_name(const json_t *found, const char *key, json_t *service) {
     const char *image = schema_text(service, "image");
     if (!inventory_first(found, key)) return;
     if (str_starts(image, "sha256:") || inventory_is_anonymous(image))
@@ -55,7 +56,7 @@ static void trim_config(json_t *config, const json_t *container, const json_t *i
     for (size_t i = 0; i < array_len(inherited); i++)
         if (json_equal(json_object_get(config, inherited[i]), json_object_get(image, inherited[i])))
             drop(config, inherited[i]);
-    if (create_is_default(json_object_get(config, "Entrypoint")) && /* else the image's is gone */
+    if (create_is_default(json_object_get(config, "Entrypoint")) && /* an entrypoint resets Cmd */
         json_equal(json_object_get(config, "Cmd"), json_object_get(image, "Cmd")))
         drop(config, "Cmd");
     drop_texts(json_object_get(config, "Env"), json_object_get(image, "Env"));
@@ -73,11 +74,11 @@ static void trim_host(json_t *host) {
     json_t *each;
     size_t i;
     for (i = 0; i < array_len(usual); i++) drop(host, usual[i]);
-    if (schema_integer(host, "ShmSize") == USUAL_SHM_BYTES) drop(host, "ShmSize");
+    if (schema_integer(host, "ShmSize") == DEFAULT_SHM_BYTES) drop(host, "ShmSize");
     if (str_eq(inventory_text(host, "LogConfig.Type"), "json-file") &&
         create_is_default(swarm_get(host, "LogConfig.Config")))
         drop(host, "LogConfig");
-    /* So Compose hands an anonymous volume on to the next container. */
+    /* Compose sets Source to pass an anonymous volume on to a recreated container. */
     json_array_foreach(json_object_get(host, "Mounts"), i, each) {
         if (inventory_is_anonymous(schema_text(each, "Source"))) drop(each, "Source");
     }
@@ -102,7 +103,7 @@ static json_t *endpoints_of(const json_t *container) {
     return all;
 }
 
-/* The service of the app's container that WORD names; NULL: it is none of them. */
+/* Returns the service of the container with ID or name WORD, or NULL if it is not in the app. */
 static const char *service_named(const json_t *found, const char *word) {
     json_t *each;
     size_t i;
@@ -113,8 +114,9 @@ static const char *service_named(const json_t *found, const char *word) {
     return NULL;
 }
 
-/* Namespaces and volumes of other containers. False: one of them is not the app's. */
-static bool add_borrowed_from(const json_t *found, const json_t *host, json_t *service) {
+/* Converts references to other containers' namespaces and volumes. Returns false if one of those
+ * containers is outside the app. */
+static bool add_shared_resources(const json_t *found, const json_t *host, json_t *service) {
     static const char *const modes[][2] = {
         {"NetworkMode", "network_mode"}, {"PidMode", "pid"}, {"IpcMode", "ipc"}};
     json_t *each;
@@ -155,7 +157,7 @@ static json_t *dependencies_of(const json_t *found, const json_t *container) {
     return all;
 }
 
-static bool has_own_name(const json_t *found, const json_t *container) {
+static bool has_custom_name(const json_t *found, const json_t *container) {
     const char *app = schema_text(found, "Name"), *service = schema_text(container, "Service");
     auto_free char *now = need(mem_printf("%s-%s-", app, service)),
                    *once = need(mem_printf("%s_%s_", app, service));
@@ -180,7 +182,7 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
     json_t *file = docker_container_file(body, &wish, err);
     json_t *service = json_object_get(json_object_get(file, "services"), key);
     if (!file) return NULL;
-    if (!add_borrowed_from(found, host, service)) {
+    if (!add_shared_resources(found, host, service)) {
         (void) err_say(err, -EINVAL,
                        "it uses namespaces or volumes of a container outside the app");
         json_decref(file);
@@ -190,7 +192,7 @@ static json_t *container_file(const json_t *found, const json_t *container, stru
     create_set(service, "depends_on", dependencies_of(found, container));
     create_set(
         service, "container_name",
-        json_string(n == 1 && has_own_name(found, container) ? inventory_name(container) : ""));
+        json_string(n == 1 && has_custom_name(found, container) ? inventory_name(container) : ""));
     if (n > 1) swarm_put(service, "deploy.replicas", json_integer((json_int_t) n));
     return file;
 }
@@ -206,8 +208,8 @@ static const char *network_named(const json_t *found, const char *id) {
     return id;
 }
 
-/* Names in place of ids. In Swarm its full name leads to it, too. */
-static void name_references(const json_t *found, json_t *spec, const char *full) {
+/* Also adds FULL as a network alias, because Swarm resolves the stack-prefixed name too. */
+static void replace_ids_with_names(const json_t *found, json_t *spec, const char *full) {
     json_t *each;
     size_t i;
     json_array_foreach(swarm_get(spec, "TaskTemplate.Networks"), i, each) {
@@ -227,7 +229,7 @@ static json_t *service_file(const json_t *found, const json_t *service, struct e
     json_t *spec = schema_validate(json_object_get(service, "Spec"), swarm_service_schema, err);
     if (!spec) return NULL;
     create_set(spec, "Name", json_string(inventory_service_key(found, service)));
-    name_references(found, spec, inventory_text(service, "Spec.Name"));
+    replace_ids_with_names(found, spec, inventory_text(service, "Spec.Name"));
     drop_labels(json_object_get(spec, "Labels"), "com.docker.stack.", NULL);
     drop_labels(swarm_get(spec, "TaskTemplate.ContainerSpec.Labels"), "com.docker.stack.", NULL);
     drop(json_object_get(spec, "TaskTemplate"), "ForceUpdate");
@@ -236,7 +238,7 @@ static json_t *service_file(const json_t *found, const json_t *service, struct e
     return file;
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the whole app ----------------------------------------------------------------------------- */
 
 static void drop_empty(json_t *from) {
     json_t *each;
@@ -247,11 +249,11 @@ static void drop_empty(json_t *from) {
     }
 }
 
-/* ONE, which is taken, has the service KEY. */
+/* Merges ONE, the file for service KEY, into FILE. Takes ownership of ONE. */
 static void merge_file(const json_t *found, json_t *file, const char *key, json_t *one) {
     json_t *service = json_object_get(json_object_get(one, "services"), key), *part;
     const char *name;
-    name_image(found, key, service);
+    set_image_name(found, key, service);
     drop_empty(service);
     json_object_foreach(one, name, part) {
         if (!json_object_get(file, name)) create_set(file, name, json_object());
@@ -283,17 +285,17 @@ static void keep_subnets(const json_t *file, const char *name, const json_t *con
     if (json_array_size(kept)) create_set(network, "ipam", json_pack("{s:O}", "config", kept));
 }
 
-/* What the app has made is its own again; the rest is external. */
+/* Networks that the app created are declared as its own. The others stay external. */
 static void declare_networks(const json_t *found, json_t *file) {
     json_t *each;
     const char *name;
     json_object_foreach(json_object_get(file, "networks"), name, each) {
-        const json_t *its = json_object_get(json_object_get(found, "Networks"), name);
-        if (!inventory_is_own(found, its)) continue;
+        const json_t *inspected = json_object_get(json_object_get(found, "Networks"), name);
+        if (!inventory_is_own(found, inspected)) continue;
         drop(each, "external");
-        if (schema_flag(its, "Internal")) create_set(each, "internal", json_true());
-        if (schema_flag(its, "EnableIPv6")) create_set(each, "enable_ipv6", json_true());
-        keep_subnets(file, name, swarm_get(its, "IPAM.Config"), each);
+        if (schema_flag(inspected, "Internal")) create_set(each, "internal", json_true());
+        if (schema_flag(inspected, "EnableIPv6")) create_set(each, "enable_ipv6", json_true());
+        keep_subnets(file, name, swarm_get(inspected, "IPAM.Config"), each);
     }
 }
 
@@ -301,12 +303,12 @@ static void declare_volumes(const json_t *found, json_t *file) {
     json_t *each;
     const char *name;
     json_object_foreach(json_object_get(file, "volumes"), name, each) {
-        const json_t *its = json_object_get(json_object_get(found, "Volumes"), name);
-        json_t *options = json_object_get(its, "Options");
+        const json_t *inspected = json_object_get(json_object_get(found, "Volumes"), name);
+        json_t *options = json_object_get(inspected, "Options");
         drop(each, "labels");
         if (json_object_size(options))
             create_set(each, "driver_opts", json_deep_copy(options));
-        else if (its && !inventory_is_own(found, its))
+        else if (inspected && !inventory_is_own(found, inspected))
             create_set(each, "external", json_true());
     }
 }

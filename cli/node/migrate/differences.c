@@ -17,7 +17,7 @@ struct compared {
     struct strv *ret;
 };
 
-static void differs(const struct compared *x, const char *what, const char *which) {
+static void note_difference(const struct compared *x, const char *what, const char *which) {
     inventory_note(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
 }
 
@@ -28,33 +28,34 @@ static bool is_same_image(const char *a, const char *b) {
            x && y && str_eq(x, y);
 }
 
-/* HAS false: the file leaves it to the image. */
+/* HAS is false if the file uses the image's default. */
 static void compare_words(const struct compared *x, const char *member, const char *what, bool has,
                           char **words, size_t n) {
-    json_t *runs = json_object_get(x->config, member), *said = docker_texts(words, n);
-    const json_t *wanted = has && n ? said : json_object_get(x->image, member);
-    if (create_is_default(runs) ? has && n : !json_equal(runs, wanted)) differs(x, what, "");
-    json_decref(said);
+    json_t *actual = json_object_get(x->config, member), *in_file = docker_texts(words, n);
+    const json_t *wanted = has && n ? in_file : json_object_get(x->image, member);
+    if (create_is_default(actual) ? has && n : !json_equal(actual, wanted))
+        note_difference(x, what, "");
+    json_decref(in_file);
 }
 
 static void compare_environment(const struct compared *x) {
-    json_t *said = need(json_array()), *runs = json_object_get(x->config, "Env"), *each;
+    json_t *in_file = need(json_array()), *actual = json_object_get(x->config, "Env"), *each;
     size_t i;
     for (i = 0; i < x->s->n_environment; i++) {
         const Orlop__KeyValue *v = x->s->environment[i];
         auto_free char *pair = need(mem_printf("%s=%s", v->key, v->value));
-        if (!inventory_has(runs, pair)) differs(x, "the variable", v->key);
-        inventory_add(said, pair);
+        if (!inventory_has(actual, pair)) note_difference(x, "the variable", v->key);
+        inventory_add(in_file, pair);
     }
-    json_array_foreach(runs, i, each) {
+    json_array_foreach(actual, i, each) {
         const char *pair = json_string_value(each);
-        if (!pair || !strchr(pair, '=') || inventory_has(said, pair) ||
+        if (!pair || !strchr(pair, '=') || inventory_has(in_file, pair) ||
             inventory_has(json_object_get(x->image, "Env"), pair))
             continue;
         auto_free char *name = need(mem_strndup(pair, strcspn(pair, "=")));
-        differs(x, "the variable", name);
+        note_difference(x, "the variable", name);
     }
-    json_decref(said);
+    json_decref(in_file);
 }
 
 /* Docker Compose mounts secrets and configs from their files. */
@@ -66,24 +67,24 @@ static bool is_content(const Orlop__Service *s, const char *target) {
     return false;
 }
 
-/* With them a volume is any folder of the machine. */
-static bool has_options_of(const json_t *runs, const Orlop__Volume *v) {
+/* Driver options must match, because they can point a volume at any host directory. */
+static bool has_options_of(const json_t *actual, const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_options; i++)
-        if (!str_eq(schema_text(json_object_get(runs, "Options"), v->options[i]->key),
+        if (!str_eq(schema_text(json_object_get(actual, "Options"), v->options[i]->key),
                     v->options[i]->value))
             return false;
     return true;
 }
 
-static bool is_same_mount(const struct compared *x, const json_t *runs, const Orlop__Mount *m) {
+static bool is_same_mount(const struct compared *x, const json_t *actual, const Orlop__Mount *m) {
     char name[TEMPLATE_VOLUME_MAX];
-    const char *target = schema_text(runs, "Destination"), *volume = schema_text(runs, "Name");
-    if (m && !m->read_only && json_is_false(json_object_get(runs, "RW"))) return false;
-    if (str_eq(schema_text(runs, "Type"), "bind"))
+    const char *target = schema_text(actual, "Destination"), *volume = schema_text(actual, "Name");
+    if (m && !m->read_only && json_is_false(json_object_get(actual, "RW"))) return false;
+    if (str_eq(schema_text(actual, "Type"), "bind"))
         return m ? m->kind == ORLOP__MOUNT__KIND__BIND &&
-                       str_eq(m->source, schema_text(runs, "Source"))
+                       str_eq(m->source, schema_text(actual, "Source"))
                  : is_content(x->s, target);
-    if (!str_eq(schema_text(runs, "Type"), "volume"))
+    if (!str_eq(schema_text(actual, "Type"), "volume"))
         return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
     if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
     if (!m && !inventory_image_volume(x->image, target)) return false;
@@ -101,25 +102,27 @@ static void compare_mounts(const struct compared *x) {
         const char *target = schema_text(each, "Destination");
         const Orlop__Mount *m = inventory_mount_in(x->s, target);
         if (m) inventory_add(seen, m->target);
-        if (!is_same_mount(x, each, m)) differs(x, "the mount at", target);
+        if (!is_same_mount(x, each, m)) note_difference(x, "the mount at", target);
     }
     for (i = 0; i < x->s->n_mounts; i++) {
         const Orlop__Mount *m = x->s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !inventory_has(seen, m->target))
-            differs(x, "the mount at", m->target);
+            note_difference(x, "the mount at", m->target);
     }
     json_decref(seen);
 }
 
-/* What one of two lists of texts has alone. Both are taken. */
+/* Reports the strings that are in only one of the lists. Takes ownership of both. */
 static void compare_lists(const struct compared *x, const char *what, json_t *a, json_t *b) {
     json_t *each;
     size_t i;
     json_array_foreach(a, i, each) {
-        if (!inventory_has(b, json_string_value(each))) differs(x, what, json_string_value(each));
+        if (!inventory_has(b, json_string_value(each)))
+            note_difference(x, what, json_string_value(each));
     }
     json_array_foreach(b, i, each) {
-        if (!inventory_has(a, json_string_value(each))) differs(x, what, json_string_value(each));
+        if (!inventory_has(a, json_string_value(each)))
+            note_difference(x, what, json_string_value(each));
     }
     json_decref(a);
     json_decref(b);
@@ -130,44 +133,45 @@ static json_t *port_text(const char *address, uint32_t published, const char *ta
     return json_sprintf("%s%s%u:%s", any ? "" : address, any ? "" : ":", published, target);
 }
 
-/* Those that are named: not those that are chosen, of all or of a range. */
+/* Compares fixed ports only, not those assigned dynamically or from a range. */
 static void compare_ports(const struct compared *x) {
-    json_t *runs = need(json_array()), *said = need(json_array()), *list, *each;
+    json_t *actual = need(json_array()), *in_file = need(json_array()), *list, *each;
     const char *target;
     size_t i;
     uint32_t published;
     json_object_foreach(swarm_get(x->container, "HostConfig.PortBindings"), target, list) {
         json_array_foreach(list, i, each) {
             if (str_to_u32(schema_text(each, "HostPort"), UINT16_MAX, &published) == 0 && published)
-                create_push(runs, port_text(schema_text(each, "HostIp"), published, target));
+                create_push(actual, port_text(schema_text(each, "HostIp"), published, target));
         }
     }
     for (i = 0; i < x->s->n_ports; i++) {
         const Orlop__Port *p = x->s->ports[i];
         auto_free char *to = need(mem_printf("%u/%s", p->target, docker_protocol(p->protocol)));
-        if (p->published && !p->first) create_push(said, port_text(p->host_ip, p->published, to));
+        if (p->published && !p->first)
+            create_push(in_file, port_text(p->host_ip, p->published, to));
     }
-    compare_lists(x, "the port", runs, said);
+    compare_lists(x, "the port", actual, in_file);
 }
 
 static void compare_networks(const struct compared *x) {
-    json_t *runs = need(json_array()), *said = need(json_array()), *each;
+    json_t *actual = need(json_array()), *in_file = need(json_array()), *each;
     const char *name;
     json_object_foreach(swarm_get(x->container, "NetworkSettings.Networks"), name, each) {
-        if (!str_eq(name, x->s->network_mode)) inventory_add(runs, name);
+        if (!str_eq(name, x->s->network_mode)) inventory_add(actual, name);
     }
     for (size_t i = 0; i < x->s->n_networks; i++)
         for (size_t k = 0; k < x->app->n_networks; k++)
             if (str_eq(x->app->networks[k]->key, x->s->networks[i]->network))
-                inventory_add(said, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
-                                        ? "bridge"
-                                        : x->app->networks[k]->name);
-    compare_lists(x, "the network", runs, said);
+                inventory_add(in_file, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
+                                           ? "bridge"
+                                           : x->app->networks[k]->name);
+    compare_lists(x, "the network", actual, in_file);
 }
 
-/* --- rights: a container may be able to write its own Compose file ------------------------------ */
+/* --- privileges: a container may be able to modify its own Compose file ------------------------- */
 
-/* A text of LIST, or the MEMBER of an object of it, is TEXT. */
+/* Searches LIST's strings, or the MEMBER of its objects, ignoring case and a CAP_ prefix. */
 static bool has_word(const json_t *list, const char *member, const char *text) {
     json_t *each;
     size_t i;
@@ -178,7 +182,7 @@ static bool has_word(const json_t *list, const char *member, const char *text) {
     return false;
 }
 
-/* What follows "KEY=" or "KEY:" in SecurityOpt; "": it is not there. */
+/* Returns the value after "KEY=" or "KEY:" in SecurityOpt, or "". */
 static const char *security_option(const json_t *host, const char *key) {
     json_t *each;
     size_t i;
@@ -197,7 +201,7 @@ static bool has_rule(const json_t *host, const Orlop__DeviceRule *r) {
     return has_word(json_object_get(host, "DeviceCgroupRules"), NULL, text);
 }
 
-static void drop_lists_of(const json_t *host, Orlop__Service *s) {
+static void drop_granted_entries(const json_t *host, Orlop__Service *s) {
     while (s->n_cap_add &&
            has_word(json_object_get(host, "CapAdd"), NULL, s->cap_add[s->n_cap_add - 1]))
         s->n_cap_add--;
@@ -210,17 +214,17 @@ static void drop_lists_of(const json_t *host, Orlop__Service *s) {
     if (has_word(json_object_get(host, "Ulimits"), "Name", "rtprio")) s->n_ulimits = 0;
 }
 
-/* What Docker's container has too is taken away. Whatever then still leads to the node is a difference, also one that is
- * not known here. */
-static void compare_rights(const struct compared *x) {
+/* Removes the privileges that Docker's container already has, and reports any host access that
+ * remains. A privilege that this function does not know is thus reported by default. */
+static void compare_privileges(const struct compared *x) {
     static char none[] = "";
     const json_t *host = json_object_get(x->container, "HostConfig");
     const char *seccomp = security_option(host, "seccomp");
     Orlop__Service rest = *x->s;
     if (schema_flag(host, "Privileged")) return;
-    rest.n_mounts = 0;     /* compare_mounts */
-    rest.resources = NULL; /* they only limit */
-    drop_lists_of(host, &rest);
+    rest.n_mounts = 0;     /* see compare_mounts() */
+    rest.resources = NULL; /* limits grant no access */
+    drop_granted_entries(host, &rest);
     if (str_eq(rest.pid_mode, schema_text(host, "PidMode"))) rest.pid_mode = none;
     if (str_eq(rest.ipc_mode, schema_text(host, "IpcMode"))) rest.ipc_mode = none;
     if (str_eq(rest.network_mode, schema_text(host, "NetworkMode"))) rest.network_mode = none;
@@ -234,7 +238,7 @@ static void compare_rights(const struct compared *x) {
     if (rest.oom_score_adj >= schema_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
     if (rest.logging && str_eq(rest.logging->driver, inventory_text(host, "LogConfig.Type")))
         rest.logging = NULL;
-    if (check_opens_node(&rest)) differs(x, "only the file has", check_opens_node(&rest));
+    if (check_opens_node(&rest)) note_difference(x, "only the file has", check_opens_node(&rest));
 }
 
 static bool is_depended_on(const Orlop__App *app, const char *name) {
@@ -244,23 +248,24 @@ static bool is_depended_on(const Orlop__App *app, const char *name) {
     return false;
 }
 
-/* It has no container, and is started for those that depend on it. What Docker lacks may be another app's here. */
-static void compare_idle(const struct compared *x, const json_t *found) {
+/* This service has no container to compare with, but will start as a dependency. A volume or
+ * network that Docker lacks could belong to another Orlop app. */
+static void check_absent_dependency(const struct compared *x, const json_t *found) {
     const char *what = check_opens_node(x->s);
     for (size_t i = 0; !what && i < x->s->n_mounts; i++) {
         const Orlop__Volume *v = inventory_volume_in(x->app, x->s->mounts[i]->source);
         if (v && v->n_options) what = "driver_opts of a volume";
         if (v && !json_object_get(json_object_get(found, "Volumes"), v->name))
-            differs(x, "only the file has the volume", v->name);
+            note_difference(x, "only the file has the volume", v->name);
     }
     for (size_t i = 0; i < x->s->n_networks; i++)
         for (size_t k = 0; k < x->app->n_networks; k++) {
             const Orlop__Network *n = x->app->networks[k];
             if (str_eq(n->key, x->s->networks[i]->network) &&
                 !json_object_get(json_object_get(found, "Networks"), n->name))
-                differs(x, "only the file has the network", n->name);
+                note_difference(x, "only the file has the network", n->name);
         }
-    if (what) differs(x, "only the file has", what);
+    if (what) note_difference(x, "only the file has", what);
 }
 
 static bool has_bind(const json_t *container, const char *source, const char *target) {
@@ -275,15 +280,16 @@ static bool has_bind(const json_t *container, const char *source, const char *ta
     return false;
 }
 
-/* Root reads the file. Docker Compose has no external ones. */
+/* Root reads the source files, so each must already be mounted in the container. Docker Compose
+ * does not support external secrets or configs. */
 static void compare_contents(const struct compared *x, const json_t *declared,
                              Orlop__ContentUse *const *uses, size_t n) {
     for (size_t i = 0; i < n; i++) {
-        const json_t *its = json_object_get(declared, uses[i]->source);
-        const char *file = schema_text(its, "file");
-        if (!its || schema_flag(its, "external") ||
+        const json_t *definition = json_object_get(declared, uses[i]->source);
+        const char *file = schema_text(definition, "file");
+        if (!definition || schema_flag(definition, "external") ||
             (*file && !has_bind(x->container, file, uses[i]->target)))
-            differs(x, "the mount at", uses[i]->target);
+            note_difference(x, "the mount at", uses[i]->target);
     }
 }
 
@@ -299,23 +305,24 @@ void describe_contents(const json_t *found, const Orlop__App *app, const json_t 
     }
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the whole app ------------------------------------------------------------------------------ */
 
 static void compare_container(const struct compared *x, bool of_stack) {
     const Orlop__Service *s = x->s;
     const char *user = schema_text(x->config, "User");
-    if (!is_same_image(s->image, schema_text(x->config, "Image"))) differs(x, "the image", "");
+    if (!is_same_image(s->image, schema_text(x->config, "Image")))
+        note_difference(x, "the image", "");
     compare_words(x, "Entrypoint", "the entrypoint", s->has_entrypoint, s->entrypoint,
                   s->n_entrypoint);
     compare_words(x, "Cmd", "the command", s->has_command, s->command, s->n_command);
     if (!str_eq(user, s->user) && (*s->user || !str_eq(user, schema_text(x->image, "User"))))
-        differs(x, "the user", "");
+        note_difference(x, "the user", "");
     compare_environment(x);
     compare_mounts(x);
-    if (of_stack) return; /* the rest is its service's there */
+    if (of_stack) return; /* Swarm keeps the rest in the service spec */
     compare_ports(x);
     compare_networks(x);
-    compare_rights(x);
+    compare_privileges(x);
 }
 
 void describe_differences(const json_t *found, const Orlop__App *app, struct strv *ret) {
@@ -335,5 +342,6 @@ void describe_differences(const json_t *found, const Orlop__App *app, struct str
     for (i = 0; !schema_flag(found, "Stack") && i < app->n_services; i++)
         if (!inventory_first(found, app->services[i]->name) &&
             is_depended_on(app, app->services[i]->name))
-            compare_idle(&(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);
+            check_absent_dependency(
+                &(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);
 }

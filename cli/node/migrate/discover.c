@@ -21,8 +21,8 @@ static void overview_fini(struct overview *o) {
     json_decref(o->services);
 }
 
-/* A project comes first: a stack of the same name is seen once that has gone. */
-static void count_in(json_t *apps, const char *name, bool stack, const char *service, bool runs) {
+/* A Compose project hides a stack with the same name. */
+static void add_to_app(json_t *apps, const char *name, bool stack, const char *service, bool runs) {
     if (!*name) return;
     if (!json_object_get(apps, name) && *service)
         create_set(apps, name, json_pack("{s:b, s:[]}", "Stack", stack, "Services"));
@@ -37,15 +37,15 @@ static json_t *apps_of(const struct overview *o) {
     size_t i;
     json_array_foreach(o->containers, i, each) {
         if (inventory_is_of_compose(each))
-            count_in(apps, inventory_label(each, INVENTORY_PROJECT), false,
-                     inventory_label(each, INVENTORY_COMPOSE "service"), inventory_runs(each));
+            add_to_app(apps, inventory_label(each, INVENTORY_PROJECT), false,
+                       inventory_label(each, INVENTORY_COMPOSE "service"), inventory_runs(each));
     }
     json_array_foreach(o->services, i, each) {
-        count_in(apps, inventory_label(each, SWARM_STACK), true, inventory_text(each, "Spec.Name"),
-                 false);
+        add_to_app(apps, inventory_label(each, SWARM_STACK), true,
+                   inventory_text(each, "Spec.Name"), false);
     }
     json_array_foreach(o->containers, i, each) {
-        count_in(apps, inventory_label(each, SWARM_STACK), true, "", inventory_runs(each));
+        add_to_app(apps, inventory_label(each, SWARM_STACK), true, "", inventory_runs(each));
     }
     return apps;
 }
@@ -58,8 +58,8 @@ int discover_apps(const struct engine *e, json_t **ret) {
     return r;
 }
 
-/* LIST, which is taken, becomes FOUND's member TO, by the text at KEY of each. */
-static void keep_by(json_t *found, const char *to, json_t *list, const char *key) {
+/* Stores LIST in FOUND[TO] as an object indexed by each item's KEY. Takes ownership of LIST. */
+static void store_indexed(json_t *found, const char *to, json_t *list, const char *key) {
     json_t *all = need(json_object()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -86,7 +86,7 @@ static int read_stack(const struct engine *e, const struct overview *o, json_t *
     int r = engine_lines(e, "service ps -q --no-trunc", ids, &names);
     if (!r) r = engine_json(e, "inspect --type task", names, &tasks);
     if (!r) r = engine_json(e, "config inspect", configs, &contents);
-    keep_by(found, "Configs", contents, "Spec.Name");
+    store_indexed(found, "Configs", contents, "Spec.Name");
     inventory_sort_stack(found, o->containers, tasks);
     json_decref(ids);
     json_decref(configs);
@@ -95,7 +95,7 @@ static int read_stack(const struct engine *e, const struct overview *o, json_t *
     return r;
 }
 
-static int read_things(const struct engine *e, json_t *found) {
+static int read_resources(const struct engine *e, json_t *found) {
     json_t *ids = need(json_array()), *images = NULL, *networks = NULL, *volumes = NULL, *each;
     size_t i;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
@@ -107,15 +107,15 @@ static int read_things(const struct engine *e, json_t *found) {
                                      "'docker compose up -d --force-recreate', then retry");
     if (!r) r = engine_all(e, "network ls -q --no-trunc", "network inspect", &networks);
     if (!r) r = engine_all(e, "volume ls -q", "volume inspect", &volumes);
-    keep_by(found, "Images", images, "Id");
-    keep_by(found, "Networks", networks, "Name");
-    keep_by(found, "Volumes", volumes, "Name");
+    store_indexed(found, "Images", images, "Id");
+    store_indexed(found, "Networks", networks, "Name");
+    store_indexed(found, "Volumes", volumes, "Name");
     json_decref(ids);
     return r;
 }
 
-/* Its files belong to other numbers on the disk than in its containers. */
-static int check_owners(const json_t *info) {
+/* With user namespaces, file owners on disk differ from those that the containers see. */
+static int check_no_userns(const json_t *info) {
     const json_t *options = json_object_get(info, "SecurityOptions");
     if (!inventory_has(options, "name=rootless") && !inventory_has(options, "name=userns"))
         return 0;
@@ -136,10 +136,10 @@ int discover_app(const struct engine *e, const char *name, json_t **ret) {
                      "Docker has no Compose project %s and manages no such stack: 'orlop migrate' "
                      "lists them",
                      name);
-    if (!r) r = check_owners(o.info);
+    if (!r) r = check_no_userns(o.info);
     if (!r && schema_flag(app, "Stack")) r = read_stack(e, &o, found);
     if (!r && !schema_flag(app, "Stack")) inventory_sort_project(found, o.containers);
-    if (!r) r = read_things(e, found);
+    if (!r) r = read_resources(e, found);
     if (!r) *ret = json_incref(found);
     json_decref(apps);
     overview_fini(&o);

@@ -7,7 +7,7 @@
 #include "plan.h"
 #include "proto/base/clock.h"
 
-enum { LOOK_MS = 250 };
+enum { POLL_MS = 250 };
 
 static char *filter_of(const json_t *steps) {
     return need(mem_printf("--filter label=%s=%s",
@@ -20,14 +20,14 @@ static int list_own(const struct engine *e, const json_t *steps, const char *ver
     return engine_lines(e, words, NULL, ret);
 }
 
-static int do_with(const struct engine *e, const char *verb, const char *id) {
+static int run_for_id(const struct engine *e, const char *verb, const char *id) {
     json_auto_t *one = need(json_pack("[s]", id));
     return engine_do(e, verb, one);
 }
 
 /* --- a project --------------------------------------------------------------------------------- */
 
-/* *RET: those of the plan that Docker still has. */
+/* Sets *RET to the planned containers that still exist in Docker. */
 static int present_containers(const struct engine *e, const json_t *steps, json_t **ret) {
     json_t *ids = NULL, *each;
     size_t i;
@@ -40,9 +40,10 @@ static int present_containers(const struct engine *e, const json_t *steps, json_
     return r;
 }
 
-/* Those of one depth together. UPWARDS: what others depend on first, and only those that ran. */
-static int in_order(const struct engine *e, const char *verb, const json_t *containers,
-                    bool upwards) {
+/* Runs VERB once per dependency depth. With UPWARDS, dependencies come first, and only containers
+ * that were running are included. */
+static int run_in_dependency_order(const struct engine *e, const char *verb,
+                                   const json_t *containers, bool upwards) {
     json_t *each;
     json_int_t deepest = 0;
     size_t i;
@@ -57,23 +58,23 @@ static int in_order(const struct engine *e, const char *verb, const json_t *cont
                 (!upwards || schema_flag(each, "Running")))
                 inventory_add(ids, schema_text(each, "Id"));
         }
-        int one = engine_do(e, verb, ids); /* one that fails does not keep the others down */
+        int one = engine_do(e, verb, ids); /* continue after a failure */
         if (!r) r = one;
         json_decref(ids);
     }
     return r;
 }
 
-static int set_restarts(const struct engine *e, const json_t *containers, bool as_before) {
+static int set_restart_policies(const struct engine *e, const json_t *containers, bool restore) {
     json_t *each;
     size_t i;
     int r = 0;
     json_array_foreach(containers, i, each) {
         const char *policy = schema_text(each, "Restart");
         auto_free char *verb =
-            need(mem_printf("update --restart %.*s", as_before ? (int) strcspn(policy, " ") : 2,
-                            as_before ? policy : "no"));
-        if (!r && *policy) r = do_with(e, verb, schema_text(each, "Id"));
+            need(mem_printf("update --restart %.*s", restore ? (int) strcspn(policy, " ") : 2,
+                            restore ? policy : "no"));
+        if (!r && *policy) r = run_for_id(e, verb, schema_text(each, "Id"));
     }
     return r;
 }
@@ -81,8 +82,8 @@ static int set_restarts(const struct engine *e, const json_t *containers, bool a
 static int stop_project(const struct engine *e, const json_t *steps) {
     json_t *containers;
     int r = present_containers(e, steps, &containers);
-    if (!r) r = set_restarts(e, containers, false);
-    if (!r) r = in_order(e, "stop", containers, false);
+    if (!r) r = set_restart_policies(e, containers, false);
+    if (!r) r = run_in_dependency_order(e, "stop", containers, false);
     json_decref(containers);
     return r;
 }
@@ -97,10 +98,11 @@ static int start_project(const struct engine *e, const json_t *steps, bool stopp
             stderr,
             "%s: Docker no longer has %zu of its containers: 'docker compose up' recreates them\n",
             schema_text(steps, "Name"), gone);
-    /* Docker goes on with a stop whose client is gone, and would end what seems to need no start. */
-    if (!r && stopping) (void) in_order(e, "stop", containers, false);
-    int restarts = r ? r : set_restarts(e, containers, true);
-    if (!r) r = in_order(e, "start", containers, true);
+    /* Docker continues a stop after its client has died. Wait for it, or `start` would do nothing
+     * and the container would stop afterwards. */
+    if (!r && stopping) (void) run_in_dependency_order(e, "stop", containers, false);
+    int restarts = r ? r : set_restart_policies(e, containers, true);
+    if (!r) r = run_in_dependency_order(e, "start", containers, true);
     json_decref(containers);
     return r ? r : restarts;
 }
@@ -121,7 +123,8 @@ static int present_services(const struct engine *e, const json_t *steps, json_t 
     return r;
 }
 
-/* The label says whether it was done: a second update would take the place of what a rollback goes back to. */
+/* The label makes this idempotent. A second update would overwrite the previous spec, which the
+ * rollback needs. */
 static int park_stack(const struct engine *e, const json_t *steps, bool park) {
     json_t *services, *each;
     size_t i;
@@ -132,14 +135,15 @@ static int park_stack(const struct engine *e, const json_t *steps, bool park) {
         auto_free char *update = need(mem_printf(
             "service update --detach --no-resolve-image --label-add " PLAN_PARKED "=true %s",
             schema_text(each, "Options")));
-        int one = do_with(e, park ? update : "service rollback --detach", schema_text(each, "Id"));
+        int one =
+            run_for_id(e, park ? update : "service rollback --detach", schema_text(each, "Id"));
         if (!r) r = one;
     }
     json_decref(services);
     return r;
 }
 
-static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
+static int has_running_tasks(const struct engine *e, const json_t *steps, bool *ret) {
     json_auto_t *ids = NULL, *states = NULL;
     json_t *each;
     size_t i;
@@ -152,7 +156,7 @@ static int tasks_run(const struct engine *e, const json_t *steps, bool *ret) {
     return r;
 }
 
-/* --- either ------------------------------------------------------------------------------------ */
+/* --- projects and stacks ----------------------------------------------------------------------- */
 
 int docker_side_count(const struct engine *e, const json_t *steps, size_t *ret) {
     json_auto_t *ids = NULL;
@@ -167,7 +171,7 @@ int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret) {
     int r = list_own(
         e, steps, stack ? "ps -q" : "ps -q --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     *ret = json_array_size(ids) > 0;
-    return r || *ret || !stack ? r : tasks_run(e, steps, ret);
+    return r || *ret || !stack ? r : has_running_tasks(e, steps, ret);
 }
 
 int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_s) {
@@ -182,7 +186,7 @@ int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_
         if (wait_s && clock_mono_ms() > until_ms)
             return cli_fail(EXIT_FAILED, "containers of %s still run in Docker",
                             schema_text(steps, "Name"));
-        (void) poll(NULL, 0, LOOK_MS);
+        (void) poll(NULL, 0, POLL_MS);
     }
     return r;
 }
@@ -200,7 +204,7 @@ int docker_side_remove(const struct engine *e, const json_t *steps) {
         stack ? "service ls -q" : "ps -aq --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     if (!r) r = engine_do(e, stack ? "service rm" : "rm", ids);
     if (!r) r = list_own(e, steps, "network ls -q", &networks);
-    if (!r && engine_do(e, "network rm", networks)) /* others may be in it */
+    if (!r && engine_do(e, "network rm", networks)) /* other containers may use it */
         fprintf(stderr, "%s: a network could not be removed from Docker\n",
                 schema_text(steps, "Name"));
     return r;

@@ -36,8 +36,8 @@ int engine_open(struct engine *e, const char *host, const struct paths *own) {
     return 0;
 }
 
-static void words_of(const struct engine *e, const char *verb, const json_t *operands,
-                     struct strv *ret) {
+static void build_argv(const struct engine *e, const char *verb, const json_t *operands,
+                       struct strv *ret) {
     json_t *each;
     size_t i;
     ensure(strv_add(ret, "docker") == 0 && strv_add(ret, "--host") == 0 &&
@@ -47,7 +47,7 @@ static void words_of(const struct engine *e, const char *verb, const json_t *ope
         ensure(strv_take(ret, need(mem_strndup(at, n))) == 0);
         at += n;
     }
-    if (operands) ensure(strv_add(ret, "--") == 0); /* they are of its own answers */
+    if (operands) ensure(strv_add(ret, "--") == 0); /* operands come from Docker's output */
     json_array_foreach(operands, i, each) {
         if (json_is_string(each)) ensure(strv_add(ret, json_string_value(each)) == 0);
     }
@@ -59,7 +59,7 @@ int engine_begin(const struct engine *e, const char *verb, const json_t *operand
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
     auto_fd int from = ends[0], to = ends[1];
-    words_of(e, verb, operands, &argv);
+    build_argv(e, verb, operands, &argv);
     int r = program_spawn(e->program, argv.v, &(struct program_fd){to, STDOUT_FILENO}, 1, false,
                           &ret->pid);
     strv_fini(&argv);
@@ -73,9 +73,9 @@ int engine_end(struct engine_run *run, const char *verb) {
     return program_wait(run->pid) ? cli_fail(EXIT_FAILED, "'docker %s' failed", verb) : 0;
 }
 
-/* RET is to be ended whatever this returns. */
-static int ask_engine(const struct engine *e, const char *verb, const json_t *operands,
-                      struct buf *ret) {
+/* The caller must call buf_fini() on RET, even on failure. */
+static int run_and_capture(const struct engine *e, const char *verb, const json_t *operands,
+                           struct buf *ret) {
     struct engine_run run = {.out = -1};
     char piece[4096];
     ssize_t n;
@@ -93,35 +93,35 @@ static int ask_engine(const struct engine *e, const char *verb, const json_t *op
 }
 
 int engine_do(const struct engine *e, const char *verb, const json_t *operands) {
-    struct buf said;
-    int r = ask_engine(e, verb, operands, &said);
-    buf_fini(&said);
+    struct buf output;
+    int r = run_and_capture(e, verb, operands, &output);
+    buf_fini(&output);
     return r;
 }
 
 int engine_lines(const struct engine *e, const char *verb, const json_t *operands, json_t **ret) {
-    struct buf said;
-    int r = ask_engine(e, verb, operands, &said);
-    if (!r && !str_is_utf8(buf_str(&said), said.len))
+    struct buf output;
+    int r = run_and_capture(e, verb, operands, &output);
+    if (!r && !str_is_utf8(buf_str(&output), output.len))
         r = cli_fail(EXIT_FAILED, "the output of 'docker %s' is not UTF-8", verb);
     if (!r) *ret = need(json_array());
-    for (const char *at = buf_str(&said); !r && *at; at += strspn(at, "\n")) {
+    for (const char *at = buf_str(&output); !r && *at; at += strspn(at, "\n")) {
         size_t n = strcspn(at, "\n");
         if (n) create_push(*ret, json_stringn(at, n));
         at += n;
     }
-    buf_fini(&said);
+    buf_fini(&output);
     return r;
 }
 
 int engine_json(const struct engine *e, const char *verb, const json_t *operands, json_t **ret) {
-    struct buf said;
-    int r = ask_engine(e, verb, operands, &said);
+    struct buf output;
+    int r = run_and_capture(e, verb, operands, &output);
     bool asked = !operands || json_array_size(operands);
     json_t *answer = r       ? NULL
-                     : asked ? json_loadb(buf_str(&said), said.len, 0, NULL)
+                     : asked ? json_loadb(buf_str(&output), output.len, 0, NULL)
                              : need(json_array());
-    buf_fini(&said);
+    buf_fini(&output);
     if (!r && !answer) r = cli_fail(EXIT_FAILED, "the output of 'docker %s' is not JSON", verb);
     if (!r) *ret = answer;
     return r;

@@ -129,7 +129,7 @@ const Orlop__Volume *inventory_volume_in(const Orlop__App *app, const char *key)
     return NULL;
 }
 
-/* --- whose they are ---------------------------------------------------------------------------- */
+/* --- assigning containers to the app ----------------------------------------------------------- */
 
 static void add_own(json_t *found, json_t *container, const char *service, json_int_t slot) {
     create_set(container, "Service", json_string(service));
@@ -137,7 +137,8 @@ static void add_own(json_t *found, json_t *container, const char *service, json_
     create_push(json_object_get(found, "Containers"), json_incref(container));
 }
 
-/* An image that Compose has built gives project and service to every container of it. */
+/* The project and service labels are not enough: every container inherits them from an image that
+ * Compose built. */
 bool inventory_is_of_compose(const json_t *container) {
     return str_eq(inventory_label(container, INVENTORY_COMPOSE "oneoff"), "False");
 }
@@ -185,7 +186,7 @@ void inventory_sort_project(json_t *found, const json_t *all) {
     }
 }
 
-static json_t *member_with(const json_t *list, const char *member, const char *value) {
+static json_t *find_by_member(const json_t *list, const char *member, const char *value) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -194,7 +195,7 @@ static json_t *member_with(const json_t *list, const char *member, const char *v
     return NULL;
 }
 
-/* Of each slot the newest: Swarm keeps those before it, too. */
+/* Returns the newest task of each slot. Swarm also lists older ones. */
 static json_t *newest_tasks(const json_t *tasks) {
     json_t *slots = need(json_object()), *each;
     size_t i;
@@ -218,10 +219,10 @@ void inventory_sort_stack(json_t *found, const json_t *all, const json_t *tasks)
     create_set(found, "Others", json_array());
     create_set(found, "Tasks", json_array());
     json_object_foreach(slots, key, each) {
-        const json_t *service =
-            member_with(json_object_get(found, "Services"), "ID", schema_text(each, "ServiceID"));
+        const json_t *service = find_by_member(json_object_get(found, "Services"), "ID",
+                                               schema_text(each, "ServiceID"));
         json_t *container =
-            member_with(all, "Id", inventory_text(each, "Status.ContainerStatus.ContainerID"));
+            find_by_member(all, "Id", inventory_text(each, "Status.ContainerStatus.ContainerID"));
         if (!service) continue;
         create_set(each, "Service", json_string(inventory_service_key(found, service)));
         create_push(json_object_get(found, "Tasks"), json_incref(each));

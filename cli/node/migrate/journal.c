@@ -11,7 +11,7 @@
 #include "inventory.h"
 #include "proto/base/fd.h"
 
-#define FOLDER "migrations"
+#define JOURNAL_DIR "migrations"
 #define SUFFIX ".json"
 enum { JOURNAL_MAX = 16 << 20 };
 
@@ -25,7 +25,7 @@ const char *journal_word(enum phase phase) {
     return phase_words[phase];
 }
 
-/* 0 also when there is none; negative errno. */
+/* Returns 0, also if the file does not exist, or a negative errno. */
 static int read_journal(struct journal *j, const char *file) {
     auto_free char *text = NULL;
     size_t n;
@@ -49,7 +49,7 @@ static int lock_journal(struct journal *j, const char *name) {
 int journal_open(struct journal *j, const struct paths *p, const char *name) {
     char path[PATHS_FULL_MAX];
     *j = (struct journal){.folder = -1, .lock = -1, .file = need(mem_printf("%s" SUFFIX, name))};
-    int r = fd_mkdirs(AT_FDCWD, paths_state(p, FOLDER, path), 0700);
+    int r = fd_mkdirs(AT_FDCWD, paths_state(p, JOURNAL_DIR, path), 0700);
     if (r == 0 && (j->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0) r = -errno;
     if (r == 0) r = lock_journal(j, name);
     if (r == 0) r = read_journal(j, j->file);
@@ -81,7 +81,7 @@ int journal_enter(struct journal *j, enum phase phase) {
 json_t *journal_all(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     json_t *all = need(json_object());
-    DIR *d = opendir(paths_state(p, FOLDER, path));
+    DIR *d = opendir(paths_state(p, JOURNAL_DIR, path));
     for (const struct dirent *e; d && (e = readdir(d));) {
         struct journal one = {.folder = dirfd(d)};
         if (str_ends(e->d_name, SUFFIX) && read_journal(&one, e->d_name) == 0 && one.phase)

@@ -13,11 +13,11 @@
 #include "source.h"
 #include "volume_dir.h"
 
-#define IN_THE_WAY "Blocking problems:"
+#define BLOCKERS_HEADING "Blocking problems:"
 
-/* --- before anything is touched ---------------------------------------------------------------- */
+/* --- preparation ------------------------------------------------------------------------------- */
 
-static uint64_t check_room(const struct move *m, struct migration *p) {
+static uint64_t check_disk_space(const struct move *m, struct migration *p) {
     char needed[RENDER_BYTES_MAX], left[RENDER_BYTES_MAX];
     struct statvfs disk;
     uint64_t bytes = 0;
@@ -38,12 +38,12 @@ static uint64_t check_room(const struct move *m, struct migration *p) {
     return bytes;
 }
 
-static void print_sentences(const char *heading, const struct strv *all) {
+static void print_list(const char *heading, const struct strv *all) {
     if (all->n) printf("%s\n", heading);
     for (size_t i = 0; i < all->n; i++) printf("  - %s\n", all->v[i]);
 }
 
-/* LIST: texts. */
+/* LIST is an array of strings. */
 static void print_row(FILE *out, const char *before, const json_t *list, const char *after) {
     json_t *each;
     size_t i;
@@ -80,17 +80,18 @@ static void print_plan(const json_t *found, const struct source *s, const struct
     print_row(stdout, "  services:", json_object_get(p->steps, "Services"), "");
     print_row(stdout, "  images:  ", images, "");
     print_row(stdout, "  volumes: ", volumes, total);
-    print_sentences("Differences (see also 'orlop help compose'):", &p->notes);
-    print_sentences(IN_THE_WAY, &p->obstacles);
+    print_list("Differences (see also 'orlop help compose'):", &p->notes);
+    print_list(BLOCKERS_HEADING, &p->obstacles);
     fflush(stdout);
 }
 
-/* Docker serves meanwhile. After 0 the journal has its steps, unless this is a dry run. */
+/* The app keeps running in Docker during this. On success, sets the journal's steps, except in a
+ * dry run. */
 static int prepare_with(struct move *m, const json_t *found, const json_t *ours) {
-    auto_free char *usual = need(mem_printf("%s/compose.yaml", m->name));
+    auto_free char *default_output = need(mem_printf("%s/compose.yaml", m->name));
     struct migration p = {0};
     struct source s;
-    int r = source_choose(m->cli, found, m->output ? m->output : usual, &p, &s);
+    int r = source_choose(m->cli, found, m->output ? m->output : default_output, &p, &s);
     const struct migration_input in = {.found = found,
                                        .app = s.app,
                                        .ours = ours,
@@ -101,18 +102,18 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
     if (!r && s.app) migration_plan(&in, &p);
     if (!r) r = orlop_side_compare_images(m->cli, found, &p);
     /* The scheduler refuses an app whose networks and configs are not there yet. */
-    bool early = json_object_size(json_object_get(p.steps, "Networks")) ||
-                 json_array_size(json_object_get(p.steps, "Configs"));
-    if (!r && !p.obstacles.n && !early) r = orlop_side_dry_run(m->cli, s.app, &p);
-    if (!r) print_plan(found, &s, &p, check_room(m, &p));
+    bool defer_dry_run = json_object_size(json_object_get(p.steps, "Networks")) ||
+                         json_array_size(json_object_get(p.steps, "Configs"));
+    if (!r && !p.obstacles.n && !defer_dry_run) r = orlop_side_dry_run(m->cli, s.app, &p);
+    if (!r) print_plan(found, &s, &p, check_disk_space(m, &p));
     if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n)) r = source_write(&s);
     if (!r && !p.obstacles.n && !m->cli->dry_run) {
         ensure(json_object_update(p.steps, s.place) == 0);
         create_set(p.steps, "Meaning", source_fingerprint(s.app));
         create_set(p.steps, "Host", json_string(m->engine.host));
         r = orlop_side_provide(m->cli, &m->engine, found, p.steps);
-        if (!r && early) r = orlop_side_dry_run(m->cli, s.app, &p);
-        print_sentences(IN_THE_WAY, &p.obstacles);
+        if (!r && defer_dry_run) r = orlop_side_dry_run(m->cli, s.app, &p);
+        print_list(BLOCKERS_HEADING, &p.obstacles);
     }
     if (!r && p.obstacles.n)
         r = cli_fail(EXIT_FAILED, "%s cannot be migrated yet; Docker was not touched", m->name);
@@ -130,9 +131,9 @@ static int prepare_move(struct move *m) {
     return r;
 }
 
-/* --- over, and back ---------------------------------------------------------------------------- */
+/* --- cutover and rollback ---------------------------------------------------------------------- */
 
-/* Two copies of the data have gone their own ways then. */
+/* If the app runs in Docker again, the two copies of its data diverge. */
 static int check_stopped(const struct move *m) {
     bool runs = false;
     int r = docker_side_runs(&m->engine, m->journal.steps, &runs);
@@ -143,21 +144,21 @@ static int check_stopped(const struct move *m) {
         m->name, m->name);
 }
 
-/* By `orlop up` or `start`, on a copy that was not whole. To copy again would empty the volumes under it; and the way back has to keep
- * what it has written. */
+/* Detects an `orlop up` or `start` on partly copied volumes. Copying again would empty volumes that
+ * are in use, and a rollback must keep what the app wrote. */
 static int check_not_started(struct move *m) {
     bool ran = schema_flag(m->journal.steps, "Started");
     int r = ran ? 0 : orlop_side_has_run(m->cli, m->journal.steps, &ran);
     if (r || !ran) return r;
     create_set(m->journal.steps, "Started", json_true());
-    (void) !journal_enter(&m->journal, m->journal.phase); /* has said why not */
+    (void) !journal_enter(&m->journal, m->journal.phase); /* prints its own error */
     return cli_fail(EXIT_FAILED,
                     "%s was started in Orlop before its volumes were fully copied: 'orlop migrate "
                     "--undo %s' reverts, and keeps the data that it wrote",
                     m->name, m->name);
 }
 
-/* The plan stands: nothing that it was made of may be different now. */
+/* A resumed migration reuses the saved plan, so its inputs must be unchanged. */
 static int check_unchanged(struct move *m) {
     if (!source_is_unchanged(m->journal.steps))
         return cli_fail(EXIT_FAILED,
@@ -179,7 +180,7 @@ static int take_over(struct move *m) {
                 m->name, m->name);
         r = journal_enter(j, PHASE_STOPPING);
         if (!r) r = docker_side_stop(&m->engine, j->steps, m->wait_s);
-        /* `up` reads them again, and until now a container may have been able to write them. */
+        /* `up` rereads the Compose files, which a container may have modified before it stopped. */
         if (!r && !source_is_unchanged(j->steps))
             r = cli_fail(EXIT_FAILED, "the Compose files have changed since the plan was made");
         if (!r) r = journal_enter(j, PHASE_COPYING);
@@ -192,18 +193,20 @@ static int take_over(struct move *m) {
     return r ? r : journal_enter(j, PHASE_MOVED);
 }
 
-static int go_back(struct move *m) {
+static int roll_back(struct move *m) {
     struct journal *j = &m->journal;
     json_auto_t *kept = need(json_array());
     if (j->phase == PHASE_STOPPING) create_set(j->steps, "Stopping", json_true());
     bool started = schema_flag(j->steps, "Started");
-    /* An Orlop that does not answer removes nothing either, and must not keep Docker's containers down. */
+    /* Errors are ignored: an unreachable Orlop cannot delete data either, and must not prevent the
+     * restart in Docker. */
     if (!started && orlop_side_has_run(m->cli, j->steps, &started) == 0 && started)
         create_set(j->steps, "Started", json_true());
-    /* A full disk must not keep Docker's containers down; who goes on from an older phase finds that they run. */
+    /* A full disk must not prevent the restart in Docker. A later run that resumes from the old
+     * phase notices the running containers. */
     (void) !journal_enter(j, PHASE_UNDOING);
     int r = orlop_side_remove(m->cli, j->steps, kept);
-    /* Never both: bind mounts are the same files. */
+    /* The app must never run in both at once, because bind mounts share their files. */
     int old = r && started
                   ? r
                   : docker_side_start(&m->engine, j->steps, schema_flag(j->steps, "Stopping"));
@@ -216,7 +219,7 @@ static int go_back(struct move *m) {
              : 0;
 }
 
-static int say_moved(const struct move *m) {
+static int print_migrated(const struct move *m) {
     printf("%s runs in Orlop. Docker keeps it, stopped, until you choose:\n"
            "  orlop migrate --confirm %s\n"
            "  orlop migrate --undo %s\n",
@@ -226,7 +229,7 @@ static int say_moved(const struct move *m) {
 
 int migrate_run(struct move *m) {
     enum phase phase = m->journal.phase;
-    if (phase == PHASE_MOVED) return say_moved(m);
+    if (phase == PHASE_MOVED) return print_migrated(m);
     if (phase > PHASE_MOVED)
         return cli_fail(EXIT_FAILED, "finish 'orlop migrate --%s %s' first",
                         phase == PHASE_UNDOING ? "undo" : "confirm", m->name);
@@ -237,14 +240,14 @@ int migrate_run(struct move *m) {
     int r = phase ? check_unchanged(m) : prepare_move(m);
     if (r || m->cli->dry_run) return r;
     r = take_over(m);
-    if (!r) return say_moved(m);
+    if (!r) return print_migrated(m);
     if (r == EXIT_INTERRUPTED)
         return cli_fail(EXIT_INTERRUPTED,
                         "resume with 'orlop migrate %s', or revert with 'orlop migrate --undo %s'",
                         m->name, m->name);
     if (!m->journal.phase) return r;
     (void) cli_fail(EXIT_FAILED, "migration of %s failed: reverting", m->name);
-    (void) go_back(m);
+    (void) roll_back(m);
     return r;
 }
 
@@ -259,7 +262,7 @@ int migrate_undo(struct move *m) {
         r = cli_fail(EXIT_FAILED,
                      "cannot undo: Docker no longer has %s; run 'orlop migrate --confirm %s'",
                      m->name, m->name);
-    return r ? r : go_back(m);
+    return r ? r : roll_back(m);
 }
 
 int migrate_confirm(struct move *m) {

@@ -15,27 +15,28 @@
 #include "runtime/linux/anonymous_volume.h"
 #include "volume_dir.h"
 
-/* What one step asks with, and is answered in. */
-struct asker {
+/* The context of one step. The arena holds its requests and responses. */
+struct step_ctx {
     struct cli *cli;
     const json_t *steps;
     struct arena arena;
 };
-#define ASKER(k, cli_, steps_)                                                                     \
-    __attribute__((cleanup(asker_fini))) struct asker k = {.cli = (cli_), .steps = (steps_)};      \
+#define STEP_CTX(k, cli_, steps_)                                                                  \
+    __attribute__((cleanup(step_ctx_fini))) struct step_ctx k = {.cli = (cli_),                    \
+                                                                 .steps = (steps_)};               \
     arena_init(&(k).arena, CLIENT_ARENA_MAX)
 
-static void asker_fini(struct asker *k) {
+static void step_ctx_fini(struct step_ctx *k) {
     arena_fini(&k->arena);
 }
 
-static char *text_in(struct asker *k, const char *text) {
+static char *copy_string(struct step_ctx *k, const char *text) {
     return need(arena_strdup(&k->arena, text));
 }
 
-/* ID: of a write, within Q; else NULL. RET may be NULL. */
-static int ask_orlop(struct asker *k, uint32_t method, const ProtobufCMessage *q,
-                     Orlop__RequestId *id, const ProtobufCMessageDescriptor *desc, void **ret) {
+/* For a write, ID points to Q's request ID; otherwise it is NULL. RET may be NULL. */
+static int call_orlop(struct step_ctx *k, uint32_t method, const ProtobufCMessage *q,
+                      Orlop__RequestId *id, const ProtobufCMessageDescriptor *desc, void **ret) {
     struct client *c = NULL;
     void *answer = NULL;
     int r = client_open(k->cli, &c);
@@ -46,13 +47,13 @@ static int ask_orlop(struct asker *k, uint32_t method, const ProtobufCMessage *q
     return r;
 }
 
-static int list_of(struct asker *k, uint32_t method, const ProtobufCMessageDescriptor *desc,
+static int list_of(struct step_ctx *k, uint32_t method, const ProtobufCMessageDescriptor *desc,
                    void **ret) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
-    return ask_orlop(k, method, &q.base, NULL, desc, ret);
+    return call_orlop(k, method, &q.base, NULL, desc, ret);
 }
 
-/* --- verbs ------------------------------------------------------------------------------------- */
+/* --- CLI commands ------------------------------------------------------------------------------ */
 
 static void add_texts(struct strv *to, const json_t *texts) {
     json_t *each;
@@ -62,9 +63,10 @@ static void add_texts(struct strv *to, const json_t *texts) {
     }
 }
 
-/* A verb of ours for the app, with WORDS, which are taken. */
-static int run_verb_for(const struct asker *k, int (*verb)(struct cli *, int, char **),
-                        json_t *words) {
+/* Runs an orlop command for the app, in this process. Takes ownership of the argument list
+ * WORDS. */
+static int run_command(const struct step_ctx *k, int (*verb)(struct cli *, int, char **),
+                       json_t *words) {
     struct cli cli = *k->cli;
     struct strv argv = {0};
     const char *directory = schema_text(k->steps, "Directory");
@@ -81,8 +83,8 @@ static int run_verb_for(const struct asker *k, int (*verb)(struct cli *, int, ch
     return r;
 }
 
-/* `up` with OPTION for the plan's list of services WHICH, and the images that are here. */
-static int run_up(const struct asker *k, const char *option, const char *which) {
+/* Runs `up` with OPTION for the services in the plan's list WHICH, using only local images. */
+static int run_up(const struct step_ctx *k, const char *option, const char *which) {
     json_t *services = json_object_get(k->steps, which), *each,
            *words = need(json_pack("[s, s, s, s]", "up", option, "--no-build", "--pull=never"));
     const char *name;
@@ -92,12 +94,12 @@ static int run_up(const struct asker *k, const char *option, const char *which) 
                 words, json_sprintf("--scale=%s=%lld", name, (long long) json_integer_value(each)));
     }
     (void) json_array_extend(words, services);
-    return run_verb_for(k, cmd_up, words);
+    return run_command(k, cmd_up, words);
 }
 
-/* --- what is there ----------------------------------------------------------------------------- */
+/* --- existing resources ------------------------------------------------------------------------ */
 
-static int read_names(struct asker *k, json_t *to) {
+static int read_names(struct step_ctx *k, json_t *to) {
     void *a = NULL, *v = NULL, *n = NULL, *c = NULL, *m = NULL;
     int r = list_of(k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &a);
     if (!r) r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &v);
@@ -114,7 +116,7 @@ static int read_names(struct asker *k, json_t *to) {
     const Orlop__NodeListAnswer *nodes = m;
     for (size_t i = 0; i < apps->n_apps; i++)
         inventory_add(json_object_get(to, "Apps"), apps->apps[i]->name);
-    for (size_t i = 0; i < volumes->n_volumes; i++) /* a node may say too many to compare each */
+    for (size_t i = 0; i < volumes->n_volumes; i++) /* too many to deduplicate */
         create_push(json_object_get(to, "Volumes"), json_string(volumes->volumes[i]->name));
     for (size_t i = 0; i < networks->n_networks; i++)
         inventory_add(json_object_get(to, "Networks"), networks->networks[i]->name);
@@ -127,7 +129,7 @@ static int read_names(struct asker *k, json_t *to) {
 }
 
 int orlop_side_read(struct cli *cli, json_t **ret) {
-    ASKER(k, cli, NULL);
+    STEP_CTX(k, cli, NULL);
     json_auto_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes",
                                       "Networks", "secret", "config"));
     int r = read_names(&k, all);
@@ -135,22 +137,22 @@ int orlop_side_read(struct cli *cli, json_t **ret) {
     return r;
 }
 
-/* A name has one image, for all apps. */
-static void note_renamed(struct asker *k, struct client *c, const json_t *found,
-                         struct migration *p) {
+/* Image names are shared by all apps. */
+static void note_replaced_images(struct step_ctx *k, struct client *c, const json_t *found,
+                                 struct migration *p) {
     json_t *id;
     const char *name;
     json_object_foreach(json_object_get(p->steps, "Images"), name, id) {
-        const json_t *its =
+        const json_t *inspected =
             json_object_get(json_object_get(found, "Images"), json_string_value(id));
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
         void *answer;
-        q.name = text_in(k, name);
+        q.name = copy_string(k, name);
         if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
                        &k->arena, &answer, NULL) < 0)
             continue;
         json_t *ours = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
-        if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(its, "RootFS.Layers")))
+        if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(inspected, "RootFS.Layers")))
             inventory_note(
                 &p->notes,
                 "Docker's image %s replaces Orlop's: other apps get it with their next 'up'", name);
@@ -159,16 +161,16 @@ static void note_renamed(struct asker *k, struct client *c, const json_t *found,
 }
 
 int orlop_side_compare_images(struct cli *cli, const json_t *found, struct migration *p) {
-    ASKER(k, cli, NULL);
+    STEP_CTX(k, cli, NULL);
     struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r) note_renamed(&k, c, found, p);
+    if (!r) note_replaced_images(&k, c, found, p);
     client_close(c);
     return r;
 }
 
 int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
-    ASKER(k, cli, NULL);
+    STEP_CTX(k, cli, NULL);
     Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
     Orlop__RequestId id;
@@ -189,17 +191,17 @@ int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
     const Orlop__DryRunAnswer *m = r < 0 ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
-        /* No obstacle: it may wait for what Docker has until it stops. */
+        /* Only a note: it may be waiting for a resource that Docker releases when the app stops. */
         if (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__WAITING)
             inventory_note(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
     }
     return 0;
 }
 
-/* --- while Docker serves ----------------------------------------------------------------------- */
+/* --- while the app still runs in Docker -------------------------------------------------------- */
 
-/* By its id: the name may mean a newer one by now. */
-static int copy_image(struct asker *k, const struct engine *e, const char *name, json_t *id) {
+/* Saves by ID, because the name may now refer to a newer image. */
+static int copy_image(struct step_ctx *k, const struct engine *e, const char *name, json_t *id) {
     struct engine_run save = {.out = -1};
     struct client *c = NULL;
     json_auto_t *ids = need(json_pack("[O]", id));
@@ -208,14 +210,14 @@ static int copy_image(struct asker *k, const struct engine *e, const char *name,
     fprintf(stderr, "%s: copying the image %s\n", schema_text(k->steps, "Name"), name);
     auto_free char *source = need(mem_printf("/proc/self/fd/%d", save.out));
     r = client_open(k->cli, &c);
-    if (!r) r = image_import_run(c, source, text_in(k, name), IMPORT_PRINT_NOTHING);
+    if (!r) r = image_import_run(c, source, copy_string(k, name), IMPORT_PRINT_NOTHING);
     client_close(c);
     int ended = engine_end(&save, "save");
     return r ? r : ended;
 }
 
 /* REFERENCE is NAME@DIGEST, so the registry cannot supply a newer image. */
-static int pull_as(struct asker *k, const char *reference, const char *name) {
+static int pull_as(struct step_ctx *k, const char *reference, const char *name) {
     const struct image_pull what = {.name = reference, .platform = ""};
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     const Orlop__ImageInfo *pulled;
@@ -227,13 +229,13 @@ static int pull_as(struct asker *k, const char *reference, const char *name) {
     client_close(c);
     if (r) return r;
     q.name = pulled->digest;
-    q.to = text_in(k, name);
-    return ask_orlop(k, ORLOP__METHOD__IMAGE_TAG, &q.base, NULL,
-                     &orlop__image_tag_answer__descriptor, NULL);
+    q.to = copy_string(k, name);
+    return call_orlop(k, ORLOP__METHOD__IMAGE_TAG, &q.base, NULL,
+                      &orlop__image_tag_answer__descriptor, NULL);
 }
 
 /* With the containerd store, `docker save` can omit layers that another image has unpacked. */
-static int provide_image(struct asker *k, const struct engine *e, const json_t *found,
+static int provide_image(struct step_ctx *k, const struct engine *e, const json_t *found,
                          const char *name, json_t *id) {
     const json_t *image = json_object_get(json_object_get(found, "Images"), json_string_value(id));
     json_t *each;
@@ -247,53 +249,53 @@ static int provide_image(struct asker *k, const struct engine *e, const json_t *
     return cli_fail(EXIT_FAILED, "cannot copy the image %s; the app still runs in Docker", name);
 }
 
-static int pull_missing(struct asker *k, const char *image) {
+static int pull_missing(struct step_ctx *k, const char *image) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct client *c = NULL;
     void *answer;
-    q.name = text_in(k, image);
+    q.name = copy_string(k, image);
     int r = client_open(k->cli, &c);
     if (r) return r;
     r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
                    &k->arena, &answer, NULL);
     client_close(c);
     if (r == 0 && !((const Orlop__ImageInfo *) answer)->remote) return 0;
-    return run_verb_for(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
+    return run_command(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
 }
 
-static int make_network(struct asker *k, const char *name, const json_t *how) {
+static int make_network(struct step_ctx *k, const char *name, const json_t *how) {
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network network = ORLOP__NETWORK__INIT;
     Orlop__RequestId id;
-    network.key = network.name = text_in(k, name);
+    network.key = network.name = copy_string(k, name);
     network.internal = schema_flag(how, "Internal");
     q.request = &id;
     q.network = &network;
-    return ask_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id,
-                     &orlop__write_answer__descriptor, NULL);
+    return call_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id,
+                      &orlop__write_answer__descriptor, NULL);
 }
 
-static int make_config(struct asker *k, const char *name, const char *base64) {
+static int make_config(struct step_ctx *k, const char *name, const char *base64) {
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
     Orlop__RequestId id;
-    size_t len = strlen(base64); /* less than an answer */
+    size_t len = strlen(base64); /* below ENGINE_OUTPUT_MAX */
     int padding = str_ends(base64, "==") ? 2 : str_ends(base64, "=");
     content.data.data = need(arena_alloc(&k->arena, len + 1));
     int n = EVP_DecodeBlock(content.data.data, (const unsigned char *) base64, (int) len);
     if (n < padding) return cli_fail(EXIT_FAILED, "Docker's config %s cannot be read", name);
     content.data.len = (size_t) (n - padding);
-    content.name = text_in(k, name);
+    content.name = copy_string(k, name);
     content.config = true;
     q.request = &id;
     q.content = &content;
-    return ask_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id,
-                     &orlop__write_answer__descriptor, NULL);
+    return call_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id,
+                      &orlop__write_answer__descriptor, NULL);
 }
 
 int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *found,
                        const json_t *steps) {
-    ASKER(k, cli, steps);
+    STEP_CTX(k, cli, steps);
     json_t *each;
     const char *name;
     size_t i;
@@ -309,15 +311,16 @@ int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *fo
     }
     json_array_foreach(json_object_get(steps, "Configs"), i, each) {
         name = json_string_value(each);
-        const json_t *its = json_object_get(json_object_get(found, "Configs"), name);
-        if (!r) r = make_config(&k, name, inventory_text(its, "Spec.Data"));
+        const json_t *inspected = json_object_get(json_object_get(found, "Configs"), name);
+        if (!r) r = make_config(&k, name, inventory_text(inspected, "Spec.Data"));
     }
     return r;
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-/* Each node says the paths of its own rows, and what is found here is emptied, as root: so the path is ours. */
+/* Volume paths are reported by nodes and are untrusted. Root empties the returned directory, so
+ * only the expected local path is accepted. */
 const char *orlop_side_volume_dir(const struct paths *p, const Orlop__VolumeListAnswer *all,
                                   const char *volume) {
     auto_free char *own = need(mem_printf("%s/volumes/%s/_data", p->state, volume));
@@ -329,23 +332,23 @@ const char *orlop_side_volume_dir(const struct paths *p, const Orlop__VolumeList
     return NULL;
 }
 
-static int find_folder(struct asker *k, const char *volume, const char **ret) {
+static int find_volume_dir(struct step_ctx *k, const char *volume, const char **ret) {
     void *answer;
     int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &answer);
     *ret = r ? NULL : orlop_side_volume_dir(&k->cli->paths, answer, volume);
     return r;
 }
 
-static int make_by_hand(struct asker *k, const char *volume, json_t *options) {
+static int create_volume(struct step_ctx *k, const char *volume, json_t *options) {
     Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
     json_t *each;
     const char *key;
-    q.name = text_in(k, volume);
+    q.name = copy_string(k, volume);
     json_object_foreach(options, key, each) {
         create_add_pair(&q.options, &q.n_options, key, schema_text(options, key), &k->arena);
     }
-    return ask_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, &orlop__empty__descriptor,
-                     NULL);
+    return call_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, &orlop__empty__descriptor,
+                      NULL);
 }
 
 static int discard(void *ctx, const uint8_t *body, size_t len) {
@@ -357,13 +360,13 @@ static int discard(void *ctx, const uint8_t *body, size_t len) {
 
 /* A copy from a container that has never run assigns it a node and creates its volumes. The path does not exist, so
  * nothing is transferred. */
-static int look_into(struct asker *k, const json_t *volume) {
+static int trigger_volume_creation(struct step_ctx *k, const json_t *volume) {
     enum { TRIES = 100, TRY_MS = 100 };
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
     struct client *c = NULL;
     struct err err = {0};
-    q.app = text_in(k, schema_text(k->steps, "Name"));
-    q.service = text_in(k, schema_text(volume, "Service"));
+    q.app = copy_string(k, schema_text(k->steps, "Name"));
+    q.service = copy_string(k, schema_text(volume, "Service"));
     q.slot = (uint32_t) schema_integer(volume, "Slot");
     auto_free char *path = need(mem_printf("%s/.orlop-migrate", schema_text(volume, "Target")));
     q.path = path;
@@ -379,16 +382,17 @@ static int look_into(struct asker *k, const json_t *volume) {
                : 0;
 }
 
-static int list_tasks(struct asker *k, void **ret) {
+static int list_tasks(struct step_ctx *k, void **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    q.app = text_in(k, schema_text(k->steps, "Name"));
+    q.app = copy_string(k, schema_text(k->steps, "Name"));
     q.all = true;
-    return ask_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
-                     &orlop__task_list_answer__descriptor, ret);
+    return call_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
+                      &orlop__task_list_answer__descriptor, ret);
 }
 
-/* *RET: where the files of the anonymous VOLUME are, or will be; NULL: there is no such container. */
-static int find_anonymous(struct asker *k, const json_t *volume, const char **ret) {
+/* Sets *RET to the current or future data directory of the anonymous VOLUME, or to NULL if its
+ * container does not exist. */
+static int find_anonymous(struct step_ctx *k, const json_t *volume, const char **ret) {
     char dir[2 * PATHS_FULL_MAX];
     void *answer;
     int r = list_tasks(k, &answer);
@@ -402,24 +406,24 @@ static int find_anonymous(struct asker *k, const json_t *volume, const char **re
         anonymous_volume_dir(&k->cli->paths, t->task, schema_text(volume, "Target"), dir,
                              sizeof dir);
         auto_free char *data = need(mem_printf("%s/_data", dir));
-        /* A task takes it from the one before only when it starts. */
-        if (access(data, F_OK) == 0 || (t->newest && !*ret)) *ret = text_in(k, data);
+        /* A task takes over its predecessor's volume only when it starts. */
+        if (access(data, F_OK) == 0 || (t->newest && !*ret)) *ret = copy_string(k, data);
     }
     return r;
 }
 
-static int find_place(struct asker *k, const json_t *volume, const char **ret) {
+static int find_destination(struct step_ctx *k, const json_t *volume, const char **ret) {
     const char *to = schema_text(volume, "To");
-    return *to ? find_folder(k, to, ret) : find_anonymous(k, volume, ret);
+    return *to ? find_volume_dir(k, to, ret) : find_anonymous(k, volume, ret);
 }
 
-static int copy_volume(struct asker *k, const json_t *volume) {
+static int copy_volume(struct step_ctx *k, const json_t *volume) {
     const char *to = schema_text(volume, "To"), *folder;
     struct strv line = {0};
-    int r = find_place(k, volume, &folder);
+    int r = find_destination(k, volume, &folder);
     if (!r && !folder && *schema_text(volume, "Service")) {
-        r = look_into(k, volume);
-        if (!r) r = find_place(k, volume, &folder);
+        r = trigger_volume_creation(k, volume);
+        if (!r) r = find_destination(k, volume, &folder);
     }
     if (r) return r;
     if (*to)
@@ -435,7 +439,7 @@ static int copy_volume(struct asker *k, const json_t *volume) {
 }
 
 int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
-    ASKER(k, cli, steps);
+    STEP_CTX(k, cli, steps);
     void *answer = NULL;
     bool exists = false;
     int r = list_of(&k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &answer);
@@ -452,13 +456,13 @@ int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
 }
 
 int orlop_side_copy(struct cli *cli, const json_t *steps) {
-    ASKER(k, cli, steps);
+    STEP_CTX(k, cli, steps);
     json_t *each;
     size_t i;
     int r = 0;
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
         if (!r && !*schema_text(each, "Service"))
-            r = make_by_hand(&k, schema_text(each, "To"), json_object_get(each, "Options"));
+            r = create_volume(&k, schema_text(each, "To"), json_object_get(each, "Options"));
     }
     if (!r) r = run_up(&k, "--no-start", "Services");
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
@@ -468,23 +472,23 @@ int orlop_side_copy(struct cli *cli, const json_t *steps) {
 }
 
 int orlop_side_start(struct cli *cli, const json_t *steps, uint32_t wait_s) {
-    ASKER(k, cli, steps);
+    STEP_CTX(k, cli, steps);
     auto_free char *option = need(mem_printf("--wait-timeout=%u", wait_s));
     return json_array_size(json_object_get(steps, "Start")) ? run_up(&k, option, "Start") : 0;
 }
 
-/* --- back -------------------------------------------------------------------------------------- */
+/* --- rollback ---------------------------------------------------------------------------------- */
 
-/* An anonymous volume goes with its app: its files get a volume with a name that no other has. */
-static int keep_anonymous(struct asker *k, const json_t *volume, json_t *kept) {
+/* An anonymous volume is deleted with its app, so its files are copied to a new named volume. */
+static int keep_anonymous(struct step_ctx *k, const json_t *volume, json_t *kept) {
     const char *from, *to = NULL;
     int r = find_anonymous(k, volume, &from);
     if (r || !from || copy_is_empty(from) || access(from, F_OK) < 0) return r;
     auto_free char *name = need(mem_printf(
         "%s_%s-%lld_%08x", schema_text(k->steps, "Name"), schema_text(volume, "Service"),
         (long long) schema_integer(volume, "Slot"), (unsigned) str_hash(from, strlen(from))));
-    r = make_by_hand(k, name, NULL);
-    if (!r) r = find_folder(k, name, &to);
+    r = create_volume(k, name, NULL);
+    if (!r) r = find_volume_dir(k, name, &to);
     if (!r)
         r = to ? volume_dir_copy(from, to)
                : cli_fail(EXIT_FAILED, "the volume %s is not on this node", name);
@@ -492,32 +496,32 @@ static int keep_anonymous(struct asker *k, const json_t *volume, json_t *kept) {
     return r;
 }
 
-static int remove_app_here(struct asker *k, json_t *kept) {
+static int remove_app_here(struct step_ctx *k, json_t *kept) {
     json_t *each;
     size_t i;
     bool stopped = false;
     int r = 0;
     json_array_foreach(json_object_get(k->steps, "Volumes"), i, each) {
         if (r || *schema_text(each, "To") || !schema_flag(k->steps, "Started")) continue;
-        if (!stopped) r = run_verb_for(k, cmd_stop, json_pack("[s]", "stop"));
+        if (!stopped) r = run_command(k, cmd_stop, json_pack("[s]", "stop"));
         stopped = true;
         if (!r) r = keep_anonymous(k, each, kept);
     }
-    return r ? r : run_verb_for(k, cmd_down, json_pack("[s]", "down"));
+    return r ? r : run_command(k, cmd_down, json_pack("[s]", "down"));
 }
 
-static int remove_copy(struct asker *k, const char *volume) {
+static int remove_copy(struct step_ctx *k, const char *volume) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
-    q.name = text_in(k, volume);
-    return ask_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, &orlop__empty__descriptor,
-                     NULL);
+    q.name = copy_string(k, volume);
+    return call_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, &orlop__empty__descriptor,
+                      NULL);
 }
 
 int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {
-    ASKER(k, cli, NULL);
+    STEP_CTX(k, cli, NULL);
     json_t *has = NULL, *each;
     size_t i;
-    /* By its name alone: its files may be gone. */
+    /* Identify the app only by name, because its Compose files may be gone. */
     json_auto_t *named = need(json_deep_copy(steps));
     (void) json_object_del(named, "Files");
     (void) json_object_del(named, "EnvFiles");

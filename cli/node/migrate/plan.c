@@ -68,8 +68,8 @@ static bool is_needed(const Orlop__App *app, const json_t *by, const char *name)
     return false;
 }
 
-/* As `up` does, what the others depend on is started with them. */
-static void plan_idle(const struct migration_input *in, struct migration *p) {
+/* Like `up`, also starts the dependencies of started services. */
+static void plan_stopped_services(const struct migration_input *in, struct migration *p) {
     for (size_t before = 0; before != json_array_size(part(p, "Start"));) {
         before = json_array_size(part(p, "Start"));
         for (size_t i = 0; i < in->app->n_services; i++) {
@@ -91,7 +91,7 @@ static void plan_idle(const struct migration_input *in, struct migration *p) {
 
 /* --- a project's containers -------------------------------------------------------------------- */
 
-/* Service -> depth. A manifest has no circles. */
+/* Maps each service to its dependency depth. A valid manifest has no cycles. */
 static json_t *depths_of(const Orlop__App *app) {
     json_t *all = need(json_object());
     bool moved = true;
@@ -128,8 +128,9 @@ static void plan_containers(const struct migration_input *in, struct migration *
         json_t *restart = create_restart(swarm_get(each, "HostConfig.RestartPolicy"));
         const char *policy = json_string_value(restart);
         /* These two bring a stopped container back when Docker starts. */
-        bool returns = policy && (str_eq(policy, "always") || str_starts(policy, "on-failure"));
-        if (returns)
+        bool restarts_on_boot =
+            policy && (str_eq(policy, "always") || str_starts(policy, "on-failure"));
+        if (restarts_on_boot)
             inventory_note(&p->notes,
                            "Docker's %s gets 'restart: no', so that no reboot brings it back",
                            inventory_name(each));
@@ -139,8 +140,8 @@ static void plan_containers(const struct migration_input *in, struct migration *
         create_push(part(p, "Containers"),
                     json_pack("{s:s, s:s, s:s, s:b, s:s, s:I}", "Id", schema_text(each, "Id"),
                               "Service", service, "Name", inventory_name(each), "Running",
-                              inventory_runs(each), "Restart", returns ? policy : "", "Depth",
-                              schema_integer(depths, service)));
+                              inventory_runs(each), "Restart", restarts_on_boot ? policy : "",
+                              "Depth", schema_integer(depths, service)));
         json_decref(restart);
         plan_service(in, service, inventory_runs(each), p);
         plan_scale(in, service, p);
@@ -150,8 +151,9 @@ static void plan_containers(const struct migration_input *in, struct migration *
 
 /* --- a stack's services ------------------------------------------------------------------------ */
 
-/* One update, which `docker service rollback` takes back. Without tasks a service still holds its ports. */
-static json_t *parking_of(const json_t *spec) {
+/* Stops a service in a single update, so that `docker service rollback` can revert it. Ports are
+ * removed too, because a service holds them even without tasks. */
+static json_t *parking_options(const json_t *spec) {
     struct buf b;
     json_t *each;
     size_t i;
@@ -176,7 +178,7 @@ static void plan_stack(const struct migration_input *in, struct migration *p) {
     json_array_foreach(json_object_get(in->found, "Services"), i, each) {
         const json_t *spec = json_object_get(each, "Spec");
         const char *key = inventory_service_key(in->found, each);
-        bool lasts = swarm_get(spec, "Mode.Global") || swarm_get(spec, "Mode.Replicated");
+        bool long_running = swarm_get(spec, "Mode.Global") || swarm_get(spec, "Mode.Replicated");
         if (*inventory_label(each, PLAN_PARKED))
             inventory_note(&p->obstacles,
                            "%s was stopped by another migration: run 'docker service rollback %s'",
@@ -184,10 +186,10 @@ static void plan_stack(const struct migration_input *in, struct migration *p) {
         if (json_array_size(swarm_get(spec, "TaskTemplate.Placement.Constraints")))
             inventory_note(&p->notes,
                            "%s has constraints: Orlop's nodes need matching names and labels", key);
-        if (lasts) /* an update would run a job again */
+        if (long_running) /* an update would run a job again */
             create_push(part(p, "Parked"), json_pack("{s:s, s:o}", "Id", schema_text(each, "ID"),
-                                                     "Options", parking_of(spec)));
-        plan_service(in, key, lasts, p);
+                                                     "Options", parking_options(spec)));
+        plan_service(in, key, long_running, p);
     }
 }
 
@@ -209,13 +211,13 @@ static void note_neighbours(const struct migration_input *in, const char *networ
 
 static void plan_network(const struct migration_input *in, const Orlop__Network *n,
                          struct migration *p) {
-    const json_t *its = json_object_get(json_object_get(in->found, "Networks"), n->name);
-    const char *driver = schema_text(its, "Driver");
+    const json_t *inspected = json_object_get(json_object_get(in->found, "Networks"), n->name);
+    const char *driver = schema_text(inspected, "Driver");
     json_t *each;
     size_t i;
     if (n->external && !inventory_has(json_object_get(in->ours, "Networks"), n->name))
         create_set(part(p, "Networks"), n->name,
-                   json_pack("{s:b}", "Internal", schema_flag(its, "Internal")));
+                   json_pack("{s:b}", "Internal", schema_flag(inspected, "Internal")));
     bool on_lan = str_eq(driver, "macvlan");
     if (on_lan && !n->macvlan && (!n->external || json_object_get(part(p, "Networks"), n->name)))
         inventory_note(
@@ -227,9 +229,9 @@ static void plan_network(const struct migration_input *in, const Orlop__Network 
         inventory_note(&p->notes,
                        "the network %s uses the driver %s and becomes an ordinary network", n->name,
                        driver);
-    if (schema_flag(its, "EnableIPv6") && !n->ipv6)
+    if (schema_flag(inspected, "EnableIPv6") && !n->ipv6)
         inventory_note(&p->notes, "the network %s loses IPv6", n->name);
-    json_array_foreach(swarm_get(its, "IPAM.Config"), i, each) {
+    json_array_foreach(swarm_get(inspected, "IPAM.Config"), i, each) {
         const char *subnet = schema_text(each, "Subnet");
         if (*subnet && str_eq(driver, "bridge") &&
             (str_eq(subnet, n->subnet) || (n->ipv6 && str_eq(subnet, n->ipv6->subnet))))
@@ -241,9 +243,9 @@ static void plan_network(const struct migration_input *in, const Orlop__Network 
     note_neighbours(in, n->name, p);
 }
 
-/* How to get it out of a container that has it. */
-static void ask_for_content(const struct migration_input *in, const Orlop__Content *c, bool config,
-                            struct migration *p) {
+/* Tells the user how to copy the secret or config out of a running container. */
+static void note_missing_content(const struct migration_input *in, const Orlop__Content *c,
+                                 bool config, struct migration *p) {
     const char *container = "CONTAINER", *path = "PATH";
     for (size_t i = 0; i < in->app->n_services; i++) {
         const Orlop__Service *s = in->app->services[i];
@@ -266,16 +268,17 @@ static void ask_for_content(const struct migration_input *in, const Orlop__Conte
 static void plan_content(const struct migration_input *in, const Orlop__Content *c, bool config,
                          struct migration *p) {
     const char *kind = config ? "config" : "secret";
-    const json_t *its = json_object_get(json_object_get(in->found, "Configs"), c->external);
+    const json_t *inspected = json_object_get(json_object_get(in->found, "Configs"), c->external);
     if (!*c->external) return;
     if (inventory_has(json_object_get(in->ours, kind), c->external)) return;
-    if (config && *inventory_text(its, "Spec.Data") && !swarm_get(its, "Spec.Templating"))
+    if (config && *inventory_text(inspected, "Spec.Data") &&
+        !swarm_get(inspected, "Spec.Templating"))
         inventory_add(part(p, "Configs"), c->external);
     else
-        ask_for_content(in, c, config, p);
+        note_missing_content(in, c, config, p);
 }
 
-/* --- all of it --------------------------------------------------------------------------------- */
+/* --- the whole app ----------------------------------------------------------------------------- */
 
 void migration_plan(const struct migration_input *in, struct migration *p) {
     const char *name = schema_text(in->found, "Name");
@@ -288,7 +291,7 @@ void migration_plan(const struct migration_input *in, struct migration *p) {
         inventory_note(&p->obstacles, "app %s already exists in Orlop", name);
     if (stack) plan_stack(in, p);
     if (!stack) plan_containers(in, p);
-    plan_idle(in, p);
+    plan_stopped_services(in, p);
     if (!json_array_size(part(p, "Services")))
         inventory_note(&p->obstacles, "the Compose file has none of the services that Docker has");
     for (size_t i = 0; i < in->app->n_networks; i++) plan_network(in, in->app->networks[i], p);

@@ -10,7 +10,7 @@
 /* Where a volume's files go. */
 struct destination {
     const char *to;      /* "": anonymous */
-    const char *service; /* whose container makes it; "": it is made by hand */
+    const char *service; /* whose container creates it; "": created explicitly */
     const char *target;
     json_int_t slot;
     const Orlop__Volume *declared;
@@ -29,7 +29,8 @@ static bool is_planned(const struct migration *p, const char *member, const char
     return false;
 }
 
-static void check_sharers(const struct migration_input *in, const char *name, struct migration *p) {
+static void check_other_users(const struct migration_input *in, const char *name,
+                              struct migration *p) {
     json_t *other, *mount;
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Others"), i, other) {
@@ -48,16 +49,17 @@ static void check_sharers(const struct migration_input *in, const char *name, st
     }
 }
 
-/* It gets a node only once that other one runs: too late for its files. */
-static bool is_joined(const Orlop__Service *s) {
+/* Such a task is placed only after the other container runs, which is too late to copy its
+ * volumes. */
+static bool shares_namespace(const Orlop__Service *s) {
     return s && (*s->network_of || *s->pid_of || *s->ipc_of);
 }
 
-/* False: there is nothing to copy, or it cannot be. */
+/* Returns false if the volume cannot be copied. That blocks the migration unless it is empty. */
 static bool check_anonymous(const struct migration_input *in, const char *name, const char *path,
                             const struct destination *d, struct migration *p) {
     const char *why = NULL;
-    if (is_joined(inventory_service_in(in->app, d->service)))
+    if (shares_namespace(inventory_service_in(in->app, d->service)))
         why = "it shares a container's namespace";
     if (schema_flag(in->ours, "Cluster"))
         why = "such a volume does not pin its container to this node";
@@ -70,9 +72,10 @@ static bool check_anonymous(const struct migration_input *in, const char *name, 
 
 static void plan_copy(const struct migration_input *in, const char *name,
                       const struct destination *d, struct migration *p) {
-    const json_t *its = dockers_volume(in, name), *options = json_object_get(its, "Options");
-    const char *path = schema_text(its, "Mountpoint");
-    bool elsewhere = *schema_text(options, "device"),
+    const json_t *inspected = dockers_volume(in, name),
+                 *options = json_object_get(inspected, "Options");
+    const char *path = schema_text(inspected, "Mountpoint");
+    bool has_device = *schema_text(options, "device"),
          declares = d->declared && d->declared->n_options;
     bool exists = inventory_has(json_object_get(in->ours, "Volumes"), d->to);
     if (strv_has(in->skipped, name)) {
@@ -81,15 +84,15 @@ static void plan_copy(const struct migration_input *in, const char *name,
             create_push(json_object_get(p->steps, "Volumes"), json_pack("{s:s}", "To", d->to));
         return;
     }
-    if (elsewhere) inventory_note(&p->notes, "the volume %s is used in place, not copied", name);
-    if (elsewhere && (declares || exists)) return;
+    if (has_device) inventory_note(&p->notes, "the volume %s is used in place, not copied", name);
+    if (has_device && (declares || exists)) return;
     if (*d->to && is_planned(p, "To", d->to)) {
         if (!is_planned(p, "From", name))
             inventory_note(&p->obstacles, "two volumes would become %s; " OR_SKIP, d->to, name);
         return;
     }
-    if (!str_eq(schema_text(its, "Driver"), "local") || (!elsewhere && *path != '/') || declares ||
-        (*d->to && !check_is_name(d->to, CHECK_RESOURCE_NAME_MAX))) {
+    if (!str_eq(schema_text(inspected, "Driver"), "local") || (!has_device && *path != '/') ||
+        declares || (*d->to && !check_is_name(d->to, CHECK_RESOURCE_NAME_MAX))) {
         inventory_note(&p->obstacles,
                        "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP,
                        name, name);
@@ -101,23 +104,24 @@ static void plan_copy(const struct migration_input *in, const char *name,
             "volume %s already exists in Orlop: 'orlop volume rm %s' deletes it; " OR_SKIP, d->to,
             d->to, name);
     if (!*d->to && !check_anonymous(in, name, path, d, p)) return;
-    if (!elsewhere) check_sharers(in, name, p);
+    if (!has_device) check_other_users(in, name, p);
     create_push(json_object_get(p->steps, "Volumes"),
                 json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:o?}", "From", name, "Path",
-                          elsewhere ? "" : path, "To", d->to, "Service",
-                          elsewhere ? "" : d->service, "Slot", d->slot, "Target", d->target,
-                          "Options", elsewhere ? json_deep_copy(options) : NULL));
+                          has_device ? "" : path, "To", d->to, "Service",
+                          has_device ? "" : d->service, "Slot", d->slot, "Target", d->target,
+                          "Options", has_device ? json_deep_copy(options) : NULL));
 }
 
-/* One that a container makes is the app's own, and goes with `down -v`. One made by hand ties containers to this node. */
-static bool is_made_by_hand(const struct migration_input *in, const Orlop__Volume *v,
-                            const Orlop__Mount *m) {
+/* A volume created by a container belongs to the app, and `down -v` removes it. An explicitly
+ * created one pins its containers to this node. */
+static bool needs_explicit_create(const struct migration_input *in, const Orlop__Volume *v,
+                                  const Orlop__Mount *m) {
     return v->external || v->size_bytes || *m->subpath || schema_flag(in->ours, "Cluster");
 }
 
 static void plan_mount(const struct migration_input *in, const json_t *container,
                        const json_t *mount, struct migration *p) {
-    char room[TEMPLATE_VOLUME_MAX];
+    char buf[TEMPLATE_VOLUME_MAX];
     const char *name = schema_text(mount, "Name");
     struct destination d = {.to = "",
                             .service = schema_text(container, "Service"),
@@ -136,8 +140,9 @@ static void plan_mount(const struct migration_input *in, const json_t *container
     }
     d.target = m ? m->target : of_image;
     d.declared = m ? inventory_volume_in(in->app, m->source) : NULL;
-    if (d.declared) d.to = template_volume(d.declared->name, d.service, (uint32_t) d.slot, room);
-    if (m && d.declared && (is_joined(s) || is_made_by_hand(in, d.declared, m))) d.service = "";
+    if (d.declared) d.to = template_volume(d.declared->name, d.service, (uint32_t) d.slot, buf);
+    if (m && d.declared && (shares_namespace(s) || needs_explicit_create(in, d.declared, m)))
+        d.service = "";
     plan_copy(in, name, &d, p);
 }
 

@@ -16,13 +16,13 @@
 #include "inline_files.h"
 #include "proto/base/fd.h"
 
-enum { FILE_MAX = 8 << 20, DIFFERENCES_SAID = 3 };
+enum { FILE_MAX = 8 << 20, DIFFERENCES_SHOWN = 3 };
 
-/* The journal is read from any folder. */
+/* The journal needs absolute paths, because a migration can be resumed from any directory. */
 static json_t *absolute(const char *path) {
     auto_free char *here = *path == '/' ? NULL : get_current_dir_name();
     auto_free char *whole = need(mem_printf("%s%s%s", here ? here : "", here ? "/" : "", path));
-    return json_string(whole); /* NULL: no UTF-8 */
+    return json_string(whole); /* NULL if it is not UTF-8 */
 }
 
 static int add_path(json_t *list, const char *path) {
@@ -53,16 +53,16 @@ static void compare(const json_t *found, const struct compose_project *p, const 
     int r = compose_print_json(p, out);
     ensure(fclose(out) == 0);
     json_auto_t *model =
-        r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* without it each content differs */
+        r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* NULL: all secrets and configs differ */
     describe_differences(found, app, ret);
     describe_contents(found, app, model, ret);
     mem_free(text);
 }
 
-/* Errors go to WRONG, warnings to NOTES; DIFFERENCES may be NULL. With TEXT that is the file. FOUND may be the journal,
- * too. */
+/* Loads TEXT if it is set, otherwise S's files. Warnings go to NOTES. DIFFERENCES may be NULL.
+ * FOUND is the inventory or the journal's steps. */
 static Orlop__App *load_app(const json_t *found, struct source *s, const char *text,
-                            struct strv *notes, struct strv *wrong, struct strv *differences) {
+                            struct strv *notes, struct strv *errors, struct strv *differences) {
     struct compose_project *p = NULL;
     struct compose_options o = {.project_name = schema_text(found, "Name"),
                                 .more = text,
@@ -74,7 +74,8 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
         o.project_directory = json_string_value(json_object_get(s->place, "Directory"));
         add_all(&o.files, json_object_get(s->place, "Files"), NULL);
         add_all(&o.env_files, json_object_get(s->place, "EnvFiles"), NULL);
-        add_all(&o.services, json_object_get(found, "Containers"), "Service"); /* their profiles */
+        /* Enables profiles. */
+        add_all(&o.services, json_object_get(found, "Containers"), "Service");
     }
     int r = compose_load(&o, &p);
     if (r == 0) r = compose_to_manifest(p, &s->arena, &app);
@@ -83,11 +84,11 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
         auto_free char *at = need(text || str_empty(e->file) ? mem_strdup("")
                                   : e->line ? mem_printf("%s:%u:%u: ", e->file, e->line, e->column)
                                             : mem_printf("%s: ", e->file));
-        inventory_note(e->warning ? notes : wrong, "%s%s%s%s", at,
+        inventory_note(e->warning ? notes : errors, "%s%s%s%s", at,
                        str_empty(e->path) ? "" : e->path, str_empty(e->path) ? "" : ": ", e->text);
     }
-    if (r < 0 && !wrong->n)
-        inventory_note(wrong, "the Compose file cannot be read: %s", err_text(r));
+    if (r < 0 && !errors->n)
+        inventory_note(errors, "the Compose file cannot be read: %s", err_text(r));
     if (r == 0 && differences) compare(found, p, app, differences);
     compose_project_free(p);
     strv_fini(&o.files);
@@ -96,10 +97,10 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
     return r < 0 ? NULL : app;
 }
 
-/* --- the three kinds --------------------------------------------------------------------------- */
+/* --- sources: -f, the project's files, or a generated file ------------------------------------- */
 
-static int use_named(const struct project_flags *flags, const json_t *found, struct migration *p,
-                     struct source *s) {
+static int use_given_files(const struct project_flags *flags, const json_t *found,
+                           struct migration *p, struct source *s) {
     struct strv differences = {0};
     int r = 0;
     s->place = new_place(flags->directory);
@@ -114,7 +115,7 @@ static int use_named(const struct project_flags *flags, const json_t *found, str
     return r;
 }
 
-/* LIST has commas between paths, which Docker Compose 1 wrote as they were typed. */
+/* LIST is comma-separated. Docker Compose 1 stored the paths as typed, so they may be relative. */
 static void add_labelled(json_t *to, const char *directory, const char *list) {
     for (const char *at = list; *at; at += strspn(at, ",")) {
         int n = (int) strcspn(at, ",");
@@ -135,34 +136,37 @@ static void check_inline_files(const json_t *found, const struct source *s, stru
     strv_fini(&o.profiles);
 }
 
-/* False: why not is a note. */
-static bool use_own(const json_t *found, struct migration *p, struct source *s) {
+/* Returns false if the files cannot be used. Errors and differences are added to the plan's
+ * notes. */
+static bool use_project_files(const json_t *found, struct migration *p, struct source *s) {
     const json_t *first = json_array_get(json_object_get(found, "Containers"), 0);
     const char *directory = inventory_label(first, INVENTORY_PROJECT ".working_dir"),
                *files = inventory_label(first, INVENTORY_PROJECT ".config_files");
-    struct strv notes = {0}, wrong = {0};
+    struct strv notes = {0}, errors = {0};
     if (schema_flag(found, "Stack") || *directory != '/' || !*files) return false;
     s->place = new_place(directory);
     add_labelled(json_object_get(s->place, "Files"), directory, files);
-    /* Compose sets this label only with --env-file: else it may be the image's. */
+    /* Compose sets this label only with --env-file. Otherwise it may be inherited from the
+     * image. */
     const char *env = inventory_label(first, INVENTORY_PROJECT ".environment_file");
     if (!str_eq(env, inventory_label(inventory_image(found, first),
                                      INVENTORY_PROJECT ".environment_file")))
         add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
-    Orlop__App *app = load_app(found, s, NULL, &notes, &wrong, &wrong);
-    if (!wrong.n) s->app = app;
-    if (wrong.n) check_inline_files(found, s, p);
+    Orlop__App *app = load_app(found, s, NULL, &notes, &errors, &errors);
+    if (!errors.n) s->app = app;
+    if (errors.n) check_inline_files(found, s, p);
     for (size_t i = 0; s->app && i < notes.n; i++) inventory_note(&p->notes, "%s", notes.v[i]);
-    for (size_t i = 0; i < wrong.n && i < DIFFERENCES_SAID; i++)
+    for (size_t i = 0; i < errors.n && i < DIFFERENCES_SHOWN; i++)
         inventory_note(&p->notes, "the project's files are not used%s: %s",
-                       app ? ", as they differ from the running app" : "", wrong.v[i]);
+                       app ? ", as they differ from the running app" : "", errors.v[i]);
     strv_fini(&notes);
-    strv_fini(&wrong);
+    strv_fini(&errors);
     return s->app;
 }
 
-/* As YAML where it can be read; else as JSON, which can be mended and read, too. */
-static char *text_of(const char *json, const char *name) {
+/* Prints YAML if the file loads. Otherwise keeps the JSON, which the user can fix and pass with
+ * -f. */
+static char *format_generated_file(const char *json, const char *name) {
     const struct compose_options o = {
         .more = json, .no_files = true, .project_name = name, .no_consistency = true};
     struct compose_project *p = NULL;
@@ -176,8 +180,8 @@ static char *text_of(const char *json, const char *name) {
     return text;
 }
 
-static int use_made(const json_t *found, const char *output, struct migration *p,
-                    struct source *s) {
+static int use_generated_file(const json_t *found, const char *output, struct migration *p,
+                              struct source *s) {
     json_auto_t *file = describe_app(found, &p->obstacles);
     struct buf json;
     buf_init(&json, FILE_MAX);
@@ -187,7 +191,7 @@ static int use_made(const json_t *found, const char *output, struct migration *p
     int r = add_path(json_object_get(s->place, "Files"), output);
     if (!r && buf_error(&json))
         r = cli_fail(EXIT_FAILED, "the app is too large for a Compose file");
-    if (!r) s->made = text_of(buf_str(&json), schema_text(found, "Name"));
+    if (!r) s->made = format_generated_file(buf_str(&json), schema_text(found, "Name"));
     if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
     if (!r && !s->app)
         inventory_note(
@@ -201,26 +205,27 @@ int source_choose(const struct cli *cli, const json_t *found, const char *output
                   struct migration *p, struct source *ret) {
     *ret = (struct source){0};
     arena_init(&ret->arena, CLIENT_ARENA_MAX);
-    if (cli->project.files.n) return use_named(&cli->project, found, p, ret);
-    return use_own(found, p, ret) ? 0 : use_made(found, output, p, ret);
+    if (cli->project.files.n) return use_given_files(&cli->project, found, p, ret);
+    return use_project_files(found, p, ret) ? 0 : use_generated_file(found, output, p, ret);
 }
 
-static int say_planted(const char *path) {
+static int fail_foreign_owner(const char *path) {
     return cli_fail(
         EXIT_FAILED,
         "another user created %s in a shared directory: choose another path with --output", path);
 }
 
-/* Those of PATH. Whose they are can replace the file before `up` reads it. Who works in one has chosen it. */
-static int make_folders(const char *path) {
+/* Checks each directory's owner, who could replace the file before `up` reads it. The working
+ * directory and its ancestors are trusted, because the user chose them. */
+static int make_parent_dirs(const char *path) {
     auto_free char *here = get_current_dir_name();
     for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
         size_t n = (size_t) (end - path);
-        auto_free char *folder = need(mem_strndup(path, n));
-        if (here && str_starts(here, folder) && (!here[n] || here[n] == '/')) continue;
-        int r = fd_mkdirs(AT_FDCWD, folder, 0755);
-        if (r == 0 && (r = owner_check(folder)) == -EPERM) return say_planted(folder);
-        if (r < 0) return cli_fail(EXIT_FAILED, "create %s: %s", folder, err_text(r));
+        auto_free char *dir = need(mem_strndup(path, n));
+        if (here && str_starts(here, dir) && (!here[n] || here[n] == '/')) continue;
+        int r = fd_mkdirs(AT_FDCWD, dir, 0755);
+        if (r == 0 && (r = owner_check(dir)) == -EPERM) return fail_foreign_owner(dir);
+        if (r < 0) return cli_fail(EXIT_FAILED, "create %s: %s", dir, err_text(r));
     }
     return 0;
 }
@@ -229,17 +234,17 @@ int source_write(const struct source *s) {
     const char *path = json_string_value(json_array_get(json_object_get(s->place, "Files"), 0));
     auto_free char *before = NULL;
     if (!s->made) return 0;
-    int r = make_folders(path);
+    int r = make_parent_dirs(path);
     if (r) return r;
     r = owner_check(path);
-    if (r == -EPERM) return say_planted(path);
+    if (r == -EPERM) return fail_foreign_owner(path);
     if (r == 0) r = fd_read_file(AT_FDCWD, path, FILE_MAX, &before, NULL);
     if (r == 0 && str_eq(before, s->made)) return 0;
     if (r != -ENOENT)
         return cli_fail(EXIT_FAILED,
                         "%s already exists: use it with -f, or choose another path with --output",
                         path);
-    /* It has the values of the containers' variables. */
+    /* Mode 0600, because the file contains the containers' environment values. */
     r = fd_replace_file(AT_FDCWD, path, s->made, strlen(s->made), 0600);
     return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
 }
@@ -253,13 +258,13 @@ json_t *source_fingerprint(const Orlop__App *app) {
 }
 
 bool source_is_unchanged(const json_t *steps) {
-    struct strv said = {0};
+    struct strv ignored = {0};
     struct source s = {.place = need(json_deep_copy(steps))};
     arena_init(&s.arena, CLIENT_ARENA_MAX);
-    const Orlop__App *app = load_app(steps, &s, NULL, &said, &said, NULL);
+    const Orlop__App *app = load_app(steps, &s, NULL, &ignored, &ignored, NULL);
     json_auto_t *now = app ? source_fingerprint(app) : NULL;
     bool same = json_equal(now, json_object_get(steps, "Meaning"));
-    strv_fini(&said);
+    strv_fini(&ignored);
     source_fini(&s);
     return same;
 }

@@ -19,7 +19,7 @@ int volume_dir_measure(const char *path, uint64_t *bytes) {
     auto_free char *top = need(mem_strdup(path));
     FTS *walk = fts_open((char *[]){top, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     if (!walk) return -errno;
-    for (const FTSENT *e; (e = fts_read(walk));) /* the app runs: files come and go */
+    for (const FTSENT *e; (e = fts_read(walk));) /* an estimate: the app still runs */
         if (e->fts_info == FTS_D || e->fts_info == FTS_F)
             *bytes += (uint64_t) e->fts_statp->st_blocks * 512 /
                       (e->fts_info == FTS_F && e->fts_statp->st_nlink ? e->fts_statp->st_nlink : 1);
@@ -27,19 +27,18 @@ int volume_dir_measure(const char *path, uint64_t *bytes) {
     return 0;
 }
 
-/* Of the image's files, or of a copy that was cut short. */
-static int empty_folder(int folder) {
-    DIR *d = fd_entries(folder);
+/* Removes files that came from the image or from an interrupted copy. */
+static int empty_dir(int dir) {
+    DIR *d = fd_entries(dir);
     int r = d ? 0 : -errno;
     for (const struct dirent *e; d && r == 0 && (e = readdir(d));)
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            r = fd_remove_tree(folder, e->d_name);
+        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, "..")) r = fd_remove_tree(dir, e->d_name);
     if (d) closedir(d);
     return r;
 }
 
-/* `cp` keeps what a tar from Docker loses: holes, extended attributes, ACLs; and shares blocks where the file system can.
- * With -a alone it would lose attributes in silence. */
+/* Unlike a tar stream from Docker, `cp` preserves holes, extended attributes and ACLs, and can use
+ * reflinks. With -a alone, it would ignore failures to copy attributes. */
 static int run_cp(const char *from, const char *to) {
     const char *const words[] = {"cp", "-aT", "--preserve=xattr", "--reflink=auto", "--", from, to};
     char path[PROGRAM_PATH_MAX];
@@ -53,7 +52,7 @@ static int run_cp(const char *from, const char *to) {
     return program_wait(pid) ? cli_fail(EXIT_FAILED, "cannot copy %s", from) : 0;
 }
 
-static bool is_same_folder(int fd, const char *path) {
+static bool is_same_dir(int fd, const char *path) {
     struct stat a, b;
     return fstat(fd, &a) == 0 && stat(path, &b) == 0 && a.st_dev == b.st_dev &&
            a.st_ino == b.st_ino;
@@ -62,13 +61,13 @@ static bool is_same_folder(int fd, const char *path) {
 int volume_dir_copy(const char *from, const char *to) {
     auto_free char *inside = need(mem_printf("%s/.", from));
     int r = fd_mkdirs(AT_FDCWD, to, 0700);
-    auto_fd int folder = r < 0 ? -1 : open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (r == 0 && folder < 0) r = -errno;
-    if (r == 0 && is_same_folder(folder, from))
+    auto_fd int dir = r < 0 ? -1 : open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (r == 0 && dir < 0) r = -errno;
+    if (r == 0 && is_same_dir(dir, from))
         return cli_fail(EXIT_FAILED, "%s and %s are the same directory", from, to);
-    if (r == 0) r = empty_folder(folder);
+    if (r == 0) r = empty_dir(dir);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot create or empty %s: %s", to, err_text(r));
     r = run_cp(inside, to);
-    if (!r && syncfs(folder) < 0) r = cli_fail(EXIT_FAILED, "write %s: %s", to, err_text(errno));
+    if (!r && syncfs(dir) < 0) r = cli_fail(EXIT_FAILED, "write %s: %s", to, err_text(errno));
     return r;
 }
