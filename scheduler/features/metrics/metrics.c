@@ -24,20 +24,20 @@
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rules.h"
 
-enum { METRICS_CPU_PERIOD_US = 100000 }; /* quota / period is the limit, whatever the kernel has */
+enum { METRICS_CPU_PERIOD_US = 100000 }; /* nominal: only quota / period matters */
 
 struct scrape {
     struct exposition_table tables[METRICS__TABLES];
     struct exposition_cursor place;
     Orlop__NodeCountersRequest request;
-    char of[TENANT_FULL_MAX]; /* "<tenant>@"; "": everybody's */
+    char of[TENANT_FULL_MAX]; /* "<tenant>@", or "" for all tenants */
 };
 
 #define ADD_ROW(g, table, ...)                                                                     \
     exposition_add(&((struct scrape *) (g)->ctx)->tables[table], &(g)->arena,                      \
                    (const char *const[]){__VA_ARGS__, NULL})
 
-static bool is_seen(const struct gather *g, const struct app *a) {
+static bool is_visible(const struct gather *g, const struct app *a) {
     const struct scrape *x = g->ctx;
     return !*x->of || tenant_same(x->of, a->name);
 }
@@ -55,7 +55,7 @@ static void add_scheduler(struct gather *g, const char *name) {
     for (size_t i = 0; i < SCHED_PLAN_BUCKETS; i++) v[M_WITHIN + i] = (int64_t) plans->within[i];
 }
 
-/* One that nobody can join is in no table. */
+/* A standalone scheduler is not in the member table. */
 static const char *member_name(const struct state *s, uint64_t id) {
     for (size_t i = 0; i < s->n_members; i++)
         if (s->members[i].id == id) return s->members[i].node;
@@ -129,7 +129,7 @@ static void add_node(struct gather *g, const struct node *n) {
     v[M_MEMORY_RESERVED] = (int64_t) n->memory_reserved_bytes;
 }
 
-static size_t place_of_state(const struct task *t) {
+static size_t state_column(const struct task *t) {
     if (rule_final(t)) return M_ENDED;
     if (t->status.state == ORLOP__TASK_STATE__RUNNING) return M_RUNNING;
     if (t->status.state == ORLOP__TASK_STATE__STOPPING) return M_STOPPING;
@@ -150,7 +150,7 @@ static void add_routes(struct gather *g, struct describe *d, const struct servic
     }
 }
 
-/* A replica that has ended with 0, as its policy allows, is not missing. */
+/* A replica that exited with 0, and that its policy does not restart, does not count as missing. */
 static void add_service(struct gather *g, struct describe *d, const struct service *svc) {
     const Orlop__App *app = svc->app->spec->app;
     const Orlop__ServiceStatus *st = describe_service(d, svc, false);
@@ -163,7 +163,7 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     v[M_READY] = ready < v[M_WANTED] ? ready : v[M_WANTED];
     v[M_UPDATE_FAILED] = st->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
-    list_each (it, &svc->tasks) v[place_of_state(list_entry(it, struct task, service_link))]++;
+    list_each (it, &svc->tasks) v[state_column(list_entry(it, struct task, service_link))]++;
     add_routes(g, d, svc);
 }
 
@@ -182,7 +182,7 @@ static void add_snapshots(struct gather *g) {
     void *value;
     for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (!is_seen(g, a)) continue;
+        if (!is_visible(g, a)) continue;
         if (snap_health_times(a, add_snapshot_time, g) < 0) g->arena.exhausted = true;
         const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
         if (!last) continue;
@@ -196,10 +196,10 @@ static void add_services(struct gather *g) {
     struct describe d;
     void *app, *svc;
     describe_init(&d, g->sched);
-    d.sched = NULL; /* no sentence is needed */
+    d.sched = NULL; /* status messages are not needed */
     d.agents = NULL;
     for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &app);)
-        for (size_t k = 0; is_seen(g, app) && !g->arena.exhausted &&
+        for (size_t k = 0; is_visible(g, app) && !g->arena.exhausted &&
                            map_next(&((struct app *) app)->services, &k, NULL, &svc);)
             if (!((struct service *) svc)->oneoff) add_service(g, &d, svc);
     arena_fini(&d.arena);
@@ -207,7 +207,8 @@ static void add_services(struct gather *g) {
 
 /* --- nodes and their containers --------------------------------------------------------------- */
 
-/* While a container is replaced two have its name, and one that is started again has its id: the task tells them apart. */
+/* The task label keeps series unique: two containers share a name during a replacement, and a
+ * restarted one keeps its ID. */
 static void add_task(struct gather *g, const struct task *t) {
     const Orlop__App *app = t->spec->app;
     char name[STATE_NAME_MAX];
@@ -243,18 +244,18 @@ static void add_container(struct gather *g, const struct task *t,
         v[M_CPU_QUOTA] = (int64_t) limits->cpu_limit_millis * (METRICS_CPU_PERIOD_US / 1000);
 }
 
-/* A line that is there twice would make Prometheus complain of the whole scrape. */
+/* Skips duplicates, because Prometheus would report an error for the whole scrape. */
 static void add_containers(struct gather *g, const char *node, const Orlop__NodeCounters *m) {
-    struct map told = {0};
+    struct map seen = {0};
     for (size_t i = 0; i < m->n_containers && !g->arena.exhausted; i++) {
         struct task *t = state_task(&g->sched->state, m->containers[i]->task);
-        if (!t || !t->node || !str_eq(t->node->name, node) || !is_seen(g, t->service->app) ||
-            map_get(&told, t->id))
+        if (!t || !t->node || !str_eq(t->node->name, node) || !is_visible(g, t->service->app) ||
+            map_get(&seen, t->id))
             continue;
-        if (map_set(&told, t->id, t) < 0) g->arena.exhausted = true;
+        if (map_set(&seen, t->id, t) < 0) g->arena.exhausted = true;
         add_container(g, t, m->containers[i]);
     }
-    map_fini(&told);
+    map_fini(&seen);
 }
 
 static void set_request_values(int64_t *v, const Orlop__RequestCounts *m) {
@@ -276,7 +277,7 @@ static void add_requests(struct gather *g, const char *node, const Orlop__NodeCo
     for (size_t i = 0; i < m->n_routes && !g->arena.exhausted; i++) {
         const Orlop__Route *r = traffic_route_of(s, m->routes[i]);
         struct app *a = r ? state_app(s, m->routes[i]->app) : NULL;
-        if (!a || !is_seen(g, a) || index_get(&added, (uintptr_t) r)) continue;
+        if (!a || !is_visible(g, a) || index_get(&added, (uintptr_t) r)) continue;
         if (index_set(&added, (uintptr_t) r, a) < 0) g->arena.exhausted = true;
         int64_t *v = ADD_ROW(g, METRICS_OF_REQUESTS, "tenant", a->spec->app->tenant, "app",
                              a->spec->app->name, "service", m->routes[i]->service, "host", r->host,
@@ -286,7 +287,7 @@ static void add_requests(struct gather *g, const char *node, const Orlop__NodeCo
     index_fini(&added);
 }
 
-static void counters_heard(struct gather *g, const char *node, const void *message) {
+static void on_node_counters(struct gather *g, const char *node, const void *message) {
     const struct scrape *x = g->ctx;
     const Orlop__NodeCounters *m = message;
     int64_t *v = ADD_ROW(g, METRICS_OF_AGENTS, "node", node);
@@ -302,20 +303,20 @@ static bool serves_own_routes(const struct gather *g, const struct node *n) {
     void *value;
     if (!ingress_is_proxy(n->state, n->name)) return false;
     for (size_t i = 0; map_next(&n->state->apps, &i, NULL, &value);)
-        if (((const struct app *) value)->spec->has_routes && is_seen(g, value)) return true;
+        if (((const struct app *) value)->spec->has_routes && is_visible(g, value)) return true;
     return false;
 }
 
-/* A tenant hears of no node that has nothing of its own. */
-static void take_node(struct gather *g, const struct node *n) {
-    bool asked = !*((const struct scrape *) g->ctx)->of;
+/* A tenant sees only the nodes that run its tasks or serve its routes. */
+static void collect_node(struct gather *g, const struct node *n) {
+    bool query_node = !*((const struct scrape *) g->ctx)->of;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (rule_final(t) || !is_seen(g, t->service->app) || g->arena.exhausted) continue;
+        if (rule_final(t) || !is_visible(g, t->service->app) || g->arena.exhausted) continue;
         add_task(g, t);
-        asked = true;
+        query_node = true;
     }
-    if (asked || serves_own_routes(g, n)) gather_add(g, n->name);
+    if (query_node || serves_own_routes(g, n)) gather_add(g, n->name);
 }
 
 /* --- the request ------------------------------------------------------------------------------ */
@@ -339,22 +340,23 @@ static void send_text(struct gather *g) {
     buf_fini(&piece);
 }
 
-/* Without a leader nothing else is known to be true, and no node is connected. */
+/* Without a leader, only scheduler metrics and problems are reported: the state may be stale, and
+ * no node is connected. */
 static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
     struct sched *s = g->sched;
-    bool of_all = !*q->node && !*q->tenant;
+    bool unfiltered = !*q->node && !*q->tenant;
     void *value;
-    if (of_all) add_schedulers(g);
+    if (unfiltered) add_schedulers(g);
     if (!*q->node) add_problems(g, q->tenant);
     if (!s->ready) return;
-    if (of_all) add_webhooks(g);
-    if (of_all) add_backups(g);
+    if (unfiltered) add_webhooks(g);
+    if (unfiltered) add_backups(g);
     if (!*q->node) add_services(g);
     if (!*q->node) add_snapshots(g);
-    if (*q->node && (value = state_node(&s->state, q->node))) take_node(g, value);
+    if (*q->node && (value = state_node(&s->state, q->node))) collect_node(g, value);
     for (size_t i = 0; !*q->node && map_next(&s->state.nodes, &i, NULL, &value);) {
-        if (of_all) add_node(g, value);
-        if (!q->cluster) take_node(g, value);
+        if (unfiltered) add_node(g, value);
+        if (!q->cluster) collect_node(g, value);
     }
 }
 
@@ -369,7 +371,7 @@ static int check_scrape(const struct sched *s, const Orlop__MetricsRequest *q, s
 }
 
 void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct gather_ops ops = {sizeof(struct scrape), counters_heard, send_text, NULL};
+    static const struct gather_ops ops = {sizeof(struct scrape), on_node_counters, send_text, NULL};
     const Orlop__MetricsRequest *q = (const void *) req;
     char of[TENANT_FULL_MAX];
     struct err why = {0};
