@@ -159,27 +159,27 @@ static void mark_history(json_t *config, const char *digest) {
     ensure(json_object_set_new(config, "history", history) == 0);
 }
 
-static int check_list(struct build_base *b, const json_t *triggers, const char *name,
-                      struct err *err) {
+static int check_list(const json_t *triggers, const char *name, struct err *err) {
     const json_t *one;
     size_t i;
     json_array_foreach(triggers, i, one) {
         const char *s = json_string_value(one);
         if (s && !dockerfile_is_safe_trigger(s))
             return err_say(err, -EPERM, "image %s: 'ONBUILD %.100s' is not supported", name, s);
-        b->adds |= s && dockerfile_is_add(s);
     }
     return 0;
 }
 
-/* To Buildah keys are the same in any case. */
-static int check_triggers(struct build_base *b, json_t *config, const char *name, struct err *err) {
+/* dockerfile.h runs the triggers. To Buildah keys are the same in any case. */
+static int remove_triggers(json_t *config, const char *name, struct err *err) {
     const char *outer, *key;
     json_t *part, *value;
     int r = 0;
     json_object_foreach(config, outer, part) {
         json_object_foreach(part, key, value) {
-            if (r == 0 && strcasecmp(key, "OnBuild") == 0) r = check_list(b, value, name, err);
+            if (r < 0 || strcasecmp(key, "OnBuild") != 0) continue;
+            r = check_list(value, name, err);
+            (void) json_array_clear(value); /* -1: it is null */
         }
     }
     return r;
@@ -275,7 +275,7 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
         amend_config(config, image->n_layers);
         mark_history(config, image->digest);
         trim_manifest(manifest);
-        r = check_triggers(b, config, name, err);
+        r = remove_triggers(config, name, err);
         if (r == 0) r = put_image(b, manifest, config, name, layer, err);
     } else if (r == 0) {
         r = -EBADMSG;

@@ -22,7 +22,6 @@ struct build_base {
     char made[PATHS_FULL_MAX];   /* cache of verified layer descriptors (layer_blob.h) */
     json_t *layers, *list;
     json_t *added; /* digest -> manifest */
-    bool adds;     /* an added image has ONBUILD ADD */
 };
 
 /* Sanitizes ALL, which comes from untrusted nodes, because layers become paths here. Drops the names and reads the

@@ -28,7 +28,7 @@
 #include "result.h"
 #include "step.h"
 
-enum { BASES_MAX = 64, OWN_FAILURE = 125, HEREDOCS_SINCE = 133, VERSION_MS = 20000 };
+enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
 
 /* ---- the place ---- */
 
@@ -90,7 +90,7 @@ static void make_names(struct build *b) {
     snprintf(b->dockerfile, sizeof b->dockerfile, "%s/Dockerfile", b->dir);
     snprintf(b->ignorefile, sizeof b->ignorefile, "%s/ignore", b->dir);
     snprintf(b->id, sizeof b->id, "%s/id", b->dir);
-    snprintf(b->inlined, sizeof b->inlined, "%s/inlined", b->dir);
+    snprintf(b->inlined, sizeof b->inlined, "%s/" DOCKERFILE_INLINED_DIR, b->dir);
     snprintf(b->runtime, sizeof b->runtime, "%s/runtime", b->dir);
     snprintf(b->views, sizeof b->views, "%s/views", b->dir);
     snprintf(b->base.dir, sizeof b->base.dir, "%.*s/base", PATHS_FULL_MAX - 8, b->dir);
@@ -117,7 +117,8 @@ static int put_runtime(struct build *b, struct err *err) {
     int r = program_self(self, err);
     if (r < 0) return r;
     buf_init(&script, 4 * PROGRAM_PATH_MAX);
-    buf_puts(&script, "#!/bin/sh\nexec '");
+    buf_puts(&script,
+             "#!/bin/sh\nexport ORLOP_BUILD_STEPS=\"${0%/*}/" DOCKERFILE_STEPS_DIR "\"\nexec '");
     for (const char *p = self; *p; p++)
         if (*p == '\'')
             buf_puts(&script, "'\\''");
@@ -144,9 +145,11 @@ static int open_place(struct build *b, struct err *err) {
                    *nothing = need(mem_printf("%s/nothing", b->dir));
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, b->own, 0700)) < 0 ||
+                   (r = fd_mkdirs(AT_FDCWD, b->inlined, 0700)) < 0 ||
                    (r = fd_mkdirs(AT_FDCWD, nothing, 0755)) < 0))
         (void) err_set(err, r, "cannot create %s", empty);
     ensure(strv_take(&b->folders, need(mem_printf(DOCKERFILE_WORKDIR "=%s", nothing))) == 0);
+    ensure(strv_take(&b->folders, need(mem_printf(DOCKERFILE_INLINED "=%s", b->inlined))) == 0);
     return r;
 }
 
@@ -248,42 +251,20 @@ static int call(struct build *b, const struct strv *args, const struct strv *env
     return build_sandbox_run(&room, b->program, args, env, error);
 }
 
-/* NULL: it is no image's name. */
-static char *whole_name(const char *name) {
-    auto_free char *full = NULL;
-    char hex[IMAGE_HEX_MAX];
-    return image_name_parse(name, &full, hex, NULL) < 0 ? NULL : stored_name(full, hex);
-}
-
-/* A base image has a say in what Buildah misses, and in its words: it would get the store's other images, and have
- * any pulled with our logins. */
-static bool is_named(const struct build *b, const char *name) {
-    auto_free char *whole = whole_name(name);
-    for (size_t i = 0; whole && i < b->named.n; i++) {
-        auto_free char *other = whole_name(b->named.v[i]);
-        if (other && str_eq(other, whole)) return true;
-    }
-    return strv_has(&b->named, name);
-}
-
-int build__make(struct build *b) {
+/* Only Buildah sees the files of another stage, and it fails if no pattern of a COPY matches. The earlier steps are cached by then. */
+int build__make(struct build *b, const char *text) {
     char error[BUILD_SANDBOX_LINE_MAX];
     auto_strv struct strv args = {0}, env = {0};
+    auto_free char *steps = need(mem_strdup(text));
+    struct err err = {0};
     int r;
     buildah_build_args(b->what, &b->places, &args, &env);
-    for (;;) {
-        if (b->open_source || b->base.adds) buildah_without_git(&env);
+    if (b->open_source) buildah_without_git(&env);
+    do {
+        if (files_put(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
+            return cli_fail(EXIT_FAILED, "%s", err.text);
         r = call(b, &args, &env, b->quiet, error);
-        auto_free char *missing = r == OWN_FAILURE ? buildah_missing_image(error) : NULL;
-        if (!missing || strv_has(&b->given, missing) || b->given.n == BASES_MAX) break;
-        r = is_named(b, missing)
-                ? build__add_image(b, missing)
-                : cli_fail(EXIT_FAILED,
-                           "%s: the Dockerfile does not name the image %s; if a base image needs "
-                           "it, pass it with additional_contexts or --build-context",
-                           b->what->image, missing);
-        if (r) break;
-    }
+    } while (r == OWN_FAILURE && buildah_skip_unmatched(error, &b->optional, &steps));
     if (r && *error) {
         auto_free char *why = buildah_error(error);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
@@ -293,22 +274,12 @@ int build__make(struct build *b) {
 
 /* ---- the Dockerfile ---- */
 
-static int put_inlined(struct build *b, const struct dockerfile *d, struct err *err) {
-    int r = 0;
-    for (size_t i = 0; r == 0 && i < d->names.n; i++)
-        r = files_put(b->inlined, d->contents.v[i], strlen(d->contents.v[i]), err, "%s",
-                      d->names.v[i]);
-    if (d->names.n)
-        ensure(strv_take(&b->folders, need(mem_printf(DOCKERFILE_INLINED "=%s", b->inlined))) == 0);
-    return r;
-}
-
 static int translate(struct build *b, const char *path, struct dockerfile *ret, struct err *err) {
     auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
     struct dockerfile_ops asks;
     build__callbacks(b, &asks);
-    asks.heredocs = version_of(b->program) >= HEREDOCS_SINCE;
+    asks.buildah = version_of(b->program);
     int r = 0;
     if (w->dockerfile_inline)
         text = need(mem_strdup(w->dockerfile_inline));
@@ -316,24 +287,17 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
         r = files_read_text(path, DOCKERFILE_MAX, &text);
     if (r < 0) return err_set(err, r, "cannot read %s", path);
     asks.name = path;
-    r = dockerfile_needed(text, w->target, &asks, &needed, err);
+    r = dockerfile_needed(text, &asks, &needed, err);
     if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);
     bool placed = r == -EINVAL && str_starts(err->text, path); /* it says where */
     return r < 0 && r != -ECANCELED && !placed ? err_wrap(err, r, "%s", path) : r;
 }
 
 /* -ECANCELED: the reason has been printed. */
-static int write_dockerfile(struct build *b, struct strv *ret_bases, struct err *err) {
-    struct dockerfile d = {0};
+static int read_dockerfile(struct build *b, struct dockerfile *ret, struct err *err) {
     auto_free char *path = build_dockerfile_path(b->what);
     int r = build__open_views(b, path, err);
-    if (r == 0) r = translate(b, path, &d, err);
-    if (r < 0) return r;
-    r = files_put(b->dir, buf_str(&d.text), d.text.len, err, "Dockerfile");
-    if (r == 0) r = put_inlined(b, &d, err);
-    for (size_t i = 0; r == 0 && i < d.bases.n; i++) ensure(strv_add(ret_bases, d.bases.v[i]) == 0);
-    dockerfile_fini(&d);
-    return r;
+    return r < 0 ? r : translate(b, path, ret, err);
 }
 
 /* ---- the result ---- */
@@ -351,7 +315,7 @@ static int full_names(const struct build *b, struct strv *ret) {
     return 0;
 }
 
-static int take_out(struct build *b, const struct strv *names) {
+static int take_out(struct build *b, const json_t *image, const struct strv *names) {
     auto_free char *out = need(mem_printf("%s/out", b->dir)), *id = NULL,
                    *to = need(mem_printf("oci:%s/out:r", b->dir));
     char error[BUILD_SANDBOX_LINE_MAX];
@@ -370,7 +334,7 @@ static int take_out(struct build *b, const struct strv *names) {
     r = call(b, &args, NULL, true, error);
     strv_fini(&args);
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
-    if (build_result_finish(&b->base, b->images, out, names, &err) < 0)
+    if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     return image_import_quietly(b->client, out, NULL, b->ret_digest);
 }
@@ -384,12 +348,10 @@ static int drop_lost_cache(struct build *b, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot remove %s", b->cache) : 0;
 }
 
-/* Those of FROM, and of `additional_contexts`. */
-static int give_images(struct build *b, const struct strv *bases) {
+static int add_context_images(struct build *b) {
     static const char image[] = "=docker-image://";
     char **contexts = b->what->contexts;
     int r = 0;
-    for (size_t i = 0; !r && i < bases->n; i++) r = build__add_image(b, bases->v[i]);
     for (size_t i = 0; !r && contexts && contexts[i]; i++) {
         const char *name = strstr(contexts[i], image);
         if (name) r = build__add_image(b, name + sizeof image - 1);
@@ -399,20 +361,21 @@ static int give_images(struct build *b, const struct strv *bases) {
 
 static int run(struct build *b, const struct strv *names) {
     struct err err = {0};
-    struct strv bases = {0};
+    struct dockerfile d = {0};
     int r = list_images(b);
     if (r) return r;
     if (open_place(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
         build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
-    if (!r && (r = write_dockerfile(b, &bases, &err)) < 0)
+    if (!r) r = add_context_images(b);
+    if (!r && (r = read_dockerfile(b, &d, &err)) < 0)
         r = r == -ECANCELED ? EXIT_FAILED
                             : cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    if (!r) r = give_images(b, &bases);
-    strv_fini(&bases);
-    if (!r) r = build__make(b);
-    return r ? r : take_out(b, names);
+    if (!r) r = build__make(b, buf_str(&d.text));
+    if (!r) r = take_out(b, d.image, names);
+    dockerfile_fini(&d);
+    return r;
 }
 
 int build__image(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
@@ -440,8 +403,8 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run(&b, &names);
     build_base_close(&b.base);
-    struct strv *const lists[] = {&b.named,   &b.given, &b.digests, &b.ignored,
-                                  &b.folders, &b.known, &names};
+    struct strv *const lists[] = {&b.optional, &b.given, &b.digests, &b.ignored,
+                                  &b.folders,  &b.known, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     arena_fini(&b.arena);

@@ -37,14 +37,14 @@ struct build {
     struct arena arena;
     const Orlop__ImageListAnswer *images;
     struct build_base base;
-    struct strv named;   /* an image can influence an ADD source */
-    struct strv given;   /* names of the images that Buildah may use */
-    struct strv digests; /* parallel to GIVEN */
-    struct strv ignored; /* patterns of the context's .dockerignore */
-    struct strv folders; /* named build contexts: "NAME=DIR" */
-    struct strv known;   /* "STAGE=DIGEST" */
-    char *seen;          /* path of the filtered context */
-    bool open_source;    /* an image can influence an ADD source */
+    struct strv optional; /* see struct dockerfile_ops */
+    struct strv given;    /* names of the images that Buildah may use */
+    struct strv digests;  /* parallel to GIVEN */
+    struct strv ignored;  /* patterns of the context's .dockerignore */
+    struct strv folders;  /* named build contexts: "NAME=DIR" */
+    struct strv known;    /* "STAGE=DIGEST" */
+    char *seen;           /* path of the filtered context */
+    bool open_source;     /* an image can influence an ADD source */
 };
 
 /* Returns an exit code, and prints any error. PEER may be NULL. */
@@ -54,7 +54,7 @@ must_use int build__image(struct cli *cli, struct client *c, const struct compos
 
 /* These two return an exit code, and print any error. */
 must_use int build__add_image(struct build *b, const char *name); /* makes FROM NAME resolve */
-must_use int build__make(struct build *b); /* builds the translated Dockerfile */
+must_use int build__make(struct build *b, const char *text); /* builds a translated Dockerfile */
 
 /* Rewrites the secret and SSH key paths in B->what to ones that Buildah accepts. */
 must_use int build__add_secrets(struct build *b, struct err *err);

@@ -2,7 +2,6 @@
 #include "buildah.h"
 
 #include <ctype.h>
-#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -41,30 +40,6 @@ void buildah_store_args(const struct build_paths *p, struct strv *args) {
     add_pair(args, "--storage-opt", "overlay.imagestore=%s", p->base);
     /* It opens files of an image, as /etc/passwd, where no cgroup keeps the machine's devices closed. */
     add_pair(args, "--storage-opt", "overlay.mountopt=nodev");
-}
-
-/* Buildah and what it calls read these for themselves: such an argument cannot be given by the environment. */
-static bool means_something(const char *name, size_t n) {
-    /* No wider than need be: any user reads a command line, and GOOGLE_API_KEY or SSH_PRIVATE_KEY are usual. */
-    static const char names[] =
-        "@(BUILDAH*|_BUILDAH*|CONTAINERS_*|_CONTAINERS_*|_LIBCONTAINER_*|STORAGE_@(DRIVER|OPTS)|"
-        "REGISTRY_AUTH_FILE|DOCKER_@(CONFIG|HOST|CERT_PATH|TLS_VERIFY)|XDG_*|"
-        "LD_@(PRELOAD|AUDIT|LIBRARY_PATH|DEBUG*|BIND_*|PROFILE*|SHOW_AUXV|TRACE_*)|"
-        "GO@(DEBUG|GC|MAXPROCS|MEMLIMIT|RACE|ROOT|TRACEBACK)|SSL_CERT_@(FILE|DIR)|NOTIFY_SOCKET|"
-        "TMPDIR|PATH|HOME|USER|_|LC_*|LANG|LANGUAGE|MALLOC_*|GCONV_PATH|SSH_AUTH_SOCK|"
-        "GIT_ALLOW_PROTOCOL)";
-    auto_free char *alone = need(mem_strndup(name, n));
-    return n == 0 || fnmatch(names, alone, FNM_EXTMATCH) == 0;
-}
-
-static void add_arguments(const struct compose_build *b, struct strv *args, struct strv *env) {
-    for (size_t i = 0; b->args && b->args[i]; i++) {
-        size_t n = strcspn(b->args[i], "=");
-        bool by_env = !means_something(b->args[i], n);
-        add_pair(args, "--build-arg", "%.*s", by_env ? (int) n : (int) strlen(b->args[i]),
-                 b->args[i]);
-        if (by_env) add(env, b->args[i]);
-    }
 }
 
 static void add_secrets(const struct compose_build *b, struct strv *args, struct strv *env) {
@@ -132,11 +107,10 @@ void buildah_build_args(const struct compose_build *b, const struct build_paths 
     add_limit(args, "nofile", p->files_max);
     add_limit(args, "nproc", p->processes_max);
     add_each(args, "--ulimit", b->ulimits);
-    add_arguments(b, args, env);
+    dockerfile_proxy_variables(b->args, env); /* for ADD */
     add_secrets(b, args, env);
     add_ssh(b, args);
     add_contexts(b, p, args);
-    add_each(args, "--label", b->labels);
     for (size_t i = 0; b->hosts && b->hosts[i]; i++) {
         size_t n = strcspn(b->hosts[i], "=");
         add_pair(args, "--add-host", "%.*s:%s", (int) n, b->hosts[i], b->hosts[i] + n + 1);
@@ -156,6 +130,23 @@ void buildah_build_args(const struct compose_build *b, const struct build_paths 
 void buildah_without_git(struct strv *env) {
     static const char none[] = "GIT_ALLOW_PROTOCOL=none";
     if (!strv_has(env, none)) add(env, none);
+}
+
+bool buildah_skip_unmatched(const char *line, const struct strv *optional, char **text) {
+    if (!strstr(line, "copier: stat: [") || !str_ends(line, "]: no such file or directory"))
+        return false;
+    for (size_t i = 0; i < optional->n; i++) {
+        auto_free char *failed =
+                           need(mem_printf("Error: building at STEP \"%s\": ", optional->v[i])),
+                       *step = need(mem_printf("\n%s\n", optional->v[i]));
+        const char *at = str_starts(line, failed) ? strstr(*text, step) : NULL;
+        if (!at) continue;
+        auto_free char *old = *text;
+        *text = need(mem_printf("%.*s\n" DOCKERFILE_EMPTY_STEP "\n%s", (int) (at - old), old,
+                                at + strlen(step)));
+        return true;
+    }
+    return false;
 }
 
 char *buildah_missing_image(const char *line) {
@@ -178,6 +169,14 @@ char *buildah_error(const char *line) {
     const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,
                *from = strstr(s, under), *name = from ? strstr(from, lacks) : NULL,
                *view = from ? strstr(from, "/views/0/seen\"") : NULL;
+    auto_free char *image = buildah_missing_image(line);
+    if (image)
+        return need(mem_printf("the Dockerfile does not name the image %s; if a base image needs "
+                               "it, pass it with additional_contexts or --build-context",
+                               image));
+    if (strstr(s, "copier: get: globs [") && strstr(s, "] matched nothing"))
+        return need(
+            mem_printf("%s; if the name has brackets, copy its directory without a wildcard", s));
     if (strstr(s, "could not find \"netavark\""))
         return need(mem_strdup("Buildah needs netavark: install the package netavark"));
     if (!name || !view || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)

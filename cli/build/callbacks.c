@@ -60,6 +60,16 @@ static bool is_dir(void *ctx, const char *path) {
     return view_is_dir(&v, path);
 }
 
+static bool may_be_archive(void *ctx, const char *path) {
+    const struct view v = context_of(ctx);
+    return view_may_be_archive(&v, path);
+}
+
+static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
+    const struct build *b = ctx;
+    return files_put(b->dir, content, strlen(content), err, "%s", path);
+}
+
 static int show_part(void *ctx, const struct dockerfile_part *part, char **ret_name,
                      struct err *err) {
     struct build *b = ctx;
@@ -83,15 +93,13 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
     const struct compose_build *whole = b->what;
     struct compose_build part = *whole;
     part.target = stage;
-    int r = files_put(b->dir, text, strlen(text), err, "Dockerfile");
-    if (r < 0) return r;
     b->what = &part;
-    int code = build__make(b);
+    int code = build__make(b, text);
     b->what = whole;
     if (code) return -ECANCELED;
     auto_free char *id = NULL;
     size_t n;
-    r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
+    int r = fd_read_file(AT_FDCWD, b->id, 256, &id, &n);
     if (r < 0 || n < sizeof "sha256:" + FILES_HEX - 2)
         return err_say(err, -EBADMSG, "Buildah returned no image ID for stage %s", stage);
     snprintf(ret, FILES_HEX, "%s", id + sizeof "sha256:" - 1);
@@ -143,22 +151,15 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
 
 /* ---- images ---- */
 
-static int environment(void *ctx, const char *image, struct variables *ret) {
+static int load_image(void *ctx, const char *name, json_t **ret) {
     struct build *b = ctx;
     char hex[FILES_HEX] = "";
-    size_t i;
-    const json_t *one;
-    int r = digest_of_image(b, image, hex);
+    int r = digest_of_image(b, name, hex);
     if (r < 0) return r;
     auto_free char *digest = need(mem_printf("sha256:%s", hex));
-    json_auto_t *doc = build_base_config(&b->base, digest);
-    const json_t *config = json_object_get(doc, "config");
-    ret->whole = doc && !json_array_size(json_object_get(config, "OnBuild"));
-    json_array_foreach(json_object_get(config, "Env"), i, one) {
-        const char *s = json_string_value(one);
-        if (s && strchr(s, '=')) ensure(strv_add(&ret->all, s) == 0);
-    }
-    return 0;
+    *ret = build_base_config(&b->base, digest);
+    if (!*ret) (void) cli_fail(EXIT_FAILED, "cannot read the configuration of image %s", name);
+    return *ret ? 0 : -ECANCELED;
 }
 
 void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
@@ -167,9 +168,13 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .arguments = b->what->args,
                                    .contexts = b->what->contexts,
                                    .open_source = &b->open_source,
-                                   .named = &b->named,
+                                   .optional = &b->optional,
+                                   .labels = b->what->labels,
+                                   .target = b->what->target,
                                    .digest = digest_of,
-                                   .environment = environment,
+                                   .image = load_image,
+                                   .put_file = put_file,
+                                   .may_be_archive = may_be_archive,
                                    .find = find_files,
                                    .is_dir = is_dir,
                                    .show = show_part,

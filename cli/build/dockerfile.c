@@ -7,90 +7,134 @@
 #include <string.h>
 #include <strings.h>
 
-#include "cli/core/duration.h"
 #include "dockerfile_lines.h"
 #include "proto/base/image_name.h"
 
-static void put_raw(struct reader *r, const struct instruction *in) {
-    if (in->filled) {
-        dockerfile__put(r, "%s %s\n", in->keyword, in->rest);
-        return;
-    }
-    buf_add(&r->out->text, in->raw, in->raw_len);
-    if (in->raw_len && in->raw[in->raw_len - 1] != '\n') buf_putc(&r->out->text, '\n');
+#define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+static int translate_all(struct reader *r, struct err *err);
+
+/* Attributes the steps that were written since the last call to one instruction. */
+static void record_history(struct reader *r, const char *keyword, const char *arguments) {
+    auto_free char *text = need(mem_printf("%s %s", keyword, arguments));
+    int steps = 0;
+    for (; r->recorded < r->out->text.len; r->recorded++)
+        steps += r->out->text.data[r->recorded] == '\n';
+    ensure(json_array_append_new(json_object_get(r->stage->image, "history"),
+                                 json_pack("[oi]", dockerfile__string(text), steps)) == 0);
+}
+
+/* Buildah's WORKDIR makes no layer, so the directory exists only after a step that makes one. */
+static void create_workdir(struct reader *r) {
+    if (!r->workdir_pending) return;
+    r->workdir_pending = false;
+    dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
+    record_history(r, "WORKDIR", ".");
 }
 
 /* ---- stages ---- */
 
-static void make_folder(struct reader *r) {
-    if (r->no_folder) dockerfile__put(r, "COPY --from=" DOCKERFILE_WORKDIR " . /\n");
-    r->no_folder = false;
-}
-
-/* Where a stage's last step comes from the cache, Buildah brings the stage's files up to date only for a COPY that it has
- * seen beforehand. So that step is one that changes nothing; of an ARG without a value it would warn. */
-static void end_with_nothing(struct reader *r) {
-    size_t n = r->stages.n;
-    if (n && n <= r->unseen.n && *r->unseen.v[n - 1]) dockerfile__put(r, "ARG ORLOP_END=1\n");
-}
-
+/* If a stage's last step comes from the cache, an old Buildah mounts the files from before that step. */
 static void end_stage(struct reader *r) {
-    make_folder(r);
-    dockerfile__keep_variables(r);
-    for (size_t i = 0; i < r->volumes.n; i++) dockerfile__put(r, "VOLUME %s\n", r->volumes.v[i]);
-    strv_fini(&r->volumes);
-    end_with_nothing(r);
-    if (r->shells.n) { /* who begins with this stage has its shell */
-        mem_free(r->shells.v[r->shells.n - 1]);
-        r->shells.v[r->shells.n - 1] = r->shell ? r->shell : need(mem_strdup(""));
-    } else {
-        mem_free(r->shell);
+    size_t n = r->stages.n;
+    create_workdir(r);
+    if (n && n <= r->unseen.n && *r->unseen.v[n - 1]) {
+        dockerfile__put(r, "ARG ORLOP_END=1\n");
+        record_history(r, "ARG", "ORLOP_END=1");
     }
-    r->shell = NULL;
+    r->stage = NULL;
 }
 
-/* Whether a mount of TEXT has a variable. */
-static bool needs_images(const char *text) {
-    for (const char *at = text; (at = strstr(at, "--mount=")) != NULL;) {
-        at += strcspn(at, " \t\n$");
-        if (*at == '$') return true;
-    }
-    return false;
+/* The last stage with NAME, or NULL. */
+static struct stage *find_stage(const struct reader *r, const char *name) {
+    for (size_t i = r->stages.n; i-- > 0;)
+        if (strcasecmp(r->stages.v[i], name) == 0) return &r->states[i];
+    return NULL;
 }
 
-/* CONTEXT: what the Compose file has in the place of IMAGE, or NULL. */
-static int ask_image(struct reader *r, const char *image, const char *context) {
+static struct variables copy_variables(const struct variables *from) {
+    struct variables copy = {.whole = from->whole};
+    for (size_t i = 0; i < from->all.n; i++) ensure(strv_add(&copy.all, from->all.v[i]) == 0);
+    return copy;
+}
+
+static struct stage stage_from_parent(const struct stage *parent) {
+    return (struct stage){.image = need(json_deep_copy(parent->image)),
+                          .env = copy_variables(&parent->env),
+                          .all = copy_variables(&parent->all),
+                          .trusted = copy_variables(&parent->trusted)};
+}
+
+/* DOCUMENT is NULL for "scratch". */
+static struct stage stage_from_image(const json_t *document) {
+    const json_t *config = json_object_get(document, "config"),
+                 *env = json_object_get(config, "Env");
+    struct stage s = {.env.whole = true};
+    s.image =
+        need(json_pack("{s:o, s:[]}", "config",
+                       json_is_object(config) ? json_deep_copy(config) : json_object(), "history"));
+    for (size_t i = 0; i < json_array_size(env); i++) {
+        const char *entry = json_string_value(json_array_get(env, i)),
+                   *end = entry ? strchr(entry, '=') : NULL;
+        if (end) variables_set(&s.env, entry, (size_t) (end - entry), end + 1);
+    }
+    if (!variables_find(&s.env, "PATH", 4)) variables_set(&s.env, "PATH", 4, DEFAULT_PATH);
+    s.all = copy_variables(&s.env);
+    if (!document) s.trusted = copy_variables(&s.env);
+    return s;
+}
+
+/* Errors name the line of FROM. */
+static int run_triggers(struct reader *r, bool untrusted, struct err *err) {
+    json_auto_t *triggers = json_incref(json_object_get(r->stage->config, "OnBuild"));
+    const char *at = r->at;
+    const unsigned line = r->line;
+    int e = 0;
+    (void) json_object_del(r->stage->config, "OnBuild");
+    r->in_trigger = true;
+    r->untrusted = untrusted;
+    for (size_t i = 0; e == 0 && i < json_array_size(triggers); i++) {
+        r->at = json_string_value(json_array_get(triggers, i));
+        r->line = line - 1;
+        if (r->at)
+            e = strlen(r->at) < LONGEST ? translate_all(r, err)
+                                        : dockerfile__error(r, err, "a trigger is too long");
+    }
+    r->in_trigger = r->untrusted = false;
+    r->at = at;
+    r->line = line;
+    return e;
+}
+
+/* BASE is an additional context, a stage or an image. */
+static int begin_stage(struct reader *r, const char *base, const char *name, struct err *err) {
     static const char prefix[] = "docker-image://";
-    if (context) image = str_starts(context, prefix) ? context + sizeof prefix - 1 : "scratch";
-    if (!r->asks_images || str_empty(image)) return 0;
-    r->seen.whole = str_eq(image, "scratch");
-    return r->seen.whole ? 0 : r->asks->environment(r->asks->ctx, image, &r->seen);
-}
-
-/* What FROM begins with: a stage, a context, or an image, which is noted. */
-static int begin(struct reader *r, const char *image, bool ask, const char **ret_context) {
-    /* Buildah 1.28 skips a stage that only a variable names, as in FROM base-$TARGETARCH. */
-    auto_free char *meant = dockerfile__value(r, &r->global, image),
-                   *stage = dockerfile__stage(r, meant ? meant : image);
-    const char *context = dockerfile__context(r, image);
-    dockerfile__note_named(r, meant);
-    dockerfile__take_variables(r, image, context ? NULL : stage);
-    *ret_context = context && !str_starts(context, "docker-image://") ? context : NULL;
-    for (size_t i = 0; stage && !context && i < r->stages.n; i++) {
-        if (!str_eq(r->stages.v[i], stage)) continue;
-        mem_free(r->shell);
-        r->shell = *r->shells.v[i] ? need(mem_strdup(r->shells.v[i])) : NULL;
-    }
+    const char *context = dockerfile__context(r, base);
+    const bool files = context && !str_starts(context, prefix);
+    const struct stage *parent = context ? NULL : find_stage(r, base);
+    const char *image = files ? "scratch" : context ? context + sizeof prefix - 1 : base;
+    json_auto_t *document = NULL;
+    int e = parent || str_eq(image, "scratch") ? 0 : r->asks->image(r->asks->ctx, image, &document);
+    if (e < 0) return e;
     /* Buildah would take a bare digest for one of its own image IDs. */
-    if (!context && meant && str_starts(meant, "sha256:") && image_name_is_digest(meant))
-        dockerfile__put(r, " docker.io/library/%s", meant);
-    else
-        dockerfile__put(r, " %s", *ret_context ? "scratch" : stage ? stage : image);
-    if (!stage && !context && *image && !strchr(image, '$') && !str_eq(image, "scratch") &&
-        !strv_has(&r->out->bases, image))
-        ensure(strv_add(&r->out->bases, image) == 0);
-    if (!context && meant) context = dockerfile__context(r, meant);
-    return ask && (context || !stage) ? ask_image(r, meant, context) : 0;
+    const bool digest = str_starts(base, "sha256:") && image_name_is_digest(base);
+    dockerfile__put(r, "FROM %s%s%s%s\n", digest ? "docker.io/library/" : "",
+                    parent  ? r->stages.v[parent - r->states]
+                    : files ? image
+                            : base,
+                    *name ? " AS " : "", name);
+    r->recorded = r->out->text.len;
+    struct stage stage = parent ? stage_from_parent(parent) : stage_from_image(document);
+    stage.config = json_object_get(stage.image, "config");
+    ensure(array_grow(&r->states, &r->states_cap, r->stages.n + 1) == 0);
+    r->stage = &r->states[r->stages.n];
+    *r->stage = stage;
+    ensure(strv_add(&r->stages, name) == 0);
+    if (files) {
+        dockerfile__put(r, "COPY --from=%s --chown=0:0 . /\n", base);
+        record_history(r, "FROM", base);
+    }
+    return run_triggers(r, document != NULL, err);
 }
 
 /* Buildah would look for an image of that kind, and say that it knows none of this name. */
@@ -112,195 +156,107 @@ bool dockerfile_is_for(const char *platform, const char *architecture) {
     return !strchr(s, ',') && (str_eq(said, architecture) || str_eq(said, other));
 }
 
-static int from(struct reader *r, const struct instruction *in, struct err *err) {
+static int translate_from(struct reader *r, const struct instruction *in, struct err *err) {
+    auto_free char *base = NULL;
     struct from f;
-    const char *context;
-    dockerfile__read_from(in->rest, &f);
-    int e = check_platform(r, f.platform, err);
+    if (r->in_trigger) return dockerfile__error(r, err, "a trigger cannot contain FROM");
     end_stage(r);
-    dockerfile__put(r, "FROM%s%.*s", f.n_options ? " " : "", (int) f.n_options, in->rest);
-    int asked = begin(r, f.image, e == 0, &context);
-    dockerfile__put(r, "%s%s\n", *f.name ? " AS " : "", f.name);
-    ensure(strv_add(&r->stages, f.name) == 0);
-    ensure(strv_add(&r->shells, "") == 0);
-    if (context) dockerfile__put(r, "COPY --from=%s . /\n", f.image);
-    for (size_t i = 0; i < r->arguments.n; i++) /* those of the stage that it begins with */
-        dockerfile__put(r, "%s %s%s", i ? "" : "ARG", r->arguments.v[i],
-                        i + 1 < r->arguments.n ? "" : "\n");
+    dockerfile__read_from(r, in->rest, &f);
+    int e = f.malformed
+                ? dockerfile__error(r, err, "expected FROM [--platform=PLATFORM] IMAGE [AS NAME]")
+                : check_platform(r, f.platform, err);
+    if (e == 0) e = dockerfile__expand(r, f.image, &base, err);
+    if (e == 0)
+        e = str_empty(base) ? dockerfile__error(r, err, "the name of the base image is empty")
+                            : begin_stage(r, base, f.name, err);
     dockerfile__free_from(&f);
-    return e < 0 ? e : asked;
-}
-
-/* It is written at the end of its stage, where a variable may have another value. */
-static void keep_volume(struct reader *r, const char *words) {
-    struct variables_text t = {.at = words, .escape = r->escape};
-    auto_free char *now = NULL;
-    bool known = strchr(words, '$') && !strchr(words, '\'') &&
-                 variables_expand(&r->own, &t, &now, NULL) == 0 && !strpbrk(now, "$\n");
-    ensure(strv_add(&r->volumes, known ? now : words) == 0);
-}
-
-/* ---- RUN ---- */
-
-/* What the shell gets: the heredoc alone, or the command with it, which the shell itself understands. */
-static char *script_of(const struct instruction *in, const char *command) {
-    struct buf b;
-    bool alone = in->n_docs == 1 && !strpbrk(command, " \t");
-    buf_init(&b, LONGEST);
-    if (!alone) buf_printf(&b, "%s\n", command);
-    for (size_t i = 0; i < in->n_docs; i++)
-        buf_printf(&b, alone ? "%s" : "%s%s\n", in->docs[i].body, in->docs[i].name);
-    return need(buf_take(&b));
-}
-
-static int run(struct reader *r, const struct instruction *in, struct err *err) {
-    static const char script_file[] = "f=$(mktemp) && printf %s \"$0\" >\"$f\" && chmod +x \"$f\" "
-                                      "&& \"$f\"; r=$?; rm -f \"$f\"; exit $r";
-    bool doc = in->n_docs && !r->asks->heredocs;
-    r->no_folder = false; /* a step makes it */
-    if (!doc && !str_starts(in->rest, "--")) {
-        put_raw(r, in);
-        return 0;
-    }
-    const char *s;
-    int e = dockerfile__run_options(r, in->rest, &s, err);
-    if (e < 0) return e;
-    if (!doc) {
-        dockerfile__put(r, " %s\n", s);
-        dockerfile__put_docs(r, in);
-        return 0;
-    }
-    auto_free char *script = script_of(in, s);
-    bool program = str_starts(script, "#!");
-    json_t *words = r->shell && !program ? json_loads(r->shell, 0, NULL) : NULL;
-    if (!json_is_array(words)) {
-        json_decref(words);
-        words = need(json_pack("[s, s]", "/bin/sh", "-c"));
-    }
-    if (program) ensure(json_array_append_new(words, json_string(script_file)) == 0);
-    dockerfile__put(r, " ");
-    dockerfile__put_exec(r, words, script);
-    dockerfile__put(r, "\n");
-    json_decref(words);
-    return 0;
-}
-
-/* ---- what the image runs ---- */
-
-/* Buildah would have /bin/sh run the words S. */
-static void put_command(struct reader *r, const char *keyword, const char *s) {
-    json_auto_t *exec = *s == '[' ? json_loads(s, 0, NULL) : NULL;
-    json_t *words = r->shell && !json_is_array(exec) ? json_loads(r->shell, 0, NULL) : NULL;
-    if (json_is_array(words)) {
-        dockerfile__put(r, "%s ", keyword);
-        dockerfile__put_exec(r, words, s);
-        dockerfile__put(r, "\n");
-    } else {
-        dockerfile__put(r, "%s %s\n", keyword, s);
-    }
-    json_decref(words);
-}
-
-/* HEALTHCHECK [--interval=1s] CMD words */
-static int healthcheck(struct reader *r, const struct instruction *in, struct err *err) {
-    static const char start[] = "--start-interval=";
-    const char *s = in->rest, *next;
-    struct buf head;
-    int64_t start_ns = 0;
-    int e = 0;
-    buf_init(&head, LONGEST);
-    buf_puts(&head, "HEALTHCHECK");
-    for (char *option; (next = dockerfile__option(s, &option)) != NULL; s = next) {
-        if (!str_starts(option, start))
-            buf_printf(&head, " %s", option);
-        else if (duration_parse(option + sizeof start - 1, &start_ns) < 0 || start_ns < 0)
-            e = dockerfile__error(r, err, "invalid duration in %.60s", option);
-        mem_free(option);
-    }
-    if (strncasecmp(s, "cmd", 3) == 0 && (s[3] == ' ' || s[3] == '\t')) {
-        buf_puts(&head, " CMD");
-        put_command(r, buf_str(&head), s + 3 + strspn(s + 3, " \t"));
-    } else {
-        put_raw(r, in);
-    }
-    r->start_interval |= start_ns > 0;
-    if (r->start_interval)
-        dockerfile__put(r, "LABEL " DOCKERFILE_START_INTERVAL "=%lld\n", (long long) start_ns);
-    buf_fini(&head);
     return e;
 }
 
-/* ---- all of it ---- */
+/* ---- instructions ---- */
 
-/* Those that neither need the folder of WORKDIR nor say what becomes of it. */
-static bool leaves_folder(const char *keyword) {
-    static const char *const all[] = {
-        "ENV",        "ARG",         "LABEL",   "EXPOSE", "CMD",    "ENTRYPOINT", "SHELL",
-        "STOPSIGNAL", "HEALTHCHECK", "ONBUILD", "RUN",    "VOLUME", "MAINTAINER"};
-    for (size_t i = 0; i < array_len(all); i++)
-        if (str_eq(all[i], keyword)) return true;
-    return false;
+static const struct {
+    const char *keyword;
+    dockerfile__handler *handler;
+    bool after_workdir; /* it would change how Buildah creates a pending WORKDIR */
+    bool may_be_empty;
+} handlers[] = {
+    {"ADD", dockerfile__copy, .after_workdir = true},
+    {"ARG", .handler = dockerfile__arg},
+    {"CMD", dockerfile__cmd, .may_be_empty = true},
+    {"COPY", dockerfile__copy, .after_workdir = true},
+    {"ENTRYPOINT", dockerfile__entrypoint, .may_be_empty = true},
+    {"ENV", .handler = dockerfile__env},
+    {"EXPOSE", .handler = dockerfile__expose},
+    {"HEALTHCHECK", .handler = dockerfile__healthcheck},
+    {"LABEL", .handler = dockerfile__label},
+    {"MAINTAINER", .handler = dockerfile__maintainer},
+    {"ONBUILD", .handler = dockerfile__onbuild},
+    {"RUN", .handler = dockerfile__run},
+    {"SHELL", .handler = dockerfile__shell},
+    {"STOPSIGNAL", .handler = dockerfile__stopsignal},
+    {"USER", dockerfile__user, .after_workdir = true},
+    {"VOLUME", .handler = dockerfile__volume},
+    {"WORKDIR", dockerfile__workdir, .after_workdir = true},
+};
+
+static int translate(struct reader *r, const struct instruction *in, struct err *err) {
+    size_t i = 0;
+    if (str_eq(in->keyword, "FROM")) return translate_from(r, in, err);
+    while (i < array_len(handlers) && !str_eq(in->keyword, handlers[i].keyword)) i++;
+    if (i == array_len(handlers))
+        return dockerfile__error(r, err, "unknown instruction %.40s", in->keyword);
+    if (!*in->rest && !handlers[i].may_be_empty)
+        return dockerfile__error(r, err, "%s needs an argument", in->keyword);
+    if (!r->stage)
+        return str_eq(in->keyword, "ARG")
+                   ? dockerfile__global_arg(r, in, err)
+                   : dockerfile__error(r, err, "only ARG can precede the first FROM");
+    if (handlers[i].after_workdir) create_workdir(r);
+    int e = handlers[i].handler(r, in, err);
+    auto_free char *arguments = dockerfile__with_heredocs(in, in->rest);
+    record_history(r, in->keyword, arguments);
+    return e;
 }
 
-/* ONBUILD of the file itself: a later stage may begin with this one. */
-static void note_trigger(const struct reader *r, const char *s) {
-    if (dockerfile_is_add(s) && strchr(s, '$')) dockerfile__note_open_source(r);
-    while ((s = strstr(s, "from=")) != NULL) {
-        s += strlen("from=");
-        auto_free char *word = need(mem_strndup(s, strcspn(s, ", \t"))),
-                       *name = dockerfile__option_value(r, word, false);
-        dockerfile__note_named(r, name);
+static int translate_all(struct reader *r, struct err *err) {
+    struct instruction in;
+    int e;
+    while ((e = dockerfile__next(r, &in, err)) > 0) {
+        e = translate(r, &in, err);
+        dockerfile__free(&in);
+        if (e < 0) break;
     }
+    return e;
 }
 
-static int translate(struct reader *r, struct instruction *in, struct err *err) {
-    const char *k = in->keyword;
-    int e = dockerfile__expand(r, in, err);
-    if (e < 0) return e;
-    dockerfile__put_cache_key(r, in);
-    dockerfile__learn(r, in);
-    if (!leaves_folder(k)) make_folder(r);
-    if (str_eq(k, "RUN")) return run(r, in, err);
-    if (str_eq(k, "COPY") || str_eq(k, "ADD")) return dockerfile__copy(r, in, err);
-    if (str_eq(k, "HEALTHCHECK")) return healthcheck(r, in, err);
-    if (str_eq(k, "FROM")) return from(r, in, err);
-    if (str_eq(k, "ONBUILD")) note_trigger(r, in->rest);
-    if (str_eq(k, "VOLUME"))
-        keep_volume(r, in->rest);
-    else if (r->shell && (str_eq(k, "CMD") || str_eq(k, "ENTRYPOINT")))
-        put_command(r, k, in->rest);
-    else
-        put_raw(r, in);
-    if (str_eq(k, "WORKDIR")) r->no_folder = !str_eq(in->rest, "/");
-    if (!str_eq(k, "SHELL")) return 0;
-    mem_free(r->shell);
-    r->shell = need(mem_strdup(in->rest));
-    return 0;
+static int finish_target(struct reader *r, struct err *err) {
+    if (!r->stages.n) return err_say(err, -EINVAL, "no FROM instruction");
+    end_stage(r);
+    struct stage *s =
+        str_empty(r->asks->target) ? &r->states[r->stages.n - 1] : find_stage(r, r->asks->target);
+    if (!s) return err_say(err, -EINVAL, "target stage '%.80s' not found", r->asks->target);
+    ensure(json_object_set_new(s->config, "Env", dockerfile__strings(&s->env.all)) == 0);
+    for (char *const *label = r->asks->labels; label && *label; label++) {
+        size_t n = strcspn(*label, "=");
+        auto_free char *name = need(mem_strndup(*label, n));
+        dockerfile__set_entry(s->config, "Labels", name,
+                              dockerfile__string(*label + n + ((*label)[n] != 0)));
+    }
+    r->out->image = json_incref(s->image);
+    return buf_error(&r->out->text) ? err_say(err, -EFBIG, "the Dockerfile is too long") : 0;
 }
 
 int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
                          struct dockerfile *ret, struct err *err) {
     struct reader r;
-    struct instruction in;
-    int e;
     *ret = (struct dockerfile){0};
     buf_init(&ret->text, 4 * DOCKERFILE_MAX);
     dockerfile__begin(&r, text, asks, ret);
     dockerfile__indirect_uses(text, asks, &r.unseen);
-    r.asks_images = asks->environment && needs_images(text);
-    while ((e = dockerfile__next(&r, &in, err)) > 0) {
-        e = translate(&r, &in, err);
-        dockerfile__free(&in);
-        if (e < 0) break;
-    }
-    if (e == 0) end_stage(&r);
-    if (e == 0 && buf_error(&ret->text)) e = err_say(err, -EFBIG, "the Dockerfile is too long");
-    strv_fini(&r.stages);
-    strv_fini(&r.shells);
-    strv_fini(&r.unseen);
-    strv_fini(&r.volumes);
-    dockerfile__end_variables(&r);
-    mem_free(r.shell);
+    int e = translate_all(&r, err);
+    if (e == 0) e = finish_target(&r, err);
+    dockerfile__end(&r);
     if (e < 0) dockerfile_fini(ret);
     return e;
 }
@@ -345,13 +301,7 @@ bool dockerfile_is_safe_trigger(const char *s) {
     return *s != '\\'; /* it would go on in the next one */
 }
 
-bool dockerfile_is_add(const char *trigger) {
-    return strncasecmp(trigger, "ADD", 3) == 0;
-}
-
 void dockerfile_fini(struct dockerfile *d) {
     buf_fini(&d->text);
-    strv_fini(&d->bases);
-    strv_fini(&d->names);
-    strv_fini(&d->contents);
+    json_decref(steal_ptr(&d->image));
 }

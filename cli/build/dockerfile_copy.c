@@ -11,100 +11,147 @@
 struct copy {
     const struct instruction *in;
     struct buf options;      /* as Buildah gets them */
-    struct strv words, less; /* sources and target; --exclude */
-    const char *rest;        /* the words, as they are written */
-    bool ours;               /* of the context: a view may do what Buildah does not */
-    bool owner, parents;
+    struct strv words, less; /* expanded sources and target; --exclude */
+    char *from;              /* NULL: the context */
+    bool add, owner, mode, parents, keep_archives, unpack_urls;
 };
 
-/* ---- what is said ---- */
+static const char *target_of(const struct copy *c) {
+    return c->words.v[c->words.n - 1];
+}
 
-/* To Buildah an image may set a variable in NAME, and "tarball:/path" is a file of this machine. */
+/* ---- options and words ---- */
+
+/* An image must not set a variable in NAME: to Buildah, "tarball:/path" is a file of this machine. */
 static int read_from(const struct reader *r, struct copy *c, const char *name, struct err *err) {
-    auto_free char *meant =
-        strchr(name, '$') ? dockerfile__option_value(r, name, false) : need(mem_strdup(name));
+    auto_free char *meant = dockerfile__option_value(r, name, false);
     if (!meant) return dockerfile__error(r, err, "--from=%.100s " NO_PLAIN_VALUE, name);
-    dockerfile__note_named(r, meant);
-    auto_free char *stage = dockerfile__stage(r, meant);
-    buf_printf(&c->options, " --from=%s", stage ? stage : meant);
+    mem_free(c->from);
+    c->from = dockerfile__stage(r, meant);
+    if (!c->from) c->from = steal_ptr(&meant);
+    return dockerfile__use_source(r, c->from);
+}
+
+/* Buildah takes any option that contains "--from" for that one. */
+static int pass_option(const struct reader *r, struct copy *c, const char *name, const char *text,
+                       struct err *err) {
+    auto_free char *value = dockerfile__option_value(r, text, true);
+    const bool mode = str_eq(name, "--chmod");
+    if (mode && (!value || value[strspn(value, "01234567")]))
+        return dockerfile__error(
+            r, err, "--chmod=%.40s is not supported; give the mode in octal, such as 755", text);
+    if (!value || strstr(value, "--"))
+        return dockerfile__error(r, err, "%s=%.100s " NO_PLAIN_VALUE, name, text);
+    if (!*value) return 0;
+    c->mode |= mode;
+    c->owner |= str_eq(name, "--chown");
+    buf_printf(&c->options, " %s=%s", name, value);
     return 0;
 }
 
-static int read_option(struct reader *r, struct copy *c, const char *s, struct err *err) {
-    static const char from[] = "--from=", exclude[] = "--exclude=";
-    if (str_eq(s, "--link") || str_starts(s, "--link=")) return 0;
-    if (str_starts(s, from)) return read_from(r, c, s + sizeof from - 1, err);
-    c->owner |= str_starts(s, "--chown=");
-    if (c->ours && str_starts(s, exclude)) {
-        ensure(strv_add(&c->less, s + sizeof exclude - 1) == 0);
-    } else if (c->ours && (str_eq(s, "--parents") || str_eq(s, "--parents=true"))) {
-        c->parents = true;
-    } else if (!c->ours || !str_eq(s, "--parents=false")) {
-        buf_printf(&c->options, " %s", s);
+static int read_option(struct reader *r, struct copy *c, char *option, struct err *err) {
+    char *value = option;
+    const char *name = strsep(&value, "=");
+    const bool set = !value || str_eq(value, "true");
+    if (value && !c->add && str_eq(name, "--from")) return read_from(r, c, value, err);
+    if (value && (str_eq(name, "--chown") || str_eq(name, "--chmod")))
+        return pass_option(r, c, name, value, err);
+    if (value && c->add && str_eq(name, "--checksum"))
+        return r->asks->buildah >= BUILDAH_CHECKSUMS
+                   ? pass_option(r, c, name, value, err)
+                   : dockerfile__error(
+                         r, err,
+                         "--checksum needs Buildah 1.33; check the file with RUN sha256sum -c");
+    if (c->add && str_eq(name, "--keep-git-dir"))
+        return set ? dockerfile__error(r, err, "--keep-git-dir is not supported; use RUN git clone")
+                   : 0;
+    if (value && str_eq(name, "--exclude")) {
+        char *pattern = NULL;
+        int e = dockerfile__expand(r, value, &pattern, err);
+        if (e == 0) ensure(strv_take(&c->less, pattern) == 0);
+        return e;
+    }
+    if (c->add && str_eq(name, "--unpack")) {
+        c->keep_archives = !set;
+        c->unpack_urls = set;
+    } else if (!c->add && str_eq(name, "--parents")) {
+        c->parents = set;
+    } else if (!str_eq(name, "--link")) {
+        return dockerfile__error(r, err, "%s has no option %.40s", c->in->keyword, name);
     }
     return 0;
 }
 
-/* ["a b", "/c"], or words with blanks between. */
-static void read_words(struct copy *c) {
-    json_auto_t *list = *c->rest == '[' ? json_loads(c->rest, 0, NULL) : NULL;
-    const json_t *one;
-    size_t i, n;
-    json_array_foreach(list, i, one) if (json_is_string(one))
-        ensure(strv_add(&c->words, json_string_value(one)) == 0);
-    for (const char *s = c->rest; !json_is_array(list) && *s; s += n + strspn(s + n, " \t")) {
-        n = strcspn(s, " \t");
-        ensure(strv_take(&c->words, need(mem_strndup(s, n))) == 0);
+static int read_words(const struct reader *r, struct copy *c, const char *text, struct err *err) {
+    auto_strv struct strv words = {0};
+    dockerfile__split(text, &words);
+    if (words.n < 2)
+        return dockerfile__error(r, err, "%s needs a source and a destination", c->in->keyword);
+    for (size_t i = 0; i < words.n; i++) {
+        const bool source = i + 1 < words.n;
+        char *value = NULL;
+        if (source && c->in->n_docs && str_starts(words.v[i], "<<")) continue;
+        int e = dockerfile__expand(r, words.v[i], &value, err);
+        if (e < 0) return e;
+        ensure(strv_take(&c->words, value) == 0);
+        auto_free char *trusted =
+            r->untrusted ? NULL : dockerfile__value(r, &r->stage->trusted, words.v[i]);
+        if (c->add && source && !trusted && r->asks->open_source) *r->asks->open_source = true;
     }
+    return 0;
 }
 
 static int read_copy(struct reader *r, const struct instruction *in, struct copy *c,
                      struct err *err) {
-    const char *next;
+    const char *s = in->rest, *next;
     int e = 0;
-    *c = (struct copy){
-        .in = in, .rest = in->rest, .ours = str_eq(in->keyword, "COPY") && !in->n_docs};
+    *c = (struct copy){.in = in, .add = str_eq(in->keyword, "ADD")};
     buf_init(&c->options, LONGEST);
-    for (const char *s = in->rest; str_starts(s, "--"); s += strspn(s, " \t")) {
-        c->ours &= !str_starts(s, "--from=");
-        s += strcspn(s, " \t");
-    }
-    for (char *option; (next = dockerfile__option(c->rest, &option)) != NULL; c->rest = next) {
-        if (e == 0) e = read_option(r, c, option, err);
+    for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+        e = read_option(r, c, option, err);
         mem_free(option);
     }
-    read_words(c);
-    return e;
+    return e < 0 ? e : read_words(r, c, s, err);
 }
 
 static void free_copy(struct copy *c) {
     buf_fini(&c->options);
     strv_fini(&c->words);
     strv_fini(&c->less);
+    mem_free(c->from);
+}
+
+/* Ends an instruction. Buildah also expands the elements of the JSON form. */
+static void put_words(struct reader *r, const char *const *words, size_t n) {
+    json_auto_t *list = need(json_array());
+    bool plain = true;
+    for (size_t i = 0; i < n; i++) {
+        auto_free char *quoted = dockerfile__quote(*words[i] ? words[i] : ".");
+        plain &= str_eq(quoted, words[i]);
+        ensure(json_array_append_new(list, dockerfile__string(quoted)) == 0);
+    }
+    auto_free char *json = need(json_dumps(list, JSON_COMPACT));
+    for (size_t i = 0; i < (plain ? n : 1); i++) dockerfile__put(r, " %s", plain ? words[i] : json);
+    dockerfile__put(r, "\n");
+}
+
+static void put_head(struct reader *r, const struct copy *c, const char *from, bool for_root) {
+    dockerfile__put(r, "COPY --from=%s%s%s", from, for_root && !c->owner ? " --chown=0:0" : "",
+                    buf_str(&c->options));
 }
 
 /* ---- heredocs ---- */
 
-/* Its file becomes one that a COPY of its own takes to where it belongs. */
-static int copy_heredoc(struct reader *r, const struct copy *c, size_t i, struct err *err) {
-    const struct heredoc *d = &c->in->docs[i];
-    auto_free char *filled = NULL;
-    int e = dockerfile__expand_heredoc(r, c->in, i, &filled, err);
+static int copy_heredoc(struct reader *r, const struct copy *c, const struct heredoc *d,
+                        struct err *err) {
+    auto_free char *content = NULL,
+                   *path = need(mem_printf(DOCKERFILE_INLINED_DIR "/%u/%s", r->n_files++, d->name));
+    int e = dockerfile__expand_heredoc(r, d, &content, err);
     if (e < 0) return e;
-    dockerfile__put(r, "COPY --from=" DOCKERFILE_INLINED "%s %u/%s %s\n", buf_str(&c->options),
-                    r->n_files, d->name, c->words.v[c->words.n - 1]);
-    ensure(strv_take(&r->out->names, need(mem_printf("%u/%s", r->n_files++, d->name))) == 0);
-    ensure(strv_add(&r->out->contents, filled ? filled : d->body) == 0);
-    return 0;
-}
-
-static int copy_heredocs(struct reader *r, const struct copy *c, struct err *err) {
-    int e = 0;
-    if (c->words.n != c->in->n_docs + 1)
-        return dockerfile__error(r, err, "use separate %s instructions for files and heredocs",
-                                 c->in->keyword);
-    for (size_t i = 0; e == 0 && i < c->in->n_docs; i++) e = copy_heredoc(r, c, i, err);
-    return e;
+    put_head(r, c, DOCKERFILE_INLINED, true);
+    if (!c->mode) dockerfile__put(r, " --chmod=644");
+    put_words(r, (const char *[]){path + sizeof DOCKERFILE_INLINED_DIR, target_of(c)}, 2);
+    return r->asks->put_file(r->asks->ctx, path, content, err);
 }
 
 /* ---- parts of the context ---- */
@@ -115,20 +162,14 @@ static bool is_pattern(const char *s) {
 
 static void put_copy(struct reader *r, const struct copy *c, const char *from, const char *source,
                      const char *target) {
-    json_auto_t *first = json_array();
-    dockerfile__put(r, "COPY --from=%s%s%s ", from, c->owner ? "" : " --chown=0:0",
-                    buf_str(&c->options));
-    if (json_array_append_new(need(first), json_string(source)) == 0) /* a name may be no text */
-        dockerfile__put_exec(r, first, target);
-    else
-        dockerfile__put(r, "%s %s", source, target);
-    dockerfile__put(r, "\n");
+    put_head(r, c, from, true);
+    put_words(r, (const char *[]){source, target}, 2);
 }
 
 /* All of PART to the target, which is a folder. TAKES what PART has. */
 static int copy_part(struct reader *r, const struct copy *c, struct dockerfile_part *part,
                      struct err *err) {
-    const char *target = c->words.v[c->words.n - 1];
+    const char *target = target_of(c);
     bool folder = str_ends(target, "/") || str_ends(target, "/.") || str_eq(target, ".");
     auto_free char *to = need(mem_printf("%s%s", target, folder ? "" : "/"));
     char *name;
@@ -181,16 +222,11 @@ static int copy_dir(struct reader *r, const struct copy *c, const char *path, st
     return copy_part(r, c, &part, err);
 }
 
-/* Without quotation marks, escapes and variables: what `find` says of it is what Docker would. */
-static bool is_bare(const char *source) {
-    return !strpbrk(source, "\"'\\$");
-}
-
 /* "yarn.lock*" and ".en[v]", which may mean nothing. Not so "[id]", by which people mean a name, nor what lies in no
  * folder. */
 static bool is_optional(const struct reader *r, const char *source) {
     size_t n = strcspn(source, "*?[");
-    if (!source[n] || !is_bare(source)) return false;
+    if (!source[n] || strchr(source, '\\')) return false;
     for (const char *at = source; (at = strchr(at, '[')) != NULL; at++)
         if (!at[1] || at[2] != ']') return false;
     while (n && source[n - 1] != '/') n--;
@@ -229,21 +265,19 @@ static int copy_renamed(struct reader *r, const struct copy *c, const char *path
             r, err, "%.100s can only be copied into a directory: end the target with /", path);
     auto_free char *root = need(mem_strndup(path, (size_t) (slash - path))), *view = NULL;
     int e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = root}, &view, err);
-    if (e == 0) put_copy(r, c, view, slash + 1, c->words.v[c->words.n - 1]);
+    if (e == 0) put_copy(r, c, view, slash + 1, target_of(c));
     return e;
 }
 
 /* A file that gets another name is copied as it is: no part of the context can rename. */
 static int copy_source(struct reader *r, const struct copy *c, const char *source,
                        struct err *err) {
-    const char *target = c->words.v[c->words.n - 1];
+    const char *target = target_of(c);
     struct strv found = {0};
     bool odd = c->less.n > 0;
-    if (strchr(source, '$') && (odd || c->parents))
-        return dockerfile__error(r, err, "--exclude and --parents need a source without variables");
     auto_free char *cleaned = ignore_clean(source);
     if (!*cleaned && odd) return copy_dir(r, c, "", err);
-    int e = strchr(source, '$') ? 0 : r->asks->find(r->asks->ctx, source, &found, err);
+    int e = r->asks->find(r->asks->ctx, source, &found, err);
     if (e == 0 && !found.n && !c->parents && is_optional(r, source)) return 0;
     if (e == 0 && c->parents) {
         bool missing = !found.n && *cleaned && !is_pattern(source);
@@ -270,7 +304,7 @@ static int is_plain(const struct reader *r, const struct copy *c, bool *ret, str
     *ret = !c->less.n && !c->parents;
     for (size_t i = 0; *ret && i + 1 < c->words.n; i++) {
         struct strv found = {0};
-        if (!is_pattern(c->words.v[i]) || strchr(c->words.v[i], '$')) continue;
+        if (!is_pattern(c->words.v[i])) continue;
         int e = r->asks->find(r->asks->ctx, c->words.v[i], &found, err);
         for (size_t k = 0; k < found.n; k++) *ret &= !is_pattern(found.v[k]);
         nothing += !found.n && is_optional(r, c->words.v[i]);
@@ -284,67 +318,65 @@ static int is_plain(const struct reader *r, const struct copy *c, bool *ret, str
 static int copy_context(struct reader *r, const struct copy *c, struct err *err) {
     bool plain;
     int e = is_plain(r, c, &plain, err);
-    if (e == 0 && plain)
-        dockerfile__put(r, "COPY --from=" DOCKERFILE_CONTEXT "%s%s %s\n",
-                        c->owner ? "" : " --chown=0:0", buf_str(&c->options), c->rest);
+    if (e == 0 && plain) {
+        put_head(r, c, DOCKERFILE_CONTEXT, true);
+        put_words(r, (const char *const *) c->words.v, c->words.n);
+    }
     for (size_t i = 0; e == 0 && !plain && i + 1 < c->words.n; i++)
         e = copy_source(r, c, c->words.v[i], err);
     return e;
 }
 
-/* ---- sources of ADD ---- */
+/* ---- other sources ---- */
 
-/* What the file alone makes of SOURCE, as a word that Buildah takes as it is: mem_free. NULL: there is none. */
-static char *settled(const struct reader *r, const char *source) {
-    auto_free char *value = dockerfile__value(r, &r->own, source);
-    bool plain = !str_empty(value) && *value != '-' && !strpbrk(value, "\"'\\`$<") &&
-                 str_is_utf8(value, strlen(value));
-    return plain ? steal_ptr(&value) : NULL;
-}
-
-/* True: one of them has changed. */
-static bool settle_sources(const struct reader *r, struct copy *c) {
-    bool changed = false, is_text = str_is_utf8(c->rest, strlen(c->rest));
-    for (size_t i = 0; i + 1 < c->words.n; i++) {
-        if (!strchr(c->words.v[i], '$')) continue;
-        char *value = c->in->n_docs || !is_text ? NULL : settled(r, c->words.v[i]);
-        if (!value) {
-            dockerfile__note_open_source(r);
-            continue;
-        }
-        mem_free(c->words.v[i]);
-        c->words.v[i] = value;
-        changed = true;
+static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
+    const char *context = dockerfile__context(r, c->from);
+    const size_t start = r->out->text.len;
+    bool optional = r->asks->optional;
+    if (c->less.n || (c->parents && r->asks->buildah < BUILDAH_PARENTS))
+        return dockerfile__error(r, err,
+                                 "--exclude and --parents are not supported with --from; arrange "
+                                 "the files with RUN in the other stage");
+    put_head(r, c, c->from, context && *context == '/');
+    if (c->parents) dockerfile__put(r, " --parents");
+    put_words(r, (const char *const *) c->words.v, c->words.n);
+    for (size_t i = 0; i + 1 < c->words.n; i++) optional &= strpbrk(c->words.v[i], "*?[") != NULL;
+    if (optional) {
+        const char *line = buf_str(&r->out->text) + start;
+        ensure(strv_take(r->asks->optional, need(mem_strndup(line, strcspn(line, "\n")))) == 0);
     }
-    return changed;
+    return 0;
 }
 
-static void put_words(struct reader *r, const struct copy *c) {
-    json_auto_t *sources = need(json_array());
-    for (size_t i = 0; i + 1 < c->words.n; i++)
-        ensure(json_array_append_new(sources, json_string(c->words.v[i])) == 0);
-    dockerfile__put(r, "%s%s ", c->in->keyword, buf_str(&c->options));
-    dockerfile__put_exec(r, sources, c->words.v[c->words.n - 1]);
-    dockerfile__put(r, "\n");
+/* ADD is the same as COPY, unless a source is a URL or an archive. */
+static int add_source(struct reader *r, const struct copy *c, const char *source, struct err *err) {
+    const bool url = strstr(source, "://") || str_starts(source, "git@");
+    auto_strv struct strv found = {0};
+    bool special = url;
+    int e = url || c->keep_archives ? 0 : r->asks->find(r->asks->ctx, source, &found, err);
+    for (size_t i = 0; i < found.n; i++)
+        special |= r->asks->may_be_archive(r->asks->ctx, found.v[i]);
+    if (e < 0 || !special) return e < 0 ? e : copy_source(r, c, source, err);
+    if (c->less.n || (url && c->unpack_urls))
+        return dockerfile__error(r, err, "%s is not supported for %.100s; use RUN tar",
+                                 c->less.n ? "--exclude" : "--unpack", source);
+    if (url && (str_ends(source, ".git") || strstr(source, ".git#")) &&
+        r->asks->buildah < BUILDAH_CLONES)
+        return dockerfile__error(r, err,
+                                 "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
+    dockerfile__put(r, "ADD%s", buf_str(&c->options));
+    put_words(r, (const char *[]){source, target_of(c)}, 2);
+    return 0;
 }
 
 int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err) {
     struct copy c;
     int e = read_copy(r, in, &c, err);
-    if (e < 0) {
-        free_copy(&c);
-        return e;
-    }
-    if (in->n_docs && !r->asks->heredocs) {
-        e = copy_heredocs(r, &c, err);
-    } else if (r->asks->heredocs && str_eq(in->keyword, "ADD") && settle_sources(r, &c)) {
-        put_words(r, &c);
-    } else if (!c.ours) {
-        dockerfile__put(r, "%s%s %s\n", in->keyword, buf_str(&c.options), c.rest);
-        dockerfile__put_docs(r, in);
-    } else {
-        e = copy_context(r, &c, err);
-    }
+    for (size_t i = 0; e == 0 && c.add && i + 1 < c.words.n; i++)
+        e = add_source(r, &c, c.words.v[i], err);
+    if (e == 0 && !c.add && c.words.n > 1)
+        e = c.from ? copy_from(r, &c, err) : copy_context(r, &c, err);
+    for (size_t i = 0; e == 0 && i < in->n_docs; i++) e = copy_heredoc(r, &c, &in->docs[i], err);
     free_copy(&c);
     return e;
 }

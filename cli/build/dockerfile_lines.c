@@ -32,35 +32,82 @@ void dockerfile__put(struct reader *r, const char *fmt, ...) {
     mem_free(text);
 }
 
-void dockerfile__put_exec(struct reader *r, const json_t *words, const char *last) {
-    char *text = need(words ? json_dumps(words, JSON_COMPACT) : mem_strdup("[]"));
-    size_t n = strlen(text) - 1;
-    struct buf *out = &r->out->text;
-    buf_add(out, text, n);
-    buf_puts(out, n > 1 ? ",\"" : "\"");
-    mem_free(text);
-    for (; *last; last++)
-        if (strchr("\"\\", *last))
-            buf_printf(out, "\\%c", *last);
-        else if (*last == '\n')
-            buf_puts(out, "\\n");
-        else if ((unsigned char) *last < ' ')
-            buf_printf(out, "\\u%04x", *last);
-        else
-            buf_putc(out, *last);
-    buf_puts(out, "\"]");
+char *dockerfile__quote(const char *value) {
+    bool plain = *value && !strchr("-[#", *value);
+    struct buf b;
+    for (const char *s = value; *s; s++)
+        plain &= isgraph((unsigned char) *s) && !strchr("\"'\\$<", *s);
+    if (plain) return need(mem_strdup(value));
+    buf_init(&b, 4 * strlen(value) + 8);
+    buf_putc(&b, '\'');
+    for (const char *s = value; *s; s++) {
+        if (*s == '\'') buf_puts(&b, "'\\'");
+        buf_putc(&b, *s);
+    }
+    buf_putc(&b, '\'');
+    return need(buf_take(&b));
 }
 
-void dockerfile__put_docs(struct reader *r, const struct instruction *in) {
+char *dockerfile__with_heredocs(const struct instruction *in, const char *text) {
+    struct buf b;
+    buf_init(&b, 4 * LONGEST);
+    buf_puts(&b, text);
     for (size_t i = 0; i < in->n_docs; i++)
-        dockerfile__put(r, "%s%s\n", in->docs[i].body, in->docs[i].name);
+        buf_printf(&b, "\n%s%s", in->docs[i].body, in->docs[i].name);
+    return need(buf_take(&b));
+}
+
+json_t *dockerfile__string(const char *text) {
+    size_t len = strlen(text);
+    struct buf b;
+    buf_init(&b, 3 * len + 8);
+    for (size_t i = 0, n; i < len; i += n ? n : 1) {
+        uint32_t character;
+        n = str_utf8(text + i, len - i, &character);
+        buf_add(&b, n ? text + i : "\xef\xbf\xbd", n ? n : 3);
+    }
+    auto_free char *valid = need(buf_take(&b));
+    return need(json_string(valid));
+}
+
+/* ---- lists ---- */
+
+json_t *dockerfile__strings(const struct strv *list) {
+    json_t *array = need(json_array());
+    for (size_t i = 0; i < list->n; i++)
+        ensure(json_array_append_new(array, dockerfile__string(list->v[i])) == 0);
+    return array;
+}
+
+json_t *dockerfile__exec_form(const char *text) {
+    if (*text != '[') return NULL;
+    json_auto_t *valid = dockerfile__string(text),
+                *list = json_loads(json_string_value(valid), 0, NULL);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!json_is_string(json_array_get(list, i))) return NULL;
+    return json_incref(list);
+}
+
+void dockerfile__split(const char *text, struct strv *ret) {
+    json_auto_t *list = dockerfile__exec_form(text);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        ensure(strv_add(ret, json_string_value(json_array_get(list, i))) == 0);
+    for (size_t n; !list && *text; text += n + strspn(text + n, " \t")) {
+        n = strcspn(text, " \t");
+        ensure(strv_take(ret, need(mem_strndup(text, n))) == 0);
+    }
 }
 
 /* ---- names ---- */
 
-const char *dockerfile__option(const char *s, char **ret) {
+bool dockerfile__has_keyword(const char *s, const char *keyword) {
+    size_t n = strlen(keyword);
+    return strncasecmp(s, keyword, n) == 0 && isblank((unsigned char) s[n]);
+}
+
+const char *dockerfile__option(const struct reader *r, const char *s, char **ret) {
     if (!str_starts(s, "--")) return NULL;
-    size_t n = strcspn(s, " \t");
+    size_t n = dockerfile__word(r, s);
     *ret = need(mem_strndup(s, n));
     return s + n + strspn(s + n, " \t");
 }
@@ -73,9 +120,14 @@ char *dockerfile__stage(const struct reader *r, const char *s) {
     return NULL;
 }
 
-void dockerfile__note_named(const struct reader *r, const char *name) {
-    auto_free char *stage = name ? dockerfile__stage(r, name) : NULL;
-    if (r->asks->named && name && !stage) ensure(strv_add(r->asks->named, name) == 0);
+int dockerfile__use_source(const struct reader *r, const char *name) {
+    auto_free char *stage = dockerfile__stage(r, name);
+    json_auto_t *image = NULL;
+    uint64_t number;
+    if (r->untrusted || stage || dockerfile__context(r, name) || str_eq(name, "scratch") ||
+        str_to_u64(name, r->stages.n, &number) == 0)
+        return 0;
+    return r->asks->image(r->asks->ctx, name, &image);
 }
 
 const char *dockerfile__context(const struct reader *r, const char *name) {
@@ -117,7 +169,7 @@ static size_t blanks(const char *s, size_t n) {
     return i;
 }
 
-bool dockerfile__is_comment(const char *s, size_t n) {
+static bool is_comment(const char *s, size_t n) {
     size_t i = blanks(s, n);
     return i == n || s[i] == '#';
 }
@@ -133,7 +185,7 @@ static void join(struct reader *r, const char *s, size_t n, struct buf *to) {
     size_t kept = without_escape(r, s, n);
     buf_add(to, s, kept);
     while (kept < n && next_line(r, &s, &n)) {
-        if (dockerfile__is_comment(s, n)) {
+        if (is_comment(s, n)) {
             kept = 0;
             n = 1; /* it goes on behind the comment */
             continue;
@@ -215,18 +267,18 @@ static int read_instruction(struct reader *r, const char *s, size_t n, struct in
     r->first_line = r->line;
     r->first_column = (unsigned) blanks(s, n) + 1;
     join(r, s, n, &joined);
-    in->n_lines = r->line - r->first_line + 1;
     in->joined = need(buf_take(&joined));
+    for (char *end = strchr(in->joined, 0); end > in->joined && isspace((unsigned char) end[-1]);)
+        *--end = 0;
     const char *word = in->joined + strspn(in->joined, " \t");
     size_t len = strcspn(word, " \t");
     in->keyword = need(mem_strndup(word, len));
     for (char *p = in->keyword; *p; p++) *p = (char) toupper((unsigned char) *p);
     in->rest = word + len + strspn(word + len, " \t");
-    bool may =
-        str_eq(in->keyword, "RUN") || str_eq(in->keyword, "COPY") || str_eq(in->keyword, "ADD");
-    int e = may ? read_heredocs(r, in, err) : 0;
-    in->raw_len = (size_t) (r->at - in->raw);
-    return e;
+    const char *head = str_eq(in->keyword, "ONBUILD") ? in->rest : word;
+    bool may = dockerfile__has_keyword(head, "RUN") || dockerfile__has_keyword(head, "COPY") ||
+               dockerfile__has_keyword(head, "ADD");
+    return may ? read_heredocs(r, in, err) : 0;
 }
 
 /* "# escape=`" on one of the first lines. */
@@ -235,50 +287,66 @@ static void look_for_escape(struct reader *r, const char *s, size_t n) {
     size_t len = 0;
     for (size_t i = 0; i < n && len + 1 < sizeof word; i++)
         if (s[i] != ' ' && s[i] != '\t') word[len++] = (char) tolower((unsigned char) s[i]);
-    if (str_starts(word, "#escape=") && word[8]) r->escape = word[8];
+    if (str_starts(word, "#escape=") && word[8])
+        r->escape = word[8];
+    else
+        r->past_directives = !str_starts(word, "#syntax=") && !str_starts(word, "#check=");
 }
 
 void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_ops *asks,
                        struct dockerfile *out) {
     *r = (struct reader){.at = text, .escape = '\\', .asks = asks, .out = out};
     if (str_starts(r->at, "\xef\xbb\xbf")) r->at += 3;
-    dockerfile__begin_variables(r);
+    dockerfile__set_platform(r);
+}
+
+void dockerfile__end(struct reader *r) {
+    for (size_t i = 0; r->states && i < r->stages.n; i++) {
+        json_decref(r->states[i].image);
+        strv_fini(&r->states[i].env.all);
+        strv_fini(&r->states[i].all.all);
+        strv_fini(&r->states[i].trusted.all);
+    }
+    mem_free(r->states);
+    strv_fini(&r->stages);
+    strv_fini(&r->unseen);
+    strv_fini(&r->global.all);
 }
 
 int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err) {
     const char *s;
     size_t n;
     while (next_line(r, &s, &n)) {
-        if (!dockerfile__is_comment(s, n)) {
+        if (!is_comment(s, n)) {
             *ret = (struct instruction){0};
             int e = read_instruction(r, s, n, ret, err);
             if (e < 0) dockerfile__free(ret);
             return e < 0 ? e : 1;
         }
-        if (r->first_line) continue; /* directives stand before every instruction */
-        look_for_escape(r, s, n);
-        if (r->out) dockerfile__put(r, "%.*s\n", (int) n, s);
+        if (!r->first_line && !r->past_directives) look_for_escape(r, s, n);
     }
     return 0;
 }
 
 /* ---- FROM ---- */
 
-void dockerfile__read_from(const char *rest, struct from *ret) {
+void dockerfile__read_from(const struct reader *r, const char *rest, struct from *ret) {
     static const char platform[] = "--platform=";
     const char *s = rest, *next;
     *ret = (struct from){0};
-    for (char *option; (next = dockerfile__option(s, &option)) != NULL; s = next) {
+    for (char *option; (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
         if (!ret->platform && str_starts(option, platform))
             ret->platform = need(mem_strdup(option + sizeof platform - 1));
-        ret->n_options = (size_t) (s - rest) + strlen(option);
+        else
+            ret->malformed = true;
         mem_free(option);
     }
     size_t n = strcspn(s, " \t");
     ret->image = need(mem_strndup(s, n));
     s += n + strspn(s + n, " \t");
-    bool named = strncasecmp(s, "as", 2) == 0 && (s[2] == ' ' || s[2] == '\t');
-    s = named ? s + 2 + strspn(s + 2, " \t") : "";
+    bool named = dockerfile__has_keyword(s, "AS");
+    if (named) s += 2 + strspn(s + 2, " \t");
+    ret->malformed |= named ? !isalpha((unsigned char) *s) || strpbrk(s, " \t\\") : *s != 0;
     ret->name = need(mem_strndup(s, strcspn(s, " \t")));
     for (char *p = ret->name; *p; p++) *p = (char) tolower((unsigned char) *p);
 }

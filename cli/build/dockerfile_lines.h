@@ -8,9 +8,17 @@
 #include "cli/core/cli.h"
 #include "dockerfile.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
 #include "variables.h"
 
-enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX };
+enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX, STAGES_MAX = 1000 };
+enum {
+    BUILDAH_SEES_MOUNTS = 133,
+    BUILDAH_CHECKSUMS = 133,
+    BUILDAH_CLONES = 138,
+    BUILDAH_DISCARDS_WRITES = 139,
+    BUILDAH_PARENTS = 140
+};
 
 #define NO_PLAIN_VALUE "does not expand to a known, simple value: set it with ARG or ENV"
 
@@ -19,10 +27,13 @@ struct heredoc {
     bool quoted, tabs; /* <<'X': no expansion; <<-X: strip leading tabs */
 };
 
-/* State inherited by stages that are based on this one. */
-struct kept {
-    struct variables variables, seen;
-    struct strv arguments;
+struct stage {
+    json_t *image;            /* as in struct dockerfile, without "Env" */
+    json_t *config;           /* borrowed from it */
+    struct variables env;     /* the image's */
+    struct variables all;     /* those and the arguments */
+    struct variables trusted; /* the values among them that no base image can influence */
+    bool has_cmd;             /* its own, which ENTRYPOINT does not reset */
 };
 
 struct reader {
@@ -31,102 +42,114 @@ struct reader {
     char escape;
     const struct dockerfile_ops *asks; /* options and callbacks */
     struct dockerfile *out;
-    struct strv stages, shells; /* of the file so far; their SHELL as JSON, "" = the default */
-    struct strv unseen;         /* stages that mounts or ONBUILD read (dockerfile__indirect_uses) */
-    struct strv volumes;        /* of the current stage */
-    char *shell;                /* JSON; NULL: the default */
-    bool no_folder;             /* WORKDIR has not been created yet */
-    unsigned n_files;
+    struct strv stages;   /* their names, up to the current one */
+    struct stage *states; /* parallel to them */
+    size_t states_cap;
+    struct stage *stage; /* the current one; NULL while only the global arguments apply */
+    struct variables global;
+    struct strv unseen; /* stages that mounts read (dockerfile__indirect_uses) */
+    bool past_directives;
+    bool in_trigger, untrusted; /* the instruction comes from ONBUILD; from that of a base image */
+    bool workdir_pending;       /* WORKDIR has not been created yet */
+    size_t recorded;            /* the length of the output that the history covers */
+    unsigned n_files, n_ports;
     unsigned first_line, first_column; /* of the current instruction */
-    struct variables global, own;      /* before the first FROM; in the current stage */
-    struct variables seen;             /* OWN plus the base image's ENV */
-    bool asks_images;                  /* base images' ENV must be fetched for SEEN */
-    struct kept *kept;                 /* variables of each earlier stage */
-    size_t n_kept, kept_cap;
-    struct strv arguments; /* the current stage's ARGs: "NAME" or "NAME=DEFAULT" */
-    bool start_interval;   /* a HEALTHCHECK set it, so later ones must override it */
 };
 
 /* One instruction: JOINED is one line without continuations and comments. */
 struct instruction {
     const char *raw;
-    size_t raw_len;
     char *joined, *keyword; /* in capitals */
     const char *rest;       /* points into JOINED, after the keyword */
     struct heredoc docs[HEREDOCS_MAX];
     size_t n_docs;
-    unsigned n_lines; /* without heredocs */
-    bool filled;      /* REST was expanded and differs from RAW */
 };
 
 /* Returns -EINVAL, with the current instruction's position in ERR. */
 int dockerfile__error(const struct reader *r, struct err *err, const char *fmt, ...)
     printf_like(3, 4);
 
-/* With OUT NULL, nothing is written. Clean up with dockerfile__end_variables. */
+/* With OUT NULL, nothing is written. Clean up with dockerfile__end. */
 void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_ops *asks,
                        struct dockerfile *out);
-/* Returns 1 with the next instruction (dockerfile__free), or 0 at the end. Leading directives are copied unchanged. */
+void dockerfile__end(struct reader *r);
+/* Returns 1 with the next instruction (dockerfile__free), or 0 at the end. */
 must_use int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err);
 void dockerfile__free(struct instruction *in);
-bool dockerfile__is_comment(const char *s, size_t n);
+/* Whether S is KEYWORD, in any case, and its arguments. */
+bool dockerfile__has_keyword(const char *s, const char *keyword);
 /* The length of the first word of S, including quoted spaces. */
 size_t dockerfile__word(const struct reader *r, const char *s);
 
 /* FROM [--platform=P] IMAGE [AS NAME] */
 struct from {
-    size_t n_options;   /* bytes before IMAGE, without trailing spaces */
+    bool malformed;
     char *platform;     /* unexpanded; NULL if absent */
     char *image, *name; /* NAME is lower case; "" if absent */
 };
-void dockerfile__read_from(const char *rest, struct from *ret);
+void dockerfile__read_from(const struct reader *r, const char *rest, struct from *ret);
 void dockerfile__free_from(struct from *f);
 
 void dockerfile__put(struct reader *r, const char *fmt, ...) printf_like(2, 3);
-/* Writes WORDS (may be NULL) and LAST in exec form, ["a","b"]. LAST need not be UTF-8. */
-void dockerfile__put_exec(struct reader *r, const json_t *words, const char *last);
-/* Writes IN's heredocs, for a Buildah that supports them. */
-void dockerfile__put_docs(struct reader *r, const struct instruction *in);
+/* VALUE as a word that Buildah takes literally (mem_free). */
+char *dockerfile__quote(const char *value);
+/* TEXT, followed by IN's heredocs (mem_free). */
+char *dockerfile__with_heredocs(const struct instruction *in, const char *text);
+/* A new JSON string. As in Docker, invalid UTF-8 becomes U+FFFD. */
+json_t *dockerfile__string(const char *text);
+json_t *dockerfile__strings(const struct strv *list);
+/* TEXT as a new array of strings; NULL if it is not one. */
+json_t *dockerfile__exec_form(const char *text);
+/* Adds the elements of such an array, or else the words between blanks. */
+void dockerfile__split(const char *text, struct strv *ret);
 
 /* If S starts with an option ("--x=y"), copies it to *RET (mem_free) and returns the rest; otherwise NULL. */
-const char *dockerfile__option(const char *s, char **ret);
+const char *dockerfile__option(const struct reader *r, const char *s, char **ret);
 /* If S names a stage, ignoring case, returns the lower-case name (mem_free); otherwise NULL. */
 char *dockerfile__stage(const struct reader *r, const char *s);
-/* Records that the Dockerfile reads from NAME (NULL: unknown), which may be an image. */
-void dockerfile__note_named(const struct reader *r, const char *name);
+/* Makes NAME available for `from=`, if it is an image. */
+must_use int dockerfile__use_source(const struct reader *r, const char *name);
 /* The value of the additional context NAME, or NULL. */
 const char *dockerfile__context(const struct reader *r, const char *name);
 
-/* Adds one string per stage to RET: "" unless a later stage's mount or ONBUILD may read that stage. */
+/* Adds one string per stage to RET: "" unless a later stage's mount may read that stage. */
 void dockerfile__indirect_uses(const char *text, const struct dockerfile_ops *asks,
                                struct strv *ret);
 
-/* Writes "RUN" and the options at the start of S. *RET points after them. */
-must_use int dockerfile__run_options(struct reader *r, const char *s, const char **ret,
-                                     struct err *err);
-
-/* Expand the variable forms in IN that Buildah lacks; or all variables in heredoc I, into *RET (mem_free; NULL if it
- * has none). */
-must_use int dockerfile__expand(struct reader *r, struct instruction *in, struct err *err);
-must_use int dockerfile__expand_heredoc(struct reader *r, const struct instruction *in, size_t i,
-                                        char **ret, struct err *err);
+/* Expand the variables in WORD or D into *RET (mem_free). */
+must_use int dockerfile__expand(const struct reader *r, const char *word, char **ret,
+                                struct err *err);
+must_use int dockerfile__expand_heredoc(const struct reader *r, const struct heredoc *d, char **ret,
+                                        struct err *err);
 /* Expands the word TEXT with V (mem_free). NULL: the value is unknown. */
 char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text);
-/* The same for an option value, which must not inject options. SEEN: also use the image's ENV. */
-char *dockerfile__option_value(const struct reader *r, const char *text, bool seen);
-/* Writes a step that makes the cache miss if an argument that IN uses has another value. */
-void dockerfile__put_cache_key(struct reader *r, const struct instruction *in);
-void dockerfile__learn(struct reader *r, const struct instruction *in); /* records ARG and ENV */
-void dockerfile__begin_variables(struct reader *r);
-void dockerfile__keep_variables(struct reader *r); /* at the end of a stage */
-void dockerfile__take_variables(struct reader *r, const char *image,
-                                const char *stage); /* at its start */
-void dockerfile__end_variables(struct reader *r);
+/* The same for an option value, which must not inject options. FROM_IMAGE: the base image may influence it. */
+char *dockerfile__option_value(const struct reader *r, const char *text, bool from_image);
+void dockerfile__set_platform(struct reader *r);
 
-static inline void dockerfile__note_open_source(const struct reader *r) {
-    if (r->asks->open_source) *r->asks->open_source = true;
-}
+struct pairs {
+    struct pair {
+        char *name, *value; /* expanded; an ARG may have no value */
+        bool trusted;
+    } * v;
+    size_t n, cap;
+};
+must_use int dockerfile__read_pairs(const struct reader *r, const struct instruction *in,
+                                    struct pairs *ret, struct err *err);
+void dockerfile__free_pairs(struct pairs *p);
+#define auto_pairs __attribute__((cleanup(dockerfile__free_pairs)))
 
-must_use int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err);
+/* Sets CONFIG[MAP][KEY], and takes VALUE. */
+void dockerfile__set_entry(json_t *config, const char *map, const char *key, json_t *value);
+/* New arrays: the stage's shell with SCRIPT; the same, unless TEXT has the exec form. */
+json_t *dockerfile__shell_command(const struct reader *r, const char *script);
+json_t *dockerfile__command(const struct reader *r, const char *text);
+
+typedef int dockerfile__handler(struct reader *r, const struct instruction *in, struct err *err);
+dockerfile__handler dockerfile__arg, dockerfile__cmd, dockerfile__copy, dockerfile__entrypoint,
+    dockerfile__env, dockerfile__expose, dockerfile__global_arg, dockerfile__healthcheck,
+    dockerfile__label, dockerfile__maintainer, dockerfile__onbuild, dockerfile__run,
+    dockerfile__shell, dockerfile__stopsignal, dockerfile__user, dockerfile__volume,
+    dockerfile__workdir;
 
 #endif

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Translates `RUN --mount`. step.h resolves the targets, because it knows WORKDIR. */
+/* Translates RUN. step.h resolves the targets of its mounts, because it knows WORKDIR. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,43 +10,24 @@
 #include "dockerfile_lines.h"
 #include "step.h"
 
-#define NO_NETWORK "--mount=type=tmpfs,target=" STEP_NO_NETWORK
+#define STEP_OPTION " --mount=type=tmpfs,target=" STEP_FILE
+
+enum { SHOWN_MAX = 2000 };
 
 struct mount {
-    char *type, *target, *source, *from, *id, *env; /* NULL: not said */
-    bool writes;
-    struct buf rest; /* ",ro,sharing=locked" */
+    const char *type, *target, *source, *from, *id, *env, *uid, *gid, *mode, *size,
+        *sharing; /* NULL: not given */
+    bool read_only, writes, required;
 };
 
-static void free_mount(struct mount *m) {
-    char *const all[] = {m->type, m->target, m->source, m->from, m->id, m->env};
-    for (size_t i = 0; i < array_len(all); i++) mem_free(all[i]);
-    buf_fini(&m->rest);
-}
+struct run {
+    struct buf binds, others; /* Buildah's options */
+    struct strv secrets;      /* "ID,UID,GID,MODE" */
+    bool no_network;
+};
 
 static bool is_type(const struct mount *m, const char *type) {
     return str_eq(m->type ? m->type : "bind", type);
-}
-
-/* Where the value of KEY, N letters, belongs; NULL: to the rest. */
-static char **field_of(struct mount *m, const char *key, size_t n) {
-    const struct {
-        const char *key;
-        char **to;
-    } known[] = {{"type", &m->type},          {"target", &m->target}, {"dst", &m->target},
-                 {"destination", &m->target}, {"source", &m->source}, {"src", &m->source},
-                 {"from", &m->from},          {"id", &m->id},         {"env", &m->env}};
-    for (size_t i = 0; i < array_len(known); i++)
-        if (strlen(known[i].key) == n && strncmp(known[i].key, key, n) == 0) return known[i].to;
-    return NULL;
-}
-
-static bool says_writes(const char *s, size_t n) {
-    static const char *const all[] = {"rw",       "rw=true",       "readwrite", "readwrite=true",
-                                      "ro=false", "readonly=false"};
-    for (size_t i = 0; i < array_len(all); i++)
-        if (strlen(all[i]) == n && strncmp(all[i], s, n) == 0) return true;
-    return false;
 }
 
 /* PART, "KEY=VALUE", without its variables; false: it cannot be. No image says what is mounted from where. */
@@ -80,148 +62,264 @@ static char *fill_mount(const struct reader *r, const char *option, struct err *
     return filled;
 }
 
-static void read_mount(const char *s, struct mount *m) {
-    buf_init(&m->rest, LONGEST);
-    for (size_t n; *s; s += n + (s[n] != 0)) {
-        n = strcspn(s, ",");
-        size_t key = strcspn(s, "=,");
-        char **field = key < n ? field_of(m, s, key) : NULL;
-        /* Alone it is too much for Buildah before 1.39. */
-        bool required = n == sizeof "required" - 1 && strncmp(s, "required", n) == 0;
-        if (field) {
-            mem_free(*field);
-            *field = need(mem_strndup(s + key + 1, n - key - 1));
-        } else if (says_writes(s, n)) {
-            m->writes = true;
-        } else {
-            buf_printf(&m->rest, ",%.*s%s", (int) n, s, required ? "=true" : "");
-        }
+static void to_lower(char *s) {
+    for (; *s; s++) *s = (char) tolower((unsigned char) *s);
+}
+
+static bool read_mount_flag(struct mount *m, const char *key, char *value) {
+    if (value) to_lower(value);
+    bool set = !value || str_eq(value, "true") || str_eq(value, "t") || str_eq(value, "1");
+    if (!set && !str_eq(value, "false") && !str_eq(value, "f") && !str_eq(value, "0")) return false;
+    if (str_eq(key, "required")) {
+        m->required = set;
+        return true;
     }
+    bool ro = str_eq(key, "ro") || str_eq(key, "readonly");
+    m->read_only = ro == set;
+    m->writes = ro != set;
+    return ro || str_eq(key, "rw") || str_eq(key, "readwrite");
 }
 
-/* Only the text of a step counts for Buildah's cache. */
-static int digest_of(const struct reader *r, const struct mount *m, char ret[static FILES_HEX],
-                     struct err *err) {
-    const char *from = m->from ? m->from : "", *source = m->source ? m->source : "";
-    snprintf(ret, FILES_HEX, "%s", m->from ? "1" : STEP_FROM_NOTHING);
-    if (!is_type(m, "bind")) return 0;
-    auto_free char *stage = dockerfile__stage(r, from);
-    return r->asks->digest(r->asks->ctx, stage ? stage : from,
-                           stage ? buf_str(&r->out->text) : NULL, source, ret, err);
+static bool read_mount_field(struct mount *m, const char *key, char *value) {
+    const struct {
+        const char *key, **to;
+    } known[] = {{"type", &m->type},     {"target", &m->target},
+                 {"dst", &m->target},    {"destination", &m->target},
+                 {"source", &m->source}, {"src", &m->source},
+                 {"from", &m->from},     {"id", &m->id},
+                 {"env", &m->env},       {"uid", &m->uid},
+                 {"gid", &m->gid},       {"mode", &m->mode},
+                 {"size", &m->size},     {"sharing", &m->sharing}};
+    for (size_t i = 0; value && i < array_len(known); i++) {
+        if (!str_eq(known[i].key, key)) continue;
+        if (str_eq(key, "type") || str_eq(key, "sharing")) to_lower(value);
+        *known[i].to = *value ? value : NULL;
+        return true;
+    }
+    /* Buildah's options for SELinux have no effect on a view. */
+    return str_eq(key, "z") || str_eq(key, "relabel") || read_mount_flag(m, key, value);
 }
 
-/* Of a type that is "bind" nothing is said: Buildah 1.39 would make a digest of its own, with times in it. */
-static void put_mount(const struct reader *r, const struct mount *m, const char *target,
-                      struct buf *to) {
-    auto_free char *stage = m->from ? dockerfile__stage(r, m->from) : NULL;
-    buf_puts(to, " --mount=");
-    if (!is_type(m, "bind")) buf_printf(to, "type=%s,", m->type);
-    buf_printf(to, "target=%s", target);
-    if (m->id) buf_printf(to, ",id=%s", m->id);
-    if (m->source) buf_printf(to, ",source=%s", m->source);
-    if (m->from) buf_printf(to, ",from=%s", stage ? stage : m->from);
+/* M points into TEXT afterwards. */
+static int read_mount(const struct reader *r, char *text, struct mount *m, struct err *err) {
+    for (char *rest = text, *value; (value = strsep(&rest, ",")) != NULL;) {
+        char *key = strsep(&value, "=");
+        to_lower(key);
+        if (!read_mount_field(m, key, value))
+            return dockerfile__error(r, err, "--mount: unknown or invalid option '%.40s'", key);
+    }
+    if (m->env && !is_type(m, "secret"))
+        return dockerfile__error(r, err, "--mount: env= requires type=secret");
+    if (is_type(m, "secret") || is_type(m, "ssh")) return 0;
+    if (!is_type(m, "bind") && !is_type(m, "cache") && !is_type(m, "tmpfs"))
+        return dockerfile__error(r, err,
+                                 "--mount: the type must be bind, cache, tmpfs, secret or ssh");
+    return m->target ? 0 : dockerfile__error(r, err, "--mount lacks a target");
+}
+
+/* ---- Buildah's options ---- */
+
+static void put_field(struct buf *to, const char *key, const char *prefix, const char *value) {
+    if (!value) return;
+    const char *quote = strpbrk(value, " \t") ? "\"" : "";
+    buf_printf(to, "%s=%s%s%s%s", key, prefix, quote, value, quote);
+}
+
+static void put_target(struct buf *to, const char *key, const char *mark, const char *target) {
+    auto_free char *prefix = need(mem_printf(STEP_MOUNT "%s/t=", mark));
+    put_field(to, key, prefix, target);
+}
+
+static void put_attributes(struct buf *to, const struct mount *m) {
+    put_field(to, ",uid", "", m->uid);
+    put_field(to, ",gid", "", m->gid);
+    put_field(to, ",mode", "", m->mode);
+    if (m->required) buf_puts(to, ",required=true");
+}
+
+/* Only the text of a step counts for Buildah's cache, so the target includes a digest. The type is omitted, or Buildah 1.39
+ * would add its own digest, which depends on times. */
+static int put_bind(struct reader *r, const struct mount *m, struct buf *to, struct err *err) {
+    const char *given = m->from ? m->from : "", *source = m->source ? m->source : "";
+    const char *context = m->from ? dockerfile__context(r, given) : "/";
+    auto_free char *from = dockerfile__stage(r, given);
+    char digest[FILES_HEX] = "1", mark[FILES_HEX + 2];
+    int e = r->asks->digest(r->asks->ctx, from ? from : given, from ? buf_str(&r->out->text) : NULL,
+                            source, digest, err);
+    if (e == -ENOENT && !m->from)
+        return dockerfile__error(r, err, "%.100s " DOCKERFILE_MISSING, source);
+    if (e == 0 && m->writes && !m->from)
+        e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = ""}, &from, err);
+    if (e < 0) return e;
+    snprintf(mark, sizeof mark, "%s%s%s", context && *context == '/' ? STEP_CHOWN : "",
+             m->writes && m->from && r->asks->buildah < BUILDAH_DISCARDS_WRITES ? STEP_DISCARD : "",
+             digest);
+    put_target(to, " --mount=target", mark, m->target);
+    put_field(to, ",source", "", m->source);
+    put_field(to, ",from", "", from ? from : m->from);
     if (m->writes) buf_puts(to, ",rw");
-    buf_puts(to, buf_str(&m->rest));
+    return 0;
 }
 
-/* The number that REST has for KEY, as ",uid=". */
-static unsigned long number_of(const struct mount *m, const char *key, int base,
-                               unsigned long otherwise) {
-    const char *at = strstr(buf_str(&m->rest), key);
-    return at ? strtoul(at + strlen(key), NULL, base) : otherwise;
-}
-
-/* To an old Buildah the id of a cache is a path, and one cache would lie within another. With BuildKit one of another
- * owner or mode is another cache. Buildah gives those to a new one only, and the mode less its umask: MARK has it for the step. */
-static void set_apart(struct mount *m, char mark[static FILES_HEX]) {
-    char sum[FILES_HEX];
-    bool has_mode = strstr(buf_str(&m->rest), ",mode=") != NULL;
-    if (!is_type(m, "cache") || !m->id) return;
-    unsigned long uid = number_of(m, ",uid=", 10, 0), gid = number_of(m, ",gid=", 10, 0),
-                  mode = number_of(m, ",mode=", 8, 0755);
-    auto_free char *id = ignore_clean(m->id),
+/* An old Buildah uses the ID as a path, so that one cache could contain another. With BuildKit, another owner or mode
+ * selects another cache. Buildah applies its umask to the mode, so the step sets it again. */
+static void put_cache(const struct mount *m, struct buf *to) {
+    char sum[FILES_HEX], mark[32] = STEP_FROM_NOTHING;
+    unsigned long uid = m->uid ? strtoul(m->uid, NULL, 10) : 0,
+                  gid = m->gid ? strtoul(m->gid, NULL, 10) : 0,
+                  mode = m->mode ? strtoul(m->mode, NULL, 8) : 0755;
+    auto_free char *id = ignore_clean(m->id ? m->id : m->target),
                    *all = need(mem_printf("/%s,%lu,%lu,%lo", id, uid, gid, mode));
     files_sha256(all, strlen(all), sum);
-    mem_free(m->id);
-    m->id = need(mem_strndup(sum, 16));
-    if (has_mode && !m->from && !m->source) snprintf(mark, FILES_HEX, STEP_MODE "%lo", mode);
+    if (m->mode) snprintf(mark, sizeof mark, STEP_MODE "%lo", mode);
+    put_target(to, " --mount=type=cache,target", mark, m->target);
+    buf_printf(to, ",id=%.16s%s", sum, m->read_only ? ",ro" : "");
+    put_field(to, ",sharing", "",
+              m->sharing && str_eq(m->sharing, "private") ? "locked" : m->sharing);
+    put_attributes(to, m);
 }
 
-/* What is not said, as Docker has it. */
-static void fill_in(struct mount *m) {
+/* Buildah has one file for each secret of a step. */
+static int note_secret(const struct reader *r, const char *id, const struct mount *m,
+                       struct strv *secrets, struct err *err) {
+    auto_free char *entry = need(mem_printf("%s,%s,%s,%s", id, m->uid ? m->uid : "",
+                                            m->gid ? m->gid : "", m->mode ? m->mode : ""));
+    for (size_t i = 0; i < secrets->n; i++)
+        if (strncmp(secrets->v[i], entry, strlen(id) + 1) == 0 && !str_eq(secrets->v[i], entry))
+            return dockerfile__error(
+                r, err, "give all mounts of the secret %.60s the same uid, gid and mode", id);
+    ensure(strv_add(secrets, entry) == 0);
+    return 0;
+}
+
+static int put_secret(const struct reader *r, const struct mount *m, struct run *run,
+                      struct err *err) {
     const char *slash = m->target ? strrchr(m->target, '/') : NULL;
-    bool secret = is_type(m, "secret");
-    if (secret && !m->id && m->target) m->id = need(mem_strdup(slash ? slash + 1 : m->target));
-    if (secret && !m->target && !m->env && m->id)
-        m->target = need(mem_printf("/run/secrets/%s", m->id));
-    if (is_type(m, "cache") && !m->id && m->target) m->id = need(mem_strdup(m->target));
-}
-
-static int write_mount(struct reader *r, const char *option, struct buf *binds, struct buf *others,
-                       struct err *err) {
-    char digest[FILES_HEX];
-    struct mount m = {0};
-    auto_free char *filled = fill_mount(r, option, err);
-    if (!filled) return -EINVAL;
-    read_mount(filled, &m);
-    fill_in(&m);
-    dockerfile__note_named(r, m.from);
-    struct buf *to = is_type(&m, "bind") ? binds : others;
-    int e = digest_of(r, &m, digest, err);
-    set_apart(&m, digest);
-    if (e == -ENOENT && !m.from && m.source)
-        e = dockerfile__error(r, err, "%.100s " DOCKERFILE_MISSING, m.source);
-    if (e == 0 && m.writes && !m.from && is_type(&m, "bind"))
-        e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = ""}, &m.from, err);
-    auto_free char *target =
-                       need(mem_printf(STEP_MOUNT "%s/t=%s", digest, m.target ? m.target : "")),
-                   *variable = need(mem_printf(STEP_MOUNT "0/e=%s", m.env ? m.env : ""));
-    if (e == 0 && m.env && !is_type(&m, "secret"))
-        e = dockerfile__error(r, err, "--mount: env= requires type=secret");
-    if (e == 0 && m.env) put_mount(r, &m, variable, to);
-    if (e == 0 && m.target) put_mount(r, &m, target, to);
-    if (e == 0 && !m.env && !m.target) { /* an ssh agent has a place of its own */
-        if (is_type(&m, "ssh"))
-            buf_printf(to, " --mount=type=ssh%s%s%s", m.id ? ",id=" : "", m.id ? m.id : "",
-                       buf_str(&m.rest));
-        else
-            e = dockerfile__error(r, err, "--mount=%.100s lacks a target", option);
+    const char *id = m->source ? m->source : m->id ? m->id : slash ? slash + 1 : m->target;
+    struct buf *to = &run->others;
+    if (!id) return dockerfile__error(r, err, "--mount: a secret needs an id or a target");
+    auto_free char *usual = need(mem_printf("/run/secrets/%s", id));
+    if (m->env) {
+        put_field(to, " --mount=type=secret,target", STEP_MOUNT STEP_FROM_NOTHING "/e=", m->env);
+        put_field(to, ",id", "", id);
+        put_attributes(to, m);
+        if (!m->target) return 0;
     }
-    free_mount(&m);
-    return e;
+    put_target(to, " --mount=type=secret,target", STEP_FROM_NOTHING, m->target ? m->target : usual);
+    put_field(to, ",id", "", id);
+    put_attributes(to, m);
+    return note_secret(r, id, m, &run->secrets, err);
 }
 
-static int write_network(const struct reader *r, const char *which, struct buf *to,
-                         struct err *err) {
-    bool none = str_eq(which, "none");
-    if (none) buf_puts(to, " " NO_NETWORK);
-    if (none || str_eq(which, "default") || (str_eq(which, "host") && r->asks->host_network))
+static int put_mount(struct reader *r, const char *option, struct run *run, struct err *err) {
+    auto_free char *text = fill_mount(r, option, err);
+    struct mount m = {0};
+    int e = text ? read_mount(r, text, &m, err) : -EINVAL;
+    if (e < 0) return e;
+    if (is_type(&m, "cache") &&
+        m.from) { /* Buildah cannot keep such a cache apart from its source */
+        m.writes = !m.read_only;
+        m.type = NULL;
+    }
+    if (is_type(&m, "bind")) return put_bind(r, &m, &run->binds, err);
+    if (is_type(&m, "secret")) return put_secret(r, &m, run, err);
+    if (is_type(&m, "cache")) {
+        put_cache(&m, &run->others);
         return 0;
-    return dockerfile__error(
-        r, err, "--network=%.40s: a step can only use the build's network, or none", which);
+    }
+    buf_printf(&run->others, " --mount=type=%s", m.type);
+    put_target(&run->others, ",target", STEP_FROM_NOTHING, m.target);
+    put_field(&run->others, ",id", "", m.id);
+    put_field(&run->others, ",tmpfs-size", "", m.size);
+    put_attributes(&run->others, &m);
+    return 0;
 }
 
-/* Binds first: to Buildah 1.28 a mount without a type is of that of the one before. */
-int dockerfile__run_options(struct reader *r, const char *s, const char **ret, struct err *err) {
-    static const char is_mount[] = "--mount=", is_network[] = "--network=";
-    struct buf binds, others;
-    const char *next;
+static int read_run_option(struct reader *r, const char *option, struct run *run, struct err *err) {
+    static const char mount[] = "--mount=";
+    if (str_starts(option, mount)) return put_mount(r, option + sizeof mount - 1, run, err);
+    if (str_eq(option, "--security=sandbox")) return 0;
+    if (str_starts(option, "--security=") || str_starts(option, "--device="))
+        return dockerfile__error(
+            r, err, "%.40s is not supported; set build.privileged in the Compose file", option);
+    if (!str_starts(option, "--network="))
+        return dockerfile__error(r, err, "RUN has no option %.40s", option);
+    run->no_network = str_eq(option, "--network=none");
+    if (run->no_network || str_eq(option, "--network=default") ||
+        (str_eq(option, "--network=host") && r->asks->host_network))
+        return 0;
+    return dockerfile__error(r, err, "%.40s: a step can only use the build's network, or none",
+                             option);
+}
+
+/* ---- the command ---- */
+
+static json_t *run_command(const struct reader *r, const struct instruction *in, const char *text) {
+    static const char as_file[] = "f=$(mktemp) && printf %s \"$0\" >\"$f\" && chmod +x \"$f\" "
+                                  "&& \"$f\"; r=$?; rm -f \"$f\"; exit $r";
+    if (!in->n_docs) return dockerfile__command(r, text);
+    if (in->n_docs > 1 || strpbrk(text, " \t")) {
+        auto_free char *script = dockerfile__with_heredocs(in, text);
+        return dockerfile__shell_command(r, script);
+    }
+    const char *body = in->docs[0].body;
+    return str_starts(body, "#!")
+               ? need(json_pack("[ssso]", "/bin/sh", "-c", as_file, dockerfile__string(body)))
+               : dockerfile__shell_command(r, body);
+}
+
+/* Takes COMMAND. As in Docker, another proxy does not invalidate the cache. */
+static int put_step_file(const struct reader *r, json_t *command, bool no_network,
+                         char name[static FILES_HEX], struct err *err) {
+    json_auto_t *step =
+        need(json_pack("{s:o, s:o, s:b}", "args", command, "env",
+                       dockerfile__strings(&r->stage->all.all), "no_network", no_network));
+    auto_free char *key = need(json_dumps(step, JSON_COMPACT));
+    auto_strv struct strv proxies = {0};
+    files_sha256(key, strlen(key), name);
+    dockerfile_proxy_variables(r->asks->arguments, &proxies);
+    for (size_t i = 0; i < proxies.n; i++)
+        ensure(json_array_insert_new(json_object_get(step, "env"), i,
+                                     dockerfile__string(proxies.v[i])) == 0);
+    auto_free char *path = need(mem_printf(DOCKERFILE_STEPS_DIR "/%s.json", name)),
+                   *text = need(json_dumps(step, JSON_COMPACT));
+    return r->asks->put_file(r->asks->ctx, path, text, err);
+}
+
+/* For the log. Buildah must not see an option, a heredoc, a continuation or an overlong line. */
+static void put_shown_command(struct reader *r, const char *text) {
+    size_t n = strnlen(text, SHOWN_MAX);
+    if (!isgraph((unsigned char) *text)) dockerfile__put(r, "?");
+    for (size_t i = 0; i < n; i++) {
+        buf_putc(&r->out->text, text[i]);
+        if (str_starts(text + i, "<<")) buf_putc(&r->out->text, '\\');
+    }
+    dockerfile__put(r, "%s\n", text[n] || text[n - 1] == '\\' ? "..." : "");
+}
+
+/* Binds come first, because Buildah 1.28 gives a mount without a type that of the previous one. */
+int dockerfile__run(struct reader *r, const struct instruction *in, struct err *err) {
+    const char *s = in->rest, *next;
+    char name[FILES_HEX];
+    struct run run = {0};
     int e = 0;
-    buf_init(&binds, LONGEST);
-    buf_init(&others, LONGEST);
-    for (char *option; e == 0 && (next = dockerfile__option(s, &option)) != NULL; s = next) {
-        if (str_starts(option, is_mount))
-            e = write_mount(r, option + sizeof is_mount - 1, &binds, &others, err);
-        else if (str_starts(option, is_network))
-            e = write_network(r, option + sizeof is_network - 1, &others, err);
-        else
-            buf_printf(&others, " %s", option);
+    buf_init(&run.binds, LONGEST);
+    buf_init(&run.others, LONGEST);
+    for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+        e = read_run_option(r, option, &run, err);
         mem_free(option);
     }
-    dockerfile__put(r, "RUN%s%s", buf_str(&binds), buf_str(&others));
-    buf_fini(&binds);
-    buf_fini(&others);
-    *ret = s;
+    if (e == 0 && !*s) e = dockerfile__error(r, err, "RUN needs a command");
+    if (e == 0) e = put_step_file(r, run_command(r, in, s), run.no_network, name, err);
+    if (e == 0) {
+        dockerfile__put(r, "RUN%s%s" STEP_OPTION "%s.json ", buf_str(&run.binds),
+                        buf_str(&run.others), name);
+        put_shown_command(r, s);
+    }
+    r->workdir_pending = false; /* the step creates it */
+    buf_fini(&run.binds);
+    buf_fini(&run.others);
+    strv_fini(&run.secrets);
     return e;
 }
 
@@ -239,7 +337,8 @@ static void cut(char *line, const char *from, const char *until, const char *to)
 void dockerfile_clean_output(char *line) {
     static const char owned[] = " --from=" DOCKERFILE_CONTEXT " --chown=0:0",
                       taken[] = " --from=" DOCKERFILE_CONTEXT;
-    cut(line, NO_NETWORK, NO_NETWORK, "--network=none");
+    cut(line, STEP_OPTION, ".json", "");
+    if (strstr(line, "STEP ")) cut(line, "<\\<", "<\\<", "<<");
     cut(line, "target=" STEP_MOUNT "0/e=", "e=", "env=");
     cut(line, STEP_MOUNT, "/t=", "");
     cut(line, owned, owned, "");

@@ -9,7 +9,7 @@
 #include "dockerfile_lines.h"
 #include "proto/base/vec.h"
 
-struct stage {
+struct stage_use {
     const char *begin; /* of its FROM, in the text */
     struct strv takes; /* names and numbers of what it begins with, copies from and mounts */
     bool takes_any;    /* a variable names it, whose value is not known */
@@ -18,13 +18,13 @@ struct stage {
 
 struct survey {
     struct reader reader; /* has the stages' names */
-    struct stage *stages;
+    struct stage_use *stages;
     size_t stages_cap;
     bool only_unseen; /* what FROM and a plain COPY take does not count */
 };
 
 static void take(struct survey *s, const struct variables *v, const char *word, size_t n) {
-    struct stage *stage = &s->stages[s->reader.stages.n - 1];
+    struct stage_use *stage = &s->stages[s->reader.stages.n - 1];
     auto_free char *text = need(mem_strndup(word, n));
     char *name = dockerfile__value(&s->reader, v, text);
     if (name) ensure(strv_take(&stage->takes, name) == 0);
@@ -34,9 +34,9 @@ static void take(struct survey *s, const struct variables *v, const char *word, 
 static void begin_stage(struct survey *s, const struct instruction *in) {
     struct from from;
     size_t n = s->reader.stages.n;
-    dockerfile__read_from(in->rest, &from);
+    dockerfile__read_from(&s->reader, in->rest, &from);
     ensure(array_grow(&s->stages, &s->stages_cap, n + 1) == 0);
-    s->stages[n] = (struct stage){.begin = in->raw};
+    s->stages[n] = (struct stage_use){.begin = in->raw};
     ensure(strv_add(&s->reader.stages, from.name) == 0);
     if (!s->only_unseen) take(s, &s->reader.global, from.image, strlen(from.image));
     dockerfile__free_from(&from);
@@ -52,23 +52,25 @@ static void look_at_options(struct survey *s, const char *rest) {
     }
 }
 
-/* A Buildah that knows heredocs sees mounts, too; and it would not take one of a stage with an ARG from its cache. */
+/* A newer Buildah sees mounts, and would not take one of a stage with an ARG from its cache. */
 static bool takes_unseen(const struct survey *s, const struct instruction *in) {
-    return str_eq(in->keyword, "ONBUILD") ||
-           (!s->reader.asks->heredocs && str_eq(in->keyword, "RUN") && str_starts(in->rest, "--"));
+    return s->reader.asks->buildah < BUILDAH_SEES_MOUNTS && strstr(in->rest, "--mount=");
 }
 
 static int survey(struct survey *s, struct err *err) {
     struct instruction in;
     int e;
     while ((e = dockerfile__next(&s->reader, &in, err)) > 0) {
-        if (str_eq(in.keyword, "FROM"))
+        if (s->reader.stages.n > STAGES_MAX)
+            e = dockerfile__error(&s->reader, err, "there are more than %d stages", STAGES_MAX);
+        else if (str_eq(in.keyword, "FROM"))
             begin_stage(s, &in);
         else if (!s->reader.stages.n)
-            dockerfile__learn(&s->reader, &in);
+            e = str_eq(in.keyword, "ARG") ? dockerfile__global_arg(&s->reader, &in, err) : 0;
         else if (!s->only_unseen || takes_unseen(s, &in))
             look_at_options(s, in.rest);
         dockerfile__free(&in);
+        if (e < 0) break;
     }
     return e;
 }
@@ -76,11 +78,10 @@ static int survey(struct survey *s, struct err *err) {
 static void end_survey(struct survey *s) {
     for (size_t i = 0; i < s->reader.stages.n; i++) strv_fini(&s->stages[i].takes);
     mem_free(s->stages);
-    strv_fini(&s->reader.stages);
-    dockerfile__end_variables(&s->reader);
+    dockerfile__end(&s->reader);
 }
 
-static bool is_taken(const struct survey *s, const struct stage *by, size_t i) {
+static bool is_taken(const struct survey *s, const struct stage_use *by, size_t i) {
     for (size_t k = 0; k < by->takes.n; k++) {
         const char *name = by->takes.v[k];
         uint64_t number;
@@ -95,7 +96,7 @@ static bool mark(struct survey *s, const char *target) {
     const struct strv *names = &s->reader.stages;
     bool found = false;
     for (size_t i = names->n; i-- > 0;) {
-        struct stage *stage = &s->stages[i];
+        struct stage_use *stage = &s->stages[i];
         stage->needed |= target ? strcasecmp(names->v[i], target) == 0 : i + 1 == names->n;
         found |= stage->needed;
         for (size_t k = 0; stage->needed && k < i; k++)
@@ -124,8 +125,9 @@ static char *write_needed(const struct survey *s, const char *text) {
     return need(buf_take(&b));
 }
 
-int dockerfile_needed(const char *text, const char *target, const struct dockerfile_ops *asks,
-                      char **ret, struct err *err) {
+int dockerfile_needed(const char *text, const struct dockerfile_ops *asks, char **ret,
+                      struct err *err) {
+    const char *target = asks->target;
     struct survey s = {0};
     struct reader *r = &s.reader;
     dockerfile__begin(r, text, asks, NULL);

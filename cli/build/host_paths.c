@@ -96,7 +96,7 @@ static void add_subscriptions(struct buf *list, const char *file) {
 /* Does the build itself name a Git repository? */
 static bool clones(const struct build *b) {
     auto_free char *text = NULL;
-    if (b->open_source || b->base.adds) return false; /* git has no protocol then */
+    if (b->open_source) return false; /* git has no protocol then */
     for (char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (*value != '/' && !str_starts(value, "docker-image://") && strstr(value, "git"))

@@ -11,7 +11,6 @@
 
 #include "cli/core/cli.h"
 #include "cli/images/files.h"
-#include "dockerfile.h"
 #include "layer_blob.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -34,13 +33,17 @@ int build_result_prepare(const struct build_base *b, const char *dir, struct err
 
 /* ---- layers that the store has ---- */
 
+static const char *marked_base(const json_t *step) {
+    const char *by = json_string_value(json_object_get(step, "created_by"));
+    return by && str_starts(by, BUILD_BASE_MARK) ? by + strlen(BUILD_BASE_MARK) : NULL;
+}
+
 /* What the last mark in the history names. NULL: the result begins with nothing. */
 static const char *base_of(const json_t *config) {
     const json_t *history = json_object_get(config, "history");
     for (size_t i = json_array_size(history); i-- > 0;) {
-        const char *by =
-            json_string_value(json_object_get(json_array_get(history, i), "created_by"));
-        if (by && str_starts(by, BUILD_BASE_MARK)) return by + strlen(BUILD_BASE_MARK);
+        const char *digest = marked_base(json_array_get(history, i));
+        if (digest) return digest;
     }
     return NULL;
 }
@@ -104,49 +107,35 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
     return 0;
 }
 
-/* ---- what Buildah leaves out of the config ---- */
+/* ---- the configuration ---- */
 
-/* Those of the image with the manifest BASE: base.c has taken them out of it. */
-static int give_volumes(const struct build_base *b, const json_t *base, json_t *config,
-                        struct err *err) {
-    const char *digest =
-        json_string_value(json_object_get(json_object_get(base, "config"), "digest"));
-    json_auto_t *old = digest ? build_base_document(b, digest, err) : NULL;
-    json_t *volumes = json_object_get(json_object_get(old, "config"), "Volumes"),
-           *to = json_object_get(config, "config");
-    if (json_object_size(volumes)) {
-        json_t *all_volumes = need(json_deep_copy(volumes));
-        (void) json_object_update(all_volumes,
-                                  json_object_get(to, "Volumes")); /* -1: it has none */
-        ensure(json_object_set_new(to, "Volumes", all_volumes) == 0);
-    }
-    return old ? 0 : -EBADMSG;
-}
-
-static void give_start_interval(json_t *config) {
-    json_t *run = json_object_get(config, "config"), *labels = json_object_get(run, "Labels"),
-           *check = json_object_get(run, "Healthcheck");
-    const char *text = json_string_value(json_object_get(labels, DOCKERFILE_START_INTERVAL));
-    uint64_t ns;
-    if (!text || str_to_u64(text, INT64_MAX, &ns) < 0) return;
-    if (ns && json_is_object(check))
-        ensure(json_object_set_new(check, "StartInterval", json_integer((json_int_t) ns)) == 0);
-    ensure(json_object_del(labels, DOCKERFILE_START_INTERVAL) == 0);
-}
-
-/* People read it by `image history`. */
-static void tell_plainly(json_t *config) {
+/* Replaces the descriptions of Buildah's steps, which follow the base's mark, with INSTRUCTIONS. */
+static void rewrite_history(json_t *config, const json_t *instructions) {
     json_t *history = json_object_get(config, "history");
-    for (size_t i = json_array_size(history); i-- > 0;) {
-        json_t *step = json_array_get(history, i);
-        const char *by = json_string_value(json_object_get(step, "created_by"));
-        auto_free char *plain = need(mem_strdup(by ? by : ""));
-        dockerfile_clean_output(plain);
-        if (by) ensure(json_object_set_new(step, "created_by", need(json_string(plain))) == 0);
-        if (str_starts(plain, BUILD_BASE_MARK) &&
-            json_is_true(json_object_get(step, "empty_layer")))
-            ensure(json_array_remove(history, i) == 0);
+    size_t at = json_array_size(history);
+    while (at && !marked_base(json_array_get(history, at - 1))) at--;
+    if (at) ensure(json_array_remove(history, --at) == 0);
+    for (size_t i = 0; history && i < json_array_size(instructions); i++) {
+        json_t *text = json_array_get(json_array_get(instructions, i), 0);
+        json_int_t steps = json_integer_value(json_array_get(json_array_get(instructions, i), 1));
+        if (!steps) {
+            json_t *date =
+                json_object_get(at ? json_array_get(history, at - 1) : config, "created");
+            ensure(json_array_insert_new(history, at++,
+                                         json_pack("{s:O*, s:O, s:b}", "created", date,
+                                                   "created_by", text, "empty_layer", true)) == 0);
+        }
+        for (; steps && at < json_array_size(history); steps--)
+            ensure(json_object_set(json_array_get(history, at++), "created_by", text) == 0);
     }
+}
+
+static void apply_settings(json_t *config, const json_t *image) {
+    json_t *author = json_object_get(image, "author");
+    ensure(json_object_set(config, "config", json_object_get(image, "config")) == 0);
+    if (author) ensure(json_object_set(config, "author", author) == 0);
+    (void) json_object_del(config, "container_config"); /* -1: it has none */
+    rewrite_history(config, json_object_get(image, "history"));
 }
 
 /* ---- the layout ---- */
@@ -213,7 +202,8 @@ static void drop_empty(const struct build_base *b, const char *dir) {
 }
 
 int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer *all,
-                        const char *dir, const struct strv *names, struct err *err) {
+                        const char *dir, const json_t *image, const struct strv *names,
+                        struct err *err) {
     const char *digest;
     json_auto_t *index = index_of(dir, &digest, err);
     json_auto_t *manifest = index ? read_blob(dir, digest, err) : NULL;
@@ -225,9 +215,7 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
     json_t *base = named ? json_object_get(b->added, named) : NULL;
     int r = config ? 0 : -EBADMSG;
     if (named && !base) r = err_say(err, -EBADMSG, "Buildah used an unexpected base image");
-    if (base) r = give_volumes(b, base, config, err);
-    if (config) give_start_interval(config);
-    if (config) tell_plainly(config);
+    if (config) apply_settings(config, image);
     if (r == 0) r = name_layers(b, all, base, dir, config, manifest, err);
     if (r == 0) r = put_blob(dir, config, d, err);
     if (r == 0) {

@@ -10,8 +10,10 @@
 /* Before `buildah push oci:DIR`: creates an empty file per stored layer, so that Buildah skips it. */
 must_use int build_result_prepare(const struct build_base *b, const char *dir, struct err *err);
 
-/* After the push: completes the layout in DIR and tags it with NAMES. ALL lists this node's images. */
+/* After the push: completes the layout in DIR with IMAGE (struct dockerfile), and tags it with NAMES.
+ * ALL lists this node's images. */
 must_use int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer *all,
-                                 const char *dir, const struct strv *names, struct err *err);
+                                 const char *dir, const json_t *image, const struct strv *names,
+                                 struct err *err);
 
 #endif

@@ -24,6 +24,7 @@
 #include "runtime/confine/devices.h"
 #include "runtime/linux/user.h"
 #include "step_seccomp.h"
+#include "step_source.h"
 
 enum { SECRET_MAX = 1 << 20, CONFIG_MAX = 256 << 20, MOUNTINFO_MAX = 64 << 20, DEPTH_MAX = 256 };
 
@@ -159,8 +160,37 @@ static int leave_network(json_t *config, struct err *err) {
     return err_say(err, -EBADMSG, "Buildah's config.json for the step has no namespaces");
 }
 
+static int apply_step_file(json_t *config, const char *name, struct err *err) {
+    const char *dir = getenv("ORLOP_BUILD_STEPS");
+    auto_free char *path = need(mem_printf("%s/%s", dir ? dir : "", name));
+    json_auto_t *step = dir && !strchr(name, '/') ? json_load_file(path, 0, NULL) : NULL;
+    json_t *process = json_object_get(config, "process"), *env = json_object_get(step, "env");
+    int r = json_object_set(process, "args", json_object_get(step, "args"));
+    for (size_t i = 0; r == 0 && i < json_array_size(env); i++) {
+        auto_free char *variable = need(mem_strdup(json_string_value(json_array_get(env, i))));
+        char *value = variable;
+        (void) strsep(&value, "=");
+        r = set_variable(json_object_get(process, "env"), variable, value);
+    }
+    if (r < 0) return err_say(err, -EBADMSG, "cannot read the step's command from %s", path);
+    return json_is_true(json_object_get(step, "no_network")) ? leave_network(config, err) : 0;
+}
+
+/* Buildah's own command is only a description, and must never run. */
+static int load_command(json_t *config, struct err *err) {
+    json_t *mounts = json_object_get(config, "mounts");
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const char *to = text(json_array_get(mounts, i), "destination");
+        if (!str_starts(to, STEP_FILE) || !str_eq(text(json_array_get(mounts, i), "type"), "tmpfs"))
+            continue;
+        int r = apply_step_file(config, to + strlen(STEP_FILE), err);
+        return r < 0 ? r : json_array_remove(mounts, i);
+    }
+    return err_say(err, -EBADMSG, "Buildah ran a step that is not in the Dockerfile");
+}
+
 /* What Buildah has put at the source of a marked mount becomes what the Dockerfile means. */
-static int finish_source(json_t *mount, struct err *err) {
+static int finish_source(json_t *mount, const char *bundle, struct err *err) {
     static const char has_mode[] = STEP_MOUNT STEP_MODE;
     const char *source = text(mount, "source"), *to = text(mount, "destination");
     auto_free char *secret = NULL;
@@ -168,25 +198,28 @@ static int finish_source(json_t *mount, struct err *err) {
     if (str_starts(to, has_mode) && stat(source, &st) == 0 && S_ISDIR(st.st_mode) &&
         chmod(source, strtoul(to + sizeof has_mode - 1, NULL, 8) & 07777) < 0)
         return err_set(err, -errno, "cannot change the mode of a cache mount");
-    int r = piped_secret_swap(source, &secret, err);
+    const char *flags = to + strlen(STEP_MOUNT);
+    const bool of_context = str_starts(flags, STEP_CHOWN);
+    int r = of_context ? step_source_chown(source, err) : 0;
+    if (r < 0) return r;
+    if (str_starts(flags + of_context, STEP_DISCARD))
+        return step_source_discard_writes(mount, bundle, err);
+    r = piped_secret_swap(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
 }
 
-static int place_mounts(json_t *config, int root, struct buf *left, struct err *err) {
+static int place_mounts(json_t *config, const char *bundle, int root, struct buf *left,
+                        struct err *err) {
     json_t *process = json_object_get(config, "process"), *env = json_object_get(process, "env"),
            *mounts = json_object_get(config, "mounts");
-    const char *cwd = text(process, "cwd"), *agent = get_variable(env, "SSH_AUTH_SOCK");
+    const char *cwd = text(process, "cwd");
     int r = 0;
     for (size_t i = json_array_size(mounts); r == 0 && i-- > 0;) {
         json_t *m = json_array_get(mounts, i);
         const char *was = text(m, "destination"), *mark = marked(was);
-        if (str_eq(was, STEP_NO_NETWORK)) {
-            r = leave_network(config, err);
-            if (r == 0) r = json_array_remove(mounts, i);
-        }
         if (!mark) continue;
-        r = finish_source(m, err);
+        r = finish_source(m, bundle, err);
         if (r < 0) break;
         if (*mark == 'e') {
             r = take_secret(env, mark + 2, text(m, "source"), err);
@@ -197,6 +230,7 @@ static int place_mounts(json_t *config, int root, struct buf *left, struct err *
                                                     : mem_printf("%s/%s", cwd, mark + 2)),
                        *clean = ignore_clean(whole), *target = need(mem_printf("/%s", clean));
         note_missing(root, target, left);
+        const char *agent = get_variable(env, "SSH_AUTH_SOCK");
         if (agent && str_eq(agent, was)) r = set_variable(env, "SSH_AUTH_SOCK", target);
         ensure(json_object_set_new(m, "destination", json_string(target)) == 0);
     }
@@ -317,8 +351,7 @@ static int narrow_devices(const char *name, struct err *err) {
 static int prepare(const char *bundle, struct err *err) {
     json_auto_t *config = read_config(bundle);
     json_t *env = json_object_get(json_object_get(config, "process"), "env");
-    const char *root = text(json_object_get(config, "root"), "path"),
-               *home = get_variable(env, "HOME");
+    const char *root = text(json_object_get(config, "root"), "path");
     auto_fd int fd = *root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     struct buf left;
     buf_init(&left, 1 << 20);
@@ -328,8 +361,10 @@ static int prepare(const char *bundle, struct err *err) {
     if (r == 0) r = confine_mounts(bundle, config, err);
     step_seccomp_restrict(json_object_get(json_object_get(config, "linux"), "seccomp"));
     if (r == 0) r = allow_devices(fd, err);
-    if (r == 0) r = place_mounts(config, fd, &left, err);
-    if (r == 0 && str_empty(home)) r = set_home(env, json_object_get(config, "process"), fd);
+    if (r == 0) r = load_command(config, err);
+    if (r == 0) r = place_mounts(config, bundle, fd, &left, err);
+    if (r == 0 && str_empty(get_variable(env, "HOME")))
+        r = set_home(env, json_object_get(config, "process"), fd);
     if (r == 0) r = files_put(bundle, buf_str(&left), left.len, err, "%s", left_file);
     if (r == 0) r = write_config(bundle, config, err);
     buf_fini(&left);

@@ -10,9 +10,12 @@
 /* STEP_MOUNT DIGEST "/t=" TARGET is a mount; STEP_MOUNT DIGEST "/e=" NAME sets variable NAME to the content. The
  * digest only serves as a key for Buildah's cache. */
 #define STEP_MOUNT "/.orlop/"
-#define STEP_FROM_NOTHING "0"                   /* as DIGEST: the source is no image or context */
-#define STEP_MODE "m"                           /* plus octal digits, as DIGEST: a cache's mode */
-#define STEP_NO_NETWORK STEP_MOUNT "no-network" /* marker for --network=none */
+#define STEP_FROM_NOTHING "0" /* as DIGEST: the source is no image or context */
+#define STEP_MODE "m"         /* plus octal digits, as DIGEST: a cache's mode */
+#define STEP_CHOWN "o"        /* before a DIGEST: root owns the files (step_source.h) */
+#define STEP_DISCARD "w"      /* likewise: writes are discarded */
+/* As a target, plus a name: the file in $ORLOP_BUILD_STEPS with the step's "args", "env" and "no_network". */
+#define STEP_FILE STEP_MOUNT "step/"
 #define STEP_FLAG "--as-runtime"
 
 /* Entry point of the wrapper. Returns an exit code. */

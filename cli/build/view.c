@@ -16,6 +16,7 @@
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
 
 enum { VIEWS_MAX = 512, READ_BYTES = 64 << 10 };
@@ -215,7 +216,8 @@ static int mount_source(int source, bool folder, int seen) {
     if (mkdir("below", 0755) < 0 && errno != EEXIST) return -errno;
     r = sys_move_mount(tree, "", AT_FDCWD, "below", MOVE_MOUNT_F_EMPTY_PATH);
     if (r == 0)
-        r = sys_mount("overlay", to, "overlay", 0, "lowerdir=below,upperdir=hidden,workdir=work");
+        r = sys_mount("overlay", to, "overlay", 0,
+                      "lowerdir=below,upperdir=hidden,workdir=work,metacopy=on");
     return r < 0 ? r : sys_umount2("below", MNT_DETACH);
 }
 
@@ -356,4 +358,20 @@ bool view_is_dir(const struct view *v, const char *path) {
     struct stat st;
     auto_free char *real = inside(v, path);
     return real && stat(real, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+bool view_may_be_archive(const struct view *v, const char *path) {
+    enum { TAR_CHECKSUM = 148 };
+    static const char *const compressed[] = {"\x1f\x8b", "BZh", "\3757zXZ", "\x28\xb5\x2f\xfd"};
+    char head[513] = "";
+    struct stat st;
+    auto_free char *real = inside(v, path);
+    auto_fd int found = real ? open(real, O_PATH | O_CLOEXEC) : -1;
+    if (found < 0 || fstat(found, &st) < 0 || !S_ISREG(st.st_mode)) return false;
+    auto_fd int fd = os_reopen_to_read(found);
+    if (fd < 0 || fd_read_full(fd, head, sizeof head - 1) < 0) return true; /* Buildah reports it */
+    for (size_t i = 0; i < array_len(compressed); i++)
+        if (str_starts(head, compressed[i])) return true;
+    return strspn(head + TAR_CHECKSUM, " 01234567") >=
+           5; /* the oldest format has no magic number */
 }

@@ -30,5 +30,7 @@ must_use int view_find(const struct view *v, const char *glob, struct strv *ret,
 
 /* False for a symlink that leaves the context. */
 bool view_is_dir(const struct view *v, const char *path);
+/* True for a tar file or a compressed file. */
+bool view_may_be_archive(const struct view *v, const char *path);
 
 #endif

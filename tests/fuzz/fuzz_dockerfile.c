@@ -41,10 +41,27 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
     return 0;
 }
 
-static void dockerfile(const char *text, bool heredocs) {
+static int image(void *ctx, const char *name, json_t **ret) {
+    (void) ctx, (void) name;
+    *ret = json_pack("{s:{s:[si], s:[s], s:i}}", "config", "Env", "E=a\n'b", 1, "OnBuild", "ARG V",
+                     "Labels", 1);
+    return 0;
+}
+
+static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
+    (void) ctx, (void) err;
+    ensure(content && !strstr(path, "../"));
+    return 0;
+}
+
+static void dockerfile(const char *text, bool recent) {
     char *const contexts[] = {(char[]){"a=/dir"}, (char[]){"b=docker-image://c"}, NULL};
     char *const arguments[] = {(char[]){"V=1.2.3"}, NULL};
-    const struct dockerfile_ops asks = {.heredocs = heredocs,
+    const struct dockerfile_ops asks = {.buildah = recent ? 139 : 128,
+                                        .target = recent ? "a" : NULL,
+                                        .image = image,
+                                        .put_file = put_file,
+                                        .may_be_archive = is_dir,
                                         .arguments = arguments,
                                         .architecture = "amd64",
                                         .contexts = contexts,
@@ -55,9 +72,9 @@ static void dockerfile(const char *text, bool heredocs) {
     struct dockerfile d;
     struct err err = {0};
     auto_free char *needed = NULL;
-    bool pruned = dockerfile_needed(text, heredocs ? "a" : NULL, &asks, &needed, &err) == 0;
+    bool pruned = dockerfile_needed(text, &asks, &needed, &err) == 0;
     int r = dockerfile_translate(pruned ? needed : text, &asks, &d, &err);
-    ensure(r < 0 ? *err.text : d.names.n == d.contents.n);
+    ensure(r < 0 ? *err.text != 0 : d.image != NULL);
     if (r < 0) return;
     auto_free char *plain = need(mem_strdup(buf_str(&d.text)));
     dockerfile_clean_output(plain);

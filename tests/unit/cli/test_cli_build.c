@@ -106,9 +106,7 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
     struct strv args = {0}, env = {0};
     (void) state;
     buildah_build_args(&b, &p, &args, &env);
-    assert_true(has(&args, "--build-arg", "TOKEN"));
-    assert_true(has(&args, "--build-arg", "PATH=/x")); /* it would change Buildah's own */
-    assert_true(has(&args, "--build-arg", "GODEBUG=x"));
+    assert_false(strv_has(&args, "--build-arg"));
     assert_true(has(&args, "--secret", "id=a,src=/file"));
     assert_true(has(&args, "--secret", "id=b,env=ORLOP_BUILD_SECRET_1"));
     assert_true(has(&args, "--target", "final"));
@@ -118,7 +116,7 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
     assert_string_equal(args.v[args.n - 1], "/seen");
     strv_fini(&folders);
     for (size_t i = 0; i < args.n; i++) assert_null(strstr(args.v[i], "hidden"));
-    assert_true(strv_has(&env, "TOKEN=hidden"));
+    assert_int_equal(env.n, 1);
     assert_true(strv_has(&env, "ORLOP_BUILD_SECRET_1=hidden"));
     strv_fini(&args);
     strv_fini(&env);
@@ -248,7 +246,7 @@ static json_t *json_in(const char *dir, json_t *descriptor) {
 
 /* It is built FROM the image BASE of ALL, and copies from the others that are everybody's. True: its archive has the layer, which is the blob LAYER. */
 static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t base,
-                      const char *layer, const char *volume) {
+                      const char *layer) {
     struct build_base b = {0};
     struct strv names = {0};
     struct err err = {0};
@@ -266,16 +264,17 @@ static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t
     for (size_t i = 0; i < base; i++)
         if (build_base_is_public(&b, all->images[i]->digest))
             assert_int_equal(build_base_add(&b, all->images[i], "tool", &err), 0);
+    json_auto_t *settings = json_pack("{s:{}}", "config");
     if (build_base_add(&b, all->images[base], "base", &err) ||
-        build_result_prepare(&b, out, &err) || build_result_finish(&b, all, out, &names, &err))
+        build_result_prepare(&b, out, &err) ||
+        build_result_finish(&b, all, out, settings, &names, &err))
         fail_msg("%s", err.text);
     json_t *index = json_load_file(path, 0, NULL);
     json_t *manifest = json_in(out, json_array_get(json_object_get(index, "manifests"), 0));
     json_t *config = json_in(out, json_object_get(manifest, "config"));
     json_t *first = json_array_get(json_object_get(manifest, "layers"), 0),
            *blob = json_in(out, first);
-    assert_non_null(
-        json_object_get(json_object_get(json_object_get(config, "config"), "Volumes"), volume));
+    assert_true(json_equal(json_object_get(config, "config"), json_object_get(settings, "config")));
     assert_string_equal(json_string_value(json_object_get(first, "digest")), layer);
     bool has = blob != NULL;
     json_decref(blob);
@@ -309,9 +308,9 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
     }
     const Orlop__ImageListAnswer all = {.images = each + TENANTS, .n_images = 2},
                                  cluster = {.images = each, .n_images = IMAGES};
-    assert_false(builds_on(dir, &all, 1, ours, "/data"));
-    assert_true(builds_on(dir, &all, 0, theirs, "/etc"));
-    assert_false(builds_on(dir, &cluster, OURS, ours, "/data"));
+    assert_false(builds_on(dir, &all, 1, ours));
+    assert_true(builds_on(dir, &all, 0, theirs));
+    assert_false(builds_on(dir, &cluster, OURS, ours));
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
@@ -334,7 +333,7 @@ static void test_a_pulled_image_is_no_base_unless_from_names_it(void **state) {
         infos[i].n_layers = 1;
     }
     const Orlop__ImageListAnswer all = {.images = each, .n_images = array_len(each)};
-    assert_false(builds_on(dir, &all, 1, right, "/data"));
+    assert_false(builds_on(dir, &all, 1, right));
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 

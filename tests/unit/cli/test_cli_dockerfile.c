@@ -68,13 +68,26 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
     return 0;
 }
 
-static int environment(void *ctx, const char *image, struct variables *ret) {
-    static const char *const all[] = {"P=/p", "UP=../up", "TAR=tarball:/t", "MORE=/m,from=b",
-                                      "BLANK=/m\xc2\xa0--network=host"};
+static bool may_be_archive(void *ctx, const char *path) {
     (void) ctx;
-    assert_string_equal(image, "a");
-    for (size_t i = 0; i < array_len(all); i++) assert_int_equal(strv_add(&ret->all, all[i]), 0);
-    ret->whole = true;
+    return str_eq(path, "plain.ts");
+}
+
+static char loaded[256], last_file[4096];
+static const char *trigger; /* of the image "triggers" */
+
+static int image(void *ctx, const char *name, json_t **ret) {
+    (void) ctx;
+    snprintf(strchr(loaded, 0), sizeof loaded - strlen(loaded), "%s ", name);
+    *ret = json_pack("{s:{s:[ssssss], s:[s*]}}", "config", "Env", "P=/p", "UP=../up",
+                     "TAR=tarball:/t", "MORE=/m,from=b", "BLANK=/m\xc2\xa0--network=host",
+                     "LINES=a\nRUN b", "OnBuild", str_eq(name, "triggers") ? trigger : NULL);
+    return 0;
+}
+
+static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
+    (void) ctx, (void) path, (void) err;
+    snprintf(last_file, sizeof last_file, "%s", content);
     return 0;
 }
 
@@ -83,50 +96,59 @@ static char *const contexts[] = {(char[]){"base=docker-image://busybox"}, (char[
 static const struct dockerfile_ops asks = {.architecture = "amd64",
                                            .contexts = contexts,
                                            .digest = digest,
-                                           .environment = environment,
+                                           .buildah = 128,
+                                           .image = image,
+                                           .put_file = put_file,
+                                           .may_be_archive = may_be_archive,
                                            .find = find,
                                            .is_dir = is_dir,
                                            .show = show};
 
-/* integration/build/build_arguments tests the effect of those lines. */
-static const char *without_cache_keys(struct dockerfile *d) {
-    for (char *line; (line = strstr(d->text.data, "ENV PATH=\"$PATH$ORLOP_ARGS_"));) {
-        const char *next = line + strcspn(line, "\n") + 1;
-        memmove(line, next, strlen(next) + 1);
+static const char *without_step_files(struct dockerfile *d) {
+    for (char *option;
+         (option = strstr(d->text.data, " --mount=type=tmpfs,target=/.orlop/step/"));) {
+        const char *next = strchr(option + 1, ' ');
+        memmove(option, next, strlen(next) + 1);
     }
     return d->text.data;
 }
 
+/* tests/dockerfile compares the resulting images. */
 static void test_dockerfile_is_translated(void **state) {
     static const struct {
         const char *name, *from, *to;
     } cases[] = {
-        {"a volume goes to the end of its stage",
-         "FROM a\nVOLUME /v\nRUN echo x >/v/x\nFROM b\nRUN y\n",
-         "FROM a\nRUN echo x >/v/x\nVOLUME /v\nFROM b\nRUN y\n"},
+        {"Buildah gets no settings or variables",
+         "# syntax=x\nARG V=1\nFROM --platform=x86_64 a:$V\nVOLUME /v\nENV A=b\nUSER $A\nRUN a "
+         "\\\n b\nONBUILD RUN x",
+         "FROM a:1\nUSER b\nRUN a  b\n"},
+        {"values stay single words",
+         "FROM a\nARG O=--from=x\nCOPY $O $LINES\nWORKDIR \"it's \\\\\"\nRUN <<E\nE\n",
+         "FROM a\nCOPY --from=orlop-context --chown=0:0 [\"'--from=x'\",\"'a\\nRUN b'\"]\nWORKDIR "
+         "'/it'\\''s \\'\nRUN <\\<E\n"},
         {"names of stages are small",
          "FROM a AS Build\nFROM Build\nCOPY --from=BUILD --chown=A:B /x /Y\n",
          "FROM a AS build\nFROM build\nCOPY --from=build --chown=A:B /x /Y\n"},
         {"--link goes, and the context is a view",
          "FROM a\nCOPY --link x \\\n  # why\n\n  y /z\nCOPY --chown=A x /\n",
-         "FROM a\nCOPY --from=orlop-context --chown=0:0 x   y /z\n"
+         "FROM a\nCOPY --from=orlop-context --chown=0:0 x y /z\n"
          "COPY --from=orlop-context --chown=A x /\n"},
         {"what is no pattern to Docker",
          "FROM a\nCOPY app/[[]id]/a.ts /v/\nCOPY app/* /w\nCOPY *.ts /y/\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 app/[[]id]/a.ts /v/\n"
-         "COPY --from=app/[id]: --chown=0:0 [\".\",\"/w/\"]\n"
-         "COPY --from=app:*,!\\[id].ts,!x.ts --chown=0:0 [\".\",\"/w/\"]\n"
+         "COPY --from=app/[id]: --chown=0:0 . /w/\n"
+         "COPY --from=app:*,!\\[id].ts,!x.ts --chown=0:0 . /w/\n"
          "COPY --from=orlop-context --chown=0:0 *.ts /y/\n"},
         {"--exclude and --parents",
          "FROM a\nCOPY --exclude=*.md app /x\nCOPY --parents app/./*.ts /\nCOPY --exclude=x . /\n",
-         "FROM a\nCOPY --from=app:*.md --chown=0:0 [\".\",\"/x/\"]\n"
-         "COPY --from=app:*,!*.ts --chown=0:0 [\".\",\"/\"]\n"
-         "COPY --from=:x --chown=0:0 [\".\",\"/\"]\n"},
+         "FROM a\nCOPY --from=app:*.md --chown=0:0 . /x/\n"
+         "COPY --from=app:*,!*.ts --chown=0:0 . /\n"
+         "COPY --from=:x --chown=0:0 . /\n"},
         {"mounts",
          "FROM a AS B\nRUN --mount=type=cache,target=/c,sharing=locked "
          "--mount=type=bind,source=f,target=f "
          "--mount=from=b,target=/b --mount=type=secret,id=s,env=S,required \\\n x\n",
-         "FROM a AS b\nRUN --mount=target=/.orlop/:f/t=f,source=f "
+         "FROM a AS b\nRUN --mount=target=/.orlop/o:f/t=f,source=f "
          "--mount=target=/.orlop/b*:/t=/b,from=b "
          "--mount=type=cache,target=/.orlop/0/t=/c,id=0660172a19c0c97a,sharing=locked "
          "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
@@ -134,74 +156,36 @@ static void test_dockerfile_is_translated(void **state) {
          "ARG S=b\nFROM a AS b\nENV Q=$P/q\nFROM b\nARG R=$Q/r\n"
          "RUN --mount=type=cache,target=$R$NONE --mount=type=cache,id=$UP,target=/u x\n"
          "COPY --from=$S / /\n",
-         "ARG S=b\nFROM a AS b\nENV Q=$P/q\nFROM b\nARG R=$Q/r\n"
+         "FROM a AS b\nFROM b\n"
          "RUN --mount=type=cache,target=/.orlop/0/t=/p/q/r,id=579b8f54585d93e6 "
          "--mount=type=cache,target=/.orlop/0/t=/u,id=7423822645863952 x\nCOPY --from=b / /\n"},
         {"no cache lies within another, and one of a stage is not taken for Buildah's own",
          "FROM a AS b\nRUN --mount=type=cache,target=/c/ --mount=type=cache,from=b,target=/c/d x\n",
-         "FROM a AS b\nRUN --mount=type=cache,target=/.orlop/0/t=/c/,id=0660172a19c0c97a "
-         "--mount=type=cache,target=/.orlop/1/t=/c/d,id=7800db792dbc13d2,from=b x\n"},
+         "FROM a AS b\nRUN --mount=target=/.orlop/wb*:/t=/c/d,from=b,rw "
+         "--mount=type=cache,target=/.orlop/0/t=/c/,id=0660172a19c0c97a x\n"},
         {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md .en[v] ./\nCOPY none/* /\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
         {"a mount that is written to, and a step without a network",
          "FROM a\nRUN --network=none --mount=source=\"f\",target=/f,rw x\nRUN --network=default "
          "y\n",
-         "FROM a\nRUN --mount=target=/.orlop/:f/t=/f,source=f,from=:,rw "
-         "--mount=type=tmpfs,target=/.orlop/no-network x\nRUN y\n"},
-        {"a volume is where it was said", "FROM a\nENV P=/a\nVOLUME [\"$P\"]\nENV P=/b\n",
-         "FROM a\nENV P=/a\nENV P=/b\nVOLUME [\"/a\"]\n"},
+         "FROM a\nRUN --mount=target=/.orlop/o:f/t=/f,source=f,from=:,rw "
+         "x\nRUN y\n"},
         {"no heredoc within quotation marks", "FROM a\nRUN echo \"a <<b c\"\n",
-         "FROM a\nRUN echo \"a <<b c\"\n"},
-        {"this machine's platform",
-         "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64  a as B\n",
-         "FROM --platform=$BUILDPLATFORM a\nFROM --platform=x86_64 a AS b\n"},
+         "FROM a\nRUN echo \"a <\\<b c\"\n"},
         {"a stage by a variable, with its arguments",
-         "FROM a AS b-amd64\nARG A=1 B C=\"c d\"\nARG D=$A\nFROM b-$TARGETARCH\nUSER ${D#x}\nFROM "
-         "a\n",
-         "FROM a AS b-amd64\nARG A=1 B C=\"c d\"\nARG D=$A\nFROM b-amd64\nARG A=1 B C=\"c d\" "
-         "D=1\nUSER 1\nFROM a\n"},
-        {"the interval of a health check's start",
-         "FROM a\nHEALTHCHECK --start-interval=1s --retries=2 CMD x\nHEALTHCHECK CMD y\n",
-         "FROM a\nHEALTHCHECK --retries=2 CMD x\nLABEL dev.orlop.start-interval=1000000000\n"
-         "HEALTHCHECK CMD y\nLABEL dev.orlop.start-interval=0\n"},
-        {"the folder of WORKDIR",
+         "FROM a AS b-amd64\nARG A=1\nARG D=x$A\nFROM b-$TARGETARCH\nUSER ${D#x}\n",
+         "FROM a AS b-amd64\nFROM b-amd64\nUSER 1\n"},
+        {"the directory of WORKDIR",
          "FROM a\nWORKDIR /x\nENV A=b\nWORKDIR /y\nRUN z\nWORKDIR /z\nUSER u\nWORKDIR /u\n",
-         "FROM a\nWORKDIR /x\nENV A=b\nCOPY --from=orlop-workdir . /\nWORKDIR /y\nRUN z\n"
+         "FROM a\nWORKDIR /x\nCOPY --from=orlop-workdir . /\nWORKDIR /y\nRUN z\n"
          "WORKDIR /z\nCOPY --from=orlop-workdir . /\nUSER u\nWORKDIR /u\n"
          "COPY --from=orlop-workdir . /\n"},
-        {"the shell is that of SHELL",
-         "FROM a AS x\nCMD a b\nSHELL [\"/bin/bash\", \"-c\"]\nCMD echo \"$X\" a\nENTRYPOINT "
-         "[\"e\"]\n"
-         "FROM x\nHEALTHCHECK --interval=1s CMD true\nFROM a\nCMD a b\n",
-         "FROM a AS x\nCMD a b\nSHELL [\"/bin/bash\", \"-c\"]\n"
-         "CMD [\"/bin/bash\",\"-c\",\"echo \\\"$X\\\" a\"]\nENTRYPOINT [\"e\"]\n"
-         "FROM x\nHEALTHCHECK --interval=1s CMD [\"/bin/bash\",\"-c\",\"true\"]\nFROM a\nCMD a "
-         "b\n"},
         {"contexts of the Compose file", "FROM base AS a\nFROM more\n",
-         "FROM base AS a\nFROM scratch\nCOPY --from=more . /\n"},
-        {"a heredoc is the shell's", "FROM a\nRUN <<EOF\nset -e\necho \"$X\"\nEOF\nRUN z\n",
-         "FROM a\nRUN [\"/bin/sh\",\"-c\",\"set -e\\necho \\\"$X\\\"\\n\"]\nRUN z\n"},
-        {"a heredoc in Latin-1", "FROM a\nRUN <<EOF\necho \xe4\nEOF\n",
-         "FROM a\nRUN [\"/bin/sh\",\"-c\",\"echo \xe4\\n\"]\n"},
-        {"a command with a heredoc",
-         "FROM a\nSHELL [\"/bin/bash\", \"-c\"]\nRUN --mount=type=tmpfs,target=/t cat <<-'E' "
-         ">/f\n\ta\n\tE\n",
-         "FROM a\nSHELL [\"/bin/bash\", \"-c\"]\nRUN --mount=type=tmpfs,target=/.orlop/0/t=/t "
-         "[\"/bin/bash\",\"-c\",\"cat <<-'E' >/f\\na\\nE\\n\"]\n"},
+         "FROM base AS a\nFROM scratch\nCOPY --from=more --chown=0:0 . /\n"},
         {"a heredoc that is copied", "FROM a\nCOPY --chown=1 <<'F' /f\n$x\nF\n",
-         "FROM a\nCOPY --from=orlop-inlined --chown=1 0/F /f\n"},
-        {"what Buildah does not know of variables",
-         "ARG V=1.2.3\nFROM a:${V%.*} AS x\nARG V\nENV W=v${V%%.*} L=$V\nLABEL a='${V#1}' "
-         "b=\"${W/v/w}\" c=${X:-y}\n"
-         "WORKDIR /${L//./-}\nFROM x\nUSER u${W#v}\n",
-         "ARG V=1.2.3\nFROM a:1.2 AS x\nARG V\nENV W=v1 L=$V\nLABEL a='${V#1}' b=\"w1\" c=${X:-y}\n"
-         "WORKDIR /1-2-3\nCOPY --from=orlop-workdir . /\nFROM "
-         "x\nARG V\nUSER u1\n"},
-        {"the rest stays",
-         "# syntax=x\nARG V=1\nFROM a:$V\nRUN a && \\\n  b $((1 << 2))\nONBUILD RUN x",
-         "# syntax=x\nARG V=1\nFROM a:$V\nRUN a && \\\n  b $((1 << 2))\nONBUILD RUN x\n"},
-        {"another escape", "# escape=`\nFROM a\nVOLUME `\n /v\nRUN x\n",
-         "# escape=`\nFROM a\nRUN x\nVOLUME /v\n"},
+         "FROM a\nCOPY --from=orlop-inlined --chown=1 --chmod=644 0/F /f\n"},
+        {"only an archive needs ADD", "FROM a\nADD plain.ts app /\n",
+         "FROM a\nADD plain.ts /\nCOPY --from=orlop-context --chown=0:0 app /\n"},
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -209,42 +193,46 @@ static void test_dockerfile_is_translated(void **state) {
         struct err err = {0};
         if (dockerfile_translate(cases[i].from, &asks, &d, &err) < 0)
             fail_msg("%s: %s", cases[i].name, err.text);
-        if (!str_eq(without_cache_keys(&d), cases[i].to))
+        if (!str_eq(without_step_files(&d), cases[i].to))
             fail_msg("%s:\n%s\nnot\n%s", cases[i].name, buf_str(&d.text), cases[i].to);
         dockerfile_fini(&d);
     }
 }
 
-static void test_a_heredoc_has_its_variables(void **state) {
-    static const char text[] = "FROM a\nARG V\nENV A=\"b c\"\nCOPY <<E <<-'F' /d/\r\n"
-                               "$V ${A^}\n";
-    static const char good[] = "FROM a\r\nARG V\r\nENV A=\"b c\"\r\nCOPY <<E <<'F' /d/\r\n"
-                               "\"$V\" ${A% *} \\$x ${V:+y}$\r\nE\r\n$V\r\nF\r\n";
-    struct dockerfile d;
-    char *const arguments[] = {(char[]){"V=7"}, NULL};
-    struct dockerfile_ops with = asks;
-    struct err err = {0};
+static void test_files_have_the_text(void **state) {
+    static const char *const cases[][2] = {
+        {"FROM a\r\nENV A=\"b c\"\r\nCOPY <<E /d/\r\n\"$P\" ${A% *} \\$x$\r\nE\r\n",
+         "\"/p\" b $x$\r\n"},
+        {"FROM a\r\nRUN <<E\r\necho \xe4\r\nE\r\n",
+         "[\"/bin/sh\",\"-c\",\"echo \xef\xbf\xbd\\n\"]"},
+        {"FROM a\nRUN --network=none x\n", "\"no_network\":true"}};
     (void) state;
-    with.arguments = arguments;
-    with.heredocs = false;
-    if (dockerfile_translate(good, &with, &d, &err) < 0) fail_msg("%s", err.text);
-    assert_string_equal(d.contents.v[0], "\"7\" b $x y$\r\n");
-    assert_string_equal(d.contents.v[1], "$V\r\n");
-    dockerfile_fini(&d);
-    assert_int_equal(dockerfile_translate(text, &with, &d, &err), -EINVAL);
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct dockerfile d;
+        assert_int_equal(dockerfile_translate(cases[i][0], &asks, &d, NULL), 0);
+        if (!strstr(last_file, cases[i][1])) fail_msg("%s", last_file);
+        dockerfile_fini(&d);
+    }
 }
 
-static void test_dockerfile_names_its_bases(void **state) {
-    struct dockerfile d;
+static bool changes_cache_key(char *argument) {
+    static const char text[] = "FROM a\nARG V\nRUN x\n";
+    struct dockerfile_ops with = asks;
+    struct dockerfile before, after;
+    with.arguments = (char *[]){argument, NULL};
+    assert_int_equal(dockerfile_translate(text, &asks, &before, NULL), 0);
+    assert_int_equal(dockerfile_translate(text, &with, &after, NULL), 0);
+    bool changed = !str_eq(buf_str(&before.text), buf_str(&after.text));
+    dockerfile_fini(&before);
+    dockerfile_fini(&after);
+    return changed;
+}
+
+static void test_only_declared_arguments_affect_the_cache(void **state) {
     (void) state;
-    assert_int_equal(
-        dockerfile_translate(
-            "FROM --platform=$P a:1 AS x\nFROM x\nFROM scratch\nFROM b:$V\nFROM a:1\nFROM base\n",
-            &asks, &d, NULL),
-        0);
-    assert_int_equal(d.bases.n, 1);
-    assert_string_equal(d.bases.v[0], "a:1");
-    dockerfile_fini(&d);
+    assert_true(changes_cache_key((char[]){"V="}));
+    assert_false(changes_cache_key((char[]){"W=1"}));
+    assert_false(changes_cache_key((char[]){"http_proxy=x"}));
 }
 
 static void test_stages_that_are_not_needed_are_empty(void **state) {
@@ -264,13 +252,17 @@ static void test_stages_that_are_not_needed_are_empty(void **state) {
     char *needed;
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        assert_int_equal(dockerfile_needed(text, cases[i][0], &asks, &needed, NULL), 0);
+        assert_int_equal(
+            dockerfile_needed(text, &(struct dockerfile_ops){.target = cases[i][0]}, &needed, NULL),
+            0);
         if (!strstr(needed, cases[i][1])) fail_msg("%zu:\n%s", i, needed);
         mem_free(needed);
     }
-    assert_int_equal(dockerfile_needed(text, "five", &asks, &needed, &err), -EINVAL);
+    assert_int_equal(
+        dockerfile_needed(text, &(struct dockerfile_ops){.target = "five"}, &needed, &err),
+        -EINVAL);
     assert_string_equal(err.text, "target stage 'five' not found");
-    assert_int_equal(dockerfile_needed("# nothing\n", NULL, &asks, &needed, &err), -EINVAL);
+    assert_int_equal(dockerfile_needed("# nothing\n", &asks, &needed, &err), -EINVAL);
     assert_string_equal(err.text, "no FROM instruction");
 }
 
@@ -288,14 +280,15 @@ static void test_platforms_as_docker_takes_them(void **state) {
 static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
     static const char *const cases[][2] = {
         {"FROM a\nRUN <<EOF\nx\n", "Dockerfile:2:1: unterminated heredoc 'EOF'"},
-        {"FROM a\nCOPY <<EOF \\\n /f\na\n x$x\nEOF\n",
-         "Dockerfile:5:3: the Dockerfile does not define $x"},
-        {"FROM a\nENV A=b \\\n# $x\n  C=${PATH%:*}\n",
-         "Dockerfile:4:5: the Dockerfile does not define $PATH"},
-        {"FROM a\nENV A='b c'\nUSER ${A#x}\n",
-         "Dockerfile:3:6: substituting the value 'b c' requires"},
-        {"FROM a\nENV A=b\nUSER ${A%x\n", "Dockerfile:3:6: missing '}' after a variable"},
-        {"FROM a\nCOPY <<'E' file /d/\nx\nE\n", "separate COPY instructions"},
+        {"FROM a\nENV A=b\nUSER ${A%x\n", "Dockerfile:3:1: missing '}' after a variable: ${A%x"},
+        {"FROM a\nUSER $LINES\n", "the value of USER contains a line break"},
+        {"ENV A=b\nFROM a\n", "Dockerfile:1:1: only ARG can precede"},
+        {"FROM a\nENV A\n", "expected NAME=VALUE instead of 'A'"},
+        {"FROM $NONE\n", "the name of the base image is empty"},
+        {"FROM a\nCOPY x\n", "COPY needs a source and a destination"},
+        {"FROM a\nHEALTHCHECK --retries=x CMD y\n", "invalid value in --retries=x"},
+        {"FROM a\nEXPOSE 1-65535 1-65535 1-9\n", "ports are exposed"},
+        {"FROM a\nADD https://h/x.git#main /\n", "needs Buildah 1.38"},
         {"FROM a\nCOPY app/[[]id].ts /x.ts\n",
          "Dockerfile:2:1: app/[id].ts can only be copied into a directory"},
         {"FROM a\nRUN --mount=type=cache,id=x true\n", "lacks a target"},
@@ -433,9 +426,13 @@ static void test_a_trigger_has_plain_options_alone(void **state) {
 }
 
 static void test_an_image_adds_nothing_to_a_mount(void **state) {
-    static const char *const all[] = {"RUN --mount=target=$MORE x", "RUN --mount=target=$BLANK x",
-                                      "RUN --mount=from=$TAR,target=/m x", "RUN --mount=$P x",
-                                      "COPY --from=$TAR / /"};
+    static const char *const all[] = {"RUN --mount=target=$MORE x",
+                                      "RUN --mount=target=$BLANK x",
+                                      "RUN --mount=from=$TAR,target=/m x",
+                                      "RUN --mount=$P x",
+                                      "COPY --from=$TAR / /",
+                                      "COPY --chown=$BLANK a /",
+                                      "ENV X=$TAR\nCOPY --from=$X / /"};
     (void) state;
     for (size_t i = 0; i < array_len(all); i++) {
         auto_free char *text = mem_printf("FROM a\n%s\n", all[i]);
@@ -448,52 +445,46 @@ static void test_an_image_adds_nothing_to_a_mount(void **state) {
 
 static void test_the_file_alone_chooses_a_repository(void **state) {
     static const struct {
-        const char *from, *to; /* NULL: an image has a say */
-    } cases[] = {{"ARG V=1\nADD --chown=1 https://h/x.git#$V b $D/",
-                  "ARG V=1\nADD --chown=1 [\"https://h/x.git#1\",\"b\",\"$D/\"]"},
-                 {"ADD https://h/x.git $D/", "ADD https://h/x.git $D/"},
-                 {"ADD https://h/x.git#$V /", NULL},
-                 {"ARG V='$W'\nADD [\"$V\", \"/\"]", NULL},
-                 {"ARG V=1\nADD $V <<E /\nE", NULL},
-                 {"ARG V=1\nONBUILD add $V /", NULL}};
+        const char *text, *trigger;
+        bool open;
+    } cases[] = {{"ARG V=1\nADD --chown=1 https://h/x.git#$V b $P/", NULL, false},
+                 {"ADD https://h/x.git#$V /", NULL, true},
+                 {"ARG V=$P\nADD [\"$V\", \"/\"]", NULL, true},
+                 {"ADD $V /", "ENV V=https://h/x.git", true},
+                 {"", "add https://h/x.git /", true}};
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        auto_free char *from = mem_printf("FROM a\n%s\n", cases[i].from),
-                       *to = mem_printf("FROM a\n%s\n", cases[i].to ? cases[i].to : cases[i].from);
+        auto_free char *text = mem_printf("FROM triggers\n%s\n", cases[i].text);
         struct dockerfile_ops with = asks;
         struct dockerfile d;
         bool open = false;
-        with.heredocs = true;
+        with.buildah = 139;
         with.open_source = &open;
-        assert_int_equal(dockerfile_translate(from, &with, &d, NULL), 0);
-        assert_string_equal(without_cache_keys(&d), to);
-        assert_int_equal(open, !cases[i].to);
+        trigger = cases[i].trigger;
+        assert_int_equal(dockerfile_translate(text, &with, &d, NULL), 0);
+        assert_int_equal(open, cases[i].open);
         dockerfile_fini(&d);
     }
 }
 
 static void test_the_file_alone_names_images(void **state) {
     static const char text[] = "ARG V=1\nFROM one:$V AS s\nARG W=two\nCOPY --from=$W a b\n"
-                               "RUN --mount=type=cache,from=three,target=/c x from=none\n"
-                               "ONBUILD COPY --from=four a b\nFROM s\nCOPY --from=S a b\n";
-    static const char *const expected[] = {"one:1", "two", "three", "four"};
-    struct dockerfile_ops with = asks;
-    struct strv named = {0};
+                               "ONBUILD COPY --from=three a b\nFROM s\nCOPY --from=S a b\n"
+                               "FROM scratch\nCOPY --from=0 a b\nFROM base\nFROM triggers\n";
     struct dockerfile d;
     (void) state;
-    with.named = &named;
-    assert_int_equal(dockerfile_translate(text, &with, &d, NULL), 0);
-    assert_int_equal(named.n, array_len(expected));
-    for (size_t i = 0; i < named.n; i++) assert_string_equal(named.v[i], expected[i]);
-    strv_fini(&named);
+    *loaded = 0;
+    trigger = "COPY --from=private a b";
+    assert_int_equal(dockerfile_translate(text, &asks, &d, NULL), 0);
+    assert_string_equal(loaded, "one:1 two three busybox triggers ");
     dockerfile_fini(&d);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dockerfile_is_translated),
-        cmocka_unit_test(test_a_heredoc_has_its_variables),
-        cmocka_unit_test(test_dockerfile_names_its_bases),
+        cmocka_unit_test(test_files_have_the_text),
+        cmocka_unit_test(test_only_declared_arguments_affect_the_cache),
         cmocka_unit_test(test_dockerfile_refuses_what_would_be_wrong),
         cmocka_unit_test(test_what_is_said_for_buildah_is_not_shown),
         cmocka_unit_test(test_ignore_matches_as_docker_does),
