@@ -1,0 +1,24 @@
+#!/bin/bash
+# dockerfile_compare.sh [--record] [REGEX]: each case of tests/dockerfile gives the image that BuildKit gave, or is refused with its line.
+# --record builds the cases with a real dockerd instead, and rewrites the recording.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+compare=(python3 -B "$test_root/tests/dockerfile/compare.py")
+cd "$test_dir" || exit 1
+
+if [ "${1-}" = --record ]; then
+    # shellcheck source=tests/lib/dockerd.sh
+    . "$test_root/tests/lib/dockerd.sh"
+    tools=$("$test_root/tests/dockerfile/install" --path)/usr
+    [ -d "$tools" ] || fail "run tests/dockerfile/install first"
+    mkdir docker && ln -s "$tools/libexec/docker/cli-plugins" docker/
+    dockerd_start
+    dockerd_load busybox
+    DOCKER_CONFIG=$test_dir/docker on_dockerd "${compare[@]}" record "$tools/bin/docker" "${@:2}"
+    exit
+fi
+
+command -v buildah >/dev/null || { echo "SKIP: buildah is not installed"; exit 77; }
+node_start
+import busybox
+"${compare[@]}" check "$ORLOP_BUILD/cli/orlop" "$@"
