@@ -29,31 +29,32 @@
 
 enum {
     BACKLOG = 1024,
-    API_MS = 10000, /* a scheduler that died is there again within this */
-    API_LOOK_MS = 100,
-    BROKEN_MS = 1000, /* a worker that fails sooner would fail again at once */
+    API_WAIT_MS = 10000, /* long enough for a crashed scheduler to restart */
+    API_POLL_MS = 100,
+    CRASH_BACKOFF_MS = 1000, /* a worker that fails within this is restarted after this delay */
 };
 
-struct holder {
+struct activator {
     struct paths paths;
-    char api[PATHS_FULL_MAX], own[PATHS_FULL_MAX]; /* sockets */
+    char api[PATHS_FULL_MAX], own[PATHS_FULL_MAX]; /* paths of api.sock and docker.sock */
     int listener, signals;
-    char *orlop;  /* the program */
-    pid_t worker; /* 0: none */
-    int status;   /* of the last one */
-    bool end;     /* SIGTERM */
+    char *orlop;   /* path of the executable */
+    pid_t worker;  /* 0: none */
+    int status;    /* wait status of the last worker */
+    bool stopping; /* SIGTERM or SIGINT was received */
 };
 
 /* --- sockets ----------------------------------------------------------------------------------- */
 
 static struct sockaddr_un address_of(const char *path) {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
-    memcpy(a.sun_path, path, strnlen(path, sizeof a.sun_path - 1)); /* it fits: paths_init */
+    /* paths_init checked the length. */
+    memcpy(a.sun_path, path, strnlen(path, sizeof a.sun_path - 1));
     return a;
 }
 
-/* Of the group `orlop`, whose members use api.sock; -1: there is none. */
-static gid_t group_of_users(void) {
+/* Members of the group `orlop` may use api.sock. Returns -1 if the group does not exist. */
+static gid_t orlop_group_id(void) {
     static const char name[] = "orlop";
     gid_t found = (gid_t) -1;
     FILE *f = fopen("/etc/group", "re");
@@ -63,14 +64,14 @@ static gid_t group_of_users(void) {
     return found;
 }
 
-/* Who may use api.sock may use this one: it does the same. */
-static int listen_here(const struct holder *h, struct err *err) {
+/* docker.sock grants the same access as api.sock, so it gets the same permissions. */
+static int open_listener(const struct activator *h, struct err *err) {
     const char *path = h->own;
     struct sockaddr_un a = address_of(path);
-    gid_t users = group_of_users();
+    gid_t users = orlop_group_id();
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) return err_set(err, -errno, "cannot create a socket");
-    (void) unlink(path); /* one of before: its lock is ours */
+    (void) unlink(path); /* a stale socket: this process holds http.lock */
     mode_t before = umask(0177);
     int r = bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 ? -errno : 0;
     (void) umask(before);
@@ -81,31 +82,32 @@ static int listen_here(const struct holder *h, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot listen at %s", path) : steal_fd(&fd);
 }
 
-/* Where clients look unless they are told. A socket there is another engine's, though that may not run now. */
-static const char usual[] = "/var/run/docker.sock";
+/* The default path of Docker clients. An existing socket is never replaced: it belongs to another
+ * engine, even if that is stopped. */
+static const char default_socket[] = "/var/run/docker.sock";
 
-static bool is_ours(const struct holder *h) {
+static bool owns_default_socket(const struct activator *h) {
     char to[PATHS_FULL_MAX] = "";
-    return readlink(usual, to, sizeof to - 1) > 0 && str_eq(to, h->own);
+    return readlink(default_socket, to, sizeof to - 1) > 0 && str_eq(to, h->own);
 }
 
-/* An Orlop with a run directory of its own is one of several. */
-static void take_usual(const struct holder *h) {
-    if (!str_eq(h->own, "/run/orlop/docker.sock") || symlink(h->own, usual) == 0) return;
+/* A node with a custom run directory may share the host with others, so it creates no link. */
+static void link_default_socket(const struct activator *h) {
+    if (!str_eq(h->own, "/run/orlop/docker.sock") || symlink(h->own, default_socket) == 0) return;
     int why = errno;
-    if (!is_ours(h))
-        log_info("http.usual", "path=%s err=\"%s\" next=\"clients need DOCKER_HOST\"", usual,
-                 err_text(why));
+    if (!owns_default_socket(h))
+        log_info("http.usual", "path=%s err=\"%s\" next=\"clients need DOCKER_HOST\"",
+                 default_socket, err_text(why));
 }
 
-static bool api_answers(const struct holder *h) {
+static bool api_is_listening(const struct activator *h) {
     struct sockaddr_un a = address_of(h->api);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     return fd >= 0 && connect(fd, (const struct sockaddr *) &a, sizeof a) == 0;
 }
 
-/* All who wait. Clients show the sentence. */
-static void refuse_clients(const struct holder *h) {
+/* Sends 503 to every pending connection. Docker clients print the message. */
+static void refuse_clients(const struct activator *h) {
     static const char body[] = "{\"message\":\"Orlop's scheduler is not running here\"}\n";
     char answer[512];
     int n = snprintf(answer, sizeof answer,
@@ -115,15 +117,16 @@ static void refuse_clients(const struct holder *h) {
     for (;;) {
         auto_fd int fd = accept4(h->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (fd < 0) return;
-        (void) !send(fd, answer, (size_t) n, MSG_NOSIGNAL); /* who has left needs none */
+        (void) !send(fd, answer, (size_t) n, MSG_NOSIGNAL); /* the client may have disconnected */
         (void) shutdown(fd, SHUT_WR);
     }
 }
 
 /* --- the worker -------------------------------------------------------------------------------- */
 
-/* orlop-http MODE WORD, with FIRST and SECOND (-1: none) as 3 and 4, which are ours otherwise. 0: it has logged why not. */
-static pid_t start(const char *mode, const char *word, int first, int second) {
+/* Runs `orlop-http MODE WORD` with FIRST and SECOND (-1: none) as descriptors 3 and 4. Returns the
+ * pid, or 0 after logging the error. */
+static pid_t spawn_http(const char *mode, const char *word, int first, int second) {
     const char *const argv[] = {"orlop-http", mode, word, NULL};
     const struct program_fd fds[] = {{first, 3}, {second, 4}};
     struct err err = {0};
@@ -133,13 +136,13 @@ static pid_t start(const char *mode, const char *word, int first, int second) {
     return r < 0 ? 0 : pid;
 }
 
-/* Until FD (-1: none) can be read, MS have passed, or we are to end. */
-static void wait_for(struct holder *h, int fd, int ms) {
+/* Waits until FD (-1: none) is readable, MS have passed or a signal arrives. Reaps children. */
+static void wait_for(struct activator *h, int fd, int ms) {
     struct pollfd f[] = {{.fd = h->signals, .events = POLLIN}, {.fd = fd, .events = POLLIN}};
     struct signalfd_siginfo info;
     if (poll(f, array_len(f), ms) <= 0 || !f[0].revents) return;
     while (read(h->signals, &info, sizeof info) == sizeof info)
-        if (info.ssi_signo != SIGCHLD) h->end = true;
+        if (info.ssi_signo != SIGCHLD) h->stopping = true;
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         if (pid != h->worker) continue; /* a builder */
@@ -148,58 +151,60 @@ static void wait_for(struct holder *h, int fd, int ms) {
     }
 }
 
-/* False: the worker has closed DOOR. */
-static bool start_builder(const struct holder *h, int door) {
-    auto_fd int socket = builder_accept(door);
-    if (socket >= 0) (void) start("--builder", h->orlop, socket, -1); /* else a hang-up */
+/* Returns false once the worker has closed CONTROL. */
+static bool start_builder(const struct activator *h, int control) {
+    auto_fd int socket = builder_accept(control);
+    /* On failure the worker sees EOF. */
+    if (socket >= 0) (void) spawn_http("--builder", h->orlop, socket, -1);
     return socket != -EPIPE;
 }
 
-static void run_worker(struct holder *h) {
+static void run_worker(struct activator *h) {
     int64_t began = clock_mono_ms();
     int ends[2] = {-1, -1};
     bool paired = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
     if (!paired) log_error("http.worker", "err=\"%s\"", err_text(errno));
-    pid_t pid = paired ? start("--own", h->api, h->listener, ends[1]) : 0;
+    pid_t pid = paired ? spawn_http("--own", h->api, h->listener, ends[1]) : 0;
     fd_close(&ends[1]);
-    auto_fd int door = ends[0];
+    auto_fd int control = ends[0];
     for (h->worker = pid; h->worker;) {
-        wait_for(h, door, -1);
-        if (door >= 0 && !start_builder(h, door)) fd_close(&door);
-        if (h->end && h->worker) (void) kill(pid, SIGTERM);
+        wait_for(h, control, -1);
+        if (control >= 0 && !start_builder(h, control)) fd_close(&control);
+        if (h->stopping && h->worker) (void) kill(pid, SIGTERM);
     }
-    if (h->end || (pid > 0 && h->status == 0)) return;
+    if (h->stopping || (pid > 0 && h->status == 0)) return;
     if (pid > 0)
         log_warn("http.worker", "status=0x%x next=\"restart for the next client\"",
                  (unsigned) h->status);
-    if (clock_mono_ms() - began < BROKEN_MS) wait_for(h, -1, BROKEN_MS);
+    if (clock_mono_ms() - began < CRASH_BACKOFF_MS) wait_for(h, -1, CRASH_BACKOFF_MS);
 }
 
-static void serve(struct holder *h) {
-    int64_t deadline = clock_mono_ms() + API_MS;
-    while (!h->end && !api_answers(h) && clock_mono_ms() < deadline) wait_for(h, -1, API_LOOK_MS);
-    if (h->end) return;
-    if (api_answers(h))
+static void serve(struct activator *h) {
+    int64_t deadline = clock_mono_ms() + API_WAIT_MS;
+    while (!h->stopping && !api_is_listening(h) && clock_mono_ms() < deadline)
+        wait_for(h, -1, API_POLL_MS);
+    if (h->stopping) return;
+    if (api_is_listening(h))
         run_worker(h);
     else
         refuse_clients(h);
 }
 
-static int set_up(struct holder *h, struct err *err) {
+static int set_up(struct activator *h, struct err *err) {
     char path[PATHS_FULL_MAX];
     struct rlimit files;
-    static int lock; /* to the end */
+    static int lock; /* held until the process exits */
     int r = paths_init(&h->paths, NULL, NULL, err);
     if (r == 0) r = fd_lock_file(paths_run(&h->paths, "http.lock", path), &lock, err);
     if (r < 0) return r;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;
-        (void) setrlimit(RLIMIT_NOFILE, &files); /* fewer: fewer clients */
+        (void) setrlimit(RLIMIT_NOFILE, &files); /* best effort */
     }
     builder_clean_up(&h->paths);
     paths_run(&h->paths, "api.sock", h->api);
     paths_run(&h->paths, "docker.sock", h->own);
-    h->listener = listen_here(h, err);
+    h->listener = open_listener(h, err);
     return h->listener < 0 ? h->listener : 0;
 }
 
@@ -214,7 +219,7 @@ static int catch_signals(void) {
 }
 
 int main(int argc, char *argv[]) {
-    struct holder h = {.listener = -1};
+    struct activator h = {.listener = -1};
     struct err err = {0};
     fd_fill_standard();
     if (argc != 2) {
@@ -230,15 +235,15 @@ int main(int argc, char *argv[]) {
         log_error("http.start", "err=\"%s\"", err.text);
         return EXIT_FAILURE;
     }
-    take_usual(&h);
+    link_default_socket(&h);
     log_info("http.start", "socket=%s", h.own);
-    while (!h.end) {
+    while (!h.stopping) {
         wait_for(&h, h.listener, -1);
         struct pollfd f = {.fd = h.listener, .events = POLLIN};
-        if (!h.end && poll(&f, 1, 0) > 0) serve(&h);
+        if (!h.stopping && poll(&f, 1, 0) > 0) serve(&h);
     }
-    if (is_ours(&h)) (void) unlink(usual);
-    (void) unlink(h.own);            /* clients hear that nobody is there */
-    while (wait(NULL) > 0) continue; /* builders, which have heard the worker hang up */
+    if (owns_default_socket(&h)) (void) unlink(default_socket);
+    (void) unlink(h.own);            /* so that new clients fail immediately */
+    while (wait(NULL) > 0) continue; /* builders exit once the worker has disconnected */
     return EXIT_SUCCESS;
 }

@@ -24,34 +24,34 @@
 #include "runtime/confine/confine.h"
 #include "runtime/confine/join.h"
 
-enum { LISTENER = 3, DOOR = 4, NICEST = 19 };
+enum { LISTENER = 3, CONTROL = 4, NICEST = 19 };
 
-static int tie(struct err *err) {
+static int die_with_parent(struct err *err) {
     return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
                ? err_set(err, -errno, "cannot set the parent-death signal")
                : 0;
 }
 
-/* CGROUP: its parent and its name; NULL: none. */
-static int be_worker(const char *api, int door, char *const *cgroup, struct err *err) {
+/* CGROUP holds the parent and the name of the cgroup to join, or is NULL. */
+static int run_docker_worker(const char *api, int control, char *const *cgroup, struct err *err) {
     static const struct http_ops ops = {
         .request = docker_serve, .streams = docker_streams, .headers = docker_headers};
-    int r = tie(err);
+    int r = die_with_parent(err);
     if (r == 0 && cgroup) r = confine_join(cgroup[0], cgroup[1], err);
     if (r == 0) r = worker_confine(api, err);
-    return r < 0 ? r : worker_run(LISTENER, door, &ops, "ipc:///" CONFINE_SOCKET, err);
+    return r < 0 ? r : worker_run(LISTENER, control, &ops, "ipc:///" CONFINE_SOCKET, err);
 }
 
-static int be_api_worker(const char *socket, struct err *err) {
+static int run_api_worker(const char *socket, struct err *err) {
     int r = worker_limit_memory(WORKER_MIB, err);
-    if (r == 0) r = tie(err);
+    if (r == 0) r = die_with_parent(err);
     if (r < 0) return r;
     serve_prepare(LISTENER);
     r = worker_confine(socket, err);
     return r < 0 ? r : worker_run(LISTENER, -1, &serve_ops, "ipc:///" CONFINE_SOCKET, err);
 }
 
-static int be_builder(char *orlop, struct err *err) {
+static int run_builder(char *orlop, struct err *err) {
     struct paths paths;
     int r = paths_init(&paths, NULL, NULL, err);
     if (r == 0) builder_run(&paths, orlop);
@@ -65,22 +65,22 @@ int main(int argc, char *argv[]) {
     mem_tune_daemon();
     (void) signal(SIGPIPE, SIG_IGN);
     if (argc == 3 && str_eq(argv[1], "--own")) {
-        r = be_worker(argv[2], DOOR, NULL, &err);
+        r = run_docker_worker(argv[2], CONTROL, NULL, &err);
     } else if ((argc == 3 || argc == 5) && str_eq(argv[1], "--for")) {
         r = worker_limit_memory(WORKER_MIB, &err);
-        if (r == 0) r = be_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
+        if (r == 0) r = run_docker_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--for-tenant")) {
         r = setpriority(PRIO_PROCESS, 0, NICEST) < 0 ? -errno
                                                      : worker_limit_memory(WORKER_TENANT_MIB, &err);
-        if (r == 0) r = be_worker(argv[2], -1, NULL, &err);
+        if (r == 0) r = run_docker_worker(argv[2], -1, NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--api")) {
-        r = be_api_worker(argv[2], &err);
+        r = run_api_worker(argv[2], &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
-        r = be_builder(argv[2], &err);
+        r = run_builder(argv[2], &err);
     } else {
         (void) fputs("orlop-http is started by Orlop on demand, to serve HTTP requests\n", stderr);
         return 2;
     }
     if (r < 0) log_error("http.worker", "err=\"%s\"", err.text[0] ? err.text : err_text(r));
-    _exit(r < 0 ? EXIT_FAILURE : EXIT_SUCCESS); /* threads go with it */
+    _exit(r < 0 ? EXIT_FAILURE : EXIT_SUCCESS); /* ends the other threads too */
 }

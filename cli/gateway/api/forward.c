@@ -17,7 +17,8 @@ static struct relayed *begin_relay(struct call *c, const struct api_call *what) 
     return r;
 }
 
-/* Who gives an id of its own can ask again without fear; else the worker does that while it waits. */
+/* A request ID makes retries idempotent. If the client sent none, generate one for the worker's own
+ * retries. */
 static void fill_request_id(struct call *c, ProtobufCMessage *m) {
     for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
@@ -27,20 +28,20 @@ static void fill_request_id(struct call *c, ProtobufCMessage *m) {
     }
 }
 
-static void give_answer(struct call *c) {
+static void send_response(struct call *c) {
     reply_message(c, ((struct relayed *) c->data)->answer);
 }
 
 void api_forward_unary(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     fill_request_id(c, request);
     call_request(c, what->method, request, &begin_relay(c, what)->answer);
-    call_then(c, give_answer);
+    call_then(c, send_response);
 }
 
-static void keep_answer(struct call *c, const uint8_t *body, size_t len) {
+static void store_response(struct call *c, const uint8_t *body, size_t len) {
     struct relayed *r = c->data;
     r->answer = arena_unpack(&c->arena, r->what->answer, body, len);
-    call_send_end(c); /* it has all that it needs */
+    call_send_end(c); /* the scheduler needs no more data */
 }
 
 static void on_uploaded(struct call *c, const struct err *err) {
@@ -56,7 +57,7 @@ static void on_uploaded(struct call *c, const struct err *err) {
 void api_forward_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     fill_request_id(c, request);
     (void) begin_relay(c, what);
-    call_feed(c, what->method, request, keep_answer, on_uploaded);
+    call_feed(c, what->method, request, store_response, on_uploaded);
     c->writable(c); /* serve.c has called call_upload */
 }
 

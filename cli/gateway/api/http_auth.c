@@ -28,8 +28,10 @@ bool http_auth_same_origin(const struct http_auth_headers *h, bool secure) {
            strcasecmp(h->origin + strlen(scheme), h->host) == 0;
 }
 
-/* What follows PREFIX in the first word of LIST that begins so, cut to fit RET. NULL: none does. */
-static const char *behind_prefix(const char *list, const char *prefix, char ret[static WORD_MAX]) {
+/* Finds the first item of LIST that starts with PREFIX and returns the rest of it, truncated to fit
+ * RET. Returns NULL if there is none. */
+static const char *find_prefixed_value(const char *list, const char *prefix,
+                                       char ret[static WORD_MAX]) {
     size_t skip = strlen(prefix);
     for (size_t n; list && *(list += strspn(list, ", \t")); list += n) {
         n = strcspn(list, ", \t");
@@ -48,7 +50,7 @@ bool http_auth_lists(const char *list, const char *word) {
     return false;
 }
 
-/* RFC 9110, 5.5 and 11.4. */
+/* Strips surrounding whitespace (RFC 9110, 5.5 and 11.4). */
 static const char *trim(const char *text, char ret[static WORD_MAX]) {
     text += strspn(text, " ");
     size_t n = strlen(text);
@@ -64,8 +66,9 @@ int http_auth_read_bearer(const struct http_auth_headers *h,
     char words[2][WORD_MAX];
     bool in_header = h->authorization && strncasecmp(h->authorization, scheme, strlen(scheme)) == 0;
     const char *token = in_header ? trim(h->authorization + strlen(scheme), words[0])
-                                  : behind_prefix(h->protocols, "bearer.", words[0]);
-    const char *tenant = h->tenant ? h->tenant : behind_prefix(h->protocols, "tenant.", words[1]);
+                                  : find_prefixed_value(h->protocols, "bearer.", words[0]);
+    const char *tenant =
+        h->tenant ? h->tenant : find_prefixed_value(h->protocols, "tenant.", words[1]);
     if (!token) return err_say(err, -ENOKEY, "missing header 'Authorization: Bearer TOKEN'");
     if (token_api_parse(token, ret_secret) < 0)
         return err_say(err, -ENOKEY,

@@ -13,10 +13,10 @@
 struct reading {
     struct arena *arena;
     struct err *err;
-    char path[256]; /* of the field at hand */
+    char path[256]; /* path of the current field, for error messages */
 };
 
-static int not_as_wanted(struct reading *r, const char *what) {
+static int invalid_field(struct reading *r, const char *what) {
     return err_say(r->err, -EINVAL, "%s: %s", *r->path ? r->path : "the request", what);
 }
 
@@ -26,24 +26,24 @@ static int too_large(struct reading *r) {
 
 /* --- one value --------------------------------------------------------------------------------- */
 
-static int read_unsigned(struct reading *r, const json_t *j, uint64_t most, uint64_t *ret) {
+static int read_unsigned(struct reading *r, const json_t *j, uint64_t max, uint64_t *ret) {
     json_int_t n = json_integer_value(j);
     *ret = (uint64_t) n;
-    if (json_is_integer(j) && n >= 0 && *ret <= most) return 0;
-    if (json_is_string(j) && str_to_u64(json_string_value(j), most, ret) == 0) return 0;
-    return not_as_wanted(r, most == UINT32_MAX ? "expected an integer from 0 to 4294967295"
-                                               : "expected a non-negative integer");
+    if (json_is_integer(j) && n >= 0 && *ret <= max) return 0;
+    if (json_is_string(j) && str_to_u64(json_string_value(j), max, ret) == 0) return 0;
+    return invalid_field(r, max == UINT32_MAX ? "expected an integer from 0 to 4294967295"
+                                              : "expected a non-negative integer");
 }
 
-static int read_signed(struct reading *r, const json_t *j, int64_t most, int64_t *ret) {
+static int read_signed(struct reading *r, const json_t *j, int64_t max, int64_t *ret) {
     const char *text = json_string_value(j);
     bool minus = text && *text == '-';
     uint64_t n = 0;
     *ret = json_integer_value(j);
-    if (json_is_integer(j) && *ret <= most && *ret >= -most - 1) return 0;
-    if (!text || str_to_u64(text + minus, (uint64_t) most, &n) < 0)
-        return not_as_wanted(r, most == INT32_MAX ? "expected a 32-bit integer"
-                                                  : "expected an integer");
+    if (json_is_integer(j) && *ret <= max && *ret >= -max - 1) return 0;
+    if (!text || str_to_u64(text + minus, (uint64_t) max, &n) < 0)
+        return invalid_field(r, max == INT32_MAX ? "expected a 32-bit integer"
+                                                 : "expected an integer");
     *ret = minus ? -(int64_t) n : (int64_t) n;
     return 0;
 }
@@ -54,7 +54,7 @@ static int read_u32(struct reading *r, const ProtobufCFieldDescriptor *f, const 
     if (render_is_address(f->name))
         return json_is_string(j) && str_to_ipv4(json_string_value(j), ret) == 0
                    ? 0
-                   : not_as_wanted(r, "expected an IPv4 address");
+                   : invalid_field(r, "expected an IPv4 address");
     int e = read_unsigned(r, j, UINT32_MAX, &n);
     *ret = (uint32_t) n;
     return e;
@@ -74,7 +74,7 @@ static int read_enum(struct reading *r, const ProtobufCEnumDescriptor *d, const 
         *ret = d->values[i].value;
         return 0;
     }
-    return not_as_wanted(r, "unknown value; openapi.json lists the valid ones");
+    return invalid_field(r, "unknown value; openapi.json lists the valid ones");
 }
 
 static int hex_digit(char c) {
@@ -89,27 +89,27 @@ static int read_bytes(struct reading *r, const ProtobufCFieldDescriptor *f, cons
     const char *text = json_string_value(j);
     size_t len = json_string_length(j);
     bool plain = render_is_text(f);
-    if (!text || (!plain && len % 2)) return not_as_wanted(r, plain ? "expected a string" : wanted);
+    if (!text || (!plain && len % 2)) return invalid_field(r, plain ? "expected a string" : wanted);
     ret->data = (uint8_t *) arena_strndup(r->arena, text, len);
     if (!ret->data) return too_large(r);
     ret->len = plain ? len : len / 2;
     for (size_t i = 0; !plain && i < ret->len; i++) {
         int high = hex_digit(text[2 * i]), low = hex_digit(text[2 * i + 1]);
-        if (high < 0 || low < 0) return not_as_wanted(r, wanted);
+        if (high < 0 || low < 0) return invalid_field(r, wanted);
         ret->data[i] = (uint8_t) (high << 4 | low);
     }
     return 0;
 }
 
 static int read_string(struct reading *r, const json_t *j, char **ret) {
-    if (!json_is_string(j)) return not_as_wanted(r, "expected a string");
+    if (!json_is_string(j)) return invalid_field(r, "expected a string");
     *ret = arena_strdup(r->arena, json_string_value(j));
     return *ret ? 0 : too_large(r);
 }
 
 static int read_real(struct reading *r, ProtobufCType type, const json_t *j, void *ret) {
     double n = json_number_value(j);
-    if (!json_is_number(j) || n > 1e38 || n < -1e38) return not_as_wanted(r, "expected a number");
+    if (!json_is_number(j) || n > 1e38 || n < -1e38) return invalid_field(r, "expected a number");
     if (type == PROTOBUF_C_TYPE_FLOAT)
         *(float *) ret = (float) n;
     else
@@ -130,7 +130,7 @@ static int read_value(struct reading *r, const ProtobufCFieldDescriptor *f, json
         return read_message(r, f->descriptor, j, ret);
     case PROTOBUF_C_TYPE_BOOL:
         *(protobuf_c_boolean *) ret = json_is_true(j);
-        return json_is_boolean(j) ? 0 : not_as_wanted(r, "expected true or false");
+        return json_is_boolean(j) ? 0 : invalid_field(r, "expected true or false");
     case PROTOBUF_C_TYPE_ENUM:
         return read_enum(r, f->descriptor, j, ret);
     case PROTOBUF_C_TYPE_UINT32:
@@ -164,7 +164,7 @@ bool message_is_map(const ProtobufCFieldDescriptor *f) {
 
 static int read_list(struct reading *r, const ProtobufCFieldDescriptor *f, json_t *j, char *base) {
     size_t n = json_array_size(j), size = render_size_of(f->type), at = strlen(r->path);
-    if (!json_is_array(j)) return not_as_wanted(r, "expected an array");
+    if (!json_is_array(j)) return invalid_field(r, "expected an array");
     char *all = arena_alloc(r->arena, (n + 1) * size);
     int e = all ? 0 : too_large(r);
     for (size_t i = 0; !e && i < n; i++) {
@@ -179,7 +179,7 @@ static int read_list(struct reading *r, const ProtobufCFieldDescriptor *f, json_
 static int read_map(struct reading *r, const ProtobufCFieldDescriptor *f, json_t *j, char *base) {
     const char *key;
     json_t *value;
-    if (!json_is_object(j)) return not_as_wanted(r, "expected an object");
+    if (!json_is_object(j)) return invalid_field(r, "expected an object");
     json_auto_t *pairs = need(json_array());
     json_object_foreach(j, key, value) {
         ensure(json_array_append_new(pairs, json_pack("{s:s, s:O}", "key", key, "value", value)) ==
@@ -194,7 +194,7 @@ static int read_field(struct reading *r, const ProtobufCFieldDescriptor *f, json
         return (message_is_map(f) ? read_map : read_list)(r, f, j, base);
     if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
         memcpy(&chosen, base + f->quantifier_offset, sizeof chosen);
-        if (chosen) return not_as_wanted(r, "conflicts with an earlier field");
+        if (chosen) return invalid_field(r, "conflicts with an earlier field");
         memcpy(base + f->quantifier_offset, &f->id, sizeof f->id);
     }
     return read_value(r, f, j, base + f->offset);
@@ -205,7 +205,7 @@ static int read_message(struct reading *r, const ProtobufCMessageDescriptor *d, 
     size_t at = strlen(r->path);
     const char *key;
     json_t *value;
-    if (!json_is_object(j)) return not_as_wanted(r, "expected an object");
+    if (!json_is_object(j)) return invalid_field(r, "expected an object");
     *ret = arena_alloc(r->arena, d->sizeof_message);
     if (!*ret) return too_large(r);
     protobuf_c_message_init(d, *ret);
@@ -213,16 +213,16 @@ static int read_message(struct reading *r, const ProtobufCMessageDescriptor *d, 
         const ProtobufCFieldDescriptor *f =
             d->n_fields ? protobuf_c_message_descriptor_get_field_by_name(d, key) : NULL;
         snprintf(r->path + at, sizeof r->path - at, "%s%.64s", at ? "." : "", key);
-        if (!f) return not_as_wanted(r, "no such field");
+        if (!f) return invalid_field(r, "no such field");
         int e = json_is_null(value) ? 0 : read_field(r, f, value, (char *) *ret);
         if (e < 0) return e;
     }
     return 0;
 }
 
-/* J is taken. */
-static void *message_of(const ProtobufCMessageDescriptor *desc, json_t *j, struct arena *a,
-                        struct err *err) {
+/* Takes ownership of J. */
+static void *message_from_json(const ProtobufCMessageDescriptor *desc, json_t *j, struct arena *a,
+                               struct err *err) {
     struct reading r = {.arena = a, .err = err};
     ProtobufCMessage *m = NULL;
     int e = read_message(&r, desc, j, &m);
@@ -235,7 +235,7 @@ void *message_of_text(const ProtobufCMessageDescriptor *desc, const char *text, 
     json_error_t why = {0};
     json_t *j = len ? json_loadb(text, len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why)
                     : need(json_object());
-    if (j) return message_of(desc, j, a, err);
+    if (j) return message_from_json(desc, j, a, err);
     (void) err_say(err, -EINVAL,
                    "invalid JSON or duplicate key in the request at line %d, column %d", why.line,
                    why.column);
@@ -268,5 +268,5 @@ void *message_of_query(const ProtobufCMessageDescriptor *desc, const struct strv
         json_decref(j);
         return NULL;
     }
-    return message_of(desc, j, a, err);
+    return message_from_json(desc, j, a, err);
 }

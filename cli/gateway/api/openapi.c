@@ -9,7 +9,7 @@
 #include "message.h"
 #include "proto/base/mem.h"
 
-/* VALUE is taken. */
+/* Takes ownership of VALUE. */
 static void put(json_t *to, const char *key, json_t *value) {
     ensure(json_object_set_new(to, key, value) == 0);
 }
@@ -53,7 +53,7 @@ static json_t *schema_of_value(json_t *schemas, const ProtobufCFieldDescriptor *
     case PROTOBUF_C_TYPE_SFIXED32:
         return json_pack("{s:s, s:s}", "type", "integer", "format", "int32");
     case PROTOBUF_C_TYPE_UINT64:
-    case PROTOBUF_C_TYPE_FIXED64: /* from 2^63 on it is a string */
+    case PROTOBUF_C_TYPE_FIXED64: /* values of 2^63 and above are JSON strings */
         return json_pack("{s:[s,s], s:s, s:i, s:s}", "type", "integer", "string", "format",
                          "uint64", "minimum", 0, "pattern", "^[0-9]+$");
     case PROTOBUF_C_TYPE_INT64:
@@ -78,7 +78,8 @@ static json_t *schema_of_field(json_t *schemas, const ProtobufCFieldDescriptor *
                : one;
 }
 
-/* A reference to it, which is among SCHEMAS then. Later versions have more fields: no schema forbids those. */
+/* Adds D to SCHEMAS if it is missing, and returns a $ref to it. Additional properties stay allowed,
+ * because later versions add fields. */
 static json_t *schema_of_message(json_t *schemas, const ProtobufCMessageDescriptor *d) {
     const char *name = strchr(d->name, '.') + 1;
     if (!json_object_get(schemas, name)) {
@@ -108,7 +109,7 @@ static json_t *parameters(json_t *schemas, const struct api_call *call, bool que
     return all;
 }
 
-static json_t *success(json_t *schemas, const struct api_call *call) {
+static json_t *success_response(json_t *schemas, const struct api_call *call) {
     json_t *answer = call->answer ? schema_of_message(schemas, call->answer) : NULL;
     if (api_call_is_socket(call))
         return json_pack("{s:s, s:o, s:o, s:o*}", "description",
@@ -139,7 +140,7 @@ static json_t *operation(json_t *schemas, const struct api_call *call, bool get,
                                                             : "admins",
                                             call->tenants && !open ? ", including tenants" : ""),
                                "parameters", parameters(schemas, call, upload || (get && !socket)),
-                               "responses", socket ? "101" : "200", success(schemas, call),
+                               "responses", socket ? "101" : "200", success_response(schemas, call),
                                "default", "$ref", "#/components/responses/Error"));
     if (open) put(o, "security", json_array());
     if (!get)

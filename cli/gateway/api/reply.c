@@ -11,7 +11,8 @@
 json_t *reply_error(const struct err *err) {
     struct err plain = *err;
     const char *code = strerrorname_np(-err->code);
-    str_make_printable(plain.text, ""); /* it quotes what was sent, and may be cut in a character */
+    /* The text may quote client input, or be truncated inside a UTF-8 sequence. */
+    str_make_printable(plain.text, "");
     return need(json_pack("{s:{s:s, s:s}}", "error", "code", code ? code : "EIO", "message",
                           *plain.text ? plain.text : err_text(err->code)));
 }
@@ -51,7 +52,8 @@ void reply_status(struct call *c, unsigned status, int code, const char *fmt, ..
     call_respond(c, status, reply_error(&err));
 }
 
-/* --- messages: as render_json_of has them, but no tree is made, which takes some hundred times the bytes of the wire --- */
+/* These write the same JSON as render_json_of without building a tree, which can take hundreds of
+ * times the size of the packed message. */
 
 static void put_message(struct dump *d, const ProtobufCMessage *m);
 
@@ -107,7 +109,7 @@ void reply_message(struct call *c, const ProtobufCMessage *m) {
     buf_init(&b, HTTP_RESPONSE_MAX);
     add_message(&b, m);
     (void) buf_putc(&b, '\n');
-    if (!c->fini) call_forget(c); /* the client may never read */
+    if (!c->fini) call_forget(c); /* free memory now: the client may never read */
     http_respond(c->http, 200, "application/json", &b);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop app rollback`, without the waiting: an older revision is applied again. */
+/* Applies an older revision again, like `orlop app rollback`, but does not wait for the rollout. */
 #include <errno.h>
 
 #include "bus.pb-c.h"
@@ -12,27 +12,27 @@
 enum { ROLLBACK_NAMES_MAX = 1000 };
 
 struct rollback {
-    const Orlop__RollbackRequest *wish;
+    const Orlop__RollbackRequest *params;
     struct args names;
     const Orlop__AppStatusAnswer *status;
     const Orlop__AppSpecAnswer *newest, *old;
-    size_t tried; /* of newest->kept */
+    size_t tried; /* index into newest->kept */
     const Orlop__AppApplyAnswer *applied;
 };
 
-static void ask_revision(struct call *c, uint64_t revision, const Orlop__AppSpecAnswer **ret,
-                         void (*next)(struct call *c)) {
+static void request_revision(struct call *c, uint64_t revision, const Orlop__AppSpecAnswer **ret,
+                             void (*next)(struct call *c)) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    q.app = ((struct rollback *) c->data)->wish->app;
+    q.app = ((struct rollback *) c->data)->params->app;
     q.revision = revision;
     call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, ret);
     call_then(c, next);
 }
 
-static void tell_rolled_back(struct call *c) {
+static void reply_rolled_back(struct call *c) {
     const struct rollback *r = c->data;
     Orlop__RollbackAnswer m = ORLOP__ROLLBACK_ANSWER__INIT;
-    m.app = r->wish->app;
+    m.app = r->params->app;
     m.revision = r->applied->revision;
     m.changed = r->applied->changed;
     m.as_revision = r->old->revision;
@@ -42,8 +42,8 @@ static void tell_rolled_back(struct call *c) {
 static void apply_old(struct call *c) {
     struct rollback *r = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    for (size_t i = 0; i < r->wish->n_services; i++) {
-        const char *name = r->wish->services[i];
+    for (size_t i = 0; i < r->params->n_services; i++) {
+        const char *name = r->params->services[i];
         if (up_find_service(r->old->app, name, strlen(name))) continue;
         reply_status(c, 404, -ENOENT, "revision %llu has no service %s",
                      (unsigned long long) r->old->revision, name);
@@ -52,11 +52,11 @@ static void apply_old(struct call *c) {
     q.request = call_request_id(c);
     q.app = r->old->app;
     q.skip_canary = true;
-    q.remove_orphans = !r->wish->n_services;
-    q.only = r->wish->services;
-    q.n_only = r->wish->n_services;
+    q.remove_orphans = !r->params->n_services;
+    q.only = r->params->services;
+    q.n_only = r->params->n_services;
     call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
-    call_then(c, tell_rolled_back);
+    call_then(c, reply_rolled_back);
 }
 
 static void try_older(struct call *c) {
@@ -64,38 +64,38 @@ static void try_older(struct call *c) {
     if (r->old && revisions_is_target(r->newest, r->old, &r->names))
         apply_old(c);
     else if (++r->tried < r->newest->n_kept)
-        ask_revision(c, r->newest->kept[r->tried], &r->old, try_older);
+        request_revision(c, r->newest->kept[r->tried], &r->old, try_older);
     else
         reply_status(c, 404, -ENOENT,
                      "no stored revision of %s differs from the current one in %s and did not fail",
-                     r->wish->app, r->wish->n_services ? r->wish->services[0] : "anything");
+                     r->params->app, r->params->n_services ? r->params->services[0] : "anything");
 }
 
 static void choose_revision(struct call *c) {
     struct rollback *r = c->data;
     uint64_t good = revisions_good(r->status, r->newest, &r->names);
     if (good)
-        ask_revision(c, good, &r->old, apply_old);
+        request_revision(c, good, &r->old, apply_old);
     else
         try_older(c);
 }
 
 void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    const Orlop__RollbackRequest *wish = (void *) request;
+    const Orlop__RollbackRequest *params = (void *) request;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     (void) what;
-    if (wish->n_services > ROLLBACK_NAMES_MAX) { /* before the copy, which outlasts this turn */
+    if (params->n_services > ROLLBACK_NAMES_MAX) { /* bounds the copy that the call retains */
         reply_status(c, 413, -E2BIG, "too many service names (at most %d)", ROLLBACK_NAMES_MAX);
         return;
     }
     struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
-    r->wish = need(arena_copy(&c->arena, request));
-    r->names = (struct args){.operands = r->wish->services, .n = (int) r->wish->n_services};
-    if (r->wish->to) {
-        ask_revision(c, r->wish->to, &r->old, apply_old);
+    r->params = need(arena_copy(&c->arena, request));
+    r->names = (struct args){.operands = r->params->services, .n = (int) r->params->n_services};
+    if (r->params->to) {
+        request_revision(c, r->params->to, &r->old, apply_old);
     } else {
-        q.app = r->wish->app;
+        q.app = r->params->app;
         call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
-        ask_revision(c, 0, &r->newest, choose_revision);
+        request_revision(c, 0, &r->newest, choose_revision);
     }
 }

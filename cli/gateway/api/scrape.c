@@ -23,7 +23,7 @@ void scrape_metrics(struct call *c, const struct api_call *what, ProtobufCMessag
     call_feed(c, ORLOP__METHOD__METRICS, request, on_scraped_text, on_scraped);
 }
 
-/* Prometheus comes back the way that it has come, and tells targets apart by INSTANCE. */
+/* Every target uses the address that Prometheus connected to. INSTANCE distinguishes them. */
 static void add_target(json_t *all, const char *host, const char *instance, const char *parameter,
                        const char *value) {
     json_t *one = json_pack("{s:[s], s:{s:s, s:s}}", "targets", host, "labels", "instance",
@@ -31,10 +31,10 @@ static void add_target(json_t *all, const char *host, const char *instance, cons
     ensure(json_array_append_new(all, one) == 0);
 }
 
-static void give_targets(struct call *c) {
+static void reply_targets(struct call *c) {
     const Orlop__NodeListAnswer *m = c->data;
-    const char *said = http_header(c->http, "Host");
-    const char *host = said && str_is_utf8(said, strlen(said)) ? said : "";
+    const char *header = http_header(c->http, "Host");
+    const char *host = header && str_is_utf8(header, strlen(header)) ? header : "";
     json_t *all = need(json_array());
     add_target(all, host, host, "__param_cluster", "true");
     for (size_t i = 0; i < m->n_nodes; i++)
@@ -45,5 +45,5 @@ static void give_targets(struct call *c) {
 void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what;
     call_request(c, ORLOP__METHOD__NODE_LIST, request, &c->data);
-    call_then(c, give_targets);
+    call_then(c, reply_targets);
 }

@@ -24,15 +24,16 @@
 
 struct endpoint {
     struct api_call
-        call; /* a name that begins with "/" is the whole path, and not in the description */
+        call; /* a name that starts with "/" is a full path, and is omitted from OpenAPI */
     api_handler *handler;
     bool open; /* it needs no token */
 };
 
-static api_handler give_description;
+static api_handler serve_openapi;
 
-/* What is no method of the scheduler. Name, 0, flow; writes, viewers, tenants; request, answer. */
-static const struct endpoint own[] = {
+/* Endpoints that the gateway implements itself. Columns: name, method (0), flow, writes, viewers,
+ * tenants, request, response. */
+static const struct endpoint local_endpoints[] = {
     {{"/metrics", 0, FLOW_DOWNLOAD, false, true, true, &orlop__metrics_request__descriptor, NULL},
      scrape_metrics,
      false},
@@ -40,7 +41,7 @@ static const struct endpoint own[] = {
      scrape_targets,
      false},
     {{API_ROOT "openapi.json", 0, FLOW_ONE, false, true, true, &orlop__empty__descriptor, NULL},
-     give_description,
+     serve_openapi,
      true},
     {{"login", 0, FLOW_ONE, true, true, true, &orlop__login_request__descriptor,
       &orlop__token_answer__descriptor},
@@ -73,45 +74,45 @@ static bool secure;
 void serve_prepare(int listener) {
     int family = AF_INET;
     (void) getsockopt(listener, SOL_SOCKET, SO_DOMAIN, &family,
-                      &(socklen_t){sizeof family}); /* else the stricter one */
+                      &(socklen_t){sizeof family}); /* on failure, assume no TLS */
     secure = family == AF_UNIX;
     www_load();
     zone_file_keep_all();
 }
 
-/* --- what is asked for ------------------------------------------------------------------------- */
+/* --- routing ---------------------------------------------------------------------------------- */
 
-static bool is_at(const struct api_call *call, const char *path) {
+static bool matches_path(const struct api_call *call, const char *path) {
     if (*call->name == '/') return str_eq(call->name, path);
     return str_starts(path, API_ROOT) && str_eq(call->name, path + strlen(API_ROOT));
 }
 
-/* *RET: its handler, and whether it is open. NULL: there is none. */
+/* Returns the call at PATH, or NULL. Sets RET's handler and `open` flag. */
 static const struct api_call *find_call(const char *path, struct endpoint *ret) {
     static api_handler *const by_flow[] = {
         [FLOW_ONE] = api_forward_unary,         [FLOW_MANY] = sse_begin,
         [FLOW_INTERACTIVE] = websocket_begin,   [FLOW_UPLOAD] = api_forward_upload,
         [FLOW_DOWNLOAD] = api_forward_download, [FLOW_PIPE] = websocket_begin};
-    for (size_t i = 0; i < array_len(own); i++) {
-        *ret = own[i];
-        if (is_at(&own[i].call, path)) return &own[i].call;
+    for (size_t i = 0; i < array_len(local_endpoints); i++) {
+        *ret = local_endpoints[i];
+        if (matches_path(&local_endpoints[i].call, path)) return &local_endpoints[i].call;
     }
     for (const struct api_call *call = api_calls; call->name; call++) {
         *ret = (struct endpoint){.handler = by_flow[call->flow]};
         if (call->method == ORLOP__SNAPSHOT_METHOD__APP_CLONE) ret->handler = clone_begin;
-        if (is_at(call, path)) return call;
+        if (matches_path(call, path)) return call;
     }
     return NULL;
 }
 
-static void give_description(struct call *c, const struct api_call *what,
-                             ProtobufCMessage *request) {
-    static struct buf text; /* anybody may ask */
+static void serve_openapi(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    static struct buf text; /* cached, because this endpoint needs no token */
     (void) what, (void) request;
     if (!text.len) {
         json_t *document = openapi_new();
-        for (size_t i = 0; i < array_len(own); i++)
-            if (*own[i].call.name != '/') openapi_add(document, &own[i].call, own[i].open);
+        for (size_t i = 0; i < array_len(local_endpoints); i++)
+            if (*local_endpoints[i].call.name != '/')
+                openapi_add(document, &local_endpoints[i].call, local_endpoints[i].open);
         for (const struct api_call *call = api_calls; call->name; call++)
             openapi_add(document, call, false);
         buf_init(&text, HTTP_RESPONSE_MAX);
@@ -121,7 +122,7 @@ static void give_description(struct call *c, const struct api_call *what,
     call_respond_text(c, 200, "application/json", buf_str(&text));
 }
 
-/* --- the way of a request ---------------------------------------------------------------------- */
+/* --- request handling ------------------------------------------------------------------------- */
 
 struct admission {
     const struct api_call *what;
@@ -147,8 +148,9 @@ static ProtobufCMessage *read_request(struct call *c, const struct api_call *wha
     return m;
 }
 
-/* Viewers may read without limit. But to parse what all their connections can send at once would take many seconds. */
-static const char *payer_of(const struct call *c, bool socket) {
+/* Small requests from viewers are exempt from the rate limit. Large ones are not: parsing one from
+ * every viewer connection would take many seconds. */
+static const char *rate_limit_group(const struct call *c, bool socket) {
     const char *group = http_group(c->http);
     bool small = !socket && http_body_len(c->http) <= SERVE_SMALL_BODY;
     return small && str_eq(group, HTTP_RATE_VIEWERS) ? "" : group;
@@ -161,7 +163,7 @@ static void call_handler(struct call *c) {
     struct arena a;
     struct http_rate_work work;
     c->data = NULL;
-    snprintf(c->group, sizeof c->group, "%s", payer_of(c, socket));
+    snprintf(c->group, sizeof c->group, "%s", rate_limit_group(c, socket));
     if (http_rate_admit(c->group, clock_mono_ns(), &err) < 0) {
         call_fail(c, &err);
         return;
@@ -177,17 +179,17 @@ static void call_handler(struct call *c) {
     http_rate_end(&work);
 }
 
-static void give_place(struct call *c) {
+static void on_token_verified(struct call *c) {
     const Orlop__TokenInfo *who = ((struct admission *) c->data)->who;
     bool admin = role_of_name(who->role) == ROLE_ADMIN;
-    unsigned most = admin          ? HTTP_CONNECTIONS_MAX
-                    : *who->tenant ? SERVE_OF_TENANT
-                                   : SERVE_OF_VIEWERS;
+    unsigned max_connections = admin          ? HTTP_CONNECTIONS_MAX
+                               : *who->tenant ? SERVE_OF_TENANT
+                                              : SERVE_OF_VIEWERS;
     if (!http_authenticate(c->http,
                            admin          ? ""
                            : *who->tenant ? who->tenant
                                           : HTTP_RATE_VIEWERS,
-                           most)) {
+                           max_connections)) {
         call_fail(c, &(struct err){.code = -EMFILE,
                                    .text = "too many open connections for this tenant or role"});
         return;
@@ -211,9 +213,9 @@ static void admit(struct call *c, const struct http_auth_headers *h, const struc
     }
     c->bearer.is = !e->open;
     if (what->flow == FLOW_UPLOAD) call_upload(c, true);
-    bool known = e->open || http_is_authenticated(c->http);
-    if (!known) session_ask(c, &in->who);
-    call_then(c, known ? call_handler : give_place);
+    bool verified = e->open || http_is_authenticated(c->http);
+    if (!verified) session_ask(c, &in->who);
+    call_then(c, verified ? call_handler : on_token_verified);
 }
 
 static void begin_request(struct call *c) {
@@ -229,7 +231,7 @@ static void begin_request(struct call *c) {
     if (!secure && !http_auth_is_loopback(h.host)) {
         reply_status(c, 403, -EPERM, "without TLS, the Host header must be 127.0.0.1 or localhost");
     } else if (!what && (get || str_eq(http_method(r), "HEAD"))) {
-        www_serve(c); /* a link to the page may stand anywhere */
+        www_serve(c); /* no origin check: any site may link to the dashboard */
     } else if (!http_auth_same_origin(&h, secure)) {
         reply_status(c, 403, -EPERM, "requests from other sites are refused");
     } else if (!what) {
@@ -258,7 +260,7 @@ static bool is_upload(const char *method, const char *path) {
     return what && what->flow == FLOW_UPLOAD && str_eq(method, "POST");
 }
 
-static const char *const guards[][2] = {
+static const char *const security_headers[][2] = {
     {"Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src "
                                 "'self'; font-src 'self'; connect-src 'self'; "
                                 "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
@@ -272,6 +274,6 @@ static const char *const guards[][2] = {
 
 const struct http_ops serve_ops = {.request = on_api_request,
                                    .streams = is_upload,
-                                   .headers = guards,
+                                   .headers = security_headers,
                                    .strangers = true,
                                    .complain = reply_format_error};

@@ -19,35 +19,35 @@ static struct session *begin_session(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct session)));
 }
 
-static Orlop__OwnTokenRequest own_token(struct call *c) {
+static Orlop__OwnTokenRequest own_token_request(struct call *c) {
     Orlop__OwnTokenRequest q = ORLOP__OWN_TOKEN_REQUEST__INIT;
     q.secret = (ProtobufCBinaryData){sizeof c->bearer.secret, c->bearer.secret};
     return q;
 }
 
 void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
-    Orlop__OwnTokenRequest q = own_token(c);
+    Orlop__OwnTokenRequest q = own_token_request(c);
     call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, ret);
 }
 
-static void give_info(struct call *c) {
+static void reply_token_info(struct call *c) {
     reply_message(c, &((struct session *) c->data)->info->base);
 }
 
 void session_whoami(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what, (void) request;
     session_ask(c, &begin_session(c)->info);
-    call_then(c, give_info);
+    call_then(c, reply_token_info);
 }
 
-/* The hash of a new secret. */
+/* Generates a secret in S and returns its hash. */
 static ProtobufCBinaryData make_secret(struct session *s) {
-    ensure(token_new(&s->fresh, NULL) == 0); /* so few bytes never come short */
+    ensure(token_new(&s->fresh, NULL) == 0); /* a small read of random bytes cannot be short */
     token_api_hash(s->fresh.secret, s->hash);
     return (ProtobufCBinaryData){sizeof s->hash, s->hash};
 }
 
-static void give_token(struct call *c) {
+static void reply_token(struct call *c) {
     const struct session *s = c->data;
     Orlop__TokenAnswer m = ORLOP__TOKEN_ANSWER__INIT;
     char text[TOKEN_TEXT_MAX], id[TOKEN_ID_MAX];
@@ -60,7 +60,7 @@ static void give_token(struct call *c) {
 
 void session_login(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     const Orlop__LoginRequest *login = (void *) request;
-    Orlop__OwnTokenRequest q = own_token(c);
+    Orlop__OwnTokenRequest q = own_token_request(c);
     (void) what;
     if (token_api_parse(login->link, c->bearer.secret) < 0) {
         call_fail(c,
@@ -72,32 +72,32 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
     q.request = call_request_id(c);
     q.hash = make_secret(s);
     call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &s->written);
-    call_then(c, give_token);
+    call_then(c, reply_token);
 }
 
-static void give_nothing(struct call *c) {
+static void reply_logged_out(struct call *c) {
     http_deauthenticate(c->http);
     call_respond(c, 200, json_object());
 }
 
 void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    Orlop__OwnTokenRequest q = own_token(c);
+    Orlop__OwnTokenRequest q = own_token_request(c);
     (void) what, (void) request;
     q.request = call_request_id(c);
     call_request(c, ORLOP__METHOD__TOKEN_END, &q.base, &begin_session(c)->written);
-    call_then(c, give_nothing);
+    call_then(c, reply_logged_out);
 }
 
 void session_make_token(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    const Orlop__TokenMakeRequest *wish = (void *) request;
+    const Orlop__TokenMakeRequest *params = (void *) request;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     struct session *s = begin_session(c);
     (void) what;
     q.request = call_request_id(c);
     q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
-    q.role = wish->role;
-    q.ttl_ms = wish->ttl_ms;
+    q.role = params->role;
+    q.ttl_ms = params->ttl_ms;
     q.hash = make_secret(s);
     call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &s->written);
-    call_then(c, give_token);
+    call_then(c, reply_token);
 }

@@ -11,27 +11,27 @@
 #include "reply.h"
 
 enum {
-    SSE_BEGIN_MS = 500, /* a refusal within this is one of HTTP */
-    SSE_BEAT_MS = 10000,
+    SSE_BEGIN_MS = 500, /* an error within this time is reported as an HTTP status */
+    SSE_HEARTBEAT_MS = 10000,
 };
 
 struct sse {
     struct call *call;
     const ProtobufCMessageDescriptor *answer;
-    struct timer beat;
-    struct buf waiting; /* each with its length before it */
+    struct timer heartbeat;
+    struct buf waiting; /* pending messages, each prefixed with its length */
     struct err end;
     bool over, ended;
 };
 
 static void on_sse_drained(void *ctx);
 
-static void begin_events(struct sse *s) {
+static void send_headers_once(struct sse *s) {
     if (!http_has_responded(s->call->http))
         http_stream(s->call->http, 200, "text/event-stream", on_sse_drained);
 }
 
-/* B is taken. */
+/* Frees B. */
 static void write_event(struct sse *s, struct buf *b, bool whole) {
     buf_puts(b, "\n\n");
     if (!whole || buf_error(b))
@@ -65,7 +65,7 @@ static void write_waiting(struct sse *s) {
         write_message(s, s->waiting.data + at + sizeof len, len);
     }
     if (at) buf_consume(&s->waiting, at);
-    if (!s->waiting.len) buf_fini(&s->waiting); /* a page needs much only at first */
+    if (!s->waiting.len) buf_fini(&s->waiting); /* usually only the initial burst is large */
     http_charge_memory(s->call->http, s->waiting.cap);
     if (s->waiting.len || !s->over || s->ended) return;
     s->ended = true;
@@ -85,7 +85,7 @@ static void on_sse_drained(void *ctx) {
 
 static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
     struct sse *s = c->data;
-    begin_events(s);
+    send_headers_once(s);
     (void) buf_add(&s->waiting, &len, sizeof len);
     if (buf_add(&s->waiting, body, len) == 0) {
         write_waiting(s);
@@ -96,31 +96,31 @@ static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
     http_break(c->http);
 }
 
-static void on_sse_over(struct call *c, const struct err *err) {
+static void on_sse_closed(struct call *c, const struct err *err) {
     struct sse *s = c->data;
-    timer_stop(&s->beat);
+    timer_stop(&s->heartbeat);
     if (err->code && !http_has_responded(c->http)) {
         call_fail(c, err);
         return;
     }
     if (err->code == -ENOKEY) http_deauthenticate(c->http);
-    begin_events(s);
+    send_headers_once(s);
     s->over = true;
     s->end = *err;
     write_waiting(s);
 }
 
-/* Proxies end what is silent, and a page learns that its link is dead. */
-static void on_beat(void *ctx) {
+/* Heartbeats keep proxies from closing an idle stream, and let the client detect a dead one. */
+static void on_heartbeat(void *ctx) {
     static const char comment[] = ": \n\n";
     struct sse *s = ctx;
-    begin_events(s);
+    send_headers_once(s);
     if (!http_waiting(s->call->http)) http_write(s->call->http, comment, strlen(comment));
 }
 
 static void end_sse(struct call *c) {
     struct sse *s = c->data;
-    timer_stop(&s->beat);
+    timer_stop(&s->heartbeat);
     buf_fini(&s->waiting);
     mem_free(s);
 }
@@ -131,6 +131,6 @@ void sse_begin(struct call *c, const struct api_call *what, ProtobufCMessage *re
     s->answer = what->answer;
     buf_init(&s->waiting, CALL_BYTES);
     c->fini = end_sse;
-    timer_repeat(&s->beat, c->orlop->loop, SSE_BEGIN_MS, SSE_BEAT_MS, on_beat, s);
-    call_feed(c, what->method, request, on_sse_message, on_sse_over);
+    timer_repeat(&s->heartbeat, c->orlop->loop, SSE_BEGIN_MS, SSE_HEARTBEAT_MS, on_heartbeat, s);
+    call_feed(c, what->method, request, on_sse_message, on_sse_closed);
 }

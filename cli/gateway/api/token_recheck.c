@@ -15,32 +15,33 @@ struct bearer {
     struct list link;
     struct orlop *orlop;
     uint8_t secret[TOKEN_SECRET_LEN];
-    bool asked; /* and not answered yet */
+    bool in_flight; /* a TOKEN_SHOW request is pending */
 };
 
 static struct list bearers = {&bearers, &bearers};
 
-static void on_bearer_shown(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_token_checked(void *ctx, struct bus_stream *s, const struct err *err) {
     struct bearer *b = ctx;
     (void) s;
-    b->asked = false;
+    b->in_flight = false;
     if (err->code == -ENOKEY) http_server_deauthenticate(b->orlop->server, b);
 }
 
-static void ask_for_bearer(struct bearer *b) {
-    static const struct bus_stream_ops ops = {.closed = on_bearer_shown};
+static void check_token(struct bearer *b) {
+    static const struct bus_stream_ops ops = {.closed = on_token_checked};
     Orlop__OwnTokenRequest q = ORLOP__OWN_TOKEN_REQUEST__INIT;
     struct bus_stream *s;
     q.secret = (ProtobufCBinaryData){sizeof b->secret, b->secret};
-    b->asked = bus_request_pb(b->orlop->conn, ORLOP__METHOD__TOKEN_SHOW, &q.base, &ops, b, &s) == 0;
+    b->in_flight =
+        bus_request_pb(b->orlop->conn, ORLOP__METHOD__TOKEN_SHOW, &q.base, &ops, b, &s) == 0;
 }
 
-static void look_at_bearers(void *timer) {
+static void recheck_tokens(void *timer) {
     list_each_safe (it, &bearers) {
         struct bearer *b = list_entry(it, struct bearer, link);
-        if (b->asked) continue;
+        if (b->in_flight) continue;
         if (http_server_has_bearer(b->orlop->server, b)) {
-            ask_for_bearer(b);
+            check_token(b);
             continue;
         }
         list_del(&b->link);
@@ -65,7 +66,7 @@ static struct bearer *bearer_of(const struct call *c) {
 void token_recheck_add(struct call *c) {
     static struct timer timer;
     if (list_empty(&bearers))
-        timer_repeat(&timer, c->orlop->loop, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS, look_at_bearers,
+        timer_repeat(&timer, c->orlop->loop, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS, recheck_tokens,
                      &timer);
     http_set_bearer(c->http, bearer_of(c));
 }

@@ -12,7 +12,7 @@ enum { SHORT_MAX = 125, LEN_16 = 126, LEN_64 = 127, KEY_LEN = 24 };
 struct frame {
     enum ws_frame_kind kind;
     bool final;
-    size_t head, len; /* the mask is the end of the head */
+    size_t head, len; /* header and payload sizes; the header ends with the mask */
 };
 
 void ws_frame_init(struct ws_frame_reader *f) {
@@ -26,27 +26,29 @@ void ws_frame_fini(struct ws_frame_reader *f) {
     buf_fini(&f->message);
 }
 
-/* As ws_frame_next. */
+/* Returns 1 if P holds a complete frame, 0 if more data is needed, or a negative errno. */
 static int read_frame(const uint8_t *p, size_t n, struct frame *ret) {
     if (n < 2) return 0;
     uint64_t len = p[1] & ~MASKED & 0xff;
-    size_t longer = len == LEN_16 ? 2 : len == LEN_64 ? 8 : 0;
+    size_t extended_len_bytes = len == LEN_16 ? 2 : len == LEN_64 ? 8 : 0;
     unsigned kind = p[0] & KIND;
     bool final = p[0] & FINAL;
     bool known = kind <= WS_FRAME_BINARY ||
                  (kind >= WS_FRAME_CLOSE && kind <= WS_FRAME_PONG && final && len <= SHORT_MAX);
     if (!known || (p[0] & RESERVED) || !(p[1] & MASKED)) return -EPROTO;
-    if (n < 2 + longer) return 0;
-    for (size_t i = 0; i < longer; i++) len = (i ? len << 8 : 0) | p[2 + i];
+    if (n < 2 + extended_len_bytes) return 0;
+    for (size_t i = 0; i < extended_len_bytes; i++) len = (i ? len << 8 : 0) | p[2 + i];
     if (len > WS_FRAME_MESSAGE_MAX) return -EMSGSIZE;
-    *ret = (struct frame){
-        .kind = kind, .final = final, .head = 2 + longer + MASK_LEN, .len = (size_t) len};
+    *ret = (struct frame){.kind = kind,
+                          .final = final,
+                          .head = 2 + extended_len_bytes + MASK_LEN,
+                          .len = (size_t) len};
     return n >= ret->head + ret->len;
 }
 
-/* Of a message; as ws_frame_next. */
-static int add_part(struct ws_frame_reader *f, const struct frame *part, const char *data,
-                    struct ws_frame_message *ret) {
+/* Returns 1 if PART completes a message, 0 if more fragments follow, or a negative errno. */
+static int add_fragment(struct ws_frame_reader *f, const struct frame *part, const char *data,
+                        struct ws_frame_message *ret) {
     if ((part->kind == WS_FRAME_MORE) == (f->begun == WS_FRAME_MORE)) return -EPROTO;
     if (part->kind != WS_FRAME_MORE) {
         f->begun = part->kind;
@@ -72,7 +74,7 @@ int ws_frame_next(struct ws_frame_reader *f, struct ws_frame_message *ret) {
         if (one.kind >= WS_FRAME_CLOSE)
             *ret = (struct ws_frame_message){one.kind, (char *) data, one.len};
         else
-            r = add_part(f, &one, (char *) data, ret);
+            r = add_fragment(f, &one, (char *) data, ret);
     }
     if (r == 0 && f->at) buf_consume(&f->in, f->at);
     if (r == 0) f->at = 0;
@@ -80,12 +82,12 @@ int ws_frame_next(struct ws_frame_reader *f, struct ws_frame_message *ret) {
 }
 
 size_t ws_frame_head(enum ws_frame_kind kind, size_t len, uint8_t ret[static WS_FRAME_HEAD_MAX]) {
-    size_t longer = len <= SHORT_MAX ? 0 : len <= UINT16_MAX ? 2 : 8;
+    size_t extended_len_bytes = len <= SHORT_MAX ? 0 : len <= UINT16_MAX ? 2 : 8;
     ret[0] = (uint8_t) (FINAL | kind);
-    ret[1] = (uint8_t) (longer == 2 ? LEN_16 : longer ? LEN_64 : len);
-    for (size_t i = 0; i < longer; i++)
-        ret[2 + i] = (uint8_t) ((uint64_t) len >> 8 * (longer - 1 - i));
-    return 2 + longer;
+    ret[1] = (uint8_t) (extended_len_bytes == 2 ? LEN_16 : extended_len_bytes ? LEN_64 : len);
+    for (size_t i = 0; i < extended_len_bytes; i++)
+        ret[2 + i] = (uint8_t) ((uint64_t) len >> 8 * (extended_len_bytes - 1 - i));
+    return 2 + extended_len_bytes;
 }
 
 bool ws_frame_accept(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]) {

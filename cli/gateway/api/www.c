@@ -24,7 +24,8 @@ static struct map files; /* by name */
 
 static void load_file(int dir, const char *name) {
     auto_free struct www_file *f = need(mem_zalloc(sizeof *f));
-    if (fd_read_file(dir, name, WWW_FILE_MAX, &f->data, &f->len) < 0) return; /* a folder */
+    /* Such as a directory. */
+    if (fd_read_file(dir, name, WWW_FILE_MAX, &f->data, &f->len) < 0) return;
     snprintf(f->tag, sizeof f->tag, "\"%016llx\"", (unsigned long long) str_hash(f->data, f->len));
     ensure(map_set(&files, name, steal_ptr(&f)) == 0);
 }
@@ -39,8 +40,8 @@ void www_load(void) {
     if (entries) (void) closedir(entries); /* it was only read */
 }
 
-/* NULL: it is not for browsers. */
-static const char *type_of_file(const char *name) {
+/* Returns NULL for file types that are not served. */
+static const char *content_type(const char *name) {
     static const char *const types[][2] = {{".html", "text/html; charset=utf-8"},
                                            {".js", "text/javascript; charset=utf-8"},
                                            {".css", "text/css; charset=utf-8"},
@@ -54,9 +55,9 @@ static const char *type_of_file(const char *name) {
     return NULL;
 }
 
-static void give_file(struct call *c, const struct www_file *f, const char *type) {
-    const char *has = http_header(c->http, "If-None-Match");
-    bool same = has && strstr(has, f->tag);
+static void send_file(struct call *c, const struct www_file *f, const char *type) {
+    const char *if_none_match = http_header(c->http, "If-None-Match");
+    bool same = if_none_match && strstr(if_none_match, f->tag);
     struct buf b;
     buf_init(&b, HTTP_RESPONSE_MAX);
     if (!same) (void) buf_add(&b, f->data, f->len);
@@ -69,16 +70,16 @@ static void give_file(struct call *c, const struct www_file *f, const char *type
 void www_serve(struct call *c) {
     const char *path = http_path(c->http),
                *name = str_eq(path, "/") ? "index.html" : path + (*path == '/');
-    const char *type = type_of_file(name);
+    const char *type = content_type(name);
     char packed[WWW_NAME_MAX];
     const struct www_file *plain = type ? map_get(&files, name) : NULL;
     snprintf(packed, sizeof packed, "%s.gz", name);
-    const struct www_file *small = http_auth_lists(http_header(c->http, "Accept-Encoding"), "gzip")
-                                       ? map_get(&files, packed)
-                                       : NULL;
-    if (plain && small) http_set_header(c->http, "Content-Encoding", "gzip");
+    const struct www_file *gzipped =
+        http_auth_lists(http_header(c->http, "Accept-Encoding"), "gzip") ? map_get(&files, packed)
+                                                                         : NULL;
+    if (plain && gzipped) http_set_header(c->http, "Content-Encoding", "gzip");
     if (plain)
-        give_file(c, small ? small : plain, type);
+        send_file(c, gzipped ? gzipped : plain, type);
     else if (str_eq(path, "/"))
         call_respond_text(c, 404, "text/plain",
                           "The dashboard is not included: Orlop was built without npm. The API is "
