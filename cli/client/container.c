@@ -9,16 +9,16 @@
 
 enum {
     HOLD_MS = 30000,
-    COMES_MS = 1000, /* what does not come by then may have gone again */
-    POLL_MS = 200,   /* a scheduler that holds no answers, one of before an upgrade */
+    APPEAR_TIMEOUT_MS = 1000, /* short, because the container may have been removed already */
+    POLL_MS = 200,            /* for older schedulers without long polling */
     EXIT_NOT_STARTED = 125,
 };
 
-static int ask(struct client *c, const char *name, uint64_t seen, uint32_t hold_ms, struct arena *a,
-               const Orlop__TaskInspectAnswer **ret, struct err *err) {
+static int inspect_task(struct client *c, const char *name, uint64_t seen, uint32_t hold_ms,
+                        struct arena *a, const Orlop__TaskInspectAnswer **ret, struct err *err) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = need(arena_strdup(a, name));
-    q.hold_ms = seen == CONTAINER_ABSENT ? COMES_MS : hold_ms;
+    q.hold_ms = seen == CONTAINER_ABSENT ? APPEAR_TIMEOUT_MS : hold_ms;
     q.seen_mark = seen;
     void *answer = NULL;
     int r = client_try(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
@@ -30,7 +30,7 @@ static int ask(struct client *c, const char *name, uint64_t seen, uint32_t hold_
 int container_step(struct client *c, const char *name, uint64_t *seen, struct arena *a,
                    const Orlop__TaskInspectAnswer **ret, struct err *err) {
     for (;;) {
-        int r = ask(c, name, *seen, HOLD_MS, a, ret, err);
+        int r = inspect_task(c, name, *seen, HOLD_MS, a, ret, err);
         if (r < 0) return r;
         uint64_t mark = (*ret)->mark;
         if (mark && mark == *seen) continue;
@@ -44,7 +44,7 @@ int container_poll(struct client *c, const char *name, uint64_t *seen, struct wa
                    struct arena *a, const Orlop__TaskInspectAnswer **ret, struct err *err) {
     arena_fini(a);
     arena_init(a, CLIENT_ARENA_MAX);
-    int r = ask(c, name, *seen, wait_hold_ms(w, clock_mono_ms()), a, ret, err);
+    int r = inspect_task(c, name, *seen, wait_hold_ms(w, clock_mono_ms()), a, ret, err);
     if (r < 0) return r;
     const Orlop__TaskInfo *t = (*ret)->info;
     if (!t || !t->status) return err_say(err, -EBADMSG, "the scheduler sent no status of %s", name);

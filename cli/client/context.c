@@ -51,7 +51,7 @@ int context_check_name(const char *name) {
                     CONTEXT_NAME_MAX - 1);
 }
 
-/* What `context use` has written. */
+/* Reads the name that `context use` has saved. */
 static bool read_chosen(char ret[static CONTEXT_NAME_MAX]) {
     char path[CONTEXT_PATH_MAX];
     auto_free char *text = NULL;
@@ -173,14 +173,15 @@ int context_check_host(struct client *c, const char *context, const char *url, s
     return 0;
 }
 
-/* The scheduler's own certificate is of another CA than ours when that has been replaced. */
-static bool is_due(struct client *c, const struct cert_info *own, int64_t now_s) {
+/* Due after half the lifetime, or when the scheduler's issuer differs because the CA was
+ * rotated. */
+static bool renewal_is_due(struct client *c, const struct cert_info *own, int64_t now_s) {
     return now_s >= own->from_s + (own->until_s - own->from_s) / 2 ||
            !str_eq(bus_conn_peer(client_conn(c)).issuer, own->issuer);
 }
 
-/* Until all have said so, the CA of before is trusted. */
-static void say_renewed(struct client *c, char *ca, struct arena *a) {
+/* The cluster trusts the old CA until every member has confirmed the new one. */
+static void confirm_renewal(struct client *c, char *ca, struct arena *a) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     void *answer;
     q.ca = ca;
@@ -188,9 +189,8 @@ static void say_renewed(struct client *c, char *ca, struct arena *a) {
                        &answer, NULL);
 }
 
-/* By the way, as soon as there is another CA, or half of the certificate's days are over. What fails is tried with the
- * next command. */
-static bool renew(struct client *c, const char *dir, const struct identity *id) {
+/* Renews as a side effect of any command. After a failure, the next command tries again. */
+static bool renew_if_due(struct client *c, const char *dir, const struct identity *id) {
     const struct cert_info *own = identity_info(id);
     bool renewed = false;
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
@@ -199,7 +199,7 @@ static bool renew(struct client *c, const char *dir, const struct identity *id) 
     struct arena a;
     void *answer;
     int64_t now_s = clock_unix_ms() / 1000;
-    if (!is_due(c, own, now_s)) return false;
+    if (!renewal_is_due(c, own, now_s)) return false;
     if (identity_key(id, &key, NULL) < 0) return false;
     arena_init(&a, 1 << 20);
     if (cert_request(key, &request, NULL) == 0) {
@@ -207,22 +207,25 @@ static bool renew(struct client *c, const char *dir, const struct identity *id) 
         q.keeps_key = true;
         q.ca = (char *) (uintptr_t) own->issuer;
         const Orlop__RenewAnswer *m = NULL;
-        unsigned patience = client_set_retry_ms(c, 0); /* there is time, unless it has expired */
-        if (now_s >= own->until_s) (void) client_set_retry_ms(c, patience);
+        /* Retry only if the certificate has expired. */
+        unsigned saved_retry_ms = client_set_retry_ms(c, 0);
+        if (now_s >= own->until_s) (void) client_set_retry_ms(c, saved_retry_ms);
         if (client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &a,
                        &answer, NULL) == 0)
             m = answer;
         if (m && *m->cert) renewed = identity_save(dir, m->cas, m->cert, key, NULL) == 0;
-        if (renewed && !str_eq(m->ca, own->issuer)) say_renewed(c, m->ca, &a);
-        (void) client_set_retry_ms(c, patience);
+        if (renewed && !str_eq(m->ca, own->issuer)) confirm_renewal(c, m->ca, &a);
+        (void) client_set_retry_ms(c, saved_retry_ms);
     }
     arena_fini(&a);
     cert_forget_key(key);
     return renewed;
 }
 
-/* MAY_RENEW: once, as to a clock that is ahead the new certificate has run out, too. */
-static int open_as(const char *name, bool may_renew, struct client **ret, struct err *err) {
+/* MAY_RENEW allows one renewal. With a clock that is far ahead, the new certificate would look
+ * expired too. */
+static int open_with_certificate(const char *name, bool may_renew, struct client **ret,
+                                 struct err *err) {
     char dir[CONTEXT_PATH_MAX];
     struct identity *id;
     struct arena a;
@@ -235,18 +238,18 @@ static int open_as(const char *name, bool may_renew, struct client **ret, struct
     r = members_load(dir, &a, &m, err);
     if (!r) r = client_dial_any(m, id, ret, err);
     bool again =
-        !r && may_renew && renew(*ret, dir, id) &&
-        identity_info(id)->until_s <= clock_unix_ms() / 1000; /* it let us in to renew only */
+        !r && may_renew && renew_if_due(*ret, dir, id) &&
+        identity_info(id)->until_s <= clock_unix_ms() / 1000; /* expired: could only renew */
     arena_fini(&a);
     identity_free(id);
     if (!again) return r;
     client_close(*ret);
-    return open_as(name, false, ret, err);
+    return open_with_certificate(name, false, ret, err);
 }
 
 int context_open(const char *name, struct client **ret, struct err *err) {
     auto_strv struct strv urls = {0};
     context_list_read(name, CONTEXT_SSH, &urls);
     return urls.n ? client_dial_ssh(&urls, context_check_host, name, ret, err)
-                  : open_as(name, true, ret, err);
+                  : open_with_certificate(name, true, ret, err);
 }

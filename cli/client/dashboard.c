@@ -10,10 +10,10 @@
 #include "open.h"
 #include "proto/base/str.h"
 
-/* HTTPS where there is a name for it, or no other way. */
+/* Uses HTTPS if it has a configured name, the client is remote, or plain HTTP is off. */
 static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer *m,
                       struct dashboard *ret) {
-    const struct host_ip there = bus_conn_peer_ip(client_conn(c));
+    const struct host_ip peer_ip = bus_conn_peer_ip(client_conn(c));
     char address[HOST_IP_MAX] = "127.0.0.1";
     if (!m->port && !m->tls_port)
         return cli_fail(EXIT_FAILED, "the scheduler has no port for HTTP: %s",
@@ -24,7 +24,7 @@ static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer
         ret->elsewhere = remote;
         return 0;
     }
-    if (remote) (void) host_from_ip(&there, address);
+    if (remote) (void) host_from_ip(&peer_ip, address);
     const char *host = *m->tls_name ? m->tls_name : address;
     snprintf(ret->url, sizeof ret->url, strchr(host, ':') ? "https://[%s]:%u" : "https://%s:%u",
              host, m->tls_port);

@@ -11,7 +11,7 @@
 
 #include "proto/base/fd.h"
 
-static int pass_on(int from, int to) {
+static int copy_until_eof(int from, int to) {
     char block[8 << 10];
     for (;;) {
         ssize_t n = read(from, block, sizeof block);
@@ -22,9 +22,10 @@ static int pass_on(int from, int to) {
     }
 }
 
-/* A thread of its own: neither direction waits for the other. It ends with the process. */
+/* Runs in its own thread, so that neither direction blocks the other. It ends with the process. */
 static void *send_input(void *socket) {
-    (void) pass_on(STDIN_FILENO, (int) (intptr_t) socket); /* who takes no more says why itself */
+    (void) copy_until_eof(STDIN_FILENO,
+                          (int) (intptr_t) socket); /* the peer reports its own errors */
     (void) shutdown((int) (intptr_t) socket, SHUT_WR);
     return NULL;
 }
@@ -39,6 +40,6 @@ int dial_stdio(const char *path, const char *greeting, struct err *err) {
     if (greeting) fprintf(stderr, "%s\n", greeting);
     int r = -pthread_create(&thread, NULL, send_input, (void *) (intptr_t) fd);
     if (r == 0) (void) pthread_detach(thread);
-    if (r == 0) r = pass_on(steal_fd(&fd), STDOUT_FILENO);
+    if (r == 0) r = copy_until_eof(steal_fd(&fd), STDOUT_FILENO);
     return r < 0 ? err_set(err, r, "cannot relay data from %s", path) : 0;
 }

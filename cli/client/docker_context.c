@@ -14,7 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/identity/cert.h"
 
-static const char ours[] = "written by 'orlop context export'";
+static const char export_marker[] = "written by 'orlop context export'";
 
 /* PART: "meta" or "tls". */
 static char *path_of(const char *name, const char *part, const char *rest) {
@@ -27,7 +27,8 @@ static char *path_of(const char *name, const char *part, const char *rest) {
     return need(mem_printf("%s/.docker/contexts/%s/%s%s", home ? home : "/root", part, hex, rest));
 }
 
-/* OUTER.INNER[.LAST] of its meta.json. NULL: there is no such context; "": it does not say. */
+/* Reads OUTER.INNER[.LAST] from the context's meta.json. Returns NULL if the context does not
+ * exist, and "" if the field is missing. */
 static char *read_meta(const char *name, const char *outer, const char *inner, const char *last) {
     auto_free char *path = path_of(name, "meta", "/meta.json");
     if (access(path, F_OK) < 0) return NULL;
@@ -56,12 +57,12 @@ int docker_context_write(const char *name, const char *host, const char *certifi
     auto_free char *before = read_meta(name, "Metadata", "Description", NULL),
                    *dir = path_of(name, "meta", ""), *file = path_of(name, "meta", "/meta.json"),
                    *tls = path_of(name, "tls", "");
-    if (before && !str_eq(before, ours))
+    if (before && !str_eq(before, export_marker))
         return err_say(err, -EEXIST, "Docker has a context %s already: name another with --as",
                        name);
     json_t *meta =
         need(json_pack("{s:s, s:{s:s}, s:{s:{s:s, s:b}}}", "Name", name, "Metadata", "Description",
-                       ours, "Endpoints", "docker", "Host", host, "SkipTLSVerify", 0));
+                       export_marker, "Endpoints", "docker", "Host", host, "SkipTLSVerify", 0));
     auto_free char *text = need(json_dumps(meta, JSON_COMPACT));
     json_decref(meta);
     int r = fd_remove_tree(AT_FDCWD, tls);

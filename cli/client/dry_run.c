@@ -16,7 +16,7 @@ void dry_run_print(const char *kind, const char *name, const char *fmt, ...) {
     fprintf(stderr, " DRY-RUN MODE -  %s %s  %s\n", kind, name, text);
 }
 
-static const char *word_of(Orlop__DryRunChange__What what) {
+static const char *change_label(Orlop__DryRunChange__What what) {
     static const char *const words[] = {
         [ORLOP__DRY_RUN_CHANGE__WHAT__KEPT] = "Unchanged",
         [ORLOP__DRY_RUN_CHANGE__WHAT__CREATED] = "Created",
@@ -41,8 +41,9 @@ int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
         bool placed = !str_empty(e->node);
-        dry_run_print("Container", e->name, "%s%s%s%s%s", word_of(e->what), placed ? " on " : "",
-                      placed ? e->node : "", str_empty(e->text) ? "" : ": ", e->text);
+        dry_run_print("Container", e->name, "%s%s%s%s%s", change_label(e->what),
+                      placed ? " on " : "", placed ? e->node : "", str_empty(e->text) ? "" : ": ",
+                      e->text);
         if (*e->unchecked) dry_run_print("Container", e->name, "Not checked: %s", e->unchecked);
         if (*e->error) dry_run_print("Container", e->name, "Error: %s", e->error);
         if (*e->error) r = EXIT_FAILED;

@@ -20,16 +20,17 @@
 #include "proto/model/defaults.h"
 
 enum {
-    REACH_MS = 4000, /* the kernel repeats a lost SYN or ARP request only after a second */
-    ANSWER_MS = 10000,
+    CONNECT_TIMEOUT_MS =
+        4000, /* the kernel repeats a lost SYN or ARP request only after a second */
+    RESPONSE_TIMEOUT_MS = 10000,
     KEY_MAX = 4096,
 };
 static const char key_file[] = "join.key";
 
 /* --- addresses ------------------------------------------------------------------------------- */
 
-/* TYPED without blanks around it, a scheme, and the "/" that a browser puts behind it. */
-static void bare(const char *typed, char ret[static HOST_MAX + 8]) {
+/* Removes surrounding whitespace, a URL scheme and a URL's trailing slash. */
+static void strip_url(const char *typed, char ret[static HOST_MAX + 8]) {
     static const char blanks[] = " \t\r\n";
     const char *scheme = strstr(typed, "://");
     typed = scheme ? scheme + 3 : typed + strspn(typed, blanks);
@@ -39,15 +40,15 @@ static void bare(const char *typed, char ret[static HOST_MAX + 8]) {
     snprintf(ret, HOST_MAX + 8, "%.*s", (int) n, typed);
 }
 
-/* No name ends with a number: such a one is a mistyped address. */
+/* The last label of a host name is never numeric, so this indicates a mistyped IP address. */
 static bool ends_with_number(const char *host) {
     const char *dot = strrchr(host, '.'), *last = dot ? dot + 1 : host;
     return *last && !last[strspn(last, "0123456789")];
 }
 
 const char *address_full(const char *typed, char ret[static ADDRESS_MAX]) {
-    char host[HOST_MAX], address[HOST_MAX + 8]; /* longer ones are none: they must not fit */
-    bare(typed, address);
+    char host[HOST_MAX], address[HOST_MAX + 8]; /* larger, to detect overlong input */
+    strip_url(typed, address);
     const char *port;
     uint32_t number = DEFAULT_PORT;
     struct host_ip ip;
@@ -86,7 +87,7 @@ static int make_key(int dir, char **ret, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot write %s", key_file) : 0;
 }
 
-/* That of the last attempt, or a new one. */
+/* Reuses the key of an interrupted attempt, or creates one. */
 static int get_key(const char *path, char **ret, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
@@ -94,7 +95,7 @@ static int get_key(const char *path, char **ret, struct err *err) {
     if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     char *request = NULL;
     r = fd_read_file(dir, key_file, KEY_MAX, ret, NULL);
-    if (r == 0 && cert_request(*ret, &request, NULL) < 0) { /* cut short */
+    if (r == 0 && cert_request(*ret, &request, NULL) < 0) { /* truncated file */
         cert_forget_key(*ret);
         *ret = NULL;
         r = -ENOENT;
@@ -103,7 +104,7 @@ static int get_key(const char *path, char **ret, struct err *err) {
     return r < 0 ? make_key(dir, ret, err) : 0;
 }
 
-/* --- asking ---------------------------------------------------------------------------------- */
+/* --- the join request ------------------------------------------------------------------------- */
 
 static int connect_within(const struct addrinfo *a, int timeout_ms) {
     auto_fd int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -117,9 +118,9 @@ static int connect_within(const struct addrinfo *a, int timeout_ms) {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
 }
 
-/* A busy scheduler may take its time for an answer; its kernel takes none for a connection. So an
- * address where nobody is shows itself at once. */
-static int reach(const char *address, struct err *err) {
+/* A plain TCP connect detects a wrong address quickly: even a busy scheduler's kernel accepts at
+ * once, while its response needs a long timeout. */
+static int check_reachable(const char *address, struct err *err) {
     char host[HOST_MAX];
     const char *port;
     struct addrinfo hints = {.ai_family = *address == '[' ? AF_INET6 : AF_INET,
@@ -128,12 +129,12 @@ static int reach(const char *address, struct err *err) {
     host_of(address, host, &port);
     int r = getaddrinfo(host, port + 1, &hints, &found);
     if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
-    r = connect_within(found, REACH_MS);
+    r = connect_within(found, CONNECT_TIMEOUT_MS);
     freeaddrinfo(found);
     return r < 0 ? err_set(err, r, "cannot connect") : 0;
 }
 
-static int say_no_scheduler(const char *address, const struct err *err) {
+static int report_connect_error(const char *address, const struct err *err) {
     const char *why = err->text;
     switch (-err->code) {
     case ECONNREFUSED:
@@ -142,7 +143,7 @@ static int say_no_scheduler(const char *address, const struct err *err) {
     case ETIMEDOUT:
     case EHOSTUNREACH:
     case ENETUNREACH:
-    case ECONNRESET: /* nng takes a machine that is not there for one that has hung up */
+    case ECONNRESET: /* nng reports an unreachable host as a reset */
         why = "no response; check the address, and that no firewall blocks the port";
         break;
     case EACCES:
@@ -155,7 +156,7 @@ static int say_no_scheduler(const char *address, const struct err *err) {
     return cli_fail(EXIT_FAILED, "%s: %s", address, why);
 }
 
-/* Certificates have a beginning and an end: with a clock that is far off nobody trusts anybody. */
+/* A clock that is far off makes certificates appear expired or not yet valid. */
 static int check_clock(int64_t theirs_ms) {
     char text[DURATION_TEXT_MAX];
     int64_t ahead = clock_unix_ms() - theirs_ms;
@@ -166,7 +167,8 @@ static int check_clock(int64_t theirs_ms) {
         duration_text(ahead < 0 ? -ahead : ahead, text), ahead < 0 ? "behind" : "ahead of");
 }
 
-static int ask(struct client *c, const struct token *t, const char *name, struct admission *a) {
+static int request_join(struct client *c, const struct token *t, const char *name,
+                        struct admission *a) {
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
     struct err err = {0};
     char *request = NULL;
@@ -202,21 +204,21 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     if (!r) r = identity_new_pinned(t.pin, &pinned, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     snprintf(url, sizeof url, "tls://%s", full);
-    r = reach(full, &err);
-    if (!r) r = client_dial(url, pinned, ANSWER_MS, &c, &err);
+    r = check_reachable(full, &err);
+    if (!r) r = client_dial(url, pinned, RESPONSE_TIMEOUT_MS, &c, &err);
     identity_free(pinned);
-    r = r < 0 ? say_no_scheduler(full, &err) : ask(c, &t, name, ret);
+    r = r < 0 ? report_connect_error(full, &err) : request_join(c, &t, name, ret);
     char host[HOST_MAX];
-    struct host_ip lasting; /* a connection may have a temporary one */
-    if (!r && host_is_v6(&ret->own_address) && host_source_ip(host_of(full, host, NULL), &lasting))
-        ret->own_address = lasting;
+    struct host_ip stable; /* the connection may use a temporary IPv6 address */
+    if (!r && host_is_v6(&ret->own_address) && host_source_ip(host_of(full, host, NULL), &stable))
+        ret->own_address = stable;
     return r;
 }
 
 void enroll_forget(const char *dir) {
     char path[PATHS_FULL_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", dir, key_file);
-    (void) unlink(path); /* it may never have been there */
+    (void) unlink(path); /* may not exist */
 }
 
 int enroll_save(const char *dir, const struct admission *a) {

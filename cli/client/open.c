@@ -10,7 +10,7 @@
 #include "hint.h"
 #include "proto/base/fd.h"
 
-enum { REVIVED_MS = 1000 }; /* the socket of `dev --nodes` leads to another node within this */
+enum { REVIVED_MS = 1000 }; /* time for `dev --nodes` to switch its socket to another node */
 
 /* A local daemon holds its lock file while it runs. */
 static bool is_locked(const struct cli *cli, const char *file) {
@@ -18,7 +18,7 @@ static bool is_locked(const struct cli *cli, const char *file) {
     return fd_lock_holder(paths_run(&cli->paths, file, path)) > 0;
 }
 
-static void act_for(struct client *c, const struct cli *cli) {
+static void select_tenant(struct client *c, const struct cli *cli) {
     const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
     hint_set_target(cli);
     client_act_for(c, tenant ? tenant : "");
@@ -35,10 +35,9 @@ static int open_any(struct cli *cli, struct client **ret) {
     }
     r = client_try_open(cli, 0, ret, &err);
     if ((r == -ENOENT || r == -ECONNREFUSED) && is_locked(cli, "anchor.lock"))
-        r = client_try_open(cli, CLIENT_RESTART_MS, ret,
-                            &err);                       /* the scheduler is being started again */
-    bool of_nodes = r < 0 && is_locked(cli, "lan.lock"); /* of dev --nodes */
-    if (of_nodes) r = client_try_open(cli, REVIVED_MS, ret, &err);
+        r = client_try_open(cli, CLIENT_RESTART_MS, ret, &err); /* the scheduler is restarting */
+    bool dev_cluster = r < 0 && is_locked(cli, "lan.lock");     /* held by `dev --nodes` */
+    if (dev_cluster) r = client_try_open(cli, REVIVED_MS, ret, &err);
     if (r == 0) return 0;
     char path[PATHS_FULL_MAX];
     paths_run(&cli->paths, "api.sock", path);
@@ -47,7 +46,7 @@ static int open_any(struct cli *cli, struct client **ret) {
                         "%s belongs to root: run orlop as root, or as a member of the group orlop, "
                         "which is equivalent to root",
                         path);
-    if (of_nodes && (r == -ENOENT || r == -ECONNREFUSED)) {
+    if (dev_cluster && (r == -ENOENT || r == -ECONNREFUSED)) {
         fprintf(stderr, "all nodes are powered off: run 'orlop dev --revive node1'\n");
         return EXIT_NOT_RUNNING;
     }
@@ -61,7 +60,7 @@ static int open_any(struct cli *cli, struct client **ret) {
 
 int client_open(struct cli *cli, struct client **ret) {
     int r = open_any(cli, ret);
-    if (!r) act_for(*ret, cli);
+    if (!r) select_tenant(*ret, cli);
     return r;
 }
 
@@ -70,12 +69,12 @@ static int reopen_any(struct cli *cli, struct client **ret) {
     struct err err = {0};
     if (context_current(cli, context)) return context_open(context, ret, &err);
     int r = client_try_open(cli, 0, ret, &err);
-    bool nobody = r == -ENOENT || r == -ECONNREFUSED;
-    return nobody && !is_locked(cli, "anchor.lock") ? -ESHUTDOWN : r;
+    bool not_listening = r == -ENOENT || r == -ECONNREFUSED;
+    return not_listening && !is_locked(cli, "anchor.lock") ? -ESHUTDOWN : r;
 }
 
 int client_reopen(struct cli *cli, struct client **ret) {
     int r = reopen_any(cli, ret);
-    if (!r) act_for(*ret, cli);
+    if (!r) select_tenant(*ret, cli);
     return r;
 }

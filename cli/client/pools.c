@@ -51,7 +51,7 @@ bool pools_read_saved(const struct paths *p, struct pools *ret) {
 void pools_warn(const struct pools *p) {
     struct host_subnets r;
     char sentence[POOLS_TEXT_MAX];
-    if (host_subnets_scan(&r, NULL) < 0) return; /* its agent looks, too */
+    if (host_subnets_scan(&r, NULL) < 0) return; /* the agent checks this too */
     for (size_t i = 0; i < r.n; i++)
         if (pools_overlap(p, &r.v[i], sentence))
             fprintf(stderr, "orlop: this machine %s\n", sentence);

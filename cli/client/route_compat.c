@@ -34,7 +34,7 @@ int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a)
     int r = client_try(c, ORLOP__METHOD__ROUTE_LIST, &q.base, &orlop__route_list_answer__descriptor,
                        a, &answer, &err);
     if (r == 0) return check_options(c, app, a);
-    /* What it does not know, it also refuses a tenant. */
+    /* An older scheduler returns EPERM to a tenant for an unknown method. */
     if (r != -ENOSYS && r != -EPERM) return cli_fail(cli_exit_of(r), "%s", err.text);
     for (size_t i = 0; i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];

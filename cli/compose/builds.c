@@ -16,7 +16,7 @@ const char *cf_image_name(struct compose_project *c, const char *service, const 
 
 /* ---- build ---- */
 
-static void add_word(struct compose_project *c, char ***list, char *word) {
+static void append_string(struct compose_project *c, char ***list, char *word) {
     size_t n = 0;
     while (*list && (*list)[n]) n++;
     char **grown = cf_alloc(c, (n + 2) * sizeof *grown);
@@ -25,7 +25,7 @@ static void add_word(struct compose_project *c, char ***list, char *word) {
     *list = grown;
 }
 
-/* Paths as the kernel wants them. */
+/* Returns N's text, expanded if it is a path. */
 static const char *value_of(struct compose_project *c, const struct cf_node *n) {
     const char *full = n->unit == CF_UNIT_PATH ? cf_path_expand(c, n->s) : n->s;
     return full ? full : n->s;
@@ -34,18 +34,19 @@ static const char *value_of(struct compose_project *c, const struct cf_node *n) 
 static char **pairs(struct compose_project *c, const struct cf_node *map) {
     char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++)
-        add_word(c, &list,
-                 cf_printf(c, "%s=%s", map->entries[i].key, value_of(c, map->entries[i].value)));
+        append_string(
+            c, &list,
+            cf_printf(c, "%s=%s", map->entries[i].key, value_of(c, map->entries[i].value)));
     return list;
 }
 
-/* No path: the caller's agent. */
+/* An entry without a path uses the caller's SSH agent. */
 static char **ssh_keys(struct compose_project *c, const struct cf_node *map) {
     char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++) {
         const char *path = map->entries[i].value->s,
                    *full = str_empty(path) ? NULL : cf_path_expand(c, path);
-        add_word(c, &list, cf_printf(c, "%s=%s", map->entries[i].key, full ? full : path));
+        append_string(c, &list, cf_printf(c, "%s=%s", map->entries[i].key, full ? full : path));
     }
     return list;
 }
@@ -66,14 +67,15 @@ static void add_contexts(struct compose_project *c, struct compose_build *b,
         if (other)
             value =
                 cf_printf(c, "docker-image://%s", cf_image_name(c, other, cf_get(services, other)));
-        if (other) add_word(c, &b->services, cf_strdup(c, other));
-        add_word(c, &b->contexts, cf_printf(c, "%s=%s", map->entries[i].key, value));
+        if (other) append_string(c, &b->services, cf_strdup(c, other));
+        append_string(c, &b->contexts, cf_printf(c, "%s=%s", map->entries[i].key, value));
     }
 }
 
 static char **texts(struct compose_project *c, const struct cf_node *seq) {
     char **list = NULL;
-    for (uint32_t i = 0; seq && i < seq->n; i++) add_word(c, &list, cf_strdup(c, seq->items[i]->s));
+    for (uint32_t i = 0; seq && i < seq->n; i++)
+        append_string(c, &list, cf_strdup(c, seq->items[i]->s));
     return list;
 }
 
@@ -81,15 +83,15 @@ static char **ulimits(struct compose_project *c, const struct cf_node *map) {
     char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++) {
         const struct cf_node *v = map->entries[i].value;
-        add_word(c, &list,
-                 cf_printf(c, "%s=%lld:%lld", map->entries[i].key,
-                           (long long) cf_int(cf_get(v, "soft")),
-                           (long long) cf_int(cf_get(v, "hard"))));
+        append_string(c, &list,
+                      cf_printf(c, "%s=%lld:%lld", map->entries[i].key,
+                                (long long) cf_int(cf_get(v, "soft")),
+                                (long long) cf_int(cf_get(v, "hard"))));
     }
     return list;
 }
 
-/* RUN --mount=type=secret names it by its target, as Compose does. */
+/* As in Compose, the target is the ID for `RUN --mount=type=secret`. */
 static void add_secret(struct compose_project *c, struct compose_build *b,
                        const struct cf_node *use) {
     static const char below[] = "/run/secrets/";
@@ -160,22 +162,22 @@ static const char *target_arch(struct compose_project *c, const struct cf_node *
     return arch;
 }
 
-/* Those that the rows cannot tell. */
+/* Rejects unsupported values that the schema tables cannot express. */
 static void refuse_values(struct compose_project *c, const struct cf_node *n) {
-    const struct cf_node *context = cf_get(n, "context"), *rights = cf_get(n, "entitlements");
+    const struct cf_node *context = cf_get(n, "context"), *entitlements = cf_get(n, "entitlements");
     if (context && context->unit != CF_UNIT_PATH && !compose_is_git_url(context->s))
         cf_refuse(c, context,
                   "`context: %.200s` is not supported: use a directory or a Git URL; an HTTP URL "
                   "must end in .git",
                   context->s);
-    for (uint32_t i = 0; rights && i < rights->n; i++)
-        if (!str_eq(rights->items[i]->s, "network.host"))
-            cf_refuse(c, rights->items[i], "`%.60s` is not supported: only network.host is",
-                      rights->items[i]->s);
+    for (uint32_t i = 0; entitlements && i < entitlements->n; i++)
+        if (!str_eq(entitlements->items[i]->s, "network.host"))
+            cf_refuse(c, entitlements->items[i], "`%.60s` is not supported: only network.host is",
+                      entitlements->items[i]->s);
 }
 
-static struct compose_build *convert(struct compose_project *c, const char *service,
-                                     const struct cf_node *s, const struct cf_node *n) {
+static struct compose_build *convert_build(struct compose_project *c, const char *service,
+                                           const struct cf_node *s, const struct cf_node *n) {
     struct compose_build *b = cf_alloc(c, sizeof *b);
     const struct cf_node *secrets = cf_get(n, "secrets"), *shm = cf_get(n, "shm_size");
     b->service = service;
@@ -203,27 +205,27 @@ static struct compose_build *convert(struct compose_project *c, const char *serv
     return b;
 }
 
-struct question {
+struct build_query {
     const char *service;
     const struct compose_build *build;
 };
 
-static void answer(struct compose_project *c, void *arg) {
-    struct question *q = arg;
+static void load_build(struct compose_project *c, void *arg) {
+    struct build_query *q = arg;
     const struct cf_node *services = cf_get(c->model, "services");
     const struct cf_node *s = cf_get(services, q->service), *n = cf_get(s, "build");
     if (!n) s = cf_get(c->unselected, q->service), n = cf_get(s, "build");
     if (!n) return;
     cf_refuse_keys(c, n, cf_key_of(&cf_service_table, "build"));
     refuse_values(c, n);
-    q->build = convert(c, cf_strdup(c, q->service), s, n);
+    q->build = convert_build(c, cf_strdup(c, q->service), s, n);
 }
 
 int compose_build_of(struct compose_project *c, const char *service,
                      const struct compose_build **ret) {
-    struct question q = {.service = service};
+    struct build_query q = {.service = service};
     size_t errors = c->n_errors;
-    int r = cf_guard(c, answer, &q);
+    int r = cf_guard(c, load_build, &q);
     if (r < 0) cf_no_memory_issue(c);
     cf_sort_issues(c);
     if (r < 0 || c->n_errors > errors) return r < 0 ? r : -EINVAL;
@@ -234,8 +236,8 @@ int compose_build_of(struct compose_project *c, const char *service,
 
 /* ---- pull_policy ---- */
 
-/* "1w2d12h"; 0: it is none. */
-static uint64_t span_ms(const char *s) {
+/* Parses a duration such as "1w2d12h". Returns 0 if it is invalid. */
+static uint64_t parse_duration_ms(const char *s) {
     static const struct {
         char letter;
         uint64_t ms;
@@ -246,7 +248,7 @@ static uint64_t span_ms(const char *s) {
         size_t u = 0;
         if (*s < '0' || *s > '9') return 0;
         for (; *s >= '0' && *s <= '9'; s++)
-            n = n < 1000000 ? n * 10 + (uint64_t) (*s - '0') : n; /* it is for ever anyway */
+            n = n < 1000000 ? n * 10 + (uint64_t) (*s - '0') : n; /* saturates */
         while (u < array_len(units) && units[u].letter != *s) u++;
         if (u == array_len(units)) return 0;
         sum += n * units[u].ms;
@@ -266,10 +268,10 @@ struct compose_pull compose_pull_of(const struct compose_project *c, const char 
     if (str_eq(policy, "always")) p.when = COMPOSE_PULL_ALWAYS;
     if (str_eq(policy, "never")) p.when = COMPOSE_PULL_NEVER;
     if (str_eq(policy, "build")) p.when = COMPOSE_PULL_BUILD;
-    if (str_eq(policy, "daily")) p.stale_ms = span_ms("1d");
-    if (str_eq(policy, "weekly")) p.stale_ms = span_ms("1w");
-    if (str_starts(policy, "every_")) p.stale_ms = span_ms(policy + strlen("every_"));
-    if (str_eq(policy, "refresh")) p.stale_ms = after ? span_ms(after) : 0;
+    if (str_eq(policy, "daily")) p.stale_ms = parse_duration_ms("1d");
+    if (str_eq(policy, "weekly")) p.stale_ms = parse_duration_ms("1w");
+    if (str_starts(policy, "every_")) p.stale_ms = parse_duration_ms(policy + strlen("every_"));
+    if (str_eq(policy, "refresh")) p.stale_ms = after ? parse_duration_ms(after) : 0;
     if (p.stale_ms) p.when = COMPOSE_PULL_STALE;
     if (!p.stale_ms && str_eq(policy, "refresh")) p.when = COMPOSE_PULL_ALWAYS;
     return p;

@@ -14,40 +14,40 @@ struct held_file {
     char *text;
     size_t len;
     bool piped;   /* it can be read only once */
-    bool exposed; /* for good: a link that is put on its way later does not end that */
+    bool exposed; /* a container can write it; never cleared, even if symlinks change */
 };
 
 struct compose_frozen {
-    struct map files;    /* path -> struct held_file, as it was read last */
-    struct strv folders; /* that containers write; each also without its links */
-    bool begun;          /* the first load is over */
+    struct map files;          /* path -> struct held_file, as it was read last */
+    struct strv writable_dirs; /* writable by containers, both as written and resolved */
+    bool begun;                /* the first load is over */
 };
 
 /* --- what containers can write ------------------------------------------------------------------ */
 
-static bool is_in_folders(const struct compose_frozen *h, const char *path) {
-    for (size_t i = 0; i < h->folders.n; i++) {
-        const char *folder = h->folders.v[i];
-        size_t n = strlen(folder);
-        if (str_starts(path, folder) && (n == 1 || !path[n] || path[n] == '/')) return true;
+static bool is_in_writable_dir(const struct compose_frozen *h, const char *path) {
+    for (size_t i = 0; i < h->writable_dirs.n; i++) {
+        const char *dir = h->writable_dirs.v[i];
+        size_t n = strlen(dir);
+        if (str_starts(path, dir) && (n == 1 || !path[n] || path[n] == '/')) return true;
     }
     return false;
 }
 
-/* The file, or a folder on the way to it. */
+/* Whether a container can write the file or any directory on its path. */
 static bool is_exposed(const struct compose_frozen *h, const char *path) {
     for (const char *end = path; *end;) {
         end = strchrnul(end + 1, '/');
         auto_free char *part = mem_strndup(path, (size_t) (end - path));
         auto_free char *real = part ? realpath(part, NULL) : NULL;
-        if (!part || (real && is_in_folders(h, real))) return true;
+        if (!part || (real && is_in_writable_dir(h, real))) return true;
     }
-    return is_in_folders(h, path);
+    return is_in_writable_dir(h, path);
 }
 
-static void add_folder(struct compose_project *c, const char *written) {
+static void add_writable_dir(struct compose_project *c, const char *written) {
     const char *path = written ? cf_path_expand(c, written) : NULL;
-    struct strv *all = &c->held->folders;
+    struct strv *all = &c->held->writable_dirs;
     char *real = path ? realpath(path, NULL) : NULL;
     int r = path && !strv_has(all, path) ? strv_add(all, path) : 0;
     if (!r && real && !strv_has(all, real)) r = strv_add(all, real);
@@ -64,7 +64,7 @@ void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model
             const char *source = cf_get_str(m, "source");
             if (!source || cf_get_bool(m, "read_only")) continue;
             bool bind = str_eq(cf_get_str(m, "type"), "bind");
-            add_folder(c, bind ? source : cf_volume_device(c, cf_get(all, source)));
+            add_writable_dir(c, bind ? source : cf_volume_device(c, cf_get(all, source)));
         }
     }
     const char *path;
@@ -75,15 +75,15 @@ void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model
 
 /* --- files -------------------------------------------------------------------------------------- */
 
-static void forget(struct held_file *f) {
+static void free_held_file(struct held_file *f) {
     if (!f) return;
     explicit_bzero(f->text, f->len);
     mem_free(f->text);
     mem_free(f);
 }
 
-static int remember(struct compose_project *c, const char *path, size_t max,
-                    struct held_file **ret) {
+static int read_and_cache(struct compose_project *c, const char *path, size_t max,
+                          struct held_file **ret) {
     struct held_file *before = map_get(&c->held->files, path);
     auto_free struct held_file *f = mem_zalloc(sizeof *f);
     int r = f ? fd_read_file(AT_FDCWD, path, max, &f->text, &f->len) : -ENOMEM;
@@ -93,10 +93,10 @@ static int remember(struct compose_project *c, const char *path, size_t max,
     f->exposed = is_exposed(c->held, path);
     r = map_set(&c->held->files, path, f);
     if (r < 0) {
-        forget(steal_ptr(&f));
+        free_held_file(steal_ptr(&f));
         return r;
     }
-    forget(before);
+    free_held_file(before);
     *ret = steal_ptr(&f);
     return 0;
 }
@@ -128,7 +128,7 @@ int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, cha
                 path, held ? "has changed" : "is new");
         if (!held) return -EPERM;
     }
-    int r = held ? 0 : remember(c, path, max, &f);
+    int r = held ? 0 : read_and_cache(c, path, max, &f);
     if (r < 0) return r;
     if (f->len > max) return -EFBIG;
     if (!(*ret = mem_zalloc(f->len + 1))) return -ENOMEM;
@@ -137,9 +137,10 @@ int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, cha
     return 0;
 }
 
-/* --- the whole ---------------------------------------------------------------------------------- */
+/* --- interface -------------------------------------------------------------------------------- */
 
-/* What is wrong with the files is said by the next load. Secrets are read for the manifest. */
+/* Errors are ignored, because the next load reports them. Building the manifest also reads the
+ * secret files. */
 struct compose_frozen *compose_freeze(const struct compose_options *o) {
     struct compose_options first = *o;
     struct compose_project *p = NULL;
@@ -153,8 +154,8 @@ struct compose_frozen *compose_freeze(const struct compose_options *o) {
 void compose_frozen_free(struct compose_frozen *h) {
     void *file;
     if (!h) return;
-    for (size_t i = 0; map_next(&h->files, &i, NULL, &file);) forget(file);
+    for (size_t i = 0; map_next(&h->files, &i, NULL, &file);) free_held_file(file);
     map_fini(&h->files);
-    strv_fini(&h->folders);
+    strv_fini(&h->writable_dirs);
     mem_free(h);
 }

@@ -13,8 +13,8 @@ static const char *class_of(struct cf_manifest *m, const struct cf_node *n) {
     return runtime;
 }
 
-/* Where KEY stands; what says the same elsewhere is found by the one that asks for the machine. */
-static const struct cf_node *place_of(const struct cf_node *n, const char *key) {
+/* The node for KEY, or else the key that selects the micro-VM. */
+static const struct cf_node *error_location(const struct cf_node *n, const char *key) {
     const struct cf_node *at = cf_get(n, key);
     if (!at) at = cf_get(n, "isolation");
     return at ? at : cf_get(n, "runtime");
@@ -27,10 +27,10 @@ static void suspend_after(struct cf_manifest *m, Orlop__Service *s, const struct
 }
 
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
-    struct microvm_refusal no;
+    struct microvm_refusal refusal;
     s->isolation = cf_m_text(m, class_of(m, n));
     suspend_after(m, s, cf_get(n, "x-orlop"));
-    for (size_t at = 0; microvm_wanted(s) && microvm_refuses(s, &at, &no);)
-        cf_refuse(m->c, place_of(n, no.key), "`%s` is not possible in a micro-VM: %s", no.key,
-                  no.why);
+    for (size_t at = 0; microvm_wanted(s) && microvm_refuses(s, &at, &refusal);)
+        cf_refuse(m->c, error_location(n, refusal.key), "`%s` is not possible in a micro-VM: %s",
+                  refusal.key, refusal.why);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* x-orlop.schedule with the keys beside it, and x-orlop.scale. */
+/* Converts x-orlop.schedule with its related keys, and x-orlop.scale. */
 #include <errno.h>
 #include <string.h>
 #include <strings.h>
@@ -15,15 +15,15 @@ static const struct cf_node *replicas_of(const struct cf_node *service) {
     return n ? n : cf_get(service, "scale");
 }
 
-/* 1 to MAX; OTHERWISE where it is not said. */
-static uint32_t count(struct cf_manifest *m, const struct cf_node *map, const char *key,
-                      uint32_t max, uint32_t otherwise) {
+/* Returns a value from 1 to MAX, or FALLBACK if KEY is absent or invalid. */
+static uint32_t read_count(struct cf_manifest *m, const struct cf_node *map, const char *key,
+                           uint32_t max, uint32_t fallback) {
     const struct cf_node *n = cf_get(map, key);
     if (n && !n->negative && n->u >= 1 && n->u <= max) return (uint32_t) n->u;
     if (n)
         cf_issue(m->c, n, "range", "%s must be a number from 1 to %u, not %lld", key, max,
                  (long long) cf_int(n));
-    return otherwise;
+    return fallback;
 }
 
 /* --- schedule -------------------------------------------------------------------------------- */
@@ -64,21 +64,24 @@ char *cf_m_schedule(struct cf_manifest *m, const struct cf_node *text) {
     return cf_m_text(m, s);
 }
 
-/* 0 would mean none. */
-static uint64_t seconds_at_least(struct cf_manifest *m, const struct cf_node *x, const char *key) {
+/* Rejects durations below one second, since 0 means unset in the manifest. */
+static uint64_t read_duration_min_1s(struct cf_manifest *m, const struct cf_node *x,
+                                     const char *key) {
     const struct cf_node *n = cf_get(x, key);
     uint64_t ms = cf_m_ms(m, x, key);
     if (n && cf_int(n) >= 0 && ms < 1000) cf_issue(m->c, n, "range", "%s must be at least 1s", key);
     return ms;
 }
 
-static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
-    static const char *const beside[] = {"timezone", "overlap", "deadline", "timeout", "keep"};
+static void read_schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    static const char *const dependent_keys[] = {"timezone", "overlap", "deadline", "timeout",
+                                                 "keep"};
     const struct cf_node *x = cf_get(service, "x-orlop"), *text = cf_get(x, "schedule");
     const char *overlap = cf_get_str(x, "overlap");
-    for (size_t i = 0; !text && i < array_len(beside); i++)
-        if (cf_get(x, beside[i]))
-            cf_issue(m->c, cf_get(x, beside[i]), "required", "this key requires `schedule`");
+    for (size_t i = 0; !text && i < array_len(dependent_keys); i++)
+        if (cf_get(x, dependent_keys[i]))
+            cf_issue(m->c, cf_get(x, dependent_keys[i]), "required",
+                     "this key requires `schedule`");
     if (!text) return;
     char *when = cf_m_schedule(m, text);
     if (s->replicas != 1)
@@ -90,38 +93,39 @@ static void schedule(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     d->zone = cf_m_zone(m, cf_get(x, "timezone"));
     if (overlap && str_eq(overlap, "allow")) d->overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;
     if (overlap && str_eq(overlap, "replace")) d->overlap = ORLOP__SCHEDULE__OVERLAP__REPLACE;
-    d->deadline_ms = seconds_at_least(m, x, "deadline");
-    d->timeout_ms = seconds_at_least(m, x, "timeout");
-    d->keep = count(m, x, "keep", SCHEDULE_KEEP_MAX, SCHEDULE_KEEP);
+    d->deadline_ms = read_duration_min_1s(m, x, "deadline");
+    d->timeout_ms = read_duration_min_1s(m, x, "timeout");
+    d->keep = read_count(m, x, "keep", SCHEDULE_KEEP_MAX, SCHEDULE_KEEP);
     s->replicas = 0;
 }
 
 /* --- scale ----------------------------------------------------------------------------------- */
 
-/* "70%"; 0: it is none. */
-static uint32_t percent(struct cf_manifest *m, const struct cf_node *n) {
+/* Parses a percentage such as "70%". Returns 0 if it is invalid. */
+static uint32_t parse_percent(struct cf_manifest *m, const struct cf_node *n) {
     uint32_t v;
     if (!str_ends(n->s, "%")) return 0;
     const char *digits = cf_strndup(m->c, n->s, strlen(n->s) - 1);
     return str_to_u32(digits, AUTOSCALE_PERCENT_MAX, &v) < 0 ? 0 : v;
 }
 
-static void aims(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_node *n) {
+static void read_targets(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_node *n) {
     const struct cf_node *cpu = cf_get(n, "cpu"), *memory = cf_get(n, "memory");
     int64_t bytes = 0;
-    if (cpu && !(a->cpu_percent = percent(m, cpu)))
+    if (cpu && !(a->cpu_percent = parse_percent(m, cpu)))
         cf_issue(m->c, cpu, "value", "invalid CPU target \"%.40s\": use a percentage such as 70%%",
                  cpu->s);
-    if (memory && !(a->memory_percent = percent(m, memory)) &&
+    if (memory && !(a->memory_percent = parse_percent(m, memory)) &&
         (cf_parse_size(memory->s, &bytes) || bytes < 1 << 20))
         cf_issue(m->c, memory, "value",
                  "invalid memory target \"%.40s\": use a percentage, or a size of 1m or more",
                  memory->s);
     a->memory_bytes = (uint64_t) bytes;
-    a->requests = count(m, n, "requests", INT32_MAX, 0);
+    a->requests = read_count(m, n, "requests", INT32_MAX, 0);
 }
 
-static void scale(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+static void read_autoscale(struct cf_manifest *m, Orlop__Service *s,
+                           const struct cf_node *service) {
     const struct cf_node *n = cf_get(cf_get(service, "x-orlop"), "scale");
     if (!n) return;
     if (s->schedule) cf_issue(m->c, n, "conflict", "a job cannot be autoscaled");
@@ -130,15 +134,15 @@ static void scale(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
                  "x-orlop.scale controls the replica count: set its `min` instead");
     Orlop__Autoscale *a = s->autoscale = cf_m_alloc(m, sizeof *a);
     orlop__autoscale__init(a);
-    s->replicas = a->max = count(m, n, "max", LIMIT_REPLICAS, LIMIT_REPLICAS);
-    a->min = count(m, n, "min", a->max, 1);
+    s->replicas = a->max = read_count(m, n, "max", LIMIT_REPLICAS, LIMIT_REPLICAS);
+    a->min = read_count(m, n, "min", a->max, 1);
     a->up_after_ms = cf_get(n, "up_after") ? cf_m_ms(m, n, "up_after") : AUTOSCALE_UP_AFTER_MS;
     a->down_after_ms =
         cf_get(n, "down_after") ? cf_m_ms(m, n, "down_after") : AUTOSCALE_DOWN_AFTER_MS;
-    aims(m, a, n);
+    read_targets(m, a, n);
 }
 
 void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
-    schedule(m, s, service);
-    scale(m, s, service);
+    read_schedule(m, s, service);
+    read_autoscale(m, s, service);
 }

@@ -17,7 +17,7 @@ static Orlop__Hook *snapshot_hook(struct cf_manifest *m, const struct cf_node *c
     return h;
 }
 
-/* "30", "7d", "12h". False: it is none of these. */
+/* Parses a count or an age, such as "30", "7d" or "12h". Returns false if it is invalid. */
 static bool read_keep(struct cf_manifest *m, const char *text, Orlop__SnapshotPolicy *p) {
     uint32_t days;
     int64_t ns;

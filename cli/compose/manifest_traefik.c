@@ -29,7 +29,7 @@ struct router {
     struct traefik_effect effect;
     bool http, https;
     bool no_service;    /* noop@internal, for routers that only redirect */
-    const char *closed; /* why some of its routes are, or NULL */
+    const char *closed; /* why some of its routes are closed, or NULL */
     bool has_priority;
     int64_t priority;
 };

@@ -37,7 +37,7 @@ static const char *set_mtu(Orlop__Network *n, const char *value) {
 }
 
 /* Returns why the option is refused, or NULL. */
-static const char *apply(Orlop__Network *n, const char *key, char *value) {
+static const char *apply_option(Orlop__Network *n, const char *key, char *value) {
     uint32_t address;
     if (n->macvlan && (str_eq(key, "parent") || str_eq(key, "macvlan_mode"))) {
         *(str_eq(key, "parent") ? &n->macvlan->parent : &n->macvlan->mode) = value;
@@ -66,7 +66,7 @@ enum network_option network_option_apply(Orlop__Network *n, const char *key, cha
                                          const char **ret_why) {
     *ret_why = "there is no bridge, so firewall rules must match the subnet instead";
     if (str_eq(key, BRIDGE "name")) return NETWORK_OPTION_IGNORED;
-    *ret_why = apply(n, key, value);
+    *ret_why = apply_option(n, key, value);
     if (*ret_why) return NETWORK_OPTION_REFUSED;
     *ret_why = "it works only in the Compose file that defines the network";
     bool for_services = str_eq(key, NETWORK_OPTION_PREFIX) ||

@@ -11,21 +11,21 @@ enum matcher { MATCH_HOST, MATCH_HOST_REGEXP, MATCH_PATH, MATCH_PATH_PREFIX };
 struct rule_reader {
     struct compose_project *c;
     const char *at;
-    const char *wrong; /* the first error */
+    const char *error; /* the first error */
 };
 
 static void rule_fails(struct rule_reader *r, const char *why) {
-    if (!r->wrong) r->wrong = why;
+    if (!r->error) r->error = why;
 }
 
-static bool rule_takes(struct rule_reader *r, const char *word) {
+static bool accept_token(struct rule_reader *r, const char *word) {
     r->at += strspn(r->at, " \t\r\n");
-    if (r->wrong || strncasecmp(r->at, word, strlen(word)) != 0) return false;
+    if (r->error || strncasecmp(r->at, word, strlen(word)) != 0) return false;
     r->at += strlen(word);
     return true;
 }
 
-static void add_place(struct rule_reader *r, struct traefik_matches *to,
+static void add_match(struct rule_reader *r, struct traefik_matches *to,
                       struct traefik_match match) {
     if (to->n == array_len(to->v)) {
         rule_fails(r, "has too many hosts and paths");
@@ -54,40 +54,40 @@ static const char *wildcard_of(struct rule_reader *r, const char *regex) {
 static void read_arguments(struct rule_reader *r, enum matcher kind, struct traefik_matches *ret) {
     do {
         const char *end =
-            rule_takes(r, "`") || rule_takes(r, "\"") ? strchr(r->at, r->at[-1]) : NULL;
+            accept_token(r, "`") || accept_token(r, "\"") ? strchr(r->at, r->at[-1]) : NULL;
         if (!end) break;
         const char *text = cf_strndup(r->c, r->at, (size_t) (end - r->at));
         r->at = end + 1;
         struct traefik_match match = {.exact = kind == MATCH_PATH};
         if (kind == MATCH_HOST_REGEXP) text = wildcard_of(r, text);
         *(kind == MATCH_HOST || kind == MATCH_HOST_REGEXP ? &match.host : &match.path) = text;
-        add_place(r, ret, match);
-        if (rule_takes(r, ")")) return;
-    } while (rule_takes(r, ","));
+        add_match(r, ret, match);
+        if (accept_token(r, ")")) return;
+    } while (accept_token(r, ","));
     rule_fails(r, "cannot be read");
 }
 
-static void read_either(struct rule_reader *r, unsigned depth, struct traefik_matches *ret);
+static void read_alternatives(struct rule_reader *r, unsigned depth, struct traefik_matches *ret);
 
 static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
-    if (rule_takes(r, "Host(")) {
+    if (accept_token(r, "Host(")) {
         read_arguments(r, MATCH_HOST, ret);
-    } else if (rule_takes(r, "HostRegexp(")) {
+    } else if (accept_token(r, "HostRegexp(")) {
         read_arguments(r, MATCH_HOST_REGEXP, ret);
-    } else if (rule_takes(r, "Path(")) {
+    } else if (accept_token(r, "Path(")) {
         read_arguments(r, MATCH_PATH, ret);
-    } else if (rule_takes(r, "PathPrefix(")) {
+    } else if (accept_token(r, "PathPrefix(")) {
         read_arguments(r, MATCH_PATH_PREFIX, ret);
-    } else if (depth < RULE_DEPTH && rule_takes(r, "(")) {
-        read_either(r, depth + 1, ret);
-        if (!rule_takes(r, ")")) rule_fails(r, "cannot be read");
+    } else if (depth < RULE_DEPTH && accept_token(r, "(")) {
+        read_alternatives(r, depth + 1, ret);
+        if (!accept_token(r, ")")) rule_fails(r, "cannot be read");
     } else {
         rule_fails(r, "uses more than Host, HostRegexp, Path and PathPrefix");
     }
 }
 
-static void join_places(struct rule_reader *r, struct traefik_matches *a,
-                        const struct traefik_matches *b) {
+static void intersect_matches(struct rule_reader *r, struct traefik_matches *a,
+                              const struct traefik_matches *b) {
     struct traefik_matches both = {0};
     for (size_t i = 0; i < a->n; i++)
         for (size_t k = 0; k < b->n; k++) {
@@ -95,31 +95,31 @@ static void join_places(struct rule_reader *r, struct traefik_matches *a,
                 rule_fails(r, "requires two hosts or two paths at once");
             struct traefik_match match = a->v[i].path ? a->v[i] : b->v[k];
             match.host = a->v[i].host ? a->v[i].host : b->v[k].host;
-            add_place(r, &both, match);
+            add_match(r, &both, match);
         }
     *a = both;
 }
 
 /* Adds to RET. */
-static void read_either(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
+static void read_alternatives(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
     do {
         struct traefik_matches all = {0};
         read_matcher(r, depth, &all);
-        while (rule_takes(r, "&&")) {
+        while (accept_token(r, "&&")) {
             struct traefik_matches more = {0};
             read_matcher(r, depth, &more);
-            join_places(r, &all, &more);
+            intersect_matches(r, &all, &more);
         }
-        for (size_t i = 0; i < all.n; i++) add_place(r, ret, all.v[i]);
-    } while (rule_takes(r, "||"));
+        for (size_t i = 0; i < all.n; i++) add_match(r, ret, all.v[i]);
+    } while (accept_token(r, "||"));
 }
 
 const char *traefik_rule(struct compose_project *c, const char *rule, struct traefik_matches *ret) {
     struct rule_reader r = {c, rule, NULL};
     ret->n = 0;
-    read_either(&r, 0, ret);
+    read_alternatives(&r, 0, ret);
     if (*r.at) rule_fails(&r, "cannot be read");
     for (size_t i = 0; i < ret->n; i++)
         if (!ret->v[i].host) rule_fails(&r, "needs a Host");
-    return r.wrong;
+    return r.error;
 }

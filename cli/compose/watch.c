@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `develop.watch`, for `orlop watch`. Nothing of it is in the manifest. */
+/* Reads `develop.watch` for `orlop watch`. It is not part of the manifest. */
 #include <errno.h>
 #include <string.h>
 
@@ -48,14 +48,14 @@ static const struct compose_watch_mount *mounts_of(struct compose_project *c,
     return list;
 }
 
-struct question {
+struct watch_query {
     const char *service;
     struct compose_watch *list;
     size_t n;
 };
 
-static void answer(struct compose_project *c, void *arg) {
-    struct question *q = arg;
+static void load_watch_rules(struct compose_project *c, void *arg) {
+    struct watch_query *q = arg;
     const struct cf_node *service = cf_get(cf_get(c->model, "services"), q->service),
                          *watch = cf_get(cf_get(service, "develop"), "watch");
     if (!watch) return;
@@ -84,8 +84,8 @@ static void answer(struct compose_project *c, void *arg) {
 
 int compose_watch_of(struct compose_project *c, const char *service,
                      const struct compose_watch **ret, size_t *ret_n) {
-    struct question q = {.service = service};
-    int r = cf_guard(c, answer, &q);
+    struct watch_query q = {.service = service};
+    int r = cf_guard(c, load_watch_rules, &q);
     *ret = q.list;
     *ret_n = q.n;
     return r;

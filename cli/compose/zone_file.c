@@ -15,7 +15,7 @@
 
 enum { HEAD_BYTES = 44, TYPE_BYTES = 6, FILE_MAX = 1 << 20 };
 
-/* A file has all of it twice: with times of 4 bytes, and of 8. */
+/* A TZif file has two data blocks, with 32-bit and 64-bit times. */
 struct block {
     const uint8_t *times, *indices, *types;
     size_t n_times, n_types, n_leaps, bytes;
@@ -55,21 +55,22 @@ static int32_t offset_before(const struct block *b, size_t i) {
     return (int32_t) big_endian(b->types + (size_t) TYPE_BYTES * (i ? b->indices[i - 1] : 0), 4);
 }
 
-/* From the change before the Ith up to that one. */
-static bool rule_says_it(const struct zone *rule, const struct block *b, size_t i) {
+/* Whether RULE gives the right offset between transitions I - 1 and I. */
+static bool rule_covers_interval(const struct zone *rule, const struct block *b, size_t i) {
     int64_t from = i ? time_of(b, i - 1) : 0, until;
     if (from < ZONE_FILE_FROM_S) from = ZONE_FILE_FROM_S;
     return from <= ZONE_LAST_S && zone_offset(rule, from, &until) == offset_before(b, i) &&
            until >= time_of(b, i);
 }
 
-static int take_changes(const struct block *b, struct arena *a, Orlop__Zone *ret, struct err *err) {
+static int copy_transitions(const struct block *b, struct arena *a, Orlop__Zone *ret,
+                            struct err *err) {
     struct zone rule;
     size_t first = 0, end = b->n_times;
     int r = zone_parse(ret, &rule, err);
     if (r < 0) return r;
     while (first < end && time_of(b, first) <= ZONE_FILE_FROM_S) first++;
-    while (end > first && rule_says_it(&rule, b, end - 1)) end--;
+    while (end > first && rule_covers_interval(&rule, b, end - 1)) end--;
     ret->until_unix_s = arena_alloc(a, (end - first + 1) * sizeof *ret->until_unix_s);
     ret->offset_s = arena_alloc(a, (end - first + 1) * sizeof *ret->offset_s);
     if (!ret->until_unix_s || !ret->offset_s) return -ENOMEM;
@@ -92,7 +93,7 @@ int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, Orlop__Zon
     if (!ret->rule) return -ENOMEM;
     memcpy(ret->rule, data + at + 1, len - at - 2);
     ret->rule[len - at - 2] = '\0';
-    return take_changes(&b, a, ret, err);
+    return copy_transitions(&b, a, ret, err);
 }
 
 static bool is_name(const char *s) {
@@ -101,15 +102,15 @@ static bool is_name(const char *s) {
     return *s >= 'A' && *s <= 'Z' && !s[strspn(s, letters)] && strlen(s) <= ZONE_NAME_MAX;
 }
 
-static const char *zones_folder(void) {
+static const char *zoneinfo_dir(void) {
     return str_empty(getenv("TZDIR")) ? "/usr/share/zoneinfo" : getenv("TZDIR");
 }
 
 static struct map kept_zones; /* name -> struct iovec */
 
 /* PREFIX: "" or "America/". */
-static void keep_folder(int parent, const char *folder, const char *prefix) {
-    auto_fd int dir = openat(parent, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+static void preload_directory(int parent, const char *subdir, const char *prefix) {
+    auto_fd int dir = openat(parent, subdir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *entries = dir < 0 ? NULL : fd_entries(dir);
     for (struct dirent *e; entries && (e = readdir(entries));) {
         auto_free char *name = mem_printf("%s%s/", prefix, e->d_name);
@@ -117,7 +118,7 @@ static void keep_folder(int parent, const char *folder, const char *prefix) {
         auto_free char *data = NULL;
         if (!name || !file || !is_name(name)) continue;
         int r = fd_read_file(dir, e->d_name, FILE_MAX, &data, &file->iov_len);
-        if (r == -EISDIR) keep_folder(dir, e->d_name, name);
+        if (r == -EISDIR) preload_directory(dir, e->d_name, name);
         name[strlen(name) - 1] = 0;
         if (r == 0 && map_set(&kept_zones, name, file) == 0)
             steal_ptr(&file)->iov_base = steal_ptr(&data);
@@ -126,11 +127,11 @@ static void keep_folder(int parent, const char *folder, const char *prefix) {
 }
 
 void zone_file_keep_all(void) {
-    keep_folder(AT_FDCWD, zones_folder(), "");
+    preload_directory(AT_FDCWD, zoneinfo_dir(), "");
 }
 
 int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct err *err) {
-    const char *dir = zones_folder();
+    const char *dir = zoneinfo_dir();
     const struct iovec *kept = map_get(&kept_zones, name);
     auto_free char *path = mem_printf("%s/%s", dir, name);
     auto_free char *data = NULL;

@@ -13,7 +13,7 @@ enum { FILE_MAX = 1 << 20 };
 /* ---- patterns ---- */
 
 /* "./a//b/../c/" -> "a/c" */
-static char *clean(const char *s, size_t n) {
+static char *normalize_path(const char *s, size_t n) {
     char *out = need(mem_zalloc(n + 1));
     size_t len = 0;
     for (size_t i = 0, end; i < n; i = end + 1) {
@@ -42,14 +42,15 @@ void ignore_parse(const char *text, struct strv *ret) {
         if (*s == '#') continue;
         while (s < end && strchr(" \t\r", *s)) s++;
         while (s < end && strchr(" \t\r", end[-1])) end--;
-        bool back = s < end && *s == '!';
-        for (s += back; s < end && strchr(" \t", *s);) s++;
-        auto_free char *path = clean(s, (size_t) (end - s));
-        if (*path) ensure(strv_take(ret, need(mem_printf("%s%s", back ? "!" : "", path))) == 0);
+        bool negated = s < end && *s == '!';
+        for (s += negated; s < end && strchr(" \t", *s);) s++;
+        auto_free char *path = normalize_path(s, (size_t) (end - s));
+        if (*path) ensure(strv_take(ret, need(mem_printf("%s%s", negated ? "!" : "", path))) == 0);
     }
 }
 
-/* "[a-c]" at P against C; *end: behind it. A class that does not end is a letter. */
+/* Matches C against the class at P, such as "[a-c]", and sets *END past it. An unterminated "[" is
+ * a literal. */
 static bool in_class(const char *p, char c, const char **end) {
     const char *q = p + 1;
     bool not = *q == '^', found = false;
@@ -65,7 +66,7 @@ static bool in_class(const char *p, char c, const char **end) {
 
 static bool glob_matches(const char *p, const char *s);
 
-/* Behind "**": here, or below any folder on the way. */
+/* P follows "**": tries it at S and after each slash. */
 static bool matches_below(const char *p, const char *s) {
     if (!*p || glob_matches(p, s)) return true;
     for (; *s; s++)
@@ -73,7 +74,7 @@ static bool matches_below(const char *p, const char *s) {
     return false;
 }
 
-/* Behind "*": at any letter of this name. */
+/* P follows "*": tries it at each position in the current path component. */
 static bool matches_within(const char *p, const char *s) {
     for (;; s++) {
         if (glob_matches(p, s)) return true;
@@ -81,8 +82,8 @@ static bool matches_within(const char *p, const char *s) {
     }
 }
 
-/* The first part of P against the letter C; *end: behind it. */
-static bool matches_letter(const char *p, char c, const char **end) {
+/* Matches C against the first element of P, and sets *END past that element. */
+static bool matches_char(const char *p, char c, const char **end) {
     *end = p + 1;
     if (*p == '?') return c != '/';
     if (*p == '[') return in_class(p, c, end);
@@ -98,19 +99,19 @@ static bool glob_matches(const char *p, const char *s) {
         if (p[0] == '*' && p[1] == '*') return matches_below(p + (p[2] == '/' ? 3 : 2), s);
         if (*p == '*') return matches_within(p + 1, s);
         bool any = *p == '?';
-        if (!*s || !matches_letter(p, *s, &p)) return false;
-        while (any && ((unsigned char) s[1] & 0xc0) == 0x80) s++; /* all bytes of a letter */
+        if (!*s || !matches_char(p, *s, &p)) return false;
+        while (any && ((unsigned char) s[1] & 0xc0) == 0x80) s++; /* one UTF-8 character */
     }
     return !*s;
 }
 
-/* To Docker "**.log", without anything else that is a pattern, is whatever ends so. */
+/* As in Docker, "**.log" without other wildcards is a plain suffix match. */
 static bool path_matches(const char *pattern, const char *path) {
     bool suffix = str_starts(pattern, "**") && pattern[2] != '/' && !strpbrk(pattern + 2, "*?[]\\");
     return suffix ? str_ends(path, pattern + 2) : glob_matches(pattern, path);
 }
 
-/* Or a folder on the way to it. */
+/* Whether PATTERN matches PATH or one of its parent directories. */
 static bool covers(const char *pattern, const char *path) {
     if (path_matches(pattern, path)) return true;
     auto_free char *parent = need(mem_strdup(path));
@@ -130,21 +131,21 @@ bool ignore_matches(const struct strv *patterns, const char *path) {
     return out;
 }
 
-/* The "/" behind this part of a pattern may be escaped, or one of a class. */
-static bool may_go_on(const char *part) {
+/* Whether the "/" after PART may be escaped or inside a class, rather than a separator. */
+static bool may_span_slash(const char *part) {
     const char *class = strrchr(part, '[');
     return strchr(part, '\\') || (class && !strchr(class, ']'));
 }
 
-/* Both go from the front; "**" may be any number of folders. */
-static bool leads_below(const char *pattern, const char *dir) {
+/* Whether PATTERN can match a path below DIR. Compares component by component. */
+static bool may_match_below(const char *pattern, const char *dir) {
     for (;;) {
         size_t p = strcspn(pattern, "/"), d = strcspn(dir, "/");
         auto_free char *part = need(mem_strndup(pattern, p)), *name = need(mem_strndup(dir, d));
-        if (strstr(part, "**") || (pattern[p] && may_go_on(part))) return true;
+        if (strstr(part, "**") || (pattern[p] && may_span_slash(part))) return true;
         if (!glob_matches(part, name)) return false;
         if (!dir[d]) return pattern[p] != 0;
-        if (!pattern[p]) return false; /* it means the folder as a whole, and was asked */
+        if (!pattern[p]) return false; /* it matches a parent, which ignore_matches handles */
         pattern += p + 1;
         dir += d + 1;
     }
@@ -152,7 +153,7 @@ static bool leads_below(const char *pattern, const char *dir) {
 
 bool ignore_may_return(const struct strv *patterns, const char *dir) {
     for (size_t i = 0; i < patterns->n; i++)
-        if (*patterns->v[i] == '!' && leads_below(patterns->v[i] + 1, dir)) return true;
+        if (*patterns->v[i] == '!' && may_match_below(patterns->v[i] + 1, dir)) return true;
     return false;
 }
 
@@ -161,12 +162,12 @@ bool ignore_glob(const char *pattern, const char *name) {
 }
 
 char *ignore_clean(const char *path) {
-    return clean(path, strlen(path));
+    return normalize_path(path, strlen(path));
 }
 
 /* ---- the file ---- */
 
-/* "" when there is none. */
+/* *RET is "" if there is no ignore file. */
 static int read_patterns(const char *context, const char *dockerfile, char **ret, struct err *err) {
     auto_free char *own = need(mem_printf("%s.dockerignore", dockerfile)),
                    *general = need(mem_printf("%s/.dockerignore", context));

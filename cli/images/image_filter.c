@@ -12,7 +12,7 @@
 
 enum { NS_PER_MS = 1000000, DIGITS_MIN = 12 };
 
-/* What follows KEY= in TEXT; NULL: it is another one. */
+/* Returns the value if TEXT is "KEY=VALUE", otherwise NULL. */
 static const char *value_of(const char *text, const char *key) {
     size_t n = strlen(key);
     return strncmp(text, key, n) == 0 && text[n] == '=' ? text + n + 1 : NULL;
@@ -53,20 +53,20 @@ static bool has_label(const Orlop__ImageInfo *m, const char *label) {
     return false;
 }
 
-/* "nginx:1.27" by itself, or "nginx" for all of its tags. */
-static bool is_like(const char *name, const char *pattern) {
+/* A pattern without a tag, such as "nginx", matches all tags. */
+static bool matches_reference(const char *name, const char *pattern) {
     const char *tag = strrchr(name, ':');
     if (fnmatch(pattern, name, FNM_PATHNAME) == 0) return true;
     auto_free char *bare = need(mem_strndup(name, tag ? (size_t) (tag - name) : strlen(name)));
     return fnmatch(pattern, bare, FNM_PATHNAME) == 0;
 }
 
-/* NAME NULL: it has none, and no pattern means it. */
-static bool is_referred(const struct strv *texts, const char *name) {
+/* NAME is NULL for an untagged image, which no pattern matches. */
+static bool passes_reference_filters(const struct strv *texts, const char *name) {
     bool any = true;
     for (size_t i = 0; i < texts->n; i++) {
         const char *pattern = value_of(texts->v[i], "reference");
-        if (pattern && name && is_like(name, pattern)) return true;
+        if (pattern && name && matches_reference(name, pattern)) return true;
         if (pattern) any = false;
     }
     return any;
@@ -75,13 +75,13 @@ static bool is_referred(const struct strv *texts, const char *name) {
 static void keep_names(const struct strv *texts, Orlop__ImageInfo *m) {
     size_t n = 0;
     for (size_t i = 0; i < m->n_names; i++)
-        if (is_referred(texts, m->names[i])) m->names[n++] = m->names[i];
+        if (passes_reference_filters(texts, m->names[i])) m->names[n++] = m->names[i];
     m->n_names = n;
 }
 
 /* ---- the list ---- */
 
-static bool is_called(const Orlop__ImageInfo *m, const char *text) {
+static bool has_name_or_id(const Orlop__ImageInfo *m, const char *text) {
     char hex[IMAGE_HEX_MAX];
     auto_free char *full = NULL;
     const char *digits = str_starts(text, "sha256:") ? text + sizeof "sha256:" - 1 : text;
@@ -95,17 +95,16 @@ static bool is_called(const Orlop__ImageInfo *m, const char *text) {
     return false;
 }
 
-/* When IMAGE was made. */
-static int time_of(const Orlop__ImageListAnswer *list, const char *image, int64_t *ret_ms) {
+static int creation_time(const Orlop__ImageListAnswer *list, const char *image, int64_t *ret_ms) {
     for (size_t i = 0; i < list->n_images; i++) {
-        if (!is_called(list->images[i], image)) continue;
+        if (!has_name_or_id(list->images[i], image)) continue;
         *ret_ms = list->images[i]->created_unix_ms;
         return 0;
     }
     return cli_fail(EXIT_NOT_FOUND, "no such image '%s'", image);
 }
 
-/* What is true of an image made AT or not. */
+/* Exclusive bounds on an image's creation time. */
 struct times {
     int64_t before_ms, since_ms;
 };
@@ -116,7 +115,7 @@ static int find_times(const struct strv *texts, int64_t now_ms, const Orlop__Ima
         const char *before = value_of(texts->v[i], "before"),
                    *since = value_of(texts->v[i], "since"), *until = value_of(texts->v[i], "until");
         int64_t at = 0;
-        int r = before || since ? time_of(list, before ? before : since, &at) : 0;
+        int r = before || since ? creation_time(list, before ? before : since, &at) : 0;
         if (r) return r;
         if (until && duration_parse_time(until, now_ms * NS_PER_MS, &at) == 0) at /= NS_PER_MS;
         if ((before || until) && at < ret->before_ms) ret->before_ms = at;
@@ -125,7 +124,8 @@ static int find_times(const struct strv *texts, int64_t now_ms, const Orlop__Ima
     return 0;
 }
 
-static bool is_meant(const struct strv *texts, const struct times *t, const Orlop__ImageInfo *m) {
+static bool is_selected(const struct strv *texts, const struct times *t,
+                        const Orlop__ImageInfo *m) {
     bool is = m->created_unix_ms < t->before_ms && m->created_unix_ms > t->since_ms;
     for (size_t i = 0; i < texts->n && is; i++) {
         const char *with = value_of(texts->v[i], "label"),
@@ -146,9 +146,9 @@ int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
     for (size_t i = 0; !r && i < list->n_images; i++) {
         Orlop__ImageInfo *m = list->images[i];
         size_t names = m->n_names;
-        if (!is_meant(texts, &t, m)) continue;
+        if (!is_selected(texts, &t, m)) continue;
         keep_names(texts, m);
-        if (names ? m->n_names > 0 : is_referred(texts, NULL)) list->images[n++] = m;
+        if (names ? m->n_names > 0 : passes_reference_filters(texts, NULL)) list->images[n++] = m;
     }
     if (!r) list->n_images = n;
     return r;
@@ -162,9 +162,9 @@ void image_filter_prune(const Orlop__ImageListAnswer *all, const Orlop__ImageLis
     q->only = need(arena_alloc(a, (meant->n_images + 1) * sizeof *q->only));
     for (size_t i = 0, k = 0; i < all->n_images; i++) {
         const Orlop__ImageInfo *m = all->images[i];
-        bool is_meant = k < meant->n_images && meant->images[k] == m;
-        k += is_meant;
-        if (is_meant && !m->disputed)
+        bool is_selected = k < meant->n_images && meant->images[k] == m;
+        k += is_selected;
+        if (is_selected && !m->disputed)
             q->only[q->n_only++] = m->digest;
         else
             q->keep[q->n_keep++] = m->digest;

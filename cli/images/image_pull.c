@@ -12,7 +12,7 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 
-enum { SHOW_MS = 100, LAYERS_MAX = 256, ID_MAX = 16 };
+enum { REDRAW_MS = 100, LAYERS_MAX = 256, ID_MAX = 16 };
 
 /* ---- logins ---- */
 
@@ -22,7 +22,7 @@ Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};
     struct registry_login l = {0};
-    if (image_name_parse(image, &full, hex, NULL) < 0) return NULL; /* whoever pulls it says so */
+    if (image_name_parse(image, &full, hex, NULL) < 0) return NULL; /* the pull reports the error */
     int r = registry_auths_find(auths, full, &l, &err);
     if (r < 0 && r != -ENOENT)
         fprintf(stderr, "orlop: warning: %s: trying %s without credentials\n", err.text, image);
@@ -56,18 +56,18 @@ struct pull {
     size_t n;
     char waiting[256];
     int64_t shown_at, begun_at;
-    uint64_t begun_bytes; /* that were there before */
+    uint64_t begun_bytes; /* already present at the start; excluded from the speed */
     const Orlop__ImageInfo *image;
     bool was_here;
 };
 
-static uint64_t loaded(const struct pull *p) {
+static uint64_t bytes_transferred(const struct pull *p) {
     uint64_t sum = 0;
     for (size_t i = 0; i < p->n; i++) sum += p->layers[i].bytes;
     return sum;
 }
 
-static const char *word_of(const struct pull *p, Orlop__ImagePullLayer__State state) {
+static const char *state_label(const struct pull *p, Orlop__ImagePullLayer__State state) {
     static const char *const words[][2] = {
         [ORLOP__IMAGE_PULL_LAYER__STATE__STATE_UNSET] = {"Pulling fs layer", "Preparing"},
         [ORLOP__IMAGE_PULL_LAYER__STATE__WAITING] = {"Pulling fs layer", "Preparing"},
@@ -80,11 +80,11 @@ static const char *word_of(const struct pull *p, Orlop__ImagePullLayer__State st
     return (size_t) state < array_len(words) ? words[state][p->what->push] : "Working";
 }
 
-/* On a terminal with its bytes; elsewhere a line is written for each change. */
+/* Byte counts appear only on a terminal. Other output gets a new line for every change. */
 static void show_layer(struct pull *p, const struct layer *l) {
     bool over = l->state == ORLOP__IMAGE_PULL_LAYER__STATE__DONE ||
                 l->state == ORLOP__IMAGE_PULL_LAYER__STATE__WAS_HERE;
-    const char *word = word_of(p, l->state);
+    const char *word = state_label(p, l->state);
     char have[RENDER_BYTES_MAX], all[RENDER_BYTES_MAX];
     if (p->progress.terminal && l->state == ORLOP__IMAGE_PULL_LAYER__STATE__LOADING)
         progress_line(&p->progress, PROGRESS_BUSY, l->id, "%s  %s of %s", word,
@@ -93,12 +93,12 @@ static void show_layer(struct pull *p, const struct layer *l) {
         progress_line(&p->progress, over ? PROGRESS_DONE : PROGRESS_BUSY, l->id, "%s", word);
 }
 
-static void show(struct pull *p, bool last) {
+static void show_progress(struct pull *p, bool last) {
     int64_t now = clock_mono_ms();
     char speed[RENDER_BYTES_MAX];
-    if (p->what->quiet || (!last && p->progress.terminal && now - p->shown_at < SHOW_MS)) return;
+    if (p->what->quiet || (!last && p->progress.terminal && now - p->shown_at < REDRAW_MS)) return;
     p->shown_at = now;
-    uint64_t all = loaded(p); /* less than at first, when a layer begins again */
+    uint64_t all = bytes_transferred(p); /* can decrease when a layer restarts */
     uint64_t own = all > p->begun_bytes ? all - p->begun_bytes : 0;
     uint64_t per_s = own * 1000 / (uint64_t) (now - p->begun_at + 1);
     if (last || !per_s)
@@ -143,7 +143,7 @@ static int on_answer(void *ctx, const uint8_t *body, size_t len) {
         p->image = m->image;
         p->was_here = m->was_here;
     }
-    show(p, false);
+    show_progress(p, false);
     return 0;
 }
 
@@ -161,7 +161,7 @@ static int transfer(struct client *c, struct pull *p, Orlop__RegistryLogin *logi
                : client_stream(c, ORLOP__METHOD__IMAGE_PULL, &pull.base, on_answer, p, err);
 }
 
-/* Who cannot be reached may be the registry, not Orlop. */
+/* If the scheduler is still connected, a connection error refers to the registry. */
 static enum exit_code exit_of(struct client *c, int code) {
     enum exit_code e = cli_exit_of(code);
     return e == EXIT_NOT_RUNNING && bus_conn_is_up(client_conn(c)) ? EXIT_FAILED : e;
@@ -175,7 +175,7 @@ void image_warn_platforms(const char *name, const Orlop__ImageInfo *m, const cha
 
 int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,
                    const Orlop__ImageInfo **ret, bool *ret_fresh) {
-    static struct pull p; /* not for the stack */
+    static struct pull p; /* too large for the stack */
     struct registry_auths auths;
     struct err err = {0};
     if (what->authfile) (void) setenv("REGISTRY_AUTH_FILE", what->authfile, 1);
@@ -185,7 +185,7 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
     p = (struct pull){.client = c, .arena = a, .what = what, .begun_at = clock_mono_ms()};
     progress_begin(&p.progress);
     int r = transfer(c, &p, login, &err);
-    show(&p, true);
+    show_progress(&p, true);
     progress_end(&p.progress);
     if (r < 0)
         return cli_fail(exit_of(c, r), "%s: %s", what->name, *err.text ? err.text : err_text(r));

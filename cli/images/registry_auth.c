@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "registry_helper.h"
 
-/* Docker Hub: what images are named by, and what its login is kept under since its first version. */
+/* Docker Hub's name in image references, and its legacy key in config.json. */
 #define HUB "docker.io"
 #define HUB_KEY "https://index.docker.io/v1/"
 
@@ -24,8 +24,8 @@ void registry_login_fini(struct registry_login *l) {
 
 /* ---- names of registries ---- */
 
-/* KEY of the file without its scheme. With one, or with the path of an API, what follows the host says nothing;
- * else it is Podman's: a login for all below "quay.io/team". Its length goes to *RET. */
+/* Returns the scope of the config key KEY, with its length in *RET. A URL or an API path covers the
+ * whole host. Any other path is a Podman namespace, such as "quay.io/team". */
 static const char *scope_of(const char *key, size_t *ret) {
     const char *host = strstr(key, "://");
     bool url = host != NULL;
@@ -42,8 +42,8 @@ static const char *scope_of(const char *key, size_t *ret) {
     return HUB;
 }
 
-/* How much of REPOSITORY the login called KEY is for; 0: it is for another one. */
-static size_t match(const char *key, const char *repository) {
+/* Returns the length of the prefix of REPOSITORY that KEY covers, or 0. */
+static size_t match_length(const char *key, const char *repository) {
     size_t n;
     const char *scope = scope_of(key, &n);
     bool fits = n && strncmp(scope, repository, n) == 0 &&
@@ -63,21 +63,21 @@ char *registry_key(const char *server) {
     return need(mem_strdup(hub ? HUB_KEY : name));
 }
 
-/* "docker.io" as KEY is called when one looks for it. */
+/* Maps Docker Hub's legacy key to "docker.io". */
 static const char *repository_of(const char *key) {
     return str_eq(key, HUB_KEY) ? HUB : key;
 }
 
-/* The value of MAP for the longest part of REPOSITORY that has one. A registry may be there in several spellings: the
- * one that a login writes is the newest. */
-static json_t *best(json_t *map, const char *repository, const char **ret_key) {
+/* Returns the value in MAP whose key is the longest match for REPOSITORY. Among equivalent keys,
+ * the spelling that `login` writes wins, as it is the most recent. */
+static json_t *best_match(json_t *map, const char *repository, const char **ret_key) {
     size_t longest = 0;
     json_t *found = NULL, *value;
     const char *key;
-    auto_free char *usual = registry_key(repository);
+    auto_free char *canonical = registry_key(repository);
     json_object_foreach(map, key, value) {
-        size_t n = match(key, repository);
-        if (n < longest || !n || (n == longest && !str_eq(key, usual))) continue;
+        size_t n = match_length(key, repository);
+        if (n < longest || !n || (n == longest && !str_eq(key, canonical))) continue;
         longest = n;
         found = value;
         if (ret_key) *ret_key = key;
@@ -95,8 +95,8 @@ static void read_named(struct registry_file *f, const char *path) {
                        "%s (from --authfile or REGISTRY_AUTH_FILE) does not exist", path);
 }
 
-/* After `su` the environment may lead to somebody else's. */
-static void read_podmans(struct registry_file *f, char *path) {
+/* Ignores EACCES: after `su`, the environment may point to another user's file. */
+static void read_podman_file(struct registry_file *f, char *path) {
     registry_file_read(f, path);
     if (f->flaw.code == -EACCES) f->flaw = (struct err){0};
 }
@@ -115,12 +115,13 @@ int registry_auths_open(struct registry_auths *a, struct err *err) {
     registry_file_read(&a->files[REGISTRY_DOCKER],
                        need(!str_empty(docker) ? mem_printf("%s/config.json", docker)
                                                : mem_printf("%s/.docker/config.json", home)));
-    read_podmans(&a->files[REGISTRY_PODMAN],
-                 need(!str_empty(run) ? mem_printf("%s/containers/auth.json", run)
-                                      : mem_printf("/run/containers/%u/auth.json", geteuid())));
-    read_podmans(&a->files[REGISTRY_PODMAN_HOME],
-                 need(!str_empty(config) ? mem_printf("%s/containers/auth.json", config)
-                                         : mem_printf("%s/.config/containers/auth.json", home)));
+    read_podman_file(&a->files[REGISTRY_PODMAN],
+                     need(!str_empty(run) ? mem_printf("%s/containers/auth.json", run)
+                                          : mem_printf("/run/containers/%u/auth.json", geteuid())));
+    read_podman_file(&a->files[REGISTRY_PODMAN_HOME],
+                     need(!str_empty(config)
+                              ? mem_printf("%s/containers/auth.json", config)
+                              : mem_printf("%s/.config/containers/auth.json", home)));
     return 0;
 }
 
@@ -136,21 +137,22 @@ const struct registry_file *registry_auths_home(const struct registry_auths *a) 
     return &a->files[a->files[REGISTRY_NAMED].path ? REGISTRY_NAMED : REGISTRY_DOCKER];
 }
 
-/* ---- logins in it ---- */
+/* ---- credentials ---- */
 
-/* base64 of "user:password"; the first colon divides. `base64` breaks its lines. */
-static int decode(const char *broken, struct registry_login *ret) {
+/* Decodes base64 of "user:password", which may be line-wrapped, and splits it at the first
+ * colon. */
+static int decode_auth(const char *wrapped, struct registry_login *ret) {
     const char *colon;
     size_t n = 0;
-    auto_free char *text = need(mem_zalloc(strlen(broken) + 1));
-    for (const char *c = broken; *c; c++)
+    auto_free char *text = need(mem_zalloc(strlen(wrapped) + 1));
+    for (const char *c = wrapped; *c; c++)
         if (*c != '\r' && *c != '\n') text[n++] = *c;
     if (n == 0 || n % 4) return -EBADMSG;
     auto_free char *plain = need(mem_zalloc(n));
     int len = EVP_DecodeBlock((unsigned char *) plain, (const unsigned char *) text, (int) n);
     if (len < 0) return -EBADMSG;
     for (size_t i = n; i > 0 && text[i - 1] == '=' && len > 0; i--) len--;
-    plain[len] = 0; /* len < n; some write NULs behind it, which end it, too */
+    plain[len] = 0; /* len < n; some tools append NULs, which also terminate it */
     colon = strchr(plain, ':');
     if (colon)
         *ret = (struct registry_login){.user = need(mem_strndup(plain, (size_t) (colon - plain))),
@@ -170,7 +172,7 @@ static int from_entry(const json_t *entry, const char *key, struct registry_logi
         *ret = (struct registry_login){need(mem_strdup("<token>")), need(mem_strdup(token)), true};
         return 0;
     }
-    if (!str_empty(auth) && decode(auth, ret) < 0)
+    if (!str_empty(auth) && decode_auth(auth, ret) < 0)
         return err_say(err, -EBADMSG, "malformed credentials for %.100s: run 'orlop login'", key);
     if (!str_empty(auth)) return 0;
     if (str_empty(user) || !password)
@@ -182,43 +184,44 @@ static int from_entry(const json_t *entry, const char *key, struct registry_logi
 static int from_file(const struct registry_file *f, const char *repository,
                      struct registry_login *ret, struct err *err) {
     const char *key = NULL;
-    const json_t *entry = best(registry_field(f->doc, "auths"), repository, &key);
+    const json_t *entry = best_match(registry_field(f->doc, "auths"), repository, &key);
     if (!entry) return err_say(err, -ENOENT, "no credentials for %.100s", repository);
     return from_entry(entry, key, ret, err);
 }
 
-/* Whoever keeps the logins of REPOSITORY; NULL: the file does. */
+/* Returns the credential helper for REPOSITORY, or NULL if the file stores the credentials. */
 static const char *helper_of(const struct registry_file *f, const char *repository) {
     const char *name =
-        json_string_value(best(registry_field(f->doc, "credHelpers"), repository, NULL));
+        json_string_value(best_match(registry_field(f->doc, "credHelpers"), repository, NULL));
     if (!name) name = json_string_value(registry_field(f->doc, "credsStore"));
     return str_empty(name) ? NULL : name;
 }
 
-/* A helper that fails, or is not there, as in a file from another machine, has not the last word: a login may stand in the
- * file. */
+/* Falls back to the file's own entry if the helper fails or is missing, as in a config copied from
+ * another machine. */
 static int find_in(const struct registry_file *f, bool helpers, const char *repository,
                    struct registry_login *ret, struct err *err) {
     const char *helper = helpers ? helper_of(f, repository) : NULL;
-    int asked = -ENOENT;
+    int helper_result = -ENOENT;
     if (f->flaw.code < 0) {
         *err = f->flaw;
         return f->flaw.code;
     }
     if (helper) {
         auto_free char *key = registry_key(repository);
-        asked = registry_helper_get(helper, key, ret, err);
+        helper_result = registry_helper_get(helper, key, ret, err);
     }
     struct err own = {0};
-    int r = asked == 0 ? 0 : from_file(f, repository, ret, &own);
-    if (r == 0 || asked != -ENOENT) return r == 0 ? 0 : asked;
+    int r = helper_result == 0 ? 0 : from_file(f, repository, ret, &own);
+    if (r == 0 || helper_result != -ENOENT) return r == 0 ? 0 : helper_result;
     *err = own;
     return r;
 }
 
-/* The file that has it; NULL: none, ERR has the first thing that was wrong. */
-static const struct registry_file *look(const struct registry_auths *a, const char *repository,
-                                        struct registry_login *ret, struct err *err) {
+/* Returns the file that has the credentials, or NULL with the first error in ERR. */
+static const struct registry_file *find_login(const struct registry_auths *a,
+                                              const char *repository, struct registry_login *ret,
+                                              struct err *err) {
     repository = repository_of(repository);
     *err = (struct err){0};
     for (size_t i = 0; i < REGISTRY__COUNT; i++) {
@@ -236,18 +239,18 @@ int registry_auths_find(const struct registry_auths *a, const char *repository,
                         struct registry_login *ret, struct err *err) {
     struct err own;
     if (!err) err = &own;
-    return look(a, repository, ret, err) ? 0 : err->code;
+    return find_login(a, repository, ret, err) ? 0 : err->code;
 }
 
 const char *registry_auths_where(const struct registry_auths *a, const char *repository) {
     struct registry_login l = {0};
     struct err err;
-    const struct registry_file *f = look(a, repository, &l, &err);
+    const struct registry_file *f = find_login(a, repository, &l, &err);
     registry_login_fini(&l);
     return f ? f->path : NULL;
 }
 
-static json_t *encode(const struct registry_login *l) {
+static json_t *encode_auth(const struct registry_login *l) {
     if (l->refresh) return need(json_pack("{s:s}", "identitytoken", l->secret));
     auto_free char *plain = need(mem_printf("%s:%s", l->user, l->secret));
     size_t n = strlen(plain);
@@ -274,7 +277,7 @@ int registry_auths_store(struct registry_auths *a, const char *key, const struct
         ensure(json_object_set_new(f->doc, "auths", auths) == 0);
     }
     /* An empty entry says that the helper has it. */
-    ensure(json_object_set_new(auths, key, helper ? need(json_object()) : encode(l)) == 0);
+    ensure(json_object_set_new(auths, key, helper ? need(json_object()) : encode_auth(l)) == 0);
     *ret_plain = !helper;
     f->flaw = (struct err){0};
     return registry_file_save(f, err);
@@ -289,11 +292,11 @@ int registry_auths_erase(struct registry_auths *a, const char *key, struct err *
     bool found = false;
     int r = helper ? registry_helper_erase(helper, key, err) : -ENOENT;
     if (r < 0 && r != -ENOENT) return r;
-    json_object_foreach_safe(auths, next, at, entry) { /* in each spelling */
+    json_object_foreach_safe(auths, next, at, entry) { /* remove every spelling of the key */
         auto_free char *same = registry_key(at);
         size_t n;
         const char *scope = scope_of(at, &n);
-        if (!str_eq(same, key) || memchr(scope, '/', n)) continue; /* not Podman's for a path */
+        if (!str_eq(same, key) || memchr(scope, '/', n)) continue; /* keep namespace logins */
         found = true;
         ensure(json_object_del(auths, at) == 0);
     }

@@ -58,15 +58,15 @@ void registry_file_read(struct registry_file *f, char *path) {
         (void) err_set(&f->flaw, r, "cannot read %s", path);
 }
 
-/* It is whose it was before it has its name: a name may lead elsewhere a moment later. */
-static int replace(const char *path, const char *text, size_t n, struct err *err) {
+/* Preserves the owner with fchown before the rename, because a chown by path would be racy. */
+static int replace_file(const char *path, const char *text, size_t n, struct err *err) {
     struct atomic_file f;
     struct stat st;
-    bool others = stat(path, &st) == 0 && st.st_uid != geteuid();
+    bool foreign_owner = stat(path, &st) == 0 && st.st_uid != geteuid();
     int r = atomic_file_open(&f, path, 0600, err);
     if (r < 0) return r;
     r = fd_write_all(f.fd, text, n);
-    if (r == 0 && others && fchown(f.fd, st.st_uid, st.st_gid) < 0) r = -errno;
+    if (r == 0 && foreign_owner && fchown(f.fd, st.st_uid, st.st_gid) < 0) r = -errno;
     if (r < 0) (void) err_set(err, r, "cannot write %s", path);
     return atomic_file_end(&f, r, err);
 }
@@ -81,7 +81,7 @@ int registry_file_save(const struct registry_file *f, struct err *err) {
     const char *path = realpath(f->path, real) ? real : f->path;
     char *text = need(json_dumps(f->doc, JSON_INDENT(8)));
     size_t n = strlen(text);
-    r = replace(path, text, n, err);
+    r = replace_file(path, text, n, err);
     explicit_bzero(text, n);
     mem_free(text);
     return r;
@@ -93,7 +93,7 @@ json_t *registry_field(const json_t *object, const char *key) {
     union {
         const json_t *in;
         json_t *out;
-    } o = {.in = object}; /* jansson iterates over what it may change */
+    } o = {.in = object}; /* jansson's iterators are not const */
     for (void *i = json_object_iter(o.out); i; i = json_object_iter_next(o.out, i))
         if (strcasecmp(json_object_iter_key(i), key) == 0) return json_object_iter_value(i);
     return NULL;

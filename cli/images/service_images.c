@@ -11,13 +11,13 @@
 #include "cli/core/project.h"
 #include "image_pull.h"
 
-struct how {
+struct transfer_options {
     struct image_pull image;
     bool deps, lenient, leave_built, dry_run;
     const char *policy;
 };
 
-static bool is_here(struct client *c, char *image, struct arena *a) {
+static bool is_present(struct client *c, char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     void *answer;
     q.name = image;
@@ -25,15 +25,16 @@ static bool is_here(struct client *c, char *image, struct arena *a) {
                       &answer, NULL) == 0;
 }
 
-/* What is built is pushed, and what is not is pulled. */
-static int move_one(struct client *c, struct how *h, const struct compose_project *p,
-                    const Orlop__Service *s, struct strv *done, struct arena *a) {
+/* Only images with a `build` section are pushed. Failing to pull such an image is not an error. */
+static int transfer_image(struct client *c, struct transfer_options *h,
+                          const struct compose_project *p, const Orlop__Service *s,
+                          struct strv *done, struct arena *a) {
     const Orlop__ImageInfo *m;
     bool fresh, built = compose_pull_of(p, s->name).built;
     if (strv_has(done, s->image) || (h->image.push && !built)) return 0;
     if (!h->image.push && built && h->leave_built) return 0;
     ensure(strv_add(done, s->image) == 0);
-    if (h->policy && str_eq(h->policy, "missing") && is_here(c, s->image, a)) return 0;
+    if (h->policy && str_eq(h->policy, "missing") && is_present(c, s->image, a)) return 0;
     if (h->dry_run) {
         dry_run_print("Image", s->image, h->image.push ? "Pushed" : "Pulled");
         return 0;
@@ -49,8 +50,8 @@ static int move_one(struct client *c, struct how *h, const struct compose_projec
     return r;
 }
 
-static int move_all(struct cli *cli, struct how *h, const struct args *args,
-                    struct compose_project *p) {
+static int transfer_images(struct cli *cli, struct transfer_options *h, const struct args *args,
+                           struct compose_project *p) {
     const char *missing = NULL;
     auto_client struct client *c = NULL;
     h->dry_run = cli->dry_run;
@@ -68,13 +69,13 @@ static int move_all(struct cli *cli, struct how *h, const struct args *args,
             named |= str_eq(args->operands[k], app->services[i]->name) ||
                      str_eq(args->operands[k], app->services[i]->pre_start_of);
         if (named && !pre_start_image_owner(app, app->services[i]))
-            r = move_one(c, h, p, app->services[i], &done, &a);
+            r = transfer_image(c, h, p, app->services[i], &done, &a);
     }
     return r;
 }
 
-static int run(struct cli *cli, const struct usage *u, const struct opt *opts, struct how *h,
-               int argc, char **argv) {
+static int run_command(struct cli *cli, const struct usage *u, const struct opt *opts,
+                       struct transfer_options *h, int argc, char **argv) {
     struct compose_options extra = {0};
     struct compose_project *p = NULL;
     auto_args struct args args = {0};
@@ -85,7 +86,7 @@ static int run(struct cli *cli, const struct usage *u, const struct opt *opts, s
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     extra.only = args.n > 0;
     if (!r) r = project_load(cli, &extra, &p);
-    if (!r) r = move_all(cli, h, &args, p);
+    if (!r) r = transfer_images(cli, h, &args, p);
     compose_project_free(p);
     strv_fini(&extra.services);
     return r;
@@ -96,7 +97,7 @@ int service_images_pull(struct cli *cli, int argc, char **argv) {
                                        .line = "compose pull [OPTIONS] [SERVICE...]",
                                        .summary = "Pull service images from their registries.",
                                        .max = -1};
-    struct how h = {.image.platform = ""};
+    struct transfer_options h = {.image.platform = ""};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
         {0, "include-deps", NULL, OPT_FLAG, &h.deps, "include the services' dependencies"},
@@ -105,7 +106,7 @@ int service_images_pull(struct cli *cli, int argc, char **argv) {
         {0, "policy", "missing|always", OPT_TEXT, &h.policy,
          "missing: skip images already present"},
         {0}};
-    return run(cli, &usage, opts, &h, argc, argv);
+    return run_command(cli, &usage, opts, &h, argc, argv);
 }
 
 int service_images_push(struct cli *cli, int argc, char **argv) {
@@ -113,11 +114,11 @@ int service_images_push(struct cli *cli, int argc, char **argv) {
                                        .line = "compose push [OPTIONS] [SERVICE...]",
                                        .summary = "Push built service images to their registries.",
                                        .max = -1};
-    struct how h = {.image = {.platform = "", .push = true}};
+    struct transfer_options h = {.image = {.platform = "", .push = true}};
     const struct opt opts[] = {
         {'q', "quiet", NULL, OPT_FLAG, &h.image.quiet, "show no progress"},
         {0, "include-deps", NULL, OPT_FLAG, &h.deps, "include the services' dependencies"},
         {0, "ignore-push-failures", NULL, OPT_FLAG, &h.lenient, "continue after a failure"},
         {0}};
-    return run(cli, &usage, opts, &h, argc, argv);
+    return run_command(cli, &usage, opts, &h, argc, argv);
 }

@@ -13,7 +13,7 @@
 enum { WORDS_MAX = 64, LINE_MAX_BYTES = 4096, VALUE_MAX_BYTES = 255 };
 
 struct line {
-    char *rest; /* all behind the verb */
+    char *rest; /* the text after the verb */
     char *words[WORDS_MAX];
     size_t n;
     struct arena *a;
@@ -27,7 +27,7 @@ struct line {
         m_;                                                                                        \
     })
 
-/* WORD is NAME=VALUE: it becomes the name. NULL: it is not. */
+/* Splits NAME=VALUE in place and returns the value, or NULL if WORD has another form. */
 static char *cut_value(char *word) {
     char *eq = strchr(word, '=');
     if (!eq || eq == word) return NULL;
@@ -35,9 +35,9 @@ static char *cut_value(char *word) {
     return eq + 1;
 }
 
-/* 1: NAME is neither. */
-static int take_size(const struct line *l, const char *name, const char *value,
-                     uint64_t *cpu_millis, uint64_t *memory_bytes) {
+/* Returns 1 if NAME is neither "cpus" nor "memory". */
+static int parse_resource(const struct line *l, const char *name, const char *value,
+                          uint64_t *cpu_millis, uint64_t *memory_bytes) {
     if (str_eq(name, "cpus"))
         return quantity_cpus(value, cpu_millis) < 0
                    ? err_say(l->why, -EINVAL, "invalid CPU count '%s' (examples: 2, 0.5)", value)
@@ -48,7 +48,7 @@ static int take_size(const struct line *l, const char *name, const char *value,
                : 0;
 }
 
-/* "r{40}": r1 to r40 by turns. */
+/* "r{40}" assigns r1 to r40 round-robin. */
 static int add_label(const struct line *l, char *key, char *value, Orlop__SimNodes *to) {
     Orlop__SimLabel *label = new_message(l, Orlop__SimLabel, orlop__sim_label__init);
     char *open = strchr(value, '{');
@@ -65,7 +65,7 @@ static int add_label(const struct line *l, char *key, char *value, Orlop__SimNod
     return err_say(l->why, -EINVAL, "invalid round-robin label (example: rack=r{40})");
 }
 
-static int nodes(struct line *l, struct step *ret) {
+static int parse_nodes(struct line *l, struct step *ret) {
     Orlop__SimNodes *n = new_message(l, Orlop__SimNodes, orlop__sim_nodes__init);
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_NODES;
     ret->what.nodes = n;
@@ -78,9 +78,9 @@ static int nodes(struct line *l, struct step *ret) {
     for (size_t i = 1; !r && i < l->n; i++) {
         char *name = l->words[i], *value = cut_value(name);
         if (!value) return err_say(l->why, -EINVAL, "'%s' is not NAME=VALUE", name);
-        if (str_eq(name, "cpu") || str_eq(name, "mem")) /* as labels they would be a riddle */
+        if (str_eq(name, "cpu") || str_eq(name, "mem")) /* likely typos, not labels */
             return err_say(l->why, -EINVAL, "set the node size with cpus= and memory=");
-        r = take_size(l, name, value, &n->cpu_millis, &n->memory_bytes);
+        r = parse_resource(l, name, value, &n->cpu_millis, &n->memory_bytes);
         if (str_eq(name, "gpus") && (r = str_to_u32(value, UINT32_MAX, &n->gpus)) < 0)
             return err_say(l->why, -EINVAL, "invalid GPU count '%s'", value);
         if (r > 0) r = add_label(l, name, value, n);
@@ -89,25 +89,25 @@ static int nodes(struct line *l, struct step *ret) {
     return err_say(l->why, -EINVAL, "a node needs CPU and memory: cpus=2 memory=4g");
 }
 
-static int up(struct line *l, struct step *ret) {
+static int parse_up(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_UP;
     if (l->n >= 2 && str_eq(l->words[l->n - 2], "as")) {
         ret->app = l->words[l->n - 1];
         l->n -= 2;
     }
     if (!l->n) return 0;
-    const char *last = l->words[l->n - 1]; /* the words are of a copy, at the same places */
+    const char *last = l->words[l->n - 1]; /* WORDS point into a copy of REST */
     l->rest[(size_t) (last - l->words[0]) + strlen(last)] = '\0';
     ret->file = l->rest;
     return 0;
 }
 
-static int run(struct line *l, struct step *ret) {
+static int parse_run(struct line *l, struct step *ret) {
     uint64_t cpu_millis = 0, memory_bytes = 0;
     uint32_t replicas = 1;
     for (size_t i = 1; i < l->n; i++) {
         char *name = l->words[i], *value = cut_value(name);
-        int r = value ? take_size(l, name, value, &cpu_millis, &memory_bytes) : 1;
+        int r = value ? parse_resource(l, name, value, &cpu_millis, &memory_bytes) : 1;
         if (r > 0 && value && str_eq(name, "replicas"))
             r = str_to_u32(value, LIMIT_REPLICAS, &replicas) < 0
                     ? err_say(l->why, -EINVAL, "replicas must be a number up to %d", LIMIT_REPLICAS)
@@ -126,13 +126,13 @@ static int run(struct line *l, struct step *ret) {
     return 0;
 }
 
-static int down(struct line *l, struct step *ret) {
+static int parse_down(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_DOWN;
     ret->what.down = l->words[0];
     return 0;
 }
 
-static int times(struct line *l, struct step *ret) {
+static int parse_scale_factor(struct line *l, struct step *ret) {
     Orlop__SimTimes *t = new_message(l, Orlop__SimTimes, orlop__sim_times__init);
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_TIMES;
     ret->what.times = t;
@@ -143,8 +143,8 @@ static int times(struct line *l, struct step *ret) {
                    l->words[1]);
 }
 
-static int scale(struct line *l, struct step *ret) {
-    if (!strchr(l->words[1], '=')) return times(l, ret);
+static int parse_scale(struct line *l, struct step *ret) {
+    if (!strchr(l->words[1], '=')) return parse_scale_factor(l, ret);
     Orlop__AppScaleRequest *q =
         new_message(l, Orlop__AppScaleRequest, orlop__app_scale_request__init);
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_SCALE;
@@ -161,7 +161,7 @@ static int scale(struct line *l, struct step *ret) {
     return 0;
 }
 
-static int which(struct line *l, Orlop__SimWhich **ret) {
+static int parse_node_selector(struct line *l, Orlop__SimWhich **ret) {
     Orlop__SimWhich *w = *ret = new_message(l, Orlop__SimWhich, orlop__sim_which__init);
     if (strstr(l->rest, "==") || strstr(l->rest, "!=")) {
         w->constraint = l->rest;
@@ -176,48 +176,48 @@ static int which(struct line *l, Orlop__SimWhich **ret) {
     return 0;
 }
 
-static int lose(struct line *l, struct step *ret) {
+static int parse_lose(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_LOSE;
-    return which(l, &ret->what.lose);
+    return parse_node_selector(l, &ret->what.lose);
 }
 
-static int drain(struct line *l, struct step *ret) {
+static int parse_drain(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_DRAIN;
-    return which(l, &ret->what.drain);
+    return parse_node_selector(l, &ret->what.drain);
 }
 
-static int strategy(struct line *l, Orlop__Placing__Strategy how, struct step *ret) {
+static int set_strategy(struct line *l, Orlop__Placing__Strategy how, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_PLACING;
     ret->what.placing = new_message(l, Orlop__Placing, orlop__placing__init);
     ret->what.placing->strategy = how;
     return 0;
 }
 
-static int pack(struct line *l, struct step *ret) {
-    return strategy(l, ORLOP__PLACING__STRATEGY__PACK, ret);
+static int parse_pack(struct line *l, struct step *ret) {
+    return set_strategy(l, ORLOP__PLACING__STRATEGY__PACK, ret);
 }
 
-static int spread(struct line *l, struct step *ret) {
-    return strategy(l, ORLOP__PLACING__STRATEGY__SPREAD, ret);
+static int parse_spread(struct line *l, struct step *ret) {
+    return set_strategy(l, ORLOP__PLACING__STRATEGY__SPREAD, ret);
 }
 
 static const struct {
     const char *verb, *form;
-    size_t least, most; /* of the words behind it */
+    size_t min_words, max_words; /* after the verb */
     int (*parse)(struct line *l, struct step *ret);
 } verbs[] = {
-    {"nodes", " N [cpus=N] [memory=SIZE] [LABEL=VALUE...]", 1, WORDS_MAX, nodes},
-    {"up", " [FILE] [as APP]", 0, WORDS_MAX, up},
-    {"run", " APP [replicas=N] [cpus=N] [memory=SIZE]", 1, 4, run},
-    {"scale", " APP SERVICE=N...', or 'scale APP xFACTOR", 2, WORDS_MAX, scale},
-    {"down", " APP", 1, 1, down},
-    {"lose", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, lose},
-    {"drain", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, drain},
-    {"pack", "", 0, 0, pack},
-    {"spread", "", 0, 0, spread},
+    {"nodes", " N [cpus=N] [memory=SIZE] [LABEL=VALUE...]", 1, WORDS_MAX, parse_nodes},
+    {"up", " [FILE] [as APP]", 0, WORDS_MAX, parse_up},
+    {"run", " APP [replicas=N] [cpus=N] [memory=SIZE]", 1, 4, parse_run},
+    {"scale", " APP SERVICE=N...', or 'scale APP xFACTOR", 2, WORDS_MAX, parse_scale},
+    {"down", " APP", 1, 1, parse_down},
+    {"lose", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, parse_lose},
+    {"drain", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, parse_drain},
+    {"pack", "", 0, 0, parse_pack},
+    {"spread", "", 0, 0, parse_spread},
 };
 
-static int no_verb(const char *verb, struct err *why) {
+static int unknown_verb(const char *verb, struct err *why) {
     const char *names[array_len(verbs)];
     for (size_t i = 0; i < array_len(verbs); i++) names[i] = verbs[i].verb;
     const char *near = nearest_name(verb, names, array_len(names));
@@ -244,8 +244,8 @@ int step_parse(const char *line, struct arena *a, struct step *ret, struct err *
     }
     for (size_t i = 0; i < array_len(verbs); i++) {
         if (!str_eq(verbs[i].verb, verb)) continue;
-        if (l.n >= verbs[i].least && l.n <= verbs[i].most) return verbs[i].parse(&l, ret);
+        if (l.n >= verbs[i].min_words && l.n <= verbs[i].max_words) return verbs[i].parse(&l, ret);
         return err_say(why, -EINVAL, "expected '%s%s'", verb, verbs[i].form);
     }
-    return no_verb(verb, why);
+    return unknown_verb(verb, why);
 }

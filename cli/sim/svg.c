@@ -9,7 +9,7 @@
 
 enum { WIDTH = 1000, MARGIN = 20, HEAD = 50, ROW = 20, LEGEND_COLUMNS = 4, NAMED_FROM = 56 };
 
-/* Of Okabe and Ito, which people who confuse red and green tell apart. The last one is for all other apps. */
+/* The colour-blind-safe Okabe-Ito palette. The last colour is for all other apps. */
 static const char *const colours[] = {"#0072b2", "#e69f00", "#009e73", "#cc79a7",
                                       "#56b4e9", "#d55e00", "#f0e442", "#999999"};
 enum { OWN_COLOURS = array_len(colours) - 1 };
@@ -23,7 +23,7 @@ struct legend {
     uint64_t most_replicas; /* on one node */
 };
 
-static void text(FILE *out, const char *s) {
+static void print_escaped(FILE *out, const char *s) {
     for (; *s; s++) {
         if (strchr("<>&\"", *s))
             fprintf(out, "&#%d;", *s);
@@ -48,8 +48,8 @@ static void choose_apps(struct map *replicas, struct legend *l) {
     l->others = map_len(replicas) - l->n;
 }
 
-/* Boxes are filled by what is scarcer. *RET points into REPLICAS. */
-static void survey(const Orlop__SimCluster *c, struct map *replicas, struct legend *ret) {
+/* Boxes show the more heavily reserved resource. *RET points into REPLICAS. */
+static void build_legend(const Orlop__SimCluster *c, struct map *replicas, struct legend *ret) {
     double cpu = 0, memory = 0, cpu_all = 1, memory_all = 1;
     for (size_t i = 0; i < c->n_nodes; i++) {
         const Orlop__SimNode *n = c->nodes[i];
@@ -78,7 +78,8 @@ static size_t colour_of(const struct legend *l, const char *app) {
     return OWN_COLOURS;
 }
 
-static double part_of(const struct legend *l, const Orlop__SimNode *n, const Orlop__SimShare *s) {
+static double fill_fraction(const struct legend *l, const Orlop__SimNode *n,
+                            const Orlop__SimShare *s) {
     uint64_t has = s->replicas, of = l->most_replicas;
     if (l->measure == BY_CPU) has = s->cpu_reserved_millis, of = n->cpu_millis;
     if (l->measure == BY_MEMORY) has = s->memory_reserved_bytes, of = n->memory_bytes;
@@ -90,15 +91,15 @@ static void print_node(const struct legend *l, const Orlop__SimNode *n, unsigned
     double parts[array_len(colours)] = {0}, left = side;
     bool down = str_eq(n->state, "down");
     fprintf(out, "<g transform=\"translate(%u %u)\"><title>", x, y);
-    text(out, n->name);
+    print_escaped(out, n->name);
     fprintf(out, ": %s", n->state);
     for (size_t i = 0; i < n->n_services; i++) {
         const Orlop__SimShare *s = n->services[i];
-        parts[colour_of(l, s->app)] += part_of(l, n, s);
+        parts[colour_of(l, s->app)] += fill_fraction(l, n, s);
         fputc('\n', out);
-        text(out, s->app);
+        print_escaped(out, s->app);
         fputc('/', out);
-        text(out, s->service);
+        print_escaped(out, s->service);
         fprintf(out, ": %u", s->replicas);
     }
     fprintf(out, "</title><rect width=\"%u\" height=\"%u\" fill=\"%s\"%s/>", side, side,
@@ -113,7 +114,7 @@ static void print_node(const struct legend *l, const Orlop__SimNode *n, unsigned
     }
     if (side >= NAMED_FROM) {
         fprintf(out, "<text x=\"3\" y=\"13\" font-size=\"11\"%s>", down ? " fill=\"#fff\"" : "");
-        text(out, n->name);
+        print_escaped(out, n->name);
         fputs("</text>", out);
     }
     fputs("</g>\n", out);
@@ -125,7 +126,7 @@ static void print_key(size_t place, unsigned top, const char *colour, const char
     fprintf(out, "<rect x=\"%zu\" y=\"%zu\" width=\"12\" height=\"12\" fill=\"%s\"/>", x, y,
             colour);
     fprintf(out, "<text x=\"%zu\" y=\"%zu\">", x + 18, y + 11);
-    text(out, name);
+    print_escaped(out, name);
     fputs("</text>\n", out);
 }
 
@@ -135,7 +136,7 @@ void svg_print(const Orlop__SimCluster *c, FILE *out) {
     struct map replicas = {0};
     struct legend l = {0};
     unsigned columns = 10;
-    survey(c, &replicas, &l);
+    build_legend(c, &replicas, &l);
     while ((size_t) columns * columns < c->n_nodes * 3 / 2) columns++;
     unsigned cell = (WIDTH - 2 * MARGIN) / columns, side = cell - 1 - cell / 12;
     unsigned bottom = HEAD + (unsigned) (c->n_nodes + columns - 1) / columns * cell + MARGIN / 2;
