@@ -10,7 +10,11 @@
 #include "runtime/keeper/fdstore.h"
 #include "runtime/keeper/outq.h"
 
-enum { KEEPER_MS = 2000, KEEPER_AGAIN_MS = 5, PACKET_FDS = LIMIT_PACKET_FDS / 2 * 2 /* pairs */ };
+enum {
+    KEEPER_TIMEOUT_MS = 2000,
+    KEEPER_RETRY_MS = 5,
+    PACKET_FDS = LIMIT_PACKET_FDS / 2 * 2 /* even: UDP and TCP pairs */
+};
 
 int dns_handover_open(struct dns_handover *k, const char *keeper) {
     *k = (struct dns_handover){.keeper = mem_strdup(keeper), .connection = -1};
@@ -22,14 +26,14 @@ void dns_handover_close(struct dns_handover *k) {
     mem_free(k->keeper);
 }
 
-static int say(const struct dns_handover *k, enum fdstore_op op) {
+static int send_keeper_request(const struct dns_handover *k, enum fdstore_op op) {
     struct fdstore_record r = {.magic = FDSTORE_MAGIC, .op = op};
     auto_fd int fd = packet_connect(k->keeper);
     int e = fd < 0 ? fd : packet_send(fd, &r, sizeof r, NULL, 0);
     return e < 0 ? e : steal_fd(&fd);
 }
 
-static void take_all(int from, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
+static void receive_sockets(int from, void (*each)(void *arg, int *udp, int *tcp), void *arg) {
     int fds[LIMIT_PACKET_FDS];
     size_t n;
     char byte;
@@ -44,30 +48,31 @@ static int take_over(struct dns_handover *k, void (*each)(void *arg, int *udp, i
     struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
-    auto_fd int fd = say(k, FDSTORE_ASK);
+    auto_fd int fd = send_keeper_request(k, FDSTORE_ASK);
     if (fd < 0) return fd;
     struct pollfd answer = {.fd = fd, .events = POLLIN};
-    if (poll(&answer, 1, KEEPER_MS) != 1) return -ETIMEDOUT;
+    if (poll(&answer, 1, KEEPER_TIMEOUT_MS) != 1) return -ETIMEDOUT;
     int n = packet_receive(fd, &r, sizeof r, fds, &n_fds);
     if (n <= 0) return -ECONNRESET;
-    if (n_fds) take_all(fds[0], each, arg);
+    if (n_fds) receive_sockets(fds[0], each, arg);
     for (size_t i = 0; i < n_fds; i++) fd_close(&fds[i]);
     k->connection = steal_fd(&fd);
     k->empty = true;
     return 0;
 }
 
-/* What is not taken over cannot be bound. A keeper that does not know this has no such socket. */
+/* Retries, because an address cannot be bound again while the keeper holds its socket. ENOENT means
+ * an older keeper without a descriptor store. */
 bool dns_handover_take(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
                        void *arg) {
-    int64_t end = clock_mono_ms() + KEEPER_MS;
+    int64_t end = clock_mono_ms() + KEEPER_TIMEOUT_MS;
     int r;
     while ((r = take_over(k, each, arg)) < 0 && r != -ENOENT && clock_mono_ms() < end)
-        (void) poll(NULL, 0, KEEPER_AGAIN_MS);
+        (void) poll(NULL, 0, KEEPER_RETRY_MS);
     return r == 0;
 }
 
-static bool is_there(const struct dns_handover *k) {
+static bool is_connected(const struct dns_handover *k) {
     char byte;
     int fds[LIMIT_PACKET_FDS];
     size_t n;
@@ -85,8 +90,8 @@ static int send_all(const struct dns_handover *k, const int *fds, size_t n) {
 
 void dns_handover_save(struct dns_handover *k, const int *fds, size_t n) {
     if (!k->empty) {
-        if (!k->changed && is_there(k)) return;
-        int fd = say(k, FDSTORE_HOLD);
+        if (!k->changed && is_connected(k)) return;
+        int fd = send_keeper_request(k, FDSTORE_HOLD);
         fd_close(&k->connection);
         k->connection = fd < 0 ? -1 : fd;
     }

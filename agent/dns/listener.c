@@ -18,7 +18,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 
-enum { IDLE_MS = 10000, AGAIN_MS = 100, PARTS = 8, MS_NS = 1000000 };
+enum { IDLE_MS = 10000, ACCEPT_RETRY_MS = 100, CPU_SHARE_DIVISOR = 8, MS_NS = 1000000 };
 
 struct client {
     struct list node;
@@ -28,8 +28,8 @@ struct client {
     uv_tcp_t tcp;
     struct timer idle;
     bool closing;
-    struct job *job; /* waiting for it; not reading meanwhile */
-    uint64_t asked;  /* the number of its last question, of all that came by TCP */
+    struct job *job; /* pending upstream query; reading is paused meanwhile */
+    uint64_t asked;  /* sequence number of its last query, for LRU eviction */
     uint8_t in[2 + DNS_QUERY_MAX];
     size_t in_len;
     uint8_t *out; /* being written */
@@ -49,22 +49,23 @@ struct job {
     size_t response_len;
 };
 
-/* --- a tenant's share of the loop --- */
+/* --- per-tenant CPU limit --- */
 
-/* It chooses what a question costs, and at how many gateways it asks. By the processor's time: what holds up the
- * agent is not its doing. */
-static int64_t work_begins(const struct dns_listener *l) {
+/* The limit is on time, because a tenant controls the cost of a query and the number of gateways.
+ * Thread CPU time is used so that stalls of the agent are not charged to the tenant. */
+static int64_t cpu_charge_begin(const struct dns_listener *l) {
     return l->cpu_limit ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
-static void work_ends(const struct dns_listener *l, int64_t began_ns) {
+static void cpu_charge_end(const struct dns_listener *l, int64_t began_ns) {
     if (!l->cpu_limit) return;
     int64_t used_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) - began_ns;
-    ratelimit_charge(l->cpu_limit, PARTS * used_ns, (int64_t) uv_now(l->dns->loop) * MS_NS);
+    ratelimit_charge(l->cpu_limit, CPU_SHARE_DIVISOR * used_ns,
+                     (int64_t) uv_now(l->dns->loop) * MS_NS);
 }
 
-static int64_t rest_ms(const struct dns_listener *l) {
-    const int64_t burst_ns = (int64_t) PARTS * DNS_TENANT_WORK_MS * MS_NS;
+static int64_t throttle_ms(const struct dns_listener *l) {
+    const int64_t burst_ns = (int64_t) CPU_SHARE_DIVISOR * DNS_TENANT_WORK_MS * MS_NS;
     int64_t now_ns = (int64_t) uv_now(l->dns->loop) * MS_NS;
     return l->cpu_limit ? ratelimit_delay(l->cpu_limit, burst_ns, now_ns) / MS_NS : 0;
 }
@@ -74,7 +75,7 @@ static int64_t rest_ms(const struct dns_listener *l) {
 static void send_udp(struct dns_listener *l, const struct sockaddr_in *to, uint8_t *message,
                      size_t n) {
     uv_buf_t b = uv_buf_init((char *) message, (unsigned) n);
-    /* A full socket drops it, as any network may; the asker asks again. */
+    /* If the socket buffer is full, the response is dropped and the client retries. */
     (void) uv_udp_try_send(&l->udp, &b, 1, (const struct sockaddr *) to);
 }
 
@@ -150,15 +151,16 @@ static void on_upstream(void *arg, uint8_t *message, size_t n) {
     j->response_len = n;
 }
 
-/* The host's programs ask by the address of whichever gateway: they count as one, and are no task. */
-static uint32_t asker_at(const struct dns_listener *l, uint32_t address) {
+/* Queries from the host have the gateway as their source. They count as one requester on all
+ * networks, and belong to no task. */
+static uint32_t requester_address(const struct dns_listener *l, uint32_t address) {
     return address == l->gateway ? INADDR_ANY : address;
 }
 
 static int forward(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
                    const struct dns_query *q) {
     struct agent_dns *d = l->dns;
-    uint32_t address = asker_at(l, ntohl(from->sin_addr.s_addr));
+    uint32_t address = requester_address(l, ntohl(from->sin_addr.s_addr));
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
     enum dns_access access = t.filter ? t.filter->check(t.filter, address, q) : DNS_ACCESS_ALLOW;
@@ -167,12 +169,12 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
     if (!j) return -ENOMEM;
     *j = (struct job){.listener = l, .client = c, .from = *from, .query = *q};
     if (access == DNS_ACCESS_HOLD) j->filter = t.filter;
-    const struct dns_requester asker = {.address = address,
-                                        .app = t.app,
-                                        .by_tcp = c != NULL,
-                                        .servers = t.servers,
-                                        .n_servers = t.n_servers};
-    int r = dns_upstream_query(d->upstream, q, &asker, on_upstream, j, &j->ask);
+    const struct dns_requester requester = {.address = address,
+                                            .app = t.app,
+                                            .by_tcp = c != NULL,
+                                            .servers = t.servers,
+                                            .n_servers = t.n_servers};
+    int r = dns_upstream_query(d->upstream, q, &requester, on_upstream, j, &j->ask);
     if (r < 0) {
         mem_free(j);
         return r;
@@ -186,15 +188,15 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
 }
 
 /* A denied name, or any name if the host has no name server, gets NXDOMAIN: resolvers then try their next search domain. */
-static void forward_or_say_why(struct dns_listener *l, struct client *c,
-                               const struct sockaddr_in *from, const struct dns_query *q) {
+static void forward_or_reply_error(struct dns_listener *l, struct client *c,
+                                   const struct sockaddr_in *from, const struct dns_query *q) {
     int r = forward(l, c, from, q);
     if (r < 0) reply_code(l, c, from, q, r == -ENOENT ? DNS_NXDOMAIN : DNS_SERVFAIL);
 }
 
-/* One question; BUF of CAP bytes for the answer. False: it deserves none. */
-static bool question(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
-                     const uint8_t *data, size_t n, uint8_t *buf, size_t cap) {
+/* BUF has CAP bytes for the response. Returns false if the query is dropped. */
+static bool handle_query(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
+                         const uint8_t *data, size_t n, uint8_t *buf, size_t cap) {
     struct dns_query q;
     struct dns_reply reply;
     int r = dns_parse_query(data, n, &q);
@@ -209,7 +211,7 @@ static bool question(struct dns_listener *l, struct client *c, const struct sock
     case DNS_DROP:
         return false;
     case DNS_FORWARD:
-        forward_or_say_why(l, c, from, &q);
+        forward_or_reply_error(l, c, from, &q);
         return true;
     case DNS_ANSWER:
         reply_to(l, c, from, buf, dns_reply_end(&reply));
@@ -226,28 +228,28 @@ static void on_udp_alloc(uv_handle_t *h, size_t want, uv_buf_t *buf) {
     *buf = uv_buf_init((char *) l->dns->receive, sizeof l->dns->receive);
 }
 
-static void on_rested(void *ctx);
+static void resume_udp(void *ctx);
 
 static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct sockaddr *from,
                    unsigned flags) {
     struct dns_listener *l = udp->data;
-    struct sockaddr_in asker;
+    struct sockaddr_in requester;
     uint8_t answer[DNS_UDP_MAX];
     if (l->closing || n <= 0 || !from || from->sa_family != AF_INET || (flags & UV_UDP_PARTIAL))
         return;
-    memcpy(&asker, from, sizeof asker);
-    int64_t began_ns = work_begins(l);
-    (void) question(l, NULL, &asker, (const uint8_t *) buf->base, (size_t) n, answer,
-                    sizeof answer);
-    work_ends(l, began_ns);
-    if (!rest_ms(l)) return;
+    memcpy(&requester, from, sizeof requester);
+    int64_t began_ns = cpu_charge_begin(l);
+    (void) handle_query(l, NULL, &requester, (const uint8_t *) buf->base, (size_t) n, answer,
+                        sizeof answer);
+    cpu_charge_end(l, began_ns);
+    if (!throttle_ms(l)) return;
     (void) uv_udp_recv_stop(udp);
-    timer_start(&l->rest, l->dns->loop, rest_ms(l), on_rested, l);
+    timer_start(&l->rest, l->dns->loop, throttle_ms(l), resume_udp, l);
 }
 
-static void on_rested(void *ctx) {
+static void resume_udp(void *ctx) {
     struct dns_listener *l = ctx;
-    ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) == 0); /* it was, and is bound */
+    ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) == 0); /* it succeeded before */
 }
 
 /* --- TCP --- */
@@ -261,11 +263,13 @@ static void on_client_closed(uv_handle_t *h) {
     d->open_handles--;
     mem_free(c->out);
     mem_free(c);
-    if (l->open_handles == 0 && l->n_clients == 0) mem_free(l); /* it waited for its clients */
+    /* The listener was closed earlier. */
+    if (l->open_handles == 0 && l->n_clients == 0) mem_free(l);
     d->handle_closed(d);
 }
 
-/* What a tenant does not read would stay in the kernel after the close, and count for nobody. */
+/* A tenant's connection with much unsent data is reset. Otherwise that data would stay in kernel
+ * memory after the close, outside any limit. */
 static void client_close(struct client *c) {
     int fd, unread;
     if (c->closing) return;
@@ -288,7 +292,7 @@ static void restart_idle_timeout(struct client *c) {
     timer_start(&c->idle, c->tcp.loop, IDLE_MS, on_idle, c);
 }
 
-static void on_client_rested(void *ctx) {
+static void resume_client(void *ctx) {
     restart_idle_timeout(ctx);
     client_next(ctx);
 }
@@ -300,8 +304,8 @@ static void on_written(uv_write_t *w, int status) {
     c->out = NULL;
     if (status < 0)
         client_close(c);
-    else if (rest_ms(c->listener))
-        timer_start(&c->idle, c->tcp.loop, rest_ms(c->listener), on_client_rested, c);
+    else if (throttle_ms(c->listener))
+        timer_start(&c->idle, c->tcp.loop, throttle_ms(c->listener), resume_client, c);
     else
         client_next(c);
 }
@@ -336,7 +340,7 @@ static void on_client_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
     client_next(c);
 }
 
-/* Take the next question of C, or read on until it is whole. One at a time. */
+/* Handles C's next query, or reads until it is complete. Queries are handled one at a time. */
 static void client_next(struct client *c) {
     size_t size = c->in_len < 2 ? 0 : dns_get16(c->in);
     if (c->in_len >= 2 && (size < DNS_HEADER || size > DNS_QUERY_MAX)) {
@@ -357,10 +361,10 @@ static void client_next(struct client *c) {
     memmove(c->in, c->in + 2 + size, c->in_len);
     auto_free uint8_t *answer = mem_alloc(DNS_MESSAGE_MAX);
     struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(c->address)};
-    int64_t began_ns = work_begins(c->listener);
-    if (!answer || !question(c->listener, c, &from, data, size, answer, DNS_MESSAGE_MAX))
+    int64_t began_ns = cpu_charge_begin(c->listener);
+    if (!answer || !handle_query(c->listener, c, &from, data, size, answer, DNS_MESSAGE_MAX))
         client_close(c);
-    work_ends(c->listener, began_ns);
+    cpu_charge_end(c->listener, began_ns);
 }
 
 static bool peer_address(const uv_tcp_t *tcp, uint32_t *ret) {
@@ -385,13 +389,14 @@ static int client_init(struct dns_listener *l, struct client *c) {
     return 0;
 }
 
-/* Those of ONLY, or of all where it is NULL. */
-struct crowd {
+/* The open TCP clients of one listener, or of all listeners. */
+struct client_set {
     struct client *v[DNS_CLIENTS_MAX + 1];
     size_t n;
 };
 
-static void gather(const struct agent_dns *d, const struct dns_listener *only, struct crowd *ret) {
+static void collect_clients(const struct agent_dns *d, const struct dns_listener *only,
+                            struct client_set *ret) {
     list_each (it, &d->listeners) {
         struct dns_listener *l = list_entry(it, struct dns_listener, node);
         if (only && l != only) continue;
@@ -402,7 +407,8 @@ static void gather(const struct agent_dns *d, const struct dns_listener *only, s
     }
 }
 
-/* A tenant has as many addresses as it likes: among all networks its tasks count as one. */
+/* The key for the global connection limit. A tenant can have many addresses, so all its tasks share
+ * one key. */
 static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
@@ -410,8 +416,9 @@ static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
     return owner.set ? str_hash(owner.name, strlen(owner.name)) : address;
 }
 
-/* Of whoever has the most the one that asked longest ago: nobody keeps the others from asking. */
-static struct client *choose_victim(const struct crowd *all, bool by_party) {
+/* Picks the least recently used connection of the requester that has the most, so that one
+ * requester cannot lock out the others. */
+static struct client *choose_victim(const struct client_set *all, bool by_party) {
     struct client *victim = NULL;
     size_t most = 0;
     for (size_t i = 0; i < all->n; i++) {
@@ -426,43 +433,44 @@ static struct client *choose_victim(const struct crowd *all, bool by_party) {
     return victim;
 }
 
-static void make_room(const struct agent_dns *d, const struct dns_listener *only, size_t most) {
-    struct crowd all = {.n = 0};
-    gather(d, only, &all);
+static void enforce_client_limit(const struct agent_dns *d, const struct dns_listener *only,
+                                 size_t most) {
+    struct client_set all = {.n = 0};
+    collect_clients(d, only, &all);
     if (all.n > most) client_close(choose_victim(&all, !only));
 }
 
-static void on_again(uv_timer_t *timer) {
+static void accept_client(uv_timer_t *timer) {
     struct dns_listener *l = timer->data;
     uv_stream_t *s = (uv_stream_t *) &l->tcp;
-    int64_t began_ns = work_begins(l);
+    int64_t began_ns = cpu_charge_begin(l);
     struct client *c = mem_zalloc(sizeof *c);
     if (!c || client_init(l, c) < 0) {
         mem_free(c);
-        (void) uv_timer_start(&l->again, on_again, AGAIN_MS, 0);
+        (void) uv_timer_start(&l->again, accept_client, ACCEPT_RETRY_MS, 0);
         return;
     }
     if (uv_accept(s, (uv_stream_t *) &c->tcp) < 0 || !peer_address(&c->tcp, &c->address)) {
         client_close(c);
-        work_ends(l, began_ns);
+        cpu_charge_end(l, began_ns);
         return;
     }
     restart_idle_timeout(c);
     if (l->cpu_limit) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
     c->asked = ++l->dns->asked;
-    c->party = party_of(l->dns, asker_at(l, c->address));
-    make_room(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
-    make_room(l->dns, NULL, DNS_CLIENTS_MAX);
-    work_ends(l, began_ns);
+    c->party = party_of(l->dns, requester_address(l, c->address));
+    enforce_client_limit(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
+    enforce_client_limit(l->dns, NULL, DNS_CLIENTS_MAX);
+    cpu_charge_end(l, began_ns);
     if (!c->closing) client_next(c);
 }
 
-/* Who is not accepted is kept by libuv, which takes nobody else until he is. So it is one in each turn of the loop:
- * before 1.45 libuv goes on while somebody waits, which may be for ever. */
+/* Accepts from a timer, one connection per loop iteration: libuv stops accepting until uv_accept is
+ * called. Before 1.45 it otherwise loops while connections are pending, starving the event loop. */
 static void on_connection(uv_stream_t *s, int status) {
     struct dns_listener *l = s->data;
     if (status == 0 && !l->closing)
-        (void) uv_timer_start(&l->again, on_again, (uint64_t) rest_ms(l), 0);
+        (void) uv_timer_start(&l->again, accept_client, (uint64_t) throttle_ms(l), 0);
 }
 
 /* --- listeners --- */

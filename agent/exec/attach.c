@@ -18,7 +18,7 @@ void attach__signal(struct session *x, int signal) {
 
 /* ---- the keeper ---- */
 
-/* INPUT: a terminal's master, or a pipe that its process holds open; -1: it reads nothing. */
+/* INPUT is the terminal master or the stdin pipe, or -1 if the process has no stdin. */
 static void on_attached(void *ctx, int32_t pid, int input) {
     struct session *x = ctx;
     struct channel *c = &x->channels[IN];
@@ -47,7 +47,8 @@ static void on_refused(void *ctx, int status, int32_t wait_status, const struct 
 
 static const struct klink_exec_ops klink_ops = {.started = on_attached, .closed = on_refused};
 
-static int ask_keeper(struct session *x, const struct pipes *p, const struct klink_exec_ops *ops) {
+static int send_keeper_attach(struct session *x, const struct pipes *p,
+                              const struct klink_exec_ops *ops) {
     Orlop__KeeperAttach m = ORLOP__KEEPER_ATTACH__INIT;
     m.task = x->attached;
     m.fd_stdout = p ? 0 : -1;
@@ -55,11 +56,11 @@ static int ask_keeper(struct session *x, const struct pipes *p, const struct kli
     return klink_attach(x->execs->klink, &m, p ? &p->fds[OUT] : NULL, p ? 2 : 0, ops, x, &x->id);
 }
 
-/* ---- the end ---- */
+/* ---- closing ---- */
 
-static void end(struct session *x, bool whole) {
+static void finish_attach(struct session *x, bool output_complete) {
     x->id = 0;
-    if (!whole) {
+    if (!output_complete) {
         session__fail(x, -ECONNRESET, "lost the connection to the container monitor");
         return;
     }
@@ -70,27 +71,28 @@ static void end(struct session *x, bool whole) {
 static void on_still_runs(void *ctx, int32_t pid, int input) {
     (void) pid;
     fd_close(&input);
-    end(ctx, true);
+    finish_attach(ctx, true);
 }
 
-static void on_runs_no_more(void *ctx, int status, int32_t wait_status, const struct err *err) {
+static void on_not_running(void *ctx, int status, int32_t wait_status, const struct err *err) {
     (void) wait_status;
     (void) err;
-    end(ctx, status != -ECONNRESET);
+    finish_attach(ctx, status != -ECONNRESET);
 }
 
-/* The pipes also end when their keeper dies, maybe before its socket does. Any answer of it shows that nothing is
- * missing. */
+/* The pipes also reach EOF when the keeper dies, possibly before its socket closes. Any response
+ * from the keeper proves that the output is complete. */
 void attach__end(struct session *x) {
-    static const struct klink_exec_ops ops = {.started = on_still_runs, .closed = on_runs_no_more};
+    static const struct klink_exec_ops ops = {.started = on_still_runs, .closed = on_not_running};
     if (x->id) return;
-    int r = x->losses == klink_losses(x->execs->klink) ? ask_keeper(x, NULL, &ops) : -ENOTCONN;
-    if (r < 0) end(x, r != -ENOTCONN);
+    int r =
+        x->losses == klink_losses(x->execs->klink) ? send_keeper_attach(x, NULL, &ops) : -ENOTCONN;
+    if (r < 0) finish_attach(x, r != -ENOTCONN);
 }
 
 /* ---- a task that starts with its client ---- */
 
-static struct session *waiting(struct execs *e, const char *task) {
+static struct session *find_waiting_session(struct execs *e, const char *task) {
     list_each (it, &e->sessions) {
         struct session *x = list_entry(it, struct session, place.node);
         if (x->state == EXEC_STARTING && x->attached && str_eq(x->attached, task)) return x;
@@ -99,10 +101,10 @@ static struct session *waiting(struct execs *e, const char *task) {
 }
 
 int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[static 3]) {
-    struct session *x = e ? waiting(e, task) : NULL;
+    struct session *x = e ? find_waiting_session(e, task) : NULL;
     struct pipes p = {{-1, -1, -1}};
     if (!x) return -EAGAIN;
-    if (x->handles) { /* its pipes went with a START that came to nothing */
+    if (x->handles) { /* its pipes were sent with a START that failed */
         session__fail(x, -ECHILD, "the container did not start");
         return -EAGAIN;
     }
@@ -118,10 +120,10 @@ int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[stat
 }
 
 void attach_started(struct execs *e, const char *task, bool tty) {
-    struct session *x = waiting(e, task);
+    struct session *x = find_waiting_session(e, task);
     if (!x) return;
     x->losses = klink_losses(x->execs->klink);
-    int r = tty ? ask_keeper(x, NULL, &klink_ops) : 0; /* answered after the start */
+    int r = tty ? send_keeper_attach(x, NULL, &klink_ops) : 0; /* answered after the start */
     if (r < 0)
         session__fail(x, r, "cannot attach to the container's terminal");
     else if (!tty)
@@ -130,7 +132,7 @@ void attach_started(struct execs *e, const char *task, bool tty) {
 
 /* ---- opening ---- */
 
-static int begin(struct session *x, const Orlop__AttachRequest *req, struct err *err) {
+static int start_attach(struct session *x, const Orlop__AttachRequest *req, struct err *err) {
     struct execs *e = x->execs;
     bool awaits = false;
     x->takes_input = req->stdin_open;
@@ -145,7 +147,7 @@ static int begin(struct session *x, const Orlop__AttachRequest *req, struct err 
     struct pipes p = {{-1, -1, -1}};
     r = pipes__make(x, false, &p);
     x->losses = klink_losses(e->klink);
-    if (r == 0) r = ask_keeper(x, &p, &klink_ops);
+    if (r == 0) r = send_keeper_attach(x, &p, &klink_ops);
     pipes__close(&p);
     return r < 0 ? err_set(err, r, "cannot attach to %s", req->task) : 0;
 }
@@ -161,7 +163,7 @@ void attach_open(struct execs *e, struct bus_stream *s, const uint8_t *body, siz
     else
         x = session__new(e, s, req->task, false);
     struct err err = {0};
-    int r = x ? begin(x, req, &err) : 0;
+    int r = x ? start_attach(x, req, &err) : 0;
     if (r < 0) session__fail(x, r, err.text);
     arena_fini(&arena);
 }

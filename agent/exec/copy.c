@@ -18,7 +18,7 @@
 enum { COPIES_MAX = 16, COPIES_TENANT_MAX = 4, COPY_BUDGET = 64 << 10 };
 
 struct copy {
-    struct fair_share place; /* in its execs' copies */
+    struct fair_share place; /* entry in execs.copies */
     struct session *session;
     const struct execs_ops *ops;
     struct copy_files files;
@@ -26,7 +26,7 @@ struct copy {
     const Orlop__CopyRequest *request;
     int root;
     int tar;   /* the thread's end of the pipe */
-    int notes; /* what the client prints beside it */
+    int notes; /* pipe for warnings, shown on the client's stderr */
     int status;
     size_t left_out;
     struct err err;
@@ -46,7 +46,7 @@ static int copy_files(struct copy *c) {
                                   .changes = r->changes,
                                   .disks_only = c->place.owner.set,
                                   .first_id = first_id};
-    sys_obey_quotas(true); /* volumes have limits for who sends files, too */
+    sys_obey_quotas(true); /* volume quotas also apply to uploaded files */
     if (first_id) userns_create_files_as(first_id);
     int done = tree_copy(&how, c->root, c->tar, &c->left_out, &c->err);
     if (first_id) userns_create_files_as(0);
@@ -60,7 +60,7 @@ static void close_files(struct copy *c) {
     fd_close(&c->notes);
 }
 
-static void work(void *arg) {
+static void run_copy_thread(void *arg) {
     struct copy *c = arg;
     if (c->root < 0) c->root = c->ops->open_root(&c->files, &c->err);
     c->status = c->root;
@@ -69,7 +69,7 @@ static void work(void *arg) {
     close_files(c);
 }
 
-/* ---- its end ---- */
+/* ---- completion ---- */
 
 static void on_done(void *ctx) {
     struct copy *c = ctx;
@@ -89,8 +89,8 @@ static void on_done(void *ctx) {
 
 /* ---- opening ---- */
 
-/* The guest copies, as one more process of its machine. */
-static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct err *err) {
+/* For a micro-VM, a process inside the guest does the copy. */
+static int start_guest_copy(struct session *x, const Orlop__CopyRequest *r, struct err *err) {
     struct pipes p = {{-1, -1, -1}};
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     Orlop__KeeperCopy c = ORLOP__KEEPER_COPY__INIT;
@@ -110,7 +110,7 @@ static int ask_machine(struct session *x, const Orlop__CopyRequest *r, struct er
 }
 
 static int start_thread(struct copy *c) {
-    static const struct job_thread_ops thread_ops = {.run = work, .done = on_done};
+    static const struct job_thread_ops thread_ops = {.run = run_copy_thread, .done = on_done};
     int r = job_thread_start(c->session->execs->loop, &thread_ops, c, NULL);
     return r < 0 ? err_set(&c->err, r, "cannot start the copy thread") : 0;
 }
@@ -126,12 +126,12 @@ static void on_root_mounted(void *ctx, int root, const struct err *err) {
     on_done(c);
 }
 
-static int start(struct session *x, struct copy *c) {
+static int start_copy(struct session *x, struct copy *c) {
     struct pipes p = {{-1, -1, -1}};
     struct execs *e = x->execs;
     int r = e->ops->files(e->ctx, c->request->task, &c->files, &c->err);
     if (r < 0) return r;
-    if (c->files.machine) return ask_machine(x, c->request, &c->err);
+    if (c->files.machine) return start_guest_copy(x, c->request, &c->err);
     r = pipes__make(x, true, &p);
     c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
     c->notes = steal_fd(&p.fds[ERR]);
@@ -169,7 +169,7 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
         c->session = x;
         c->ops = e->ops;
         c->tar = c->notes = c->root = -1;
-        int r = start(x, c);
+        int r = start_copy(x, c);
         if (r == 0 && !c->files.machine) return; /* on_done frees it */
         if (r < 0) session__fail(x, c->err.code, c->err.text);
         close_files(c);

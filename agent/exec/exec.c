@@ -23,8 +23,8 @@
 #include "runtime/keeper/client.h"
 
 enum {
-    REQUEST_BUDGET = 8 << 20,  /* many short arguments take much more than their bytes */
-    EXIT_NOT_EXECUTABLE = 126, /* as shells have it, and a task whose program is missing */
+    REQUEST_BUDGET = 8 << 20,  /* many short arguments decode to far more than their size */
+    EXIT_NOT_EXECUTABLE = 126, /* the shell's convention, also used for tasks */
     EXIT_NOT_FOUND = 127,
 };
 
@@ -79,7 +79,7 @@ static void on_exec_closed(void *ctx, int status, int32_t wait_status, const str
     if (x->state != EXEC_OVER) session__want(x);
 }
 
-/* To a script this is a command that failed, as in a shell: its exit code, a line on its stderr. */
+/* Reports a program that cannot be executed as a shell does: a line on stderr and an exit code. */
 static void on_no_program(void *ctx, int status, const struct err *err) {
     struct session *x = ctx;
     x->id = 0;
@@ -135,7 +135,7 @@ int pipes__make(struct session *x, bool stdin_open, struct pipes *p) {
     return 0;
 }
 
-static int pipes_to_nowhere(struct pipes *p) {
+static int open_null_streams(struct pipes *p) {
     for (size_t i = 0; i < 3; i++) {
         p->fds[i] = open("/dev/null", O_RDWR | O_CLOEXEC);
         if (p->fds[i] < 0) return -errno;
@@ -160,8 +160,8 @@ int exec__ask_keeper(struct session *x, Orlop__KeeperExec *e, const struct pipes
     return klink_exec(x->execs->klink, e, fds, n, &klink_ops, x, &x->id);
 }
 
-static int start(struct session *x, const Orlop__ExecRequest *req, struct arena *arena,
-                 struct err *err) {
+static int start_exec(struct session *x, const Orlop__ExecRequest *req, struct arena *arena,
+                      struct err *err) {
     struct execs *s = x->execs;
     auto_fd int seccomp = -1;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
@@ -183,7 +183,7 @@ static int start(struct session *x, const Orlop__ExecRequest *req, struct arena 
     e.rows = req->rows <= WINDOW_SIDE_MAX ? req->rows : 0;
     e.cols = req->cols <= WINDOW_SIDE_MAX ? req->cols : 0;
     struct pipes p = {{-1, -1, -1}};
-    r = x->tty ? 0 : req->detach ? pipes_to_nowhere(&p) : pipes__make(x, req->stdin_open, &p);
+    r = x->tty ? 0 : req->detach ? open_null_streams(&p) : pipes__make(x, req->stdin_open, &p);
     if (r == 0) r = exec__ask_keeper(x, &e, &p, seccomp);
     pipes__close(&p);
     return r < 0 ? err_set(err, r, "cannot start the process") : 0;
@@ -229,7 +229,7 @@ void execs_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size
     else
         x = session__new(e, s, req->task, req->tty && !req->detach);
     struct err err = {0};
-    int r = x ? start(x, req, &arena, &err) : 0;
+    int r = x ? start_exec(x, req, &arena, &err) : 0;
     if (r < 0) session__fail(x, r, err.text);
     arena_fini(&arena);
 }

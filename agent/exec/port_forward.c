@@ -18,25 +18,25 @@
 #include "proto/bus/tunnel.h"
 #include "proto/model/microvm.h"
 
-enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_LOOK_MAX_MS = 100 };
+enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_POLL_MAX_MS = 100 };
 
 struct port_forward {
     struct fair_share share;
     struct core *core;
-    struct bus_stream *stream; /* NULL: over, or the tunnel's */
+    struct bus_stream *stream; /* NULL once closed or handed to the tunnel */
     char name[SPEC_NAME_MAX];
     int32_t pid;
     uint64_t start_ticks;
-    bool opening; /* the pool has NETNS */
+    bool opening; /* a pool thread is opening NETNS */
     int netns, fd;
     uint16_t port;
-    uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0: ::1 */
+    uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0 stands for ::1 */
     size_t n, next;
     struct timer timer; /* polls the connect, then the delivery */
     int64_t began_ms;
 };
 
-/* Would a close leave bytes with the kernel that are still to be delivered? */
+/* Whether closing FD would leave undelivered data in the kernel. */
 static bool is_delivering(int fd) {
     struct linger linger;
     struct tcp_info info;
@@ -46,11 +46,12 @@ static bool is_delivering(int fd) {
     return !linger.l_onoff && (info.tcpi_state == TCP_CLOSING || info.tcpi_state == TCP_LAST_ACK);
 }
 
-/* What a tenant's program does not read would count for nobody, megabytes of each connection: it keeps the place. */
+/* A tenant's connection keeps its slot until its data is delivered. Otherwise each one could leave
+ * megabytes of unread data in the kernel, outside any limit. */
 static void end_when_delivered(void *ctx) {
     struct port_forward *f = ctx;
     if (f->fd >= 0 && f->core->stop == CORE_RUNS && is_delivering(f->fd)) {
-        timer_start(&f->timer, f->core->loop, FORWARD_LOOK_MAX_MS, end_when_delivered, f);
+        timer_start(&f->timer, f->core->loop, FORWARD_POLL_MAX_MS, end_when_delivered, f);
         return;
     }
     fair_share_release(&f->share);
@@ -65,16 +66,16 @@ static void end_forward(void *ctx, const struct err *err) {
     end_when_delivered(ctx);
 }
 
-static int socket_within(int netns, int family) {
+static int socket_in_netns(int netns, int family) {
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (own < 0 || setns(netns, CLONE_NEWNET) < 0) return -errno;
     int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) fd = -errno;
-    ensure(setns(own, CLONE_NEWNET) == 0); /* else all that follows would happen there */
+    ensure(setns(own, CLONE_NEWNET) == 0); /* the thread must not stay in NETNS */
     return fd;
 }
 
-/* -EINPROGRESS as a rule. */
+/* Connects to the next address. Usually returns -EINPROGRESS. */
 static int connect_next(struct port_forward *f) {
     uint32_t address = f->addresses[f->next++];
     const struct sockaddr_in in = {
@@ -82,14 +83,14 @@ static int connect_next(struct port_forward *f) {
     const struct sockaddr_in6 in6 = {
         .sin6_family = AF_INET6, .sin6_port = htons(f->port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
     fd_close(&f->fd);
-    int r = socket_within(f->netns, address ? AF_INET : AF_INET6);
+    int r = socket_in_netns(f->netns, address ? AF_INET : AF_INET6);
     if (r >= 0) {
         f->fd = r;
         r = address ? connect(f->fd, (const struct sockaddr *) &in, sizeof in)
                     : connect(f->fd, (const struct sockaddr *) &in6, sizeof in6);
         if (r < 0) r = -errno;
     }
-    return !address && r < 0 && r != -EINPROGRESS ? -ECONNREFUSED : r; /* it may have no IPv6 */
+    return !address && r < 0 && r != -EINPROGRESS ? -ECONNREFUSED : r; /* IPv6 may be off */
 }
 
 static int connect_result(int fd) {
@@ -99,14 +100,14 @@ static int connect_result(int fd) {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
 }
 
-static int tell_container(struct bus_stream *s, char *name) {
+static int send_container_name(struct bus_stream *s, char *name) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
     m.container = name;
     return bus_send_pb(s, &m.base);
 }
 
-static void connected(struct port_forward *f) {
-    int r = tell_container(f->stream, f->name);
+static void start_tunnel(struct port_forward *f) {
+    int r = send_container_name(f->stream, f->name);
     fd_close(&f->netns);
     bool keeps = f->share.owner.set; /* for end_when_delivered */
     auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
@@ -120,14 +121,14 @@ static void connected(struct port_forward *f) {
     f->fd = steal_fd(&kept);
 }
 
-static void look_at_connect(void *ctx) {
+static void poll_connect(void *ctx) {
     struct port_forward *f = ctx;
     int64_t waited_ms = clock_mono_ms() - f->began_ms;
     int r = f->next ? connect_result(f->fd) : -ECONNREFUSED;
     while (r == -ECONNREFUSED && f->next < f->n)
         if ((r = connect_next(f)) == -EINPROGRESS) r = connect_result(f->fd);
     if (r == 0)
-        connected(f);
+        start_tunnel(f);
     else if (r == -ECONNREFUSED)
         bus_fail(f->stream, r, "nothing listens on port %u in %s", f->port, f->name);
     else if (r != -EINPROGRESS)
@@ -136,8 +137,8 @@ static void look_at_connect(void *ctx) {
         bus_fail(f->stream, ETIMEDOUT, "timed out connecting to %s on port %u", f->name, f->port);
     else
         timer_start(&f->timer, f->core->loop,
-                    waited_ms < FORWARD_LOOK_MAX_MS ? waited_ms + 1 : FORWARD_LOOK_MAX_MS,
-                    look_at_connect, f);
+                    waited_ms < FORWARD_POLL_MAX_MS ? waited_ms + 1 : FORWARD_POLL_MAX_MS,
+                    poll_connect, f);
 }
 
 static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -182,7 +183,7 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
                    FORWARDS_TENANT_MAX, all);
 }
 
-static void open_network(void *ctx) {
+static void open_netns(void *ctx) {
     struct port_forward *f = ctx;
     f->netns = process_open_link(f->pid, f->start_ticks, "ns/net", O_RDONLY);
 }
@@ -194,10 +195,10 @@ static void begin_connect(struct port_forward *f) {
     else if (f->netns < 0)
         bus_fail(f->stream, -ESRCH, "%s is exiting", f->name);
     else
-        look_at_connect(f);
+        poll_connect(f);
 }
 
-static void network_opened(void *ctx) {
+static void on_netns_opened(void *ctx) {
     struct port_forward *f = ctx;
     f->opening = false;
     begin_connect(f);
@@ -223,11 +224,11 @@ static int begin_forward(struct core *c, struct list *places, struct bus_stream 
         f->addresses[f->n++] = spec->addresses[i]->address;
     fair_share_take(places, &f->share, spec->app);
     bus_stream_accept(s, &ops, f);
-    f->opening = t->st->owner.set; /* it could keep the loop waiting */
+    f->opening = t->st->owner.set; /* a tenant's process could make the open block */
     if (f->opening) {
-        core_queue(c, CORE_QUERIES, spec->app, open_network, network_opened, f);
+        core_queue(c, CORE_QUERIES, spec->app, open_netns, on_netns_opened, f);
     } else {
-        open_network(f);
+        open_netns(f);
         begin_connect(f);
     }
     return 0;

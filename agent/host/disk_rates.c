@@ -23,19 +23,19 @@
 #include "proto/base/str.h"
 
 enum {
-    LOOK_MS = 100,
-    LOOK_SHARE = 20, /* among very many containers, looks take a twentieth of the time at most */
-    LOOKS = 2,       /* in a row: most ends are over by then */
+    POLL_INTERVAL_MS = 100,
+    POLL_CPU_DIVISOR = 20, /* polling uses at most 1/20 of a CPU */
+    POLLS_BEFORE_LIFT = 2, /* consecutive; most container exits finish sooner */
     TEXT_MAX = 64 << 10,
 };
 
-enum rate_state { RATE_UNKNOWN, RATE_HOLDS, RATE_LIFTED };
+enum rate_state { RATE_UNKNOWN, RATE_ENFORCED, RATE_LIFTED };
 
 struct rated {
     char cgroup[CGROUP_NAME_MAX];
     uint64_t bytes;
     enum rate_state state;
-    unsigned looks; /* at which somebody has waited, up to LOOKS */
+    unsigned blocked_polls; /* consecutive polls that found a waiter, capped */
 };
 
 struct disk_rates {
@@ -44,19 +44,19 @@ struct disk_rates {
     struct map rated; /* by sandbox */
     atomic_bool halts;
     pthread_t thread;
-    int end; /* an eventfd; -1: there is no thread */
+    int end; /* eventfd that stops the thread; -1 if there is no thread */
 };
 
-/* Who may be waiting for the file system. */
+/* Processes that may be blocked in a file system sync. */
 struct waiters {
     bool any;
-    char group[CGROUP_NAME_MAX]; /* that all of them are in; "": there is no such one */
+    char group[CGROUP_NAME_MAX]; /* their common tenant cgroup, or "" if there is none */
 };
 
-/* ---- who waits ---- */
+/* ---- finding blocked processes ---- */
 
-/* A page that a rate holds back counts as being written. */
-static bool pages_are_written(void) {
+/* Pages that a write limit delays are counted under Writeback. */
+static bool has_writeback(void) {
     static const char key[] = "\nWriteback:";
     auto_free char *text = NULL;
     uint64_t kib;
@@ -65,7 +65,8 @@ static bool pages_are_written(void) {
     return !at || sscanf(at + sizeof key - 1, "%" SCNu64, &kib) != 1 || kib > 0;
 }
 
-/* The kernel names the call of a thread that sleeps. A close does so with the last descriptor of a root. */
+/* /proc/PID/syscall shows the system call in which a thread is blocked. close() also syncs when it
+ * drops the last reference to a container's root mount. */
 static bool is_in_sync(int dir, const char *thread) {
     char path[NAME_MAX + sizeof "/syscall"];
     auto_free char *text = NULL;
@@ -76,7 +77,7 @@ static bool is_in_sync(int dir, const char *thread) {
     return str_to_u32(text, UINT32_MAX, &call) == 0 && (call == SYS_syncfs || call == SYS_close);
 }
 
-static bool we_wait(void) {
+static bool agent_blocked_in_sync(void) {
     DIR *threads = opendir("/proc/self/task");
     bool waits = false;
     if (!threads) return false;
@@ -86,8 +87,9 @@ static bool we_wait(void) {
     return waits;
 }
 
-/* It has the root of a sandbox for a moment, and that may end sooner. */
-static bool keeper_waits(const struct paths *p) {
+/* The keeper briefly holds a container's root, and has the last reference if the container exits
+ * first. */
+static bool keeper_blocked_in_sync(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     pid_t pid = fd_lock_holder(paths_run(p, "keeper.lock", path));
     snprintf(path, sizeof path, "/proc/%d", pid);
@@ -101,23 +103,26 @@ static void add_waiter(const char *group, void *arg) {
 }
 
 static void find_waiters(const struct paths *p, struct waiters *ret) {
-    if (!pages_are_written()) return;
-    if (we_wait() || keeper_waits(p))
+    if (!has_writeback()) return;
+    if (agent_blocked_in_sync() || keeper_blocked_in_sync(p))
         add_waiter("", ret);
     else
         cgroup_each_exiting(p->cgroup, add_waiter, ret);
 }
 
-/* A tenant's containers wait for each other: else it would end one whenever it wants to write faster. */
-static bool holds_up(const struct rated *r, const struct waiters *w) {
+/* A limit is not lifted for waiters of the same tenant, which could otherwise bypass it by stopping
+ * a container. */
+static bool delays_waiters(const struct rated *r, const struct waiters *w) {
     return w->any && !(*w->group && str_ends(r->cgroup, w->group));
 }
 
 /* ---- the rates ---- */
 
-/* Lifted is no limit, not a high one: the kernel would credit what was left unused of that. */
-static void set(const struct disk_rates *d, struct rated *r, enum rate_state to) {
-    struct cgroup_rate rate = {.kind = CGROUP_WRITE_BPS, .rate = to == RATE_HOLDS ? r->bytes : 0};
+/* Lifting removes the limit instead of raising it, because the kernel would carry over the unused
+ * budget of a high limit. */
+static void set_rate_state(const struct disk_rates *d, struct rated *r, enum rate_state to) {
+    struct cgroup_rate rate = {.kind = CGROUP_WRITE_BPS,
+                               .rate = to == RATE_ENFORCED ? r->bytes : 0};
     struct err err = {0};
     int e = resources_disk(d->paths->state, &rate.major, &rate.minor, &err);
     if (e == 0) e = cgroup_set_rate(d->paths->cgroup, r->cgroup, &rate, &err);
@@ -125,16 +130,18 @@ static void set(const struct disk_rates *d, struct rated *r, enum rate_state to)
     r->state = e < 0 ? RATE_UNKNOWN : to;
 }
 
-static void follow(struct disk_rates *d, const struct waiters *w) {
+static void update_rates(struct disk_rates *d, const struct waiters *w) {
     void *value;
     pthread_mutex_lock(&d->mutex);
     for (size_t i = 0; map_next(&d->rated, &i, NULL, &value);) {
         struct rated *r = value;
-        r->looks = holds_up(r, w) ? r->looks + (r->looks < LOOKS) : 0;
-        if (r->looks == LOOKS)
-            set(d, r, RATE_LIFTED); /* each time: live_update.c may have set it meanwhile */
-        else if (r->state != RATE_HOLDS)
-            set(d, r, RATE_HOLDS);
+        r->blocked_polls =
+            delays_waiters(r, w) ? r->blocked_polls + (r->blocked_polls < POLLS_BEFORE_LIFT) : 0;
+        if (r->blocked_polls == POLLS_BEFORE_LIFT)
+            set_rate_state(
+                d, r, RATE_LIFTED); /* on every poll, because live_update.c may have set it again */
+        else if (r->state != RATE_ENFORCED)
+            set_rate_state(d, r, RATE_ENFORCED);
     }
     pthread_mutex_unlock(&d->mutex);
 }
@@ -146,17 +153,18 @@ static bool has_rated(struct disk_rates *d) {
     return has;
 }
 
-static void *look(void *arg) {
+static void *poll_thread(void *arg) {
     struct disk_rates *d = arg;
     struct pollfd end = {.fd = d->end, .events = POLLIN};
-    for (int64_t pause = 0; poll(&end, 1, pause > LOOK_MS ? (int) pause : LOOK_MS) != 1;) {
+    for (int64_t pause = 0;
+         poll(&end, 1, pause > POLL_INTERVAL_MS ? (int) pause : POLL_INTERVAL_MS) != 1;) {
         struct waiters w = {.any = d->halts};
         int64_t before = clock__ns(CLOCK_THREAD_CPUTIME_ID);
         if (!w.any && has_rated(d)) find_waiters(d->paths, &w);
-        follow(d, &w);
-        pause = (clock__ns(CLOCK_THREAD_CPUTIME_ID) - before) * LOOK_SHARE / 1000000;
+        update_rates(d, &w);
+        pause = (clock__ns(CLOCK_THREAD_CPUTIME_ID) - before) * POLL_CPU_DIVISOR / 1000000;
     }
-    follow(d, &(struct waiters){0});
+    update_rates(d, &(struct waiters){0});
     return NULL;
 }
 
@@ -167,14 +175,14 @@ static int start_thread(struct disk_rates *d) {
     if ((d->end = eventfd(0, EFD_CLOEXEC)) < 0) return -errno;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int r = -pthread_create(&d->thread, NULL, look, d);
+    int r = -pthread_create(&d->thread, NULL, poll_thread, d);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (r < 0) fd_close(&d->end);
     return r;
 }
 
 int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
-    if (!map_get(&d->rated, sandbox)) { /* only we change the map */
+    if (!map_get(&d->rated, sandbox)) { /* no lock: only this thread modifies the map */
         struct rated *r = mem_zalloc(sizeof *r);
         if (!r) return -ENOMEM;
         r->bytes = bytes;
@@ -195,7 +203,7 @@ void disk_rates_drop(struct disk_rates *d, const char *sandbox) {
     pthread_mutex_lock(&d->mutex);
     auto_free struct rated *r = map_del(&d->rated, sandbox);
     pthread_mutex_unlock(&d->mutex);
-    if (r) set(d, r, RATE_LIFTED);
+    if (r) set_rate_state(d, r, RATE_LIFTED);
 }
 
 void disk_rates_halt(struct disk_rates *d) {

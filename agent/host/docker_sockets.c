@@ -17,24 +17,24 @@ struct docker_socket {
     struct docker_sockets *all;
     char task[TASK_ID_MAX];
     struct tenant_id owner;
-    struct http_worker *desk; /* NULL: it is closed, and freed with the last of its streams */
+    struct http_worker *worker; /* NULL once closed; the last stream then frees this struct */
     size_t streams;
 };
 
-static void free_if_over(struct docker_socket *d) {
-    if (!d->streams && !d->desk) mem_free(d);
+static void free_if_unused(struct docker_socket *d) {
+    if (!d->streams && !d->worker) mem_free(d);
 }
 
 static void on_stream_freed(void *ctx) {
     struct docker_socket *d = ctx;
     d->all->streams[d->owner.set]--;
     d->streams--;
-    free_if_over(d);
+    free_if_unused(d);
 }
 
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops nobody = {0};
+    static const struct bus_stream_ops no_callbacks = {0};
     struct docker_socket *d = ctx;
     struct bus_conn *leader = d->all->leader(d->all->ctx);
     struct bus_stream *out;
@@ -49,19 +49,19 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         return;
     }
     if (!leader ||
-        bus_request_pb(leader, ORLOP__METHOD__FOR_TASK, &m.base, &nobody, NULL, &out) < 0) {
+        bus_request_pb(leader, ORLOP__METHOD__FOR_TASK, &m.base, &no_callbacks, NULL, &out) < 0) {
         bus_fail(s, -EAGAIN, "this node cannot reach the cluster's leader; retry");
         return;
     }
     d->streams++;
     d->all->streams[d->owner.set]++;
     bus_stream_on_free(out, on_stream_freed, d);
-    bus_stream_accept(s, &nobody, NULL);
+    bus_stream_accept(s, &no_callbacks, NULL);
     bus_stream_count_for(s, d->owner.name);
     bus_relay(s, out);
 }
 
-/* A tenant's worker takes of what its container may have. */
+/* A tenant's worker runs in the container's cgroup, and counts against its limits. */
 int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
     char sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX], dir[PREPARE_PATH_MAX];
@@ -79,15 +79,15 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
         .cgroup = d->owner.set ? cgroup_name_of_task(&all->core->paths, t, cgroup) : NULL,
         .ops = &ops,
         .ctx = d};
-    int r = http_worker_open(&c, &d->desk, err);
+    int r = http_worker_open(&c, &d->worker, err);
     if (r == 0) t->parts.docker = steal_ptr(&d);
     return r;
 }
 
-/* An agent that ends waits for no worker: it may be frozen with its container. */
+/* An exiting agent does not wait for the worker, which may be frozen with its container. */
 void docker_socket_close(struct task *t) {
     struct docker_socket *d = steal_ptr(&t->parts.docker);
     if (!d) return;
-    http_worker_close(steal_ptr(&d->desk), d->all->core->stop == CORE_EXITS);
-    free_if_over(d);
+    http_worker_close(steal_ptr(&d->worker), d->all->core->stop == CORE_EXITS);
+    free_if_unused(d);
 }

@@ -14,7 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-/* Of the machine's own neighbours; only its first network namespace has it. */
+/* The size of the neighbour table. This sysctl exists only in the initial network namespace. */
 #define ARP_TABLE "net/ipv4/neigh/default/gc_thresh3"
 
 enum { RECORD_MAX = 4096 };
@@ -22,26 +22,26 @@ enum { RECORD_MAX = 4096 };
 static const struct {
     const char *name;
     uint64_t value;
-    bool none; /* 0 is no limit */
+    bool keep_zero; /* 0 has a special meaning and is not raised */
 } limits[] = {
     {.name = "fs/epoll/max_user_watches", .value = INT32_MAX},
     {.name = "fs/inotify/max_user_instances", .value = 1 << 20},
     {.name = "fs/inotify/max_user_watches", .value = 1 << 26},
     {.name = "fs/aio-max-nr", .value = 1 << 30},
-    {.name = "fs/pipe-user-pages-soft", .value = 1 << 30, .none = true},
+    {.name = "fs/pipe-user-pages-soft", .value = 1 << 30, .keep_zero = true},
     {.name = "fs/file-max", .value = INT64_MAX},  /* systemd does so, too */
-    {.name = "kernel/pty/max", .value = 1 << 20}, /* as many as there can be */
-    /* Each mount of a task that is prepared counts as one. Who has set 0 wants none. */
-    {.name = "user/max_mnt_namespaces", .value = 1 << 22, .none = true},
+    {.name = "kernel/pty/max", .value = 1 << 20}, /* the kernel's maximum */
+    /* Each detached mount of a task being prepared counts as a namespace. 0 disables them. */
+    {.name = "user/max_mnt_namespaces", .value = 1 << 22, .keep_zero = true},
     {.name = ARP_TABLE, .value = 1 << 16},
     {.name = "net/ipv4/tcp_max_orphans", .value = 1 << 22}, /* beyond it connections are reset */
     {.name = "net/ipv4/ipfrag_high_thresh", .value = 128 << 20}, /* see runtime/net/rules.c */
     {.name = "net/ipv4/neigh/default/gc_thresh2", .value = 1 << 15},
 };
 
-/* One of them, as the record has it: a line "NAME FOUND RAISED". */
+/* One line of the record file: "NAME FOUND RAISED". */
 struct raised {
-    uint64_t found, raised; /* RAISED 0: it was not */
+    uint64_t found, raised; /* RAISED is 0 if the limit was not raised */
 };
 
 static int read_limit(int proc_sys, size_t i, uint64_t *ret) {
@@ -58,7 +58,7 @@ static int write_limit(int proc_sys, size_t i, uint64_t value) {
     return fd_write_file(proc_sys, limits[i].name, text);
 }
 
-static void said(size_t i, int r) {
+static void log_limit_error(size_t i, int r) {
     if (r < 0 && r != -ENOENT)
         log_warn("kernel.limit", "name=%s err=\"%s\"", limits[i].name, err_text(r));
 }
@@ -88,14 +88,15 @@ static int write_record(const char *path, const struct raised all[static array_l
     return fd_replace_file(AT_FDCWD, path, text, n, 0600);
 }
 
-/* What an earlier agent found is what the machine had, as long as nobody has written there since. */
-static bool is_to_raise(int proc_sys, size_t i, struct raised *v) {
-    uint64_t has;
-    int r = read_limit(proc_sys, i, &has);
-    said(i, r);
-    if (r < 0 || v->raised != has) *v = (struct raised){0};
-    if (r < 0 || has >= limits[i].value || (has == 0 && limits[i].none)) return false;
-    *v = (struct raised){v->raised ? v->found : has, limits[i].value};
+/* Returns whether limit I must be raised. The original value that an earlier agent recorded is
+ * kept, unless the limit was changed since. */
+static bool plan_raise(int proc_sys, size_t i, struct raised *v) {
+    uint64_t current;
+    int r = read_limit(proc_sys, i, &current);
+    log_limit_error(i, r);
+    if (r < 0 || v->raised != current) *v = (struct raised){0};
+    if (r < 0 || current >= limits[i].value || (current == 0 && limits[i].keep_zero)) return false;
+    *v = (struct raised){v->raised ? v->found : current, limits[i].value};
     return true;
 }
 
@@ -104,19 +105,20 @@ void kernel_limits_raise(int proc_sys, const char *record) {
     bool due[array_len(limits)];
     if (faccessat(proc_sys, ARP_TABLE, F_OK, 0) < 0) return;
     read_record(record, all);
-    for (size_t i = 0; i < array_len(limits); i++) due[i] = is_to_raise(proc_sys, i, &all[i]);
-    int r = write_record(record, all); /* first: whoever is killed in between has changed nothing */
+    for (size_t i = 0; i < array_len(limits); i++) due[i] = plan_raise(proc_sys, i, &all[i]);
+    /* Record first, so that a crash cannot lose the original values. */
+    int r = write_record(record, all);
     if (r < 0) log_warn("kernel.limits", "err=\"%s\" next=\"the limits stay raised\"", err_text(r));
     for (size_t i = 0; i < array_len(limits); i++)
-        if (due[i]) said(i, write_limit(proc_sys, i, limits[i].value));
+        if (due[i]) log_limit_error(i, write_limit(proc_sys, i, limits[i].value));
 }
 
 void kernel_limits_restore(int proc_sys, const char *record) {
     struct raised all[array_len(limits)] = {0};
-    uint64_t has;
+    uint64_t current;
     read_record(record, all);
     for (size_t i = 0; i < array_len(limits); i++)
-        if (all[i].raised && read_limit(proc_sys, i, &has) == 0 && has == all[i].raised)
-            said(i, write_limit(proc_sys, i, all[i].found));
+        if (all[i].raised && read_limit(proc_sys, i, &current) == 0 && current == all[i].raised)
+            log_limit_error(i, write_limit(proc_sys, i, all[i].found));
     (void) unlink(record);
 }

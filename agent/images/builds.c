@@ -106,7 +106,7 @@ static void on_tunnel_closed(void *ctx, const struct err *err) {
     free_if_ended(b);
 }
 
-static int spawn(struct paths *p, int channel, pid_t *ret, struct err *err) {
+static int spawn_builder(struct paths *p, int channel, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     char *argv[] = {
         (char[]){"orlop"}, (char[]){"build"}, (char[]){"--as-builder"}, p->state, p->run, NULL};
@@ -117,14 +117,14 @@ static int spawn(struct paths *p, int channel, pid_t *ret, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;
 }
 
-static int start(struct agent_builds *all, struct agent_build *b, struct bus_stream *s,
-                 struct err *err) {
+static int start_build(struct agent_builds *all, struct agent_build *b, struct bus_stream *s,
+                       struct err *err) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot create a socket");
     auto_fd int ours = pair[0], theirs = pair[1];
     int r = listen_to_builders(all, err);
-    if (r == 0) r = spawn(&all->core->paths, theirs, &b->pid, err);
+    if (r == 0) r = spawn_builder(&all->core->paths, theirs, &b->pid, err);
     if (r < 0) return r;
     r = helper_watch(all->core->loop, b->pid, on_builder_exit, b, &b->process);
     if (r < 0) return err_set(err, r, "cannot watch the builder");
@@ -150,7 +150,7 @@ void agent_builds_open(struct agent_builds *all, struct bus_stream *s) {
         return;
     }
     b->slot = &all->running[i];
-    if (start(all, b, s, &err) < 0) bus_fail(s, err.code, "%s", err.text);
+    if (start_build(all, b, s, &err) < 0) bus_fail(s, err.code, "%s", err.text);
     free_if_ended(b);
 }
 

@@ -15,7 +15,7 @@ void agent_images__no_data(void *ctx, struct bus_stream *s, const uint8_t *body,
     bus_fail(s, EPROTO, "this request takes no data");
 }
 
-static void end(struct images_call *c) {
+static void free_call(struct images_call *c) {
     struct agent_images *owner = c->owner;
     strv_fini(&c->in_use);
     c->ops->free(c);
@@ -28,10 +28,10 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) err;
     c->stream = NULL;
     c->needless = c->job.threads != &c->owner->threads;
-    if (!c->working) end(c);
+    if (!c->working) free_call(c);
 }
 
-static void run(void *ctx) {
+static void run_call(void *ctx) {
     struct images_call *c = ctx;
     c->result = c->needless ? -ECANCELED : c->ops->run(c);
 }
@@ -39,8 +39,8 @@ static void run(void *ctx) {
 void agent_images__called(struct images_call *c) {
     c->working = false;
     if (!c->stream)
-        end(c);
-    else if (c->result < 0) /* closed comes later */
+        free_call(c);
+    else if (c->result < 0) /* on_closed frees C later */
         bus_fail(c->stream, -c->result, "%s", c->err.text[0] ? c->err.text : err_text(c->result));
     else
         c->ops->answer(c);
@@ -55,12 +55,12 @@ void agent_images__note_use(struct images_call *c, const struct agent_images *a)
     c->takes = image_takes(a->store);
 }
 
-static int compare(const void *digest, const void *item) {
+static int compare_digest(const void *digest, const void *item) {
     return strcmp(digest, *(char *const *) item);
 }
 
 bool agent_images__is_among(const struct strv *sorted, const char *digest) {
-    return sorted->n && bsearch(digest, sorted->v, sorted->n, sizeof *sorted->v, compare);
+    return sorted->n && bsearch(digest, sorted->v, sorted->n, sizeof *sorted->v, compare_digest);
 }
 
 void agent_images__query(struct images_call *c, const struct images_call_ops *ops,
@@ -74,7 +74,7 @@ void agent_images__query(struct images_call *c, const struct images_call_ops *op
     a->refs++;
     bus_stream_accept(s, &stream_ops, c);
     c->working = true;
-    workq_queue(t, &c->job, of, run, on_done, c);
+    workq_queue(t, &c->job, of, run_call, on_done, c);
 }
 
 void agent_images__call(struct images_call *c, const struct images_call_ops *ops,

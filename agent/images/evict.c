@@ -8,14 +8,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-struct shed {
-    struct list link; /* in its owner's sheds */
+struct eviction {
+    struct list link; /* in agent_images.sheds */
     bool again;
     uint64_t again_bytes;
     struct workq_job job;
     struct agent_images *owner;
     struct images_share share;
-    uint64_t takes; /* at the second look */
+    uint64_t takes; /* image_takes() when use was checked again */
     struct strv started, excess;
     struct image_removed removed;
     struct err err;
@@ -29,8 +29,8 @@ void agent_images__share_init(struct images_share *s, const struct agent_images 
     if (a->in_use) a->in_use(a->ctx, s->tenant, &s->in_use);
 }
 
-static void on_over(void *ctx) {
-    struct shed *h = ctx;
+static void finish_eviction(void *ctx) {
+    struct eviction *h = ctx;
     if (h->err.code) log_warn("image.shed", "tenant=%s err=\"%s\"", h->share.tenant, h->err.text);
     for (size_t i = 0; i < h->removed.deleted.n; i++)
         log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
@@ -46,7 +46,7 @@ static void on_over(void *ctx) {
 }
 
 static void remove_excess(void *ctx) {
-    struct shed *h = ctx;
+    struct eviction *h = ctx;
     struct image_store *s = h->owner->store;
     struct strv left = {0};
     const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
@@ -57,21 +57,21 @@ static void remove_excess(void *ctx) {
 }
 
 static void on_measured(void *ctx) {
-    struct shed *h = ctx;
+    struct eviction *h = ctx;
     struct agent_images *a = h->owner;
-    if (!a->in_use) { /* the agent ends: nobody knows what is in use */
-        on_over(h);
+    if (!a->in_use) { /* the agent is shutting down, and use is unknown */
+        finish_eviction(h);
         return;
     }
     strv_fini(&h->share.in_use);
     a->in_use(a->ctx, h->share.tenant, &h->share.in_use);
     a->in_use(a->ctx, AGENT_IMAGES_STARTED, &h->started);
     h->takes = image_takes(a->store);
-    workq_queue(&a->threads, &h->job, h->share.tenant, remove_excess, on_over, ctx);
+    workq_queue(&a->threads, &h->job, h->share.tenant, remove_excess, finish_eviction, ctx);
 }
 
-static void measure(void *ctx) {
-    struct shed *h = ctx;
+static void measure_excess(void *ctx) {
+    struct eviction *h = ctx;
     int r = image_quota_excess(h->owner->store, &h->share.of, &h->excess);
     if (r < 0) (void) err_set(&h->err, r, "cannot measure the tenant's images");
 }
@@ -79,19 +79,19 @@ static void measure(void *ctx) {
 void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
     if (!share->tenant) return;
     list_each (it, &a->sheds) {
-        struct shed *before = list_entry(it, struct shed, link);
+        struct eviction *before = list_entry(it, struct eviction, link);
         if (!str_eq(before->share.tenant, share->tenant)) continue;
         before->again = true;
         before->again_bytes = share->bytes;
         return;
     }
-    struct shed *h = mem_zalloc(sizeof *h);
-    if (!h) return; /* without memory: with the tenant's next image */
+    struct eviction *h = mem_zalloc(sizeof *h);
+    if (!h) return; /* retried after the tenant's next image */
     list_add_tail(&a->sheds, &h->link);
     h->owner = a;
     a->refs++;
     agent_images__share_init(&h->share, a, share->tenant, share->bytes);
-    workq_queue(&a->threads, &h->job, h->share.tenant, measure, on_measured, h);
+    workq_queue(&a->threads, &h->job, h->share.tenant, measure_excess, on_measured, h);
 }
 
 void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {

@@ -11,15 +11,15 @@
 #include "proto/base/mem.h"
 #include "proto/model/tenant.h"
 
-enum { STEP = 10 }; /* percent: what is said goes to the scheduler */
+enum { PROGRESS_STEP = 10 }; /* percent; coarse, because each change is sent to the scheduler */
 
 struct fetch {
     struct agent_images *owner;
     char *key;
     char digest[IMAGE_DIGEST_MAX];
     bool from_registry;
-    struct pull *pull; /* NULL: from a machine, or over */
-    bool over;         /* it has failed: the next who wants it hears why */
+    struct pull *pull; /* NULL if fetching from a node, or finished */
+    bool over;         /* failed; the next request gets the error */
     int64_t over_ms;
     int result;
     struct err err;
@@ -30,16 +30,16 @@ static void fetch_free(struct fetch *f) {
     mem_free(f);
 }
 
-static void end(struct fetch *f) {
+static void remove_fetch(struct fetch *f) {
     (void) map_del(&f->owner->fetches, f->key);
     fetch_free(f);
 }
 
-static void on_over(void *ctx, int result, const struct err *err) {
+static void on_fetch_done(void *ctx, int result, const struct err *err) {
     struct fetch *f = ctx;
     if (result >= 0) {
         log_info("image.fetched", "image=%s", f->digest);
-        end(f);
+        remove_fetch(f);
         return;
     }
     log_warn("image.fetch", "image=%s err=\"%s\"", f->digest, err->text);
@@ -55,7 +55,7 @@ static void on_pulled(void *ctx, int result, const struct err *err, const struct
     (void) info;
     (void) remote;
     f->pull = NULL;
-    on_over(f, result, err);
+    on_fetch_done(f, result, err);
 }
 
 static const Orlop__RegistryLogin *login_of(const struct agent_images_wanted *w) {
@@ -69,8 +69,8 @@ static const Orlop__RegistryLogin *login_of(const struct agent_images_wanted *w)
     return NULL;
 }
 
-/* Whose task wants the image, from where and as whom: what a registry tells one is no answer for others, nor is
- * its silence. NULL: no memory. */
+/* The key includes the tenant, registry and user, because one requester's registry errors or stalls
+ * must not affect another. Returns NULL if out of memory. */
 static char *key_of(const struct agent_images_wanted *w) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -93,8 +93,8 @@ static int begin_pull(struct fetch *f, const struct agent_images_wanted *w, stru
     return pull_start(f->owner, &o, &ops, f, &f->pull, err);
 }
 
-static int begin(struct agent_images *a, struct bus_conn *c, const struct agent_images_wanted *w,
-                 const char *key, struct err *err) {
+static int start_fetch(struct agent_images *a, struct bus_conn *c,
+                       const struct agent_images_wanted *w, const char *key, struct err *err) {
     struct fetch *f = mem_zalloc(sizeof *f);
     if (f) f->key = mem_strdup(key);
     if (!f || !f->key || map_set(&a->fetches, key, f) < 0) {
@@ -103,16 +103,16 @@ static int begin(struct agent_images *a, struct bus_conn *c, const struct agent_
     }
     f->owner = a;
     snprintf(f->digest, sizeof f->digest, "%s", w->digest);
-    int r = w->machines ? agent_images__fetch(a, c, f->digest, w, on_over, f, err)
+    int r = w->machines ? agent_images__fetch(a, c, f->digest, w, on_fetch_done, f, err)
                         : begin_pull(f, w, err);
-    if (r < 0) end(f);
+    if (r < 0) remove_fetch(f);
     return r;
 }
 
-static void say_progress(const struct fetch *f, struct err *why) {
+static void describe_progress(const struct fetch *f, struct err *why) {
     uint64_t bytes = 0, total = 0, percent = 0;
     if (f->pull) pull_progress(f->pull, &bytes, &total);
-    if (total >= 100) percent = bytes / (total / 100) / STEP * STEP;
+    if (total >= 100) percent = bytes / (total / 100) / PROGRESS_STEP * PROGRESS_STEP;
     if (!f->from_registry)
         err_say(why, -EAGAIN, "fetching the image from another node");
     else if (total < 100)
@@ -122,28 +122,28 @@ static void say_progress(const struct fetch *f, struct err *why) {
                 (unsigned long long) total / 1000000 + 1);
 }
 
-/* F has failed. True: something else may bring the image. */
-static bool go_on(struct fetch *f, const struct agent_images_wanted *w, struct err *why) {
-    if (!f->from_registry && f->result == -ENOENT) { /* no machine has it */
+/* Returns true if a retry or another source may still provide the image. */
+static bool handle_failure(struct fetch *f, const struct agent_images_wanted *w, struct err *why) {
+    if (!f->from_registry && f->result == -ENOENT) { /* no node has it */
         if (begin_pull(f, w, why) == 0)
-            say_progress(f, why);
+            describe_progress(f, why);
         else
-            end(f); /* and all of it again with the next question */
+            remove_fetch(f); /* the next request starts over */
         return true;
     }
-    /* Who speaks with registries has tried as often as it helps, unless it had to give way. */
-    bool again = f->from_registry ? f->result == -EAGAIN : f->result != -EDQUOT;
+    /* A pull has done its own retries, so it is repeated only if it was preempted. */
+    bool retry = f->from_registry ? f->result == -EAGAIN : f->result != -EDQUOT;
     *why = f->err;
-    end(f);
-    return again;
+    remove_fetch(f);
+    return retry;
 }
 
-/* Their tasks are gone: one that waits asks again and again. */
+/* A waiting task polls, so an old failure that was never collected belongs to a removed task. */
 static void forget_old_failures(struct agent_images *a) {
     void *v;
     for (size_t i = 0; map_next(&a->fetches, &i, NULL, &v);) {
         struct fetch *f = v;
-        if (f->over && (int64_t) uv_now(a->loop) - f->over_ms >= a->failure_ms) end(f);
+        if (f->over && (int64_t) uv_now(a->loop) - f->over_ms >= a->failure_ms) remove_fetch(f);
     }
 }
 
@@ -156,13 +156,13 @@ bool agent_images_want(struct agent_images *a, struct bus_conn *c,
     }
     forget_old_failures(a);
     struct fetch *f = map_get(&a->fetches, key);
-    if (f && f->over) return go_on(f, w, why);
+    if (f && f->over) return handle_failure(f, w, why);
     if (!f && w->machines && !c) {
         err_say(why, -EAGAIN, "waiting for a scheduler to locate the image on another node");
         return true;
     }
-    if (!f && begin(a, c, w, key, why) < 0) return true; /* and again with the next question */
-    say_progress(map_get(&a->fetches, key), why);
+    if (!f && start_fetch(a, c, w, key, why) < 0) return true; /* the next request retries */
+    describe_progress(map_get(&a->fetches, key), why);
     return true;
 }
 

@@ -19,7 +19,7 @@ struct arrival *incoming_new(struct list *all, const char *digest) {
 }
 
 void incoming_staged(struct arrival *v, int stage) {
-    atomic_store(&v->stage, fcntl(stage, F_DUPFD_CLOEXEC, 0)); /* -1: nobody reads along */
+    atomic_store(&v->stage, fcntl(stage, F_DUPFD_CLOEXEC, 0)); /* on failure, no peer can read it */
 }
 
 struct arrival *incoming_find(struct list *all, const char *digest) {

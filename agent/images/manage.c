@@ -11,11 +11,11 @@
 #include "runtime/linux/build_cache.h"
 
 enum {
-    REQUEST_MAX = 16 << 20,   /* the digests of all revisions */
-    COLLECT_MS = 3600 * 1000, /* not more often */
+    REQUEST_MAX = 16 << 20,   /* fits the digests of all revisions */
+    COLLECT_MS = 3600 * 1000, /* minimum interval */
 };
 
-struct care {
+struct manage_call {
     struct images_call call;
     uint32_t method;
     struct arena arena; /* of the request */
@@ -29,8 +29,8 @@ struct care {
     char digest[IMAGE_DIGEST_MAX];
 };
 
-static void care_free(struct images_call *call) {
-    struct care *c = container_of(call, struct care, call);
+static void manage_call_free(struct images_call *call) {
+    struct manage_call *c = container_of(call, struct manage_call, call);
     image_removed_fini(&c->removed);
     if (c->usage) image_usage_free(c->usage, c->n);
     arena_fini(&c->arena);
@@ -51,7 +51,7 @@ static void collect_build_cache(const struct paths *p) {
     if (freed) log_info("build.collect", "freed_bytes=%llu", (unsigned long long) freed);
 }
 
-static int measure(struct care *c) {
+static int measure_usage(struct manage_call *c) {
     const Orlop__ImageUsageRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
     int r = image_usage(a->store, &c->usage, &c->n, &c->bytes, &c->call.err);
@@ -59,7 +59,7 @@ static int measure(struct care *c) {
     return state_usage_measure(a->paths->state, &c->arena, &c->state, &c->call.err);
 }
 
-static int prune(struct care *c) {
+static int prune_images(struct manage_call *c) {
     const Orlop__ImagePruneRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
     if (q->until_roomy && a->paths && image_disk_is_low(a->store)) collect_build_cache(a->paths);
@@ -76,31 +76,31 @@ static int prune(struct care *c) {
     return image_prune(a->store, &p, &c->removed, &c->call.err);
 }
 
-static int tag(struct care *c) {
+static int tag_image(struct manage_call *c) {
     const Orlop__ImageTagRequest *q = c->request;
     struct image_store *s = c->call.owner->store;
     int r = image_tag(s, q->name, q->to, false, &c->call.err);
     return r < 0 ? r : image_resolve(s, q->to, c->digest, &c->call.err);
 }
 
-/* It had the name on a machine that is away. */
-static int name(struct care *c) {
+/* Gives the image a name that it has on another node. */
+static int assign_name(struct manage_call *c) {
     const Orlop__ImageName *q = c->request;
     bool pulled = q->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
     return image_tag(c->call.owner->store, q->digest, q->name, pulled, &c->call.err);
 }
 
-static int run(struct images_call *call) {
-    struct care *c = container_of(call, struct care, call);
-    if (c->method == ORLOP__METHOD__IMAGE_TAG) return tag(c);
-    if (c->method == ORLOP__METHOD__IMAGE_NAME) return name(c);
-    if (c->method == ORLOP__METHOD__IMAGE_PRUNE) return prune(c);
-    return measure(c);
+static int run_method(struct images_call *call) {
+    struct manage_call *c = container_of(call, struct manage_call, call);
+    if (c->method == ORLOP__METHOD__IMAGE_TAG) return tag_image(c);
+    if (c->method == ORLOP__METHOD__IMAGE_NAME) return assign_name(c);
+    if (c->method == ORLOP__METHOD__IMAGE_PRUNE) return prune_images(c);
+    return measure_usage(c);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-static void answer_usage(struct care *c) {
+static void answer_usage(struct manage_call *c) {
     Orlop__ImageUsageAnswer m = ORLOP__IMAGE_USAGE_ANSWER__INIT;
     auto_free Orlop__ImageUsage *infos = mem_array(c->n + 1, sizeof *infos);
     auto_free Orlop__ImageUsage **each = mem_array(c->n + 1, sizeof(Orlop__ImageUsage *));
@@ -129,8 +129,8 @@ static void answer_usage(struct care *c) {
     bus_respond_pb(c->call.stream, &m.base);
 }
 
-static void answer(struct images_call *call) {
-    struct care *c = container_of(call, struct care, call);
+static void send_response(struct images_call *call) {
+    struct manage_call *c = container_of(call, struct manage_call, call);
     Orlop__ImageTagAnswer tagged = ORLOP__IMAGE_TAG_ANSWER__INIT;
     tagged.digest = c->digest;
     if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
@@ -160,10 +160,10 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
 
 bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t method,
                           const uint8_t *body, size_t len) {
-    static const struct images_call_ops ops = {run, answer, care_free};
+    static const struct images_call_ops ops = {run_method, send_response, manage_call_free};
     const ProtobufCMessageDescriptor *desc = request_of(method);
     if (!desc) return false;
-    struct care *c = mem_zalloc(sizeof *c);
+    struct manage_call *c = mem_zalloc(sizeof *c);
     if (!c) {
         bus_fail(s, ENOMEM, "out of memory");
         return true;
@@ -185,16 +185,17 @@ bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t
         agent_images__save(a, s, save->names, save->n_names);
     else
         bus_fail(s, EBADMSG, "the request is malformed");
-    care_free(&c->call);
+    manage_call_free(&c->call);
     return true;
 }
 
-/* ---- garbage ---- */
+/* ---- garbage collection ---- */
 
-/* Only the scheduler knows which images a revision may want again, so it is asked to prune. Images bring
- * garbage, so there is no timer. The leader prunes a nearly full disk by itself (scheduler/features/images/node_gc.h). */
+/* Asks the scheduler to prune, since only it knows which images stored revisions need. Garbage
+ * grows only when images arrive, so there is no timer. The leader prunes a nearly full disk by
+ * itself (scheduler/features/images/node_gc.h). */
 void agent_images__collect(struct agent_images *a, struct bus_conn *c) {
-    static const struct bus_stream_ops nobody = {0};
+    static const struct bus_stream_ops no_callbacks = {0};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct bus_stream *s;
     int64_t now = clock_mono_ms();
@@ -202,5 +203,6 @@ void agent_images__collect(struct agent_images *a, struct bus_conn *c) {
     a->collected_ms = now;
     q.unused_ms = image_garbage_ms(image_disk_excess(a->store));
     q.until_roomy = true;
-    if (bus_request_pb(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &nobody, NULL, &s) == 0) bus_end(s);
+    if (bus_request_pb(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &no_callbacks, NULL, &s) == 0)
+        bus_end(s);
 }

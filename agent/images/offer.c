@@ -13,7 +13,7 @@
 enum {
     TICKET_LEN = AGENT_IMAGES_TICKET_LEN,
     TAKE_BUDGET = 4096,
-    GUESTS_MAX = 4 * AGENT_IMAGES_SENDINGS_MAX
+    PEER_CONNECTIONS_MAX = 4 * AGENT_IMAGES_SENDINGS_MAX
 };
 
 struct offer {
@@ -23,48 +23,50 @@ struct offer {
     bool missing;
 };
 
-/* ---- who comes ---- */
+/* ---- peer connections ---- */
 
-static bool is_ticket(const struct agent_images_peer *o, const ProtobufCBinaryData *t) {
+static bool ticket_matches(const struct agent_images_peer *o, const ProtobufCBinaryData *t) {
     uint8_t differs = 0;
     if (t->len != TICKET_LEN) return false;
     for (size_t i = 0; i < TICKET_LEN; i++) differs |= t->data[i] ^ o->ticket[i];
     return !differs;
 }
 
-/* TICKET NULL: any one of that node. */
+/* With a NULL TICKET, any offer to C's node matches. */
 static struct agent_images_peer *offer_for(const struct agent_images *a, const struct bus_conn *c,
                                            const ProtobufCBinaryData *ticket) {
     struct bus_peer peer = bus_conn_peer(c);
     if (peer.role != ROLE_NODE && peer.role != ROLE_SCHEDULER) return NULL;
     list_each (it, &a->offers) {
         struct agent_images_peer *o = list_entry(it, struct agent_images_peer, link);
-        if (str_eq(o->node, peer.name) && (!ticket || is_ticket(o, ticket))) return o;
+        if (str_eq(o->node, peer.name) && (!ticket || ticket_matches(o, ticket))) return o;
     }
     return NULL;
 }
 
-/* The connections of C's node, after one has come or gone. 0 also without memory. */
-static uintptr_t count_guest(struct agent_images *a, const struct bus_conn *c, bool comes) {
+/* Updates and returns the number of connections from C's node. Returns 0 if out of memory. */
+static uintptr_t count_peer_connection(struct agent_images *a, const struct bus_conn *c,
+                                       bool opened) {
     const struct bus_peer peer = bus_conn_peer(c);
     uintptr_t n = (uintptr_t) map_get(&a->guests_of, peer.name);
-    n = comes ? n + 1 : n - (n > 0);
+    n = opened ? n + 1 : n - (n > 0);
     if (!n) (void) map_del(&a->guests_of, peer.name);
     return n && map_set(&a->guests_of, peer.name, (void *) n) == 0 ? n : 0;
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
     struct agent_images *a = ctx;
-    a->refs++; /* the bus may end later than its user */
-    uintptr_t own = count_guest(a, c, true);
-    if (++a->guests > GUESTS_MAX || !own || own > GUESTS_MAX / 2 || !offer_for(a, c, NULL))
+    a->refs++; /* the connection may outlive its owner */
+    uintptr_t own = count_peer_connection(a, c, true);
+    if (++a->guests > PEER_CONNECTIONS_MAX || !own || own > PEER_CONNECTIONS_MAX / 2 ||
+        !offer_for(a, c, NULL))
         bus_conn_close(c);
 }
 
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct agent_images *a = ctx;
     (void) why;
-    (void) count_guest(a, c, false);
+    (void) count_peer_connection(a, c, false);
     a->guests--;
     agent_images__unref(a);
 }
@@ -98,10 +100,10 @@ static int open_port(struct agent_images *a, struct err *err) {
     return r < 0 ? err_wrap(err, -EOPNOTSUPP, "cannot serve images to other nodes") : 0;
 }
 
-/* ---- the scheduler's word ---- */
+/* ---- offers from the scheduler ---- */
 
-static int name_guest(struct agent_images_peer *g, const char *node,
-                      const ProtobufCBinaryData *ticket, struct err *err) {
+static int init_peer(struct agent_images_peer *g, const char *node,
+                     const ProtobufCBinaryData *ticket, struct err *err) {
     if (ticket->len != TICKET_LEN || strlen(node) > CERT_NAME_MAX)
         return err_say(err, -EBADMSG,
                        "the scheduler's request to send data to another node is malformed");
@@ -117,7 +119,7 @@ struct bus *agent_images_bus(const struct agent_images *a) {
 int agent_images_expect(struct agent_images *a, struct agent_images_peer *g, const char *node,
                         const ProtobufCBinaryData *ticket, uint32_t *ret_port, struct err *err) {
     int r = open_port(a, err);
-    if (r == 0) r = name_guest(g, node, ticket, err);
+    if (r == 0) r = init_peer(g, node, ticket, err);
     if (r < 0) return r;
     list_add_tail(&a->offers, &g->link);
     *ret_port = (uint32_t) bus_listener_port(a->listener);
@@ -133,7 +135,7 @@ static void on_image_taken(struct agent_images_peer *g, struct bus_stream *s, ui
     agent_images__send(o->call.owner, s, g->node, o->digest, from);
 }
 
-static int run(struct images_call *call) {
+static int look_up_image(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
     char found[IMAGE_DIGEST_MAX];
     int r = image_resolve(call->owner->store, o->digest, found, &call->err);
@@ -141,7 +143,7 @@ static int run(struct images_call *call) {
     return o->missing ? 0 : r;
 }
 
-static void answer(struct images_call *call) {
+static void register_offer(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
     struct agent_images *a = call->owner;
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
@@ -164,11 +166,11 @@ static void offer_free(struct images_call *call) {
 }
 
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m) {
-    static const struct images_call_ops ops = {run, answer, offer_free};
+    static const struct images_call_ops ops = {look_up_image, register_offer, offer_free};
     struct agent_images_peer guest = {.takes = on_image_taken};
     struct err err = {0};
     int r = open_port(a, &err);
-    if (r == 0) r = name_guest(&guest, m->node, &m->ticket, &err);
+    if (r == 0) r = init_peer(&guest, m->node, &m->ticket, &err);
     if (r == 0 && strlen(m->digest) >= IMAGE_DIGEST_MAX)
         r = err_say(&err, -EBADMSG,
                     "the scheduler's request to send data to another node is malformed");

@@ -21,16 +21,16 @@ struct layer {
 
 struct pull {
     struct agent_images *owner;
-    struct fair_share place; /* in its owner's pulls */
+    struct fair_share place; /* in agent_images.pulls */
     const struct pull_ops *ops;
     void *ctx;
     struct job_thread *thread;
     int64_t began_ms;
-    bool gives_way; /* to another tenant */
+    bool preempted; /* in favour of another tenant */
     atomic_bool stopped;
 
-    /* The thread's: */
-    struct arena arena; /* of what follows */
+    /* Owned by the thread: */
+    struct arena arena; /* for the fields below */
     struct image_pull_request request;
     struct images_share share;
     const Orlop__ImageRef *ask;
@@ -43,7 +43,7 @@ struct pull {
     uv_mutex_t mutex; /* guards the rest */
     struct layer layers[IMAGE_LAYERS_MAX];
     size_t n;
-    bool brought; /* one that was not here, whether it has a place in the table or not */
+    bool downloaded; /* a layer was downloaded, even if LAYERS had no room for it */
     char digest[IMAGE_DIGEST_MAX], waiting[ERR_TEXT_MAX];
     bool digest_fresh, waiting_fresh;
 };
@@ -59,11 +59,11 @@ static struct layer *layer_of(struct pull *p, const char *id) {
     return l;
 }
 
-static void on_news(void *ctx, const struct image_pull_event *n) {
+static void on_pull_event(void *ctx, const struct image_pull_event *n) {
     struct pull *p = ctx;
     uv_mutex_lock(&p->mutex);
     struct layer *l = *n->layer.id ? layer_of(p, n->layer.id) : NULL;
-    p->brought |= *n->layer.id && n->layer.state == IMAGE_LAYER_DONE;
+    p->downloaded |= *n->layer.id && n->layer.state == IMAGE_LAYER_DONE;
     if (l) {
         l->state = n->layer.state;
         l->bytes = n->layer.bytes;
@@ -82,9 +82,9 @@ static bool on_stopped(void *ctx) {
     return atomic_load(&((struct pull *) ctx)->stopped);
 }
 
-/* DIGEST is what the name means here, if HERE. A tenant may not know it from its registry: that it is here is due to
- * somebody's login. */
-static bool is_good_enough(struct pull *p, bool here, const char *digest) {
+/* If HERE, the name resolves locally to DIGEST. Tenants always query the registry, because the
+ * local copy may have been pulled with another user's credentials. */
+static bool can_use_local(struct pull *p, bool here, const char *digest) {
     if (!here || p->request.share.tenant) return false;
     if (strchr(p->request.name, '@') || p->ask->ask == ORLOP__IMAGE_REF__ASK__MISSING) return true;
     int64_t age_ms = image_age_ms(p->owner->store, digest);
@@ -92,8 +92,8 @@ static bool is_good_enough(struct pull *p, bool here, const char *digest) {
            (uint64_t) age_ms <= p->ask->stale_ms;
 }
 
-/* What is only in its registry is known by digest and name. */
-static int describe(struct pull *p, const char *digest) {
+/* For an image that is only in its registry, just the digest and name are known. */
+static int describe_image(struct pull *p, const char *digest) {
     int r = image_inspect(p->owner->store, digest, &p->info, &p->err);
     if (r != -ENOENT) return r;
     p->remote = true;
@@ -106,20 +106,20 @@ static int ask(struct pull *p) {
     char digest[IMAGE_DIGEST_MAX] = "";
     int r = image_resolve(p->owner->store, p->request.name, digest, &p->err);
     if (r < 0 && r != -ENOENT) return r;
-    if (!is_good_enough(p, r == 0, digest)) {
+    if (!can_use_local(p, r == 0, digest)) {
         p->err = (struct err){0};
         r = image_resolve_remote(p->owner->store, &p->request, digest, &p->err);
     }
-    return r < 0 ? r : describe(p, digest);
+    return r < 0 ? r : describe_image(p, digest);
 }
 
-/* What others call it is not a tenant's to know. */
+/* A tenant must not learn the names that others gave the image. */
 static int keep_own_name(struct pull *p) {
     strv_fini(&p->info.names);
     return strv_add(&p->info.names, p->request.name);
 }
 
-static void run(void *ctx) {
+static void run_pull_thread(void *ctx) {
     struct pull *p = ctx;
     struct image_store *s = p->owner->store;
     p->result = p->try_login ? image_try_login(&p->request, &p->err)
@@ -131,8 +131,8 @@ static void run(void *ctx) {
 
 /* --- the loop -------------------------------------------------------------------------------- */
 
-/* Secrets do not stay in memory that others get. */
-static void forget(const char *s) {
+/* Keeps credentials out of freed memory. */
+static void wipe_string(const char *s) {
     union {
         const char *in;
         char *out;
@@ -141,8 +141,8 @@ static void forget(const char *s) {
 }
 
 static void pull_free(struct pull *p) {
-    forget(p->request.password);
-    forget(p->request.identity_token);
+    wipe_string(p->request.password);
+    wipe_string(p->request.identity_token);
     arena_fini(&p->arena);
     image_info_fini(&p->info);
     strv_fini(&p->share.in_use);
@@ -159,7 +159,7 @@ static void on_progress(void *ctx) {
 
 static void on_done(void *ctx) {
     struct pull *p = ctx;
-    if (p->gives_way && p->result == -ECANCELED)
+    if (p->preempted && p->result == -ECANCELED)
         p->result = err_say(
             &p->err, -EAGAIN,
             "the pull took too long while other tenants were waiting; pull again to resume it");
@@ -170,10 +170,10 @@ static void on_done(void *ctx) {
 }
 
 static const struct job_thread_ops thread_ops = {
-    .run = run, .progress = on_progress, .done = on_done};
+    .run = run_pull_thread, .progress = on_progress, .done = on_done};
 
-/* All strings, NULL when there is no memory for one. */
-static bool copy(struct pull *p, const struct pull_order *o) {
+/* Copies O's strings into P's arena. Returns false if out of memory. */
+static bool copy_request(struct pull *p, const struct pull_order *o) {
     struct image_pull_request *q = &p->request;
     const char *const from[] = {o->name,
                                 o->digest,
@@ -187,29 +187,30 @@ static bool copy(struct pull *p, const struct pull_order *o) {
         if (from[i] && !(*to[i] = arena_strdup(&p->arena, from[i]))) return false;
     if (!o->ask) return true;
     Orlop__ImageRef bare = *o->ask;
-    bare.login = NULL; /* it is above */
+    bare.login = NULL; /* copied above */
     p->ask = arena_copy(&p->arena, &bare.base);
     return p->ask != NULL;
 }
 
-/* The tenant who has pulled longest has had his turn: what has come of it stays for the next one. */
-static void end_a_turn(const struct agent_images *a) {
+/* Stops the oldest tenant pull if its time slice has expired. Its downloaded data is kept, so it
+ * can resume. */
+static void preempt_oldest_pull(const struct agent_images *a) {
     list_each (it, &a->pulls) {
         struct pull *p = container_of(list_entry(it, struct fair_share, node), struct pull, place);
         if (!p->place.owner.set) continue;
-        p->gives_way |= clock_mono_ms() - p->began_ms >= a->turn_ms;
-        if (p->gives_way) pull_stop(p);
+        p->preempted |= clock_mono_ms() - p->began_ms >= a->turn_ms;
+        if (p->preempted) pull_stop(p);
         return;
     }
 }
 
-/* A registry may take as long as it likes: what a tenant pulls is in nobody else's way. */
-static int check_share(const struct agent_images *a, const char *owner, struct err *err) {
+/* A registry can stall indefinitely, so the limits keep one tenant's pulls from blocking others. */
+static int check_pull_limits(const struct agent_images *a, const char *owner, struct err *err) {
     const struct share_count n = fair_share_count(&a->pulls, owner);
     const struct tenant_id tenant = tenant_of(owner);
     bool first = tenant.set && !n.tenant;
     if (first && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
-    if (first) end_a_turn(a);
+    if (first) preempt_oldest_pull(a);
     if (tenant.set && n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
         return err_say(err, -EBUSY, "this node is already pulling %zu images for tenant %s",
                        n.tenant, tenant.name);
@@ -221,13 +222,13 @@ static int check_share(const struct agent_images *a, const char *owner, struct e
 int pull_start(struct agent_images *a, const struct pull_order *o, const struct pull_ops *ops,
                void *ctx, struct pull **ret, struct err *err) {
     const char *owner = o->owner ? o->owner : "";
-    int r = check_share(a, owner, err);
+    int r = check_pull_limits(a, owner, err);
     if (r < 0) return r;
     struct pull *p = mem_zalloc(sizeof *p);
     if (!p) return err_set(err, -ENOMEM, "cannot pull an image");
     p->owner = a;
     p->began_ms = clock_mono_ms();
-    p->request.unnamed = tenant_of(owner).set; /* what a name means here is everybody's */
+    p->request.unnamed = tenant_of(owner).set; /* local image names are shared by all users */
     agent_images__share_init(&p->share, a, owner, o->image_bytes);
     p->request.share = p->share.of;
     p->ops = ops;
@@ -235,14 +236,14 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     p->push = o->push;
     p->try_login = o->try_login;
     p->request.all_platforms = o->all_platforms;
-    p->request.say = on_news;
+    p->request.say = on_pull_event;
     p->request.stopped = on_stopped;
     p->request.ctx = p;
     arena_init(&p->arena, AGENT_IMAGES_REQUEST_MAX * 2);
     uv_mutex_init(&p->mutex); /* cannot fail with default attributes */
     a->refs++;
     fair_share_take(&a->pulls, &p->place, owner);
-    r = copy(p, o) ? job_thread_start(a->loop, &thread_ops, p, &p->thread) : -ENOMEM;
+    r = copy_request(p, o) ? job_thread_start(a->loop, &thread_ops, p, &p->thread) : -ENOMEM;
     if (r < 0) {
         pull_free(p);
         return err_set(err, r, "cannot pull an image");
@@ -255,7 +256,7 @@ void pull_stop(struct pull *p) {
     atomic_store(&p->stopped, true);
 }
 
-/* --- news ------------------------------------------------------------------------------------ */
+/* --- progress --------------------------------------------------------------------------------- */
 
 static void fill_layer(const struct layer *l, struct pull_text *buf, Orlop__ImagePullAnswer *m) {
     static const Orlop__ImagePullLayer__State states[] = {
@@ -319,7 +320,7 @@ void pull_again(struct pull *p, const Orlop__ImagePullAnswer *m) {
 
 bool pull_was_here(struct pull *p) {
     uv_mutex_lock(&p->mutex);
-    bool here = !p->brought;
+    bool here = !p->downloaded;
     uv_mutex_unlock(&p->mutex);
     return here;
 }

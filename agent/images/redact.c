@@ -16,8 +16,9 @@ static bool blank_variables(json_t *env) {
     bool ok = true;
     for (size_t i = 0; ok && i < json_array_size(env); i++) {
         const char *text = json_string_value(json_array_get(env, i));
-        const char *is = text ? strchr(text, '=') : NULL;
-        if (is) ok = json_array_set_new(env, i, json_stringn(text, (size_t) (is + 1 - text))) == 0;
+        const char *equals = text ? strchr(text, '=') : NULL;
+        if (equals)
+            ok = json_array_set_new(env, i, json_stringn(text, (size_t) (equals + 1 - text))) == 0;
     }
     return ok;
 }
@@ -26,7 +27,7 @@ char *redact_image_config(const char *config_json) {
     auto_json json_t *doc = NULL;
     if (image__json_load(config_json, strlen(config_json), "config", &doc, NULL) < 0) return NULL;
     json_t *config = json_object_get(doc, "config"), *history = json_object_get(doc, "history");
-    /* -1: it was not there. */
+    /* json_object_del fails only if the key is absent. */
     (void) json_object_del(doc, "container_config");
     (void) json_object_del(doc, "moby.buildkit.buildinfo.v1"); /* a build's arguments */
     (void) json_object_del(config, "OnBuild");

@@ -10,20 +10,20 @@
 
 struct call {
     struct bus_stream *stream; /* NULL: closed */
-    struct pull *pull;         /* NULL: over */
+    struct pull *pull;         /* NULL: finished */
 };
 
-static void free_if_over(struct call *c) {
+static void free_if_done(struct call *c) {
     if (!c->stream && !c->pull) mem_free(c);
 }
 
-static void send_news(void *ctx, struct pull *p) {
+static void send_progress(void *ctx, struct pull *p) {
     const struct call *c = ctx;
     Orlop__ImagePullAnswer m;
     struct pull_text buf;
     while (c->stream && pull_next(p, &m, &buf)) {
         if (bus_send_pb(c->stream, &m.base) == 0) continue;
-        pull_again(p, &m); /* writable() follows, or the end */
+        pull_again(p, &m); /* on_writable retries, unless the stream closes */
         return;
     }
 }
@@ -36,8 +36,8 @@ static void answer_pull(const struct call *c, Orlop__ImageInfo *image) {
     bus_respond_pb(c->stream, &m.base);
 }
 
-static void finish(void *ctx, int result, const struct err *err, const struct image_info *info,
-                   bool remote, bool pulls) {
+static void finish_call(void *ctx, int result, const struct err *err, const struct image_info *info,
+                        bool remote, bool pulls) {
     struct call *c = ctx;
     if (c->stream && result < 0)
         bus_fail(c->stream, -result, "%s", err->text[0] ? err->text : err_text(result));
@@ -51,23 +51,23 @@ static void finish(void *ctx, int result, const struct err *err, const struct im
             bus_respond_pb(c->stream, &m.base);
     }
     c->pull = NULL;
-    free_if_over(c);
+    free_if_done(c);
 }
 
 static void on_pulled(void *ctx, int result, const struct err *err, const struct image_info *info,
                       bool remote) {
-    finish(ctx, result, err, info, remote, true);
+    finish_call(ctx, result, err, info, remote, true);
 }
 
-static void on_asked(void *ctx, int result, const struct err *err, const struct image_info *info,
-                     bool remote) {
-    finish(ctx, result, err, info, remote, false);
+static void on_resolved(void *ctx, int result, const struct err *err, const struct image_info *info,
+                        bool remote) {
+    finish_call(ctx, result, err, info, remote, false);
 }
 
 static void on_writable(void *ctx, struct bus_stream *s) {
     struct call *c = ctx;
     (void) s;
-    if (c->pull) send_news(c, c->pull);
+    if (c->pull) send_progress(c, c->pull);
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -76,14 +76,15 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) err;
     c->stream = NULL;
     if (c->pull) pull_stop(c->pull);
-    free_if_over(c);
+    free_if_done(c);
 }
 
-static void begin(struct agent_images *a, struct bus_stream *s, const struct pull_order *o) {
+static void start_registry_call(struct agent_images *a, struct bus_stream *s,
+                                const struct pull_order *o) {
     static const struct bus_stream_ops stream_ops = {
         .data = agent_images__no_data, .writable = on_writable, .closed = on_closed};
-    static const struct pull_ops pulls = {.news = send_news, .over = on_pulled},
-                                 asks = {.over = on_asked};
+    static const struct pull_ops pulls = {.news = send_progress, .over = on_pulled},
+                                 asks = {.over = on_resolved};
     struct err err = {0};
     struct call *c = mem_zalloc(sizeof *c);
     int r = c ? pull_start(a, o, o->ask || o->try_login ? &asks : &pulls, c, &c->pull, &err)
@@ -100,41 +101,42 @@ static void begin(struct agent_images *a, struct bus_stream *s, const struct pul
 void agent_images__pull(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePullRequest *m) {
     char owner[TENANT_FULL_MAX];
-    begin(a, s,
-          &(struct pull_order){.name = m->name,
-                               .platform = m->platform,
-                               .all_platforms = m->all_platforms,
-                               .image_bytes = m->image_bytes,
-                               .login = m->login,
-                               .owner = tenant_full(m->tenant, "", owner)});
+    start_registry_call(a, s,
+                        &(struct pull_order){.name = m->name,
+                                             .platform = m->platform,
+                                             .all_platforms = m->all_platforms,
+                                             .image_bytes = m->image_bytes,
+                                             .login = m->login,
+                                             .owner = tenant_full(m->tenant, "", owner)});
 }
 
 void agent_images__resolve(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m) {
     char owner[TENANT_FULL_MAX];
-    begin(a, s,
-          &(struct pull_order){.name = m->name,
-                               .platform = m->platform,
-                               .login = m->login,
-                               .ask = m,
-                               .owner = tenant_full(m->tenant, "", owner)});
+    start_registry_call(a, s,
+                        &(struct pull_order){.name = m->name,
+                                             .platform = m->platform,
+                                             .login = m->login,
+                                             .ask = m,
+                                             .owner = tenant_full(m->tenant, "", owner)});
 }
 
 void agent_images__push(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePushRequest *m) {
-    begin(a, s, &(struct pull_order){.name = m->name, .login = m->login, .push = true});
+    start_registry_call(a, s,
+                        &(struct pull_order){.name = m->name, .login = m->login, .push = true});
 }
 
-/* An image's name stands for its registry. */
+/* The pull code takes the registry from an image name, so this passes a dummy name. */
 void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
                              const Orlop__RegistryLogin *m) {
     char owner[TENANT_FULL_MAX];
     auto_free char *name = mem_printf("%s/any", m->registry);
     if (name)
-        begin(a, s,
-              &(struct pull_order){.name = name,
-                                   .login = m,
-                                   .try_login = true,
-                                   .owner = tenant_full(m->tenant, "", owner)});
+        start_registry_call(a, s,
+                            &(struct pull_order){.name = name,
+                                                 .login = m,
+                                                 .try_login = true,
+                                                 .owner = tenant_full(m->tenant, "", owner)});
     else
         bus_fail(s, ENOMEM, "out of memory");
 }

@@ -17,7 +17,7 @@ struct keep {
     bool missing;
 };
 
-static int run(struct images_call *call) {
+static int check_local_copy(struct images_call *call) {
     struct keep *k = container_of(call, struct keep, call);
     struct image_store *s = call->owner->store;
     char found[IMAGE_DIGEST_MAX];
@@ -38,7 +38,7 @@ static void on_fetched(void *ctx, int result, const struct err *err) {
     agent_images__called(&k->call);
 }
 
-static void answer(struct images_call *call) {
+static void respond_or_fetch(struct images_call *call) {
     struct keep *k = container_of(call, struct keep, call);
     struct agent_images *a = call->owner;
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
@@ -63,7 +63,7 @@ static void keep_free(struct images_call *call) {
 
 void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
                              const Orlop__ImageRef *m) {
-    static const struct images_call_ops ops = {run, answer, keep_free};
+    static const struct images_call_ops ops = {check_local_copy, respond_or_fetch, keep_free};
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};
     int r = image_digest_parse(m->name, hex, &err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The pool reads one chunk at a time, and the next only
- * after it is sent. An image that is still downloading is polled every AHEAD_MS. A node that reads nothing for
- * STALL_MS is disconnected to free its slot. */
+/* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The pool reads one chunk at a time,
+ * and the next only after it is sent. An image that is still downloading is polled every
+ * SPOOL_POLL_MS. A node that reads nothing for STALL_MS is disconnected to free its slot. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -13,26 +13,26 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { PIECE = 256 << 10, AHEAD_MS = 20, STALL_MS = 60000 };
+enum { CHUNK_BYTES = 256 << 10, SPOOL_POLL_MS = 20, STALL_MS = 60000 };
 
 struct sending {
-    struct list link;           /* in its owner's sendings */
-    char to[CERT_NAME_MAX + 1]; /* "": people */
+    struct list link;           /* in agent_images.sendings */
+    char to[CERT_NAME_MAX + 1]; /* the receiving node; "" for a client */
     struct agent_images *owner;
     struct bus_stream *stream; /* NULL: closed */
     struct image_export *image;
-    char digest[IMAGE_DIGEST_MAX]; /* "": those of NAMES, for people */
+    char digest[IMAGE_DIGEST_MAX]; /* "": IMAGE_SAVE of NAMES */
     struct strv names;
-    uint64_t at;             /* bytes of it that need not be sent, or were */
-    struct arrival *arrival; /* NULL: it is here */
-    int spool;               /* of the arrival */
-    int64_t ahead_ms;        /* since then nothing more has come of it; 0: it has */
-    struct timer timer;      /* AHEAD_MS, STALL_MS */
+    uint64_t at;             /* offset of the next byte to send */
+    struct arrival *arrival; /* the incoming download; NULL if the image is stored */
+    int spool;               /* ARRIVAL's file */
+    int64_t starved_ms;      /* when the spool ran out of data; 0 while it has some */
+    struct timer timer;      /* SPOOL_POLL_MS, STALL_MS */
     struct workq_job job;
     bool working;
-    ssize_t n; /* of the piece; not sent yet */
+    ssize_t n; /* unsent bytes in CHUNK, or a negative errno */
     struct err err;
-    uint8_t piece[PIECE];
+    uint8_t chunk[CHUNK_BYTES];
 };
 
 static void close_done(void *ctx) {
@@ -45,12 +45,12 @@ static void close_done(void *ctx) {
     mem_free(s);
 }
 
-/* It may wait for the store's lock. */
+/* Runs in the pool, because it may block on the store's lock. */
 static void close_run(void *ctx) {
     image_export_close(((struct sending *) ctx)->image);
 }
 
-static void end(struct sending *s) {
+static void close_sending(struct sending *s) {
     s->working = true;
     timer_stop(&s->timer);
     workq_queue(&s->owner->threads, &s->job, "", close_run, close_done, s);
@@ -65,23 +65,23 @@ static int open_images(struct sending *s) {
 
 static ssize_t read_image(struct sending *s) {
     int r = open_images(s);
-    return r < 0 ? r : image_export_read(s->image, s->piece, PIECE, &s->err);
+    return r < 0 ? r : image_export_read(s->image, s->chunk, CHUNK_BYTES, &s->err);
 }
 
 static ssize_t read_spool(struct sending *s) {
-    ssize_t n = pread(s->spool, s->piece, PIECE, (off_t) s->at);
+    ssize_t n = pread(s->spool, s->chunk, CHUNK_BYTES, (off_t) s->at);
     return n < 0 ? err_set(&s->err, -errno, "cannot read the partially received image") : n;
 }
 
-static void run(void *ctx) {
+static void read_chunk(void *ctx) {
     struct sending *s = ctx;
     s->n = s->arrival ? read_spool(s) : read_image(s);
 }
 
-static void next(struct sending *s);
+static void queue_read(struct sending *s);
 
-static void on_ahead(void *ctx) {
-    next(ctx);
+static void on_spool_poll(void *ctx) {
+    queue_read(ctx);
 }
 
 static void on_stall(void *ctx) {
@@ -89,8 +89,8 @@ static void on_stall(void *ctx) {
     bus_fail(s->stream, ETIMEDOUT, "the receiver read no image data for %d s", STALL_MS / 1000);
 }
 
-static void send_piece(struct sending *s) {
-    int r = bus_send(s->stream, s->piece, (size_t) s->n);
+static void send_chunk(struct sending *s) {
+    int r = bus_send(s->stream, s->chunk, (size_t) s->n);
     if (r == -EAGAIN) {
         if (*s->digest) timer_start(&s->timer, s->owner->loop, STALL_MS, on_stall, s);
         return;
@@ -98,62 +98,62 @@ static void send_piece(struct sending *s) {
     timer_stop(&s->timer);
     s->at += (uint64_t) s->n;
     s->n = 0;
-    s->ahead_ms = 0;
+    s->starved_ms = 0;
     if (r < 0)
         bus_fail(s->stream, r, "cannot send image data");
     else
-        next(s);
+        queue_read(s);
 }
 
-static void look_again(struct sending *s) {
+static void wait_for_spool(struct sending *s) {
     int64_t now = clock_mono_ms();
-    if (!s->ahead_ms) s->ahead_ms = now;
-    if (now - s->ahead_ms > STALL_MS)
+    if (!s->starved_ms) s->starved_ms = now;
+    if (now - s->starved_ms > STALL_MS)
         bus_fail(s->stream, EPIPE, "the source node's own download of the image stalled");
     else
-        timer_start(&s->timer, s->owner->loop, AHEAD_MS, on_ahead, s);
+        timer_start(&s->timer, s->owner->loop, SPOOL_POLL_MS, on_spool_poll, s);
 }
 
-static void no_more(struct sending *s) {
+static void on_end_of_data(struct sending *s) {
     int r = s->arrival ? incoming_reached(s->arrival, s->at) : 1;
     if (r < 0)
         bus_fail(s->stream, r, "the source node's own download of the image failed");
     else if (r == 0)
-        look_again(s);
+        wait_for_spool(s);
     else
         bus_end(s->stream);
 }
 
-static void done(void *ctx) {
+static void on_chunk_read(void *ctx) {
     struct sending *s = ctx;
     s->working = false;
     if (!s->stream)
-        end(s);
+        close_sending(s);
     else if (s->n < 0)
         bus_fail(s->stream, (int) -s->n, "%s", s->err.text);
     else if (s->n == 0)
-        no_more(s);
+        on_end_of_data(s);
     else
-        send_piece(s);
+        send_chunk(s);
 }
 
-static void next(struct sending *s) {
+static void queue_read(struct sending *s) {
     int fd = s->arrival && s->spool < 0 ? incoming_open(s->arrival) : s->spool;
     if (fd == -EAGAIN) {
-        look_again(s);
+        wait_for_spool(s);
     } else if (s->arrival && fd < 0) {
         bus_fail(s->stream, fd, "the source node's own download of the image failed");
     } else {
         s->spool = fd;
         s->working = true;
-        workq_queue(&s->owner->threads, &s->job, "", run, done, s);
+        workq_queue(&s->owner->threads, &s->job, "", read_chunk, on_chunk_read, s);
     }
 }
 
 static void on_writable(void *ctx, struct bus_stream *stream) {
     struct sending *s = ctx;
     (void) stream;
-    if (!s->working && s->n > 0) send_piece(s);
+    if (!s->working && s->n > 0) send_chunk(s);
 }
 
 static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -161,13 +161,14 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     (void) stream;
     (void) err;
     s->stream = NULL;
-    if (!s->working) end(s);
+    if (!s->working) close_sending(s);
 }
 
 static const struct bus_stream_ops ops = {
     .data = agent_images__no_data, .writable = on_writable, .closed = on_closed};
 
-/* Who takes may be as slow as it likes: that keeps no other from its first one. */
+/* A node's first transfer may use extra slots, so that slow receivers do not lock out other
+ * nodes. */
 bool agent_images__may_send(const struct agent_images *a, const char *to) {
     size_t all = 0, own = 0;
     list_each (it, &a->sendings) {
@@ -177,7 +178,7 @@ bool agent_images__may_send(const struct agent_images *a, const char *to) {
     return all < (own ? AGENT_IMAGES_SENDINGS_MAX : 2 * AGENT_IMAGES_SENDINGS_MAX);
 }
 
-/* NULL and a failed stream: there is no room for more. */
+/* At the transfer limit, fails STREAM and returns NULL. */
 static struct sending *sending_new(struct agent_images *a, struct bus_stream *stream,
                                    const char *to) {
     struct sending *s = agent_images__may_send(a, to) ? mem_zalloc(sizeof *s) : NULL;
@@ -204,7 +205,7 @@ void agent_images__send(struct agent_images *a, struct bus_stream *stream, const
     s->at = from;
     s->arrival = incoming_find(&a->arrivals, digest);
     if (s->arrival) s->arrival->refs++;
-    next(s);
+    queue_read(s);
 }
 
 void agent_images__save(struct agent_images *a, struct bus_stream *stream, char *const *names,
@@ -216,5 +217,5 @@ void agent_images__save(struct agent_images *a, struct bus_stream *stream, char 
     if (r < 0)
         bus_fail(stream, -r, "out of memory");
     else
-        next(s);
+        queue_read(s);
 }

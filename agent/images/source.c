@@ -21,17 +21,17 @@ struct source {
     const struct source_ops *ops; /* NULL: it has ended */
     void *ctx;
     char digest[IMAGE_DIGEST_MAX];
-    struct bus_conn *scheduler; /* NULL: it is lost */
-    struct bus_stream *asked;   /* NULL: no question is open */
-    bool told;
+    struct bus_conn *scheduler;        /* NULL: it is lost */
+    struct bus_stream *source_request; /* the open IMAGE_SOURCE stream, or NULL */
+    bool answered;
     struct bus_conn *node; /* NULL: none is dialed */
     char name[CERT_NAME_MAX + 1];
     uint8_t ticket[TICKET_MAX];
     size_t n_ticket;
     uint64_t from;
     unsigned tries;
-    bool moved;         /* since the last look */
-    struct timer timer; /* DIAL_MS, then SOURCE_STALL_MS again and again */
+    bool progressed;    /* data arrived since the last stall check */
+    struct timer timer; /* DIAL_MS once, then every SOURCE_STALL_MS */
     unsigned refs;      /* the caller, and connections with a pending callback */
 };
 
@@ -51,55 +51,55 @@ struct source *source_new(struct agent_images *a, const char *digest, const stru
     return s;
 }
 
-static void hang_up(struct source *s) {
+static void disconnect_node(struct source *s) {
     timer_stop(&s->timer);
     if (s->node) bus_conn_close(s->node);
     s->node = NULL;
 }
 
-static void fail(struct source *s, int code, const char *text) {
+static void fail_source(struct source *s, int code, const char *text) {
     struct err err = {0};
     err_say(&err, code, "%s", text);
-    hang_up(s);
+    disconnect_node(s);
     s->ops->failed(s->ctx, &err);
 }
 
-static void on_look(void *ctx) {
+static void check_stall(void *ctx) {
     struct source *s = ctx;
-    bool moved = s->moved;
-    s->moved = false;
-    if (!moved) s->ops->stalled(s->ctx);
+    bool progressed = s->progressed;
+    s->progressed = false;
+    if (!progressed) s->ops->stalled(s->ctx);
 }
 
-static void opened(struct source *s, struct bus_stream *stream) {
+static void watch_stream(struct source *s, struct bus_stream *stream) {
     bus_end(stream);
-    s->moved = true;
-    timer_repeat(&s->timer, s->owner->loop, SOURCE_STALL_MS, SOURCE_STALL_MS, on_look, s);
+    s->progressed = true;
+    timer_repeat(&s->timer, s->owner->loop, SOURCE_STALL_MS, SOURCE_STALL_MS, check_stall, s);
     s->ops->opened(s->ctx, stream);
 }
 
-/* ---- by the scheduler ---- */
+/* ---- through the scheduler ---- */
 
-/* It gives an image from its first byte on. */
-static void fetch(struct source *s) {
+/* The relay cannot resume: it always starts at the first byte. */
+static void fetch_via_scheduler(struct source *s) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     struct bus_stream *stream;
-    hang_up(s);
+    disconnect_node(s);
     ref.name = s->digest;
     int r = s->from ? -EAGAIN : -ENOTCONN;
     if (!s->from && s->scheduler)
         r = bus_request_pb(s->scheduler, ORLOP__METHOD__IMAGE_FETCH, &ref.base, s->ops->stream,
                            s->ctx, &stream);
     if (r < 0) {
-        fail(s, r, "no reachable node has the rest of the image");
+        fail_source(s, r, "no reachable node has the rest of the image");
         return;
     }
-    opened(s, stream);
+    watch_stream(s, stream);
 }
 
 /* ---- from a node ---- */
 
-static void take(struct source *s) {
+static void fetch_from_node(struct source *s) {
     Orlop__ImageTake m = ORLOP__IMAGE_TAKE__INIT;
     struct bus_stream *stream;
     m.ticket = (ProtobufCBinaryData){s->n_ticket, s->ticket};
@@ -108,47 +108,47 @@ static void take(struct source *s) {
     int r = bus_request_pb(s->node, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, s->ops->stream,
                            s->ctx, &stream);
     if (r < 0) {
-        fetch(s);
+        fetch_via_scheduler(s);
         return;
     }
-    opened(s, stream);
+    watch_stream(s, stream);
 }
 
-static bool ask_again(struct source *s);
+static bool request_other_source(struct source *s);
 
-/* The scheduler gives no rest of an image. */
-static void not_reached(struct source *s, const char *why) {
+/* A partial transfer tries another node, because the relay cannot resume it. */
+static void on_unreachable(struct source *s, const char *why) {
     log_info("image.source", "image=%s node=%s err=\"%s\" next=\"%s\"", s->digest, s->name, why,
              s->from ? "try another node" : "relay through the scheduler");
-    if (!s->from || !ask_again(s)) fetch(s);
+    if (!s->from || !request_other_source(s)) fetch_via_scheduler(s);
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
     struct source *s = ctx;
     if (c != s->node) return;
     if (str_eq(bus_conn_peer(c).name, s->name))
-        take(s);
+        fetch_from_node(s);
     else
-        not_reached(s, "a different node responded at that address");
+        on_unreachable(s, "a different node responded at that address");
 }
 
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
     struct source *s = ctx;
-    if (c == s->node) not_reached(s, why->text);
+    if (c == s->node) on_unreachable(s, why->text);
 }
 
-/* The stream has been told already. */
+/* The stream's close callback has already run. */
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct source *s = ctx;
     (void) why;
     if (c == s->node)
-        hang_up(s); /* and comes back here */
+        disconnect_node(s); /* causes a second call, which drops the reference */
     else
         unref(s);
 }
 
-static void on_late(void *ctx) {
-    not_reached(ctx, "no response");
+static void on_dial_timeout(void *ctx) {
+    on_unreachable(ctx, "no response");
 }
 
 static void dial(struct source *s, const char *address) {
@@ -159,50 +159,53 @@ static void dial(struct source *s, const char *address) {
     snprintf(url, sizeof url, "node://%s", address);
     if (bus_dial(s->owner->self.bus, url, &ops, s, &s->node, &err) < 0) {
         s->node = NULL;
-        not_reached(s, err.text);
+        on_unreachable(s, err.text);
         return;
     }
     s->refs++;
-    timer_start(&s->timer, s->owner->loop, DIAL_MS, on_late, s);
+    timer_start(&s->timer, s->owner->loop, DIAL_MS, on_dial_timeout, s);
 }
 
-/* ---- the scheduler's answer ---- */
+/* ---- the IMAGE_SOURCE request ---- */
 
-static void on_told(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_source_response(void *ctx, struct bus_stream *stream, const uint8_t *body,
+                               size_t len) {
     struct source *s = ctx;
     struct arena a;
     arena_init(&a, ANSWER_BUDGET);
     const Orlop__ImageSource *m = arena_unpack(&a, &orlop__image_source__descriptor, body, len);
-    if (!m || s->told || m->ticket.len > sizeof s->ticket) {
+    if (!m || s->answered || m->ticket.len > sizeof s->ticket) {
         bus_fail(stream, EBADMSG, "malformed response");
     } else {
-        s->told = true;
+        s->answered = true;
         snprintf(s->name, sizeof s->name, "%s", m->node);
         if (m->ticket.len) memcpy(s->ticket, m->ticket.data, m->ticket.len);
         s->n_ticket = m->ticket.len;
         if (*m->address)
             dial(s, m->address);
         else
-            fetch(s);
+            fetch_via_scheduler(s);
     }
     arena_fini(&a);
 }
 
-static void on_asked_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_source_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct source *s = ctx;
     (void) stream;
-    s->asked = NULL;
-    if (err->code != -ENOSYS) s->scheduler = NULL; /* nothing says any more that it is there */
-    if (s->told) return;
-    s->told = true;
+    s->source_request = NULL;
+    /* The pointer is only known to be valid while the stream is open. */
+    if (err->code != -ENOSYS) s->scheduler = NULL;
+    if (s->answered) return;
+    s->answered = true;
     if (err->code == -ENOSYS)
-        fetch(s);
+        fetch_via_scheduler(s);
     else
-        fail(s, err->code, err->text);
+        fail_source(s, err->code, err->text);
 }
 
-static void ask(struct source *s) {
-    static const struct bus_stream_ops ops = {.data = on_told, .closed = on_asked_closed};
+static void request_source(struct source *s) {
+    static const struct bus_stream_ops ops = {.data = on_source_response,
+                                              .closed = on_source_request_closed};
     Orlop__ImageWanted m = ORLOP__IMAGE_WANTED__INIT;
     union {
         const char *in;
@@ -211,60 +214,60 @@ static void ask(struct source *s) {
     m.digest = s->digest;
     m.node = node.out;
     m.not_from = s->name;
-    s->told = false;
+    s->answered = false;
     int r = bus_request_pb(s->scheduler, ORLOP__IMAGES_METHOD__IMAGE_SOURCE, &m.base, &ops, s,
-                           &s->asked);
+                           &s->source_request);
     if (r == 0) return;
-    s->asked = NULL;
-    fail(s, r, "cannot ask the scheduler which node has the image");
+    s->source_request = NULL;
+    fail_source(s, r, "cannot ask the scheduler which node has the image");
 }
 
-/* Its end is nothing to us any more. */
-static void close_question(struct source *s, bool whole) {
-    static const struct bus_stream_ops nobody = {0};
-    if (!s->asked) return;
-    bus_stream_accept(s->asked, &nobody, NULL);
+/* Removes the callbacks first, so that the close is not reported. */
+static void close_source_request(struct source *s, bool whole) {
+    static const struct bus_stream_ops no_callbacks = {0};
+    if (!s->source_request) return;
+    bus_stream_accept(s->source_request, &no_callbacks, NULL);
     if (whole)
-        bus_end(s->asked);
+        bus_end(s->source_request);
     else
-        bus_cancel(s->asked);
-    s->asked = NULL;
+        bus_cancel(s->source_request);
+    s->source_request = NULL;
 }
 
-/* ---- */
+/* ---- interface ---- */
 
 void source_begin(struct source *s, struct bus_conn *scheduler) {
     s->scheduler = scheduler;
     if (s->owner->self.bus)
-        ask(s);
+        request_source(s);
     else
-        fetch(s);
+        fetch_via_scheduler(s);
 }
 
-static bool ask_again(struct source *s) {
-    if (!s->asked || ++s->tries == TRIES) return false;
-    hang_up(s);
-    close_question(s, false);
-    ask(s);
+static bool request_other_source(struct source *s) {
+    if (!s->source_request || ++s->tries == TRIES) return false;
+    disconnect_node(s);
+    close_source_request(s, false);
+    request_source(s);
     return true;
 }
 
 void source_moved(struct source *s) {
-    if (s) s->moved = true;
+    if (s) s->progressed = true;
 }
 
 bool source_again(struct source *s, uint64_t from) {
-    if (!s->node && !from) return false; /* by the scheduler, who has nothing of it */
+    if (!s->node && !from) return false; /* the relay has delivered nothing */
     log_info("image.source", "image=%s node=%s bytes=%llu next=\"try another node\"", s->digest,
              s->name, (unsigned long long) from);
     s->from = from;
-    return ask_again(s);
+    return request_other_source(s);
 }
 
 void source_end(struct source *s, bool whole) {
     if (!s) return;
     s->ops = NULL;
-    hang_up(s);
-    close_question(s, whole);
+    disconnect_node(s);
+    close_source_request(s, whole);
     unref(s);
 }

@@ -6,16 +6,16 @@
 struct images_use {
     struct workq_job job;
     struct agent_images *owner;
-    bool measuring; /* MEASURED and RESULT are the pool's */
+    bool measuring; /* the pool owns MEASURED and RESULT meanwhile */
     struct image_taken measured;
     int result;
-    uint64_t changes; /* of the store, when the last measuring began */
+    uint64_t changes; /* the store's change counter when the last measurement began */
     struct arena arena;
-    Orlop__ImageUse *told; /* in ARENA; NULL: nothing is measured yet */
-    uint64_t serial;       /* of TOLD */
+    Orlop__ImageUse *report; /* in ARENA; NULL: nothing is measured yet */
+    uint64_t serial;         /* incremented when REPORT is replaced */
 };
 
-static Orlop__ImageUse *describe(const struct map *tenants, struct arena *a) {
+static Orlop__ImageUse *build_report(const struct map *tenants, struct arena *a) {
     Orlop__ImageUse *m = arena_alloc(a, sizeof *m);
     const char *tenant;
     void *bytes;
@@ -33,7 +33,7 @@ static Orlop__ImageUse *describe(const struct map *tenants, struct arena *a) {
     return m;
 }
 
-static void measure(void *ctx) {
+static void measure_tenants(void *ctx) {
     struct images_use *u = ctx;
     u->result = image_taken_measure(u->owner->store, &u->measured);
 }
@@ -41,10 +41,10 @@ static void measure(void *ctx) {
 static void on_measured(void *ctx) {
     struct images_use *u = ctx;
     u->measuring = false;
-    u->told = NULL; /* without memory: again with the next question */
+    u->report = NULL; /* if it stays NULL, the next request measures again */
     arena_fini(&u->arena);
     arena_init(&u->arena, AGENT_IMAGES_ANSWER_MAX);
-    if (u->result == 0) u->told = describe(&u->measured.tenants, &u->arena);
+    if (u->result == 0) u->report = build_report(&u->measured.tenants, &u->arena);
     u->serial++;
     agent_images__unref(u->owner);
 }
@@ -54,15 +54,15 @@ Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) 
     struct images_use *u = a->use;
     if (!u) return NULL;
     uint64_t changes = image_taken_changes(a->store);
-    if (!u->measuring && (!u->told || u->changes != changes)) {
+    if (!u->measuring && (!u->report || u->changes != changes)) {
         u->owner = a;
         u->changes = changes;
         u->measuring = true;
         a->refs++;
-        workq_queue(&a->walks, &u->job, "", measure, on_measured, u);
+        workq_queue(&a->walks, &u->job, "", measure_tenants, on_measured, u);
     }
     *ret_serial = u->serial;
-    return u->told;
+    return u->report;
 }
 
 void agent_images__forget_use(struct agent_images *a) {

@@ -26,7 +26,8 @@ static void *copy_of(struct arena *a, const void *from, size_t size) {
     return memcpy(core_must(arena_alloc(a, size)), from, size);
 }
 
-static Orlop__ViewService *filter(const struct core *c, Orlop__ViewService *s, struct arena *a) {
+static Orlop__ViewService *filter_endpoints(const struct core *c, Orlop__ViewService *s,
+                                            struct arena *a) {
     const Orlop__ViewNetwork *n = desired_net_network(c->store, s->network);
     if (!n || s->n_endpoints < 2) return s;
     auto_free const Orlop__ViewRoute **failed =
@@ -54,7 +55,7 @@ bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size
     bool any = false;
     arena_init(storage, SIZE_MAX / 2); /* the copies are smaller than the view */
     for (size_t i = 0; map_len(&c->unreachable) && i < n; i++) {
-        Orlop__ViewService *s = filter(c, services[i], storage);
+        Orlop__ViewService *s = filter_endpoints(c, services[i], storage);
         any |= s != services[i];
         services[i] = s;
     }

@@ -63,10 +63,11 @@ static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__
 
 static int add_local(struct wanted *w, const struct astore *s, const struct astore_task *t) {
     if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return 0;
-    size_t first = w->n_local, asks = SIZE_MAX; /* by the default route: prepare_task_links */
+    /* DNS queries use the default route; see prepare_task_links. */
+    size_t first = w->n_local, asks = SIZE_MAX;
     for (size_t i = 0; i < t->spec->n_addresses; i++) {
         const Orlop__ViewNetwork *n = desired_net_network(s, t->spec->addresses[i]->network);
-        if (!n) continue; /* its network is gone from the view, and so is it soon */
+        if (!n) continue; /* the network was removed, and the task will follow */
         if (n->macvlan) continue;
         if (!n->internal && asks == SIZE_MAX) asks = w->n_local;
         char *id = w->ids[w->n_local];
@@ -83,12 +84,12 @@ static int add_local(struct wanted *w, const struct astore *s, const struct asto
 
 /* ---- published ports ---- */
 
-static int by_place(const void *a, const void *b) {
+static int by_pointer(const void *a, const void *b) {
     const Orlop__Port *const *x = a, *const *y = b;
     return ((uintptr_t) *x > (uintptr_t) *y) - ((uintptr_t) *x < (uintptr_t) *y);
 }
 
-static int note_forwarded(struct wanted *w, const struct ports *p) {
+static int collect_forwarded(struct wanted *w, const struct ports *p) {
     size_t n = 0;
     for (size_t i = 0; i < w->n_services; i++) n += w->services[i]->n_ports;
     if (!n) return 0;
@@ -98,16 +99,16 @@ static int note_forwarded(struct wanted *w, const struct ports *p) {
         for (size_t k = 0; k < w->services[i]->n_ports; k++)
             if (ports_forwards(p, w->services[i]->ports[k]))
                 w->forwarded[w->n_forwarded++] = w->services[i]->ports[k];
-    if (w->n_forwarded) qsort(w->forwarded, w->n_forwarded, sizeof *w->forwarded, by_place);
+    if (w->n_forwarded) qsort(w->forwarded, w->n_forwarded, sizeof *w->forwarded, by_pointer);
     return 0;
 }
 
 bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port) {
     return w->n_forwarded &&
-           bsearch(&port, w->forwarded, w->n_forwarded, sizeof port, by_place) != NULL;
+           bsearch(&port, w->forwarded, w->n_forwarded, sizeof port, by_pointer) != NULL;
 }
 
-/* ---- */
+/* ---- the desired state ---- */
 
 static void put_routed_first(struct wanted *w, const struct astore *s) {
     for (size_t i = 0; i < w->n_networks; i++) {
@@ -125,7 +126,7 @@ static void put_routed_first(struct wanted *w, const struct astore *s) {
     }
 }
 
-static struct wanted begin(const struct astore *s, bool whole) {
+static struct wanted wanted_from_store(const struct astore *s, bool whole) {
     const struct astore_info *i = astore_info(s);
     return (struct wanted){.idx = i->idx,
                            .whole = whole,
@@ -140,7 +141,7 @@ int desired_net_all(struct wanted *ret, const struct astore *s, const struct por
     size_t addresses = count_addresses(astore_tasks(s));
     const char *key;
     void *value;
-    *ret = begin(s, true);
+    *ret = wanted_from_store(s, true);
     ret->ports = true;
     ret->networks = mem_array(map_len(networks), sizeof *ret->networks);
     ret->services = mem_array(map_len(services), sizeof *ret->services);
@@ -157,10 +158,10 @@ int desired_net_all(struct wanted *ret, const struct astore *s, const struct por
     put_routed_first(ret, s);
     for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);)
         if (add_local(ret, s, value) < 0) return -ENOMEM;
-    return note_forwarded(ret, p);
+    return collect_forwarded(ret, p);
 }
 
-/* Those that are there, and the ids of the others. */
+/* Adds the changed services that still exist, and the IDs of the deleted ones. */
 static void add_services(struct wanted *w, const struct astore *s, const struct store_changes *c) {
     for (size_t i = 0; i < c->n_services; i++) {
         char key[24];
@@ -175,7 +176,7 @@ static void add_services(struct wanted *w, const struct astore *s, const struct 
 
 int desired_net_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
                         const struct store_changes *c) {
-    *ret = begin(s, false);
+    *ret = wanted_from_store(s, false);
     ret->ports = c->ports;
     ret->services = mem_array(c->n_services, sizeof *ret->services);
     ret->services_gone = mem_array(c->n_services, sizeof *ret->services_gone);
@@ -193,7 +194,7 @@ int desired_net_changes(struct wanted *ret, const struct astore *s, const struct
         const struct astore_task *t = astore_task(s, c->tasks.v[i]);
         if (t && add_local(ret, s, t) < 0) return -ENOMEM;
     }
-    return note_forwarded(ret, p);
+    return collect_forwarded(ret, p);
 }
 
 void desired_net_fini(struct wanted *w) {

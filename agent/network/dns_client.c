@@ -12,11 +12,11 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 
-enum { LINK_LOCAL_LEN = 16, PLACES_MAX = 8192, DNS_PORT = 53 };
+enum { LINK_LOCAL_LEN = 16, CACHE_MAX = 8192, DNS_PORT = 53 };
 static const uint32_t link_local = 0xa9fe0000; /* 169.254.0.0 */
 
-/* A later task of its slot has another address. One that has ended has its own until it is gone: who shares its
- * network asks by it. */
+/* An exited task keeps its address until it is gone, because containers that share its network
+ * namespace still query from it. Its replacement gets another address. */
 static bool has_address(const struct astore_task *t, uint32_t address) {
     bool gone = t->end && t->end->gone;
     for (size_t k = 0; !gone && k < t->spec->n_addresses; k++)
@@ -24,7 +24,8 @@ static bool has_address(const struct astore_task *t, uint32_t address) {
     return false;
 }
 
-/* For each question, of which a tenant sends as many as it likes: so first where the task was last time. */
+/* Runs for every query, at a rate that tenants control, so PLACES caches each task's position in
+ * the map. */
 const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *places,
                                        uint32_t address) {
     char key[STR_IPV4_MAX];
@@ -35,34 +36,35 @@ const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *plac
         do
             if (!map_next(tasks, &at, NULL, &t)) return NULL;
         while (!has_address(t, address));
-        if (map_len(places) == PLACES_MAX) map_fini(places);
-        (void) !map_set(places, key, (void *) (uintptr_t) (at - 1)); /* else it is searched again */
+        if (map_len(places) == CACHE_MAX) map_fini(places);
+        (void) !map_set(places, key, (void *) (uintptr_t) (at - 1)); /* only a cache */
     }
     return ((const struct astore_task *) t)->spec;
 }
 
-static bool is_in(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
+static bool in_subnet(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
     return value_subnets_overlap(address, 32, subnet, prefix_len);
 }
 
-static bool is_on(const Orlop__TaskSpec *task, uint32_t network) {
+static bool is_on_network(const Orlop__TaskSpec *task, uint32_t network) {
     for (size_t i = 0; i < task->n_addresses; i++)
         if (task->addresses[i]->network == network) return true;
     return false;
 }
 
-static bool reaches(const Orlop__TaskSpec *task, const struct map *networks, const struct pools *p,
-                    uint32_t server) {
+static bool reaches_by_ipv4(const Orlop__TaskSpec *task, const struct map *networks,
+                            const struct pools *p, uint32_t server) {
     void *value;
     for (size_t i = 0; map_next(networks, &i, NULL, &value);) {
         const Orlop__ViewNetwork *n = ((const struct astore_object *) value)->message;
-        if (is_in(server, n->subnet, n->prefix_len)) return is_on(task, n->id);
+        if (in_subnet(server, n->subnet, n->prefix_len)) return is_on_network(task, n->id);
     }
-    return !is_in(server, p->networks, p->networks_len) && !is_in(server, p->vips, p->vips_len) &&
-           !is_in(server, link_local, LINK_LOCAL_LEN);
+    return !in_subnet(server, p->networks, p->networks_len) &&
+           !in_subnet(server, p->vips, p->vips_len) &&
+           !in_subnet(server, link_local, LINK_LOCAL_LEN);
 }
 
-/* Also of ::ffff:a.b.c.d. False: SERVER has none. */
+/* Also accepts ::ffff:a.b.c.d. Returns false if SERVER is not an IPv4 address. */
 static bool ipv4_of(const char *server, uint32_t *ret) {
     struct in6_addr a;
     if (str_to_ipv4(server, ret) == 0) return true;
@@ -125,7 +127,7 @@ enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map 
 static bool is_local(const Orlop__TaskSpec *task, const struct map *networks, uint32_t server) {
     for (size_t i = 0; i < task->n_addresses; i++) {
         const Orlop__ViewNetwork *n = network_at(task, i, networks);
-        if (n && is_in(server, n->subnet, n->prefix_len)) return true;
+        if (n && in_subnet(server, n->subnet, n->prefix_len)) return true;
     }
     return server >> 24 == IN_LOOPBACKNET;
 }
@@ -156,7 +158,7 @@ size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *network
     for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++) {
         if (!policies_allow(task, networks, s->dns[i])) continue;
         if (!tenant_of(task->app).set ||
-            (ipv4_of(s->dns[i], &address) ? reaches(task, networks, pools, address)
+            (ipv4_of(s->dns[i], &address) ? reaches_by_ipv4(task, networks, pools, address)
                                           : reaches_by_ipv6(networks, s->dns[i])))
             ret[n++] = s->dns[i];
     }

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
 
-static int add(struct faults *f, enum fault_kind kind, uint64_t id, const char *why) {
+static int add_fault(struct faults *f, enum fault_kind kind, uint64_t id, const char *why) {
     if (vec_reserve(f, 1) < 0) return -ENOMEM;
     struct fault *new = &f->v[f->n++];
     new->kind = kind;
@@ -23,20 +23,20 @@ int faults_find(struct faults *ret, struct net *n, const struct wanted *w) {
         uint32_t id = w->networks[i]->id;
         if (!net_refuses(n, id)) continue;
         if (net_check_refused(n, id, &err) == 0) err.text[0] = 0;
-        r = add(ret, FAULT_NETWORK, id, err.text);
+        r = add_fault(ret, FAULT_NETWORK, id, err.text);
     }
     for (size_t i = 0; r == 0 && i < w->n_services; i++) {
         struct err err = {0};
         if (net_check_service(n, w->services[i]->id, &err) < 0)
-            r = add(ret, FAULT_SERVICE, w->services[i]->id, err.text);
+            r = add_fault(ret, FAULT_SERVICE, w->services[i]->id, err.text);
     }
     for (size_t i = 0; r == 0 && i < w->n_local; i++)
         if (!net_has_task(n, w->local[i].address))
-            r = add(ret, FAULT_ADDRESS, w->local[i].address, "");
+            r = add_fault(ret, FAULT_ADDRESS, w->local[i].address, "");
     return r;
 }
 
-static bool concerns(const struct wanted *w, const struct fault *f) {
+static bool is_covered_by(const struct wanted *w, const struct fault *f) {
     if (w->whole) return true;
     for (size_t i = 0; f->kind == FAULT_SERVICE && i < w->n_services; i++)
         if (w->services[i]->id == f->id) return true;
@@ -50,11 +50,11 @@ static bool concerns(const struct wanted *w, const struct fault *f) {
 int faults_take(struct faults *f, struct faults *found, const struct wanted *w) {
     size_t n = 0;
     for (size_t i = 0; i < f->n; i++)
-        if (!concerns(w, &f->v[i])) f->v[n++] = f->v[i];
+        if (!is_covered_by(w, &f->v[i])) f->v[n++] = f->v[i];
     f->n = n;
     int r = 0;
     for (size_t i = 0; r == 0 && i < found->n; i++)
-        r = add(f, found->v[i].kind, found->v[i].id, found->v[i].why);
+        r = add_fault(f, found->v[i].kind, found->v[i].id, found->v[i].why);
     faults_fini(found);
     return r;
 }

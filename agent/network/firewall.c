@@ -23,8 +23,8 @@
 #include "runtime/net/firewall.h"
 
 enum {
-    PROGRAM_MS = 20000,
-    LOOK_PAUSE_MS = 100,
+    PROGRAM_TIMEOUT_MS = 20000,
+    SCAN_DELAY_MS = 100,
     SETTLE_MS = 1000,
     RETRY_MS = 1000,
     RETRY_MS_MAX = 600000
@@ -34,7 +34,7 @@ struct command {
     enum firewall_tool tool;
     char chain[2 * FIREWALL_NAME_MAX];
     char text[FIREWALL_TEXT_MAX];
-    char nft_text[FIREWALL_TEXT_MAX]; /* for a table that looks like iptables', and it is not */
+    char nft_text[FIREWALL_TEXT_MAX]; /* fallback for an nft table with an iptables name */
     struct err err;
 };
 
@@ -48,12 +48,12 @@ struct afirewall {
     struct command commands[FIREWALL_CHAINS_MAX];
     size_t n;
     bool busy, due, failing, closing;
-    bool cut_off; /* somewhere ours are not there at all */
-    bool others;  /* there were other machines at the last look */
-    bool ipv6;    /* the same for dual-stack networks */
-    bool told;
+    bool cut_off;   /* some chain blocks our traffic */
+    bool clustered; /* the node was in a cluster at the last scan */
+    bool ipv6;      /* dual-stack networks were in use at the last scan */
+    bool warned;
     struct ratelimit repairs;
-    int64_t retry_ms; /* 0: the last one did not fail */
+    int64_t retry_ms; /* 0: the last repair succeeded */
     int64_t settled_mono_ms;
     struct firewall_closer closer;
     uint32_t open[FIREWALL_OPEN_MAX];
@@ -97,13 +97,14 @@ static void run_tool(struct command *c, enum firewall_tool tool, const char *tex
         err_say(&c->err, -ENOENT, "program %s not found", tools[tool].names[0]);
         return;
     }
-    int r = program_run(path, argv, text, PROGRAM_MS, output, sizeof output);
+    int r = program_run(path, argv, text, PROGRAM_TIMEOUT_MS, output, sizeof output);
     output[strcspn(output, "\n")] = 0;
     if (r < 0) err_set(&c->err, r, "cannot run %s", path);
     if (r > 0) err_say(&c->err, -EIO, "%s: %s", path, output);
 }
 
-/* Tables that were translated for nft have the names that iptables gives its own, and it refuses them. */
+/* A ruleset translated to nft keeps iptables' table names, but iptables rejects it. Such a command
+ * is retried with nft. */
 static void run_commands(struct afirewall *f) {
     for (size_t i = 0; i < f->n; i++) {
         struct command *c = &f->commands[i];
@@ -112,7 +113,7 @@ static void run_commands(struct afirewall *f) {
     }
 }
 
-/* For `up` and `why`. */
+/* Records which firewall blocks ports, for `orlop up` and `orlop why`. */
 static void note_closer(struct afirewall *f, const struct firewall *seen) {
     f->closer = (struct firewall_closer){0};
     f->n_open = 0;
@@ -129,28 +130,28 @@ void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     ret->n_open = f->n_open;
 }
 
-static void plan(const struct firewall_chain *c, enum firewall_mode wish,
-                 char ret[static FIREWALL_TEXT_MAX]) {
+static void plan_chain(const struct firewall_chain *c, enum firewall_mode desired_mode,
+                       char ret[static FIREWALL_TEXT_MAX]) {
     struct buf text;
     buf_init(&text, FIREWALL_TEXT_MAX - 1);
-    firewall_plan(c, wish, &text);
+    firewall_plan(c, desired_mode, &text);
     snprintf(ret, FIREWALL_TEXT_MAX, "%s", buf_str(&text));
     buf_fini(&text);
 }
 
-/* Firewalld takes no rule of ours for a port. */
-static void tell_closed(struct afirewall *f, bool closed) {
-    if (closed && !f->told)
+/* Orlop does not open ports in firewalld, so the administrator has to. */
+static void warn_overlay_blocked(struct afirewall *f, bool closed) {
+    if (closed && !f->warned)
         log_warn("firewall.frames",
                  "what=\"firewalld blocks overlay traffic: containers on other nodes are "
                  "unreachable\" do=\"firewall-cmd --permanent --add-port=%d/udp --add-port=%d/udp; "
                  "firewall-cmd --reload\"",
                  DEFAULT_OVERLAY_PORT, DEFAULT_WIREGUARD_PORT);
-    f->told = closed;
+    f->warned = closed;
 }
 
-/* What is missing, or what is there of ours. */
-static void look(struct afirewall *f, enum firewall_mode wish) {
+/* Fills F->commands with the changes that bring each chain to the desired mode. */
+static void scan_and_plan(struct afirewall *f, enum firewall_mode desired_mode) {
     static struct firewall seen; /* [loop] */
     struct err err = {0};
     f->n = 0;
@@ -161,21 +162,22 @@ static void look(struct afirewall *f, enum firewall_mode wish) {
     for (size_t i = 0; r == 0 && i < seen.n; i++) {
         struct firewall_chain *chain = &seen.chains[i];
         enum firewall_mode mode =
-            chain->family == NFPROTO_IPV6 && !f->ipv6 ? FIREWALL_NOTHING : wish;
+            chain->family == NFPROTO_IPV6 && !f->ipv6 ? FIREWALL_NOTHING : desired_mode;
         struct command *c = &f->commands[f->n];
         *c = (struct command){.tool = chain->tool};
         snprintf(c->chain, sizeof c->chain, "%s %s", chain->table, chain->name);
         f->cut_off = f->cut_off || !firewall_lets_through(chain, mode);
-        plan(chain, mode, c->text);
+        plan_chain(chain, mode, c->text);
         f->n += *c->text != 0;
         if (chain->tool != FIREWALL_IPTABLES && chain->tool != FIREWALL_IP6TABLES) continue;
         chain->tool = FIREWALL_NFT;
-        plan(chain, mode, c->nft_text);
+        plan_chain(chain, mode, c->nft_text);
     }
-    tell_closed(f, r == 0 && wish == FIREWALL_CLUSTER && firewall_stops_frames(&seen));
+    warn_overlay_blocked(f, r == 0 && desired_mode == FIREWALL_CLUSTER &&
+                                firewall_stops_frames(&seen));
 }
 
-static void report(struct afirewall *f) {
+static void log_results(struct afirewall *f) {
     bool failed = false;
     for (size_t i = 0; i < f->n; i++) {
         const struct command *c = &f->commands[i];
@@ -189,21 +191,21 @@ static void report(struct afirewall *f) {
     f->failing = failed;
 }
 
-/* ---- when ---- */
+/* ---- scheduling repairs ---- */
 
-static enum firewall_mode wish(struct afirewall *f) {
-    f->others = astore_info(f->core->store)->number != 0;
+static enum firewall_mode desired_mode(struct afirewall *f) {
+    f->clustered = astore_info(f->core->store)->number != 0;
     f->ipv6 = dual_stack_in_use(f->core->store);
-    return f->others ? FIREWALL_CLUSTER : FIREWALL_ALONE;
+    return f->clustered ? FIREWALL_CLUSTER : FIREWALL_ALONE;
 }
 
-static void start(struct afirewall *f);
+static void check_firewall(struct afirewall *f);
 
 static void on_timer(void *ctx) {
-    start(ctx);
+    check_firewall(ctx);
 }
 
-static void retry(struct afirewall *f) {
+static void schedule_retry(struct afirewall *f) {
     if (!f->failing || f->closing) {
         f->retry_ms = 0;
         return;
@@ -212,22 +214,22 @@ static void retry(struct afirewall *f) {
     timer_start(&f->timer, f->core->loop, f->retry_ms, on_timer, f);
 }
 
-static void run(void *ctx) {
+static void run_repair(void *ctx) {
     run_commands(ctx);
 }
 
-static void done(void *ctx) {
+static void on_repair_done(void *ctx) {
     struct afirewall *f = ctx;
     f->busy = false;
-    report(f);
-    retry(f);
+    log_results(f);
+    schedule_retry(f);
     if (f->due) afirewall_changed(f);
 }
 
-/* How long to wait before what is missing is put back; 0 = not at all. Where ours only lost their place
- * they wait for the end of it: a start of Docker's is many changes. And who else wants to be first in
- * a chain, and looks as often as we do, gets no more than AFIREWALL_REPAIRS and what is regained. */
-static int64_t wait_ms(struct afirewall *f, int64_t now) {
+/* Returns the delay before the next repair, or 0. Rules that were only reordered wait SETTLE_MS,
+ * because Docker makes many changes when it starts. Repairs are rate limited, in case another
+ * program also insists on being first in a chain. */
+static int64_t repair_delay_ms(struct afirewall *f, int64_t now) {
     if (f->settled_mono_ms == 0) f->settled_mono_ms = f->cut_off ? now : now + SETTLE_MS;
     if (!f->cut_off && now < f->settled_mono_ms) return f->settled_mono_ms - now;
     int64_t delay =
@@ -238,33 +240,33 @@ static int64_t wait_ms(struct afirewall *f, int64_t now) {
     return 0;
 }
 
-static void start(struct afirewall *f) {
+static void check_firewall(struct afirewall *f) {
     f->due = false;
-    look(f, wish(f));
+    scan_and_plan(f, desired_mode(f));
     f->news(f->ctx);
     if (f->n == 0) {
         f->settled_mono_ms = 0;
         return;
     }
-    int64_t wait = wait_ms(f, clock_mono_ms());
+    int64_t wait = repair_delay_ms(f, clock_mono_ms());
     if (wait > 0) {
         log_debug("firewall.wait", "chain=\"%s\" ms=%d", f->commands[0].chain, (int) wait);
         timer_start(&f->timer, f->core->loop, wait, on_timer, f);
         return;
     }
     f->busy = true;
-    core_queue(f->core, CORE_TASKS, "", run, done, f);
+    core_queue(f->core, CORE_TASKS, "", run_repair, on_repair_done, f);
 }
 
 void afirewall_changed(struct afirewall *f) {
     if (!f || f->closing || f->core->stop != CORE_RUNS) return;
     f->due = true;
-    bool soon = timer_active(&f->timer) && uv_timer_get_due_in(f->timer.handle) <= LOOK_PAUSE_MS;
-    if (!f->busy && !soon) timer_start(&f->timer, f->core->loop, LOOK_PAUSE_MS, on_timer, f);
+    bool soon = timer_active(&f->timer) && uv_timer_get_due_in(f->timer.handle) <= SCAN_DELAY_MS;
+    if (!f->busy && !soon) timer_start(&f->timer, f->core->loop, SCAN_DELAY_MS, on_timer, f);
 }
 
 void afirewall_view(struct afirewall *f) {
-    if (f && (f->others != (astore_info(f->core->store)->number != 0) ||
+    if (f && (f->clustered != (astore_info(f->core->store)->number != 0) ||
               f->ipv6 != dual_stack_in_use(f->core->store)))
         afirewall_changed(f);
 }
@@ -281,7 +283,8 @@ static void on_legacy(uv_poll_t *h, int status, int events) {
     afirewall_changed(f);
 }
 
-/* The file is there from the first run on: made here as that would make it. */
+/* iptables-legacy creates its lock file on first use. It is created here so that it can be
+ * watched. */
 static int watch_legacy(struct afirewall *f) {
     char program[64];
     if (find_program((const char *const[2]){"iptables-legacy-restore", NULL}, program) < 0)
@@ -296,7 +299,7 @@ static int watch_legacy(struct afirewall *f) {
     return uv_poll_start(&f->legacy, UV_READABLE, on_legacy);
 }
 
-/* ---- */
+/* ---- interface ---- */
 
 int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct afirewall **ret) {
     struct afirewall *f = mem_zalloc(sizeof *f);
@@ -309,16 +312,16 @@ int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct 
     if (r < 0)
         log_warn("firewall.watch", "err=\"%s\" next=\"changes by iptables-legacy are not seen\"",
                  err_text(r));
-    look(f, wish(f));
+    scan_and_plan(f, desired_mode(f));
     run_commands(f);
-    report(f);
-    retry(f);
+    log_results(f);
+    schedule_retry(f);
     *ret = f;
     return 0;
 }
 
 void afirewall_remove(struct afirewall *f) {
-    look(f, FIREWALL_NOTHING);
+    scan_and_plan(f, FIREWALL_NOTHING);
     run_commands(f);
     for (size_t i = 0; i < f->n; i++)
         if (f->commands[i].err.code)

@@ -11,11 +11,11 @@
 struct net_thread {
     struct core *core;
     struct net *net;
-    struct work_thread *lane;
+    struct work_thread *thread;
     struct list waiting;
-    struct net_thread_job *running; /* the thread has it, and all of the next three lines */
+    struct net_thread_job *running; /* while set, the thread owns it and the next three fields */
     unsigned news;
-    int wait_ms; /* until the network library wants its turn; -1: never */
+    int wait_ms; /* the network library's next timeout; -1: none */
     struct net_thread_job dispatch;
     bool dispatching, closing;
     void (*heard)(void *ctx, unsigned news);
@@ -25,17 +25,17 @@ struct net_thread {
     int n_polls, open_handles;
 };
 
-static void run(void *ctx) {
+static void run_current_job(void *ctx) {
     struct net_thread *k = ctx;
     k->running->run(k->running, k->net);
     k->wait_ms = net_timeout_ms(k->net, clock_mono_ms());
 }
 
-static void go_on(struct net_thread *k) {
+static void start_next_job(struct net_thread *k) {
     if (k->running || list_empty(&k->waiting)) return;
     k->running = list_entry(k->waiting.next, struct net_thread_job, node);
     list_del(&k->running->node);
-    work_thread_run(k->lane);
+    work_thread_run(k->thread);
 }
 
 /* ---- the network library's own events ---- */
@@ -49,7 +49,7 @@ static void begin_dispatch(struct net_thread *k) {
     if (k->dispatching || k->closing) return;
     k->dispatching = true;
     for (int i = 0; i < k->n_polls; i++)
-        uv_poll_stop(&k->polls[i]); /* they stay readable until then */
+        uv_poll_stop(&k->polls[i]); /* they stay readable until the dispatch has run */
     net_thread_queue(k, &k->dispatch);
 }
 
@@ -59,14 +59,14 @@ static void on_readable(uv_poll_t *h, int status, int events) {
     begin_dispatch(h->data);
 }
 
-static void listen_again(struct net_thread *k) {
+static void resume_polling(struct net_thread *k) {
     for (int i = 0; i < k->n_polls; i++) uv_poll_start(&k->polls[i], UV_READABLE, on_readable);
 }
 
 static void dispatched(struct net_thread_job *j) {
     struct net_thread *k = container_of(j, struct net_thread, dispatch);
     k->dispatching = false;
-    if (!k->closing) listen_again(k);
+    if (!k->closing) resume_polling(k);
 }
 
 static void on_step(void *ctx) {
@@ -80,7 +80,7 @@ static void arm_step(struct net_thread *k) {
         timer_start(&k->step, k->core->loop, k->wait_ms, on_step, k);
 }
 
-/* ---- */
+/* ---- jobs ---- */
 
 static void after(void *ctx) {
     struct net_thread *k = ctx;
@@ -90,7 +90,7 @@ static void after(void *ctx) {
     k->news = 0;
     k->core->jobs--;
     if (!k->closing) arm_step(k);
-    go_on(k);
+    start_next_job(k);
     j->after(j);
     if (news && k->heard) k->heard(k->ctx, news);
 }
@@ -98,7 +98,7 @@ static void after(void *ctx) {
 void net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
     k->core->jobs++;
     list_add_tail(&k->waiting, &j->node);
-    go_on(k);
+    start_next_job(k);
 }
 
 void net_thread_notify(struct net_thread *k, enum net_thread_event what) {
@@ -116,7 +116,7 @@ int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, 
                              .heard = heard,
                              .ctx = ctx};
     list_init(&k->waiting);
-    int r = work_thread_new(core->loop, run, after, k, &k->lane);
+    int r = work_thread_new(core->loop, run_current_job, after, k, &k->thread);
     if (r < 0) {
         mem_free(k);
         return r;
@@ -124,11 +124,11 @@ int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, 
     int fds[NET_FDS_MAX], n = net_fds(net, fds);
     for (int i = 0; i < n; i++) {
         r = uv_poll_init(core->loop, &k->polls[i], fds[i]);
-        if (r < 0) return r; /* the process ends */
+        if (r < 0) return r; /* fatal, so nothing is cleaned up */
         k->polls[i].data = k;
         k->n_polls++;
     }
-    listen_again(k);
+    resume_polling(k);
     *ret = k;
     return 0;
 }
@@ -142,7 +142,7 @@ void net_thread_close(struct net_thread *k) {
     if (!k || k->closing) return;
     ensure(!k->running);
     k->closing = true;
-    work_thread_close(k->lane);
+    work_thread_close(k->thread);
     k->open_handles = k->n_polls;
     for (int i = 0; i < k->n_polls; i++) uv_close((uv_handle_t *) &k->polls[i], on_closed);
     timer_stop(&k->step);

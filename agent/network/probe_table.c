@@ -116,7 +116,7 @@ static void reconnect_if_due(struct probe_table *t, struct probe_peer *p) {
     t->ops->reconnect(t->ctx, p);
 }
 
-static void retry(struct probe_table *t, struct probe_peer *p) {
+static void retry_probe(struct probe_table *t, struct probe_peer *p) {
     if (p->missed_full >= PROBE_LIMIT) {
         set_fault(t, p,
                   p->missed_any < PROBE_LIMIT ? ORLOP__PATH_FAULT__KIND__MTU
@@ -131,8 +131,8 @@ static void retry(struct probe_table *t, struct probe_peer *p) {
 bool probe_table_round(struct probe_table *t) {
     bool overdue = !list_empty(&t->pending) || !list_empty(&t->failed);
     for (size_t n = count_up_to(&t->failed, PROBE_BATCH); n > 0; n--)
-        retry(t, peer_at(t->failed.next));
-    list_each_safe (it, &t->pending) retry(t, peer_at(it));
+        retry_probe(t, peer_at(t->failed.next));
+    list_each_safe (it, &t->pending) retry_probe(t, peer_at(it));
     start_probes(t, PROBE_BATCH);
     return overdue;
 }

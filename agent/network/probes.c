@@ -158,7 +158,7 @@ static void listen_for_probes(struct aprobes *p) {
 
 static void add_reconnect(void *ctx, const struct probe_peer *peer) {
     struct aprobes *p = ctx;
-    if (p->reconnecting || p->n_reconnects == array_len(p->reconnects)) return; /* it recurs */
+    if (p->reconnecting || p->n_reconnects == array_len(p->reconnects)) return; /* retried later */
     p->reconnects[p->n_reconnects].number = peer->number;
     p->reconnects[p->n_reconnects++].alternate = peer->alternate;
 }

@@ -16,8 +16,8 @@ static bool is_port(const struct reserved_port *x, uint32_t protocol, uint32_t n
     return x->protocol == protocol && x->number == number;
 }
 
-static struct reserved_port *place_for(struct reserved_ports *k, uint32_t protocol, uint32_t number,
-                                       const char *at) {
+static struct reserved_port *slot_for(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                                      const char *at) {
     struct reserved_port *oldest = &k->v[0];
     for (size_t i = 0; i < k->n; i++) {
         if (is_port(&k->v[i], protocol, number) && str_eq(k->v[i].at, at)) return &k->v[i];
@@ -28,13 +28,14 @@ static struct reserved_port *place_for(struct reserved_ports *k, uint32_t protoc
 
 void reserved_ports_note(struct reserved_ports *k, uint32_t protocol, uint32_t number,
                          const char *at, int64_t now_mono_ms) {
-    struct reserved_port *x = place_for(k, protocol, number, at);
+    struct reserved_port *x = slot_for(k, protocol, number, at);
     *x =
         (struct reserved_port){.protocol = protocol, .number = number, .seen_mono_ms = now_mono_ms};
     snprintf(x->at, sizeof x->at, "%s", at);
 }
 
-/* No tenant gets those below, and the nameserver has two sockets for each network there. */
+/* Skips privileged ports: tenants cannot publish them, and the DNS server has two such sockets per
+ * network. */
 static void note_table(struct reserved_ports *k, uint32_t protocol,
                        const struct port_owner_table *t, int64_t now_mono_ms) {
     for (size_t i = 0; i < t->n; i++)
@@ -67,7 +68,7 @@ void reserved_ports_taken(struct reserved_ports *k, uint32_t protocol, uint32_t 
             k->v[i] = k->v[--k->n];
 }
 
-/* A line each: protocol, port, address. */
+/* One line per entry: protocol, port, address. */
 void reserved_ports_write(const struct reserved_ports *k,
                           char ret[static RESERVED_PORTS_TEXT_MAX]) {
     size_t n = 0;

@@ -13,17 +13,19 @@
 
 enum { GROUP_DIGITS = 12 };
 
-static void search(const struct paths *p, const char *sandbox, char buf[static CGROUP_NAME_MAX]) {
+static void find_by_sandbox(const struct paths *p, const char *sandbox,
+                            char buf[static CGROUP_NAME_MAX]) {
     struct strv all = {0};
     size_t len = strlen(sandbox);
-    (void) !cgroup_list(p->cgroup, &all); /* what is not found now is a stray later */
+    (void) !cgroup_list(p->cgroup, &all); /* a cgroup missed here is later treated as a stray */
     for (size_t i = 0; i < all.n; i++)
         if (str_starts(all.v[i], sandbox) && all.v[i][len] == '-')
             snprintf(buf, CGROUP_NAME_MAX, "%s", all.v[i]);
     strv_fini(&all);
 }
 
-/* The keeper's records have room for the whole id while a sandbox's numbers have 26 digits together; in a group, 13. */
+/* The full container ID fits the keeper's record if the numbers in the sandbox name have at most 26
+ * digits in total, or 13 in a tenant's group. */
 void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
                      char buf[static CGROUP_NAME_MAX]) {
     char id[CONTAINER_ID_MAX], hash[CONTAINER_ID_MAX], tenant[TENANT_FULL_MAX];
@@ -46,7 +48,7 @@ const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orl
     snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
     if (cgroup_exists(p->cgroup, sandbox)) return buf;
     if (!task) {
-        search(p, sandbox, buf);
+        find_by_sandbox(p, sandbox, buf);
         return buf;
     }
     cgroup_name_new(sandbox, task, false, buf);

@@ -13,8 +13,8 @@
 
 #define RIGHTS_FILE "orlop-rights"
 
-/* NULL: nothing. */
-static const char *find_obstacle(const Orlop__TaskSpec *task) {
+/* Returns the first setting that prevents a checkpoint, or NULL. */
+static const char *unsupported_setting(const Orlop__TaskSpec *task) {
     const Orlop__Service *s = task->spec;
     if (s->tty) return "`tty`";
     if (s->init) return "`init`";
@@ -39,7 +39,7 @@ static const char *find_obstacle(const Orlop__TaskSpec *task) {
 }
 
 int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err) {
-    const char *obstacle = find_obstacle(task);
+    const char *obstacle = unsupported_setting(task);
     if (tenant_of(task->app).set)
         return err_say(err, -EPERM,
                        "tenants can save the memory of micro-VMs only, not of containers");
@@ -52,8 +52,8 @@ int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct er
     return program_find("orlop-criu", "../runtime/criu", ret->helper, err);
 }
 
-/* NULL: M is no named volume. */
-static const char *volume_at(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+/* Returns NULL if M is not a named volume. */
+static const char *volume_name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
     for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < task->n_volumes; i++)
         if (str_eq(task->volumes[i]->key, m->source)) return task->volumes[i]->name;
     return NULL;
@@ -61,7 +61,7 @@ static const char *volume_at(const Orlop__TaskSpec *task, const Orlop__Mount *m)
 
 const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureRequest *q) {
     for (size_t i = 0; i < task->spec->n_mounts; i++) {
-        const char *volume = volume_at(task, task->spec->mounts[i]);
+        const char *volume = volume_name_of(task, task->spec->mounts[i]);
         bool kept = !volume;
         for (size_t k = 0; !kept && k < q->n_places; k++)
             kept = q->places[k]->place && str_eq(q->places[k]->place->volume, volume);
@@ -73,19 +73,20 @@ const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureReque
 const char *criu_written_by(const Orlop__TaskSpec *task, const Orlop__TaskSpec *other) {
     for (size_t i = 0; i < other->spec->n_mounts; i++) {
         const Orlop__Mount *m = other->spec->mounts[i];
-        const char *volume = volume_at(other, m);
+        const char *volume = volume_name_of(other, m);
         if (m->read_only) continue;
         if (str_eq(m->of_service, task->service) && str_eq(other->app, task->app)) return m->target;
         for (size_t k = 0; volume && k < task->spec->n_mounts; k++) {
-            const char *own = volume_at(task, task->spec->mounts[k]);
+            const char *own = volume_name_of(task, task->spec->mounts[k]);
             if (own && str_eq(own, volume)) return task->spec->mounts[k]->target;
         }
     }
     return NULL;
 }
 
-/* All of S that CRIU brings back from its images and that says what a process may do. */
-static uint8_t *pack_rights(const Orlop__Service *s, size_t *ret_len) {
+/* Serializes the settings of S that determine a process's privileges and that CRIU restores from
+ * its images. */
+static uint8_t *pack_privileges(const Orlop__Service *s, size_t *ret_len) {
     Orlop__Service r = ORLOP__SERVICE__INIT;
 #define SAME(field) (r.field = s->field)
 #define SAME_LIST(field) (SAME(field), SAME(n_##field))
@@ -111,19 +112,19 @@ static uint8_t *pack_rights(const Orlop__Service *s, size_t *ret_len) {
 
 int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
     size_t len;
-    auto_free uint8_t *rights = pack_rights(s, &len);
+    auto_free uint8_t *rights = pack_privileges(s, &len);
     auto_fd int fd = openat(folder, RIGHTS_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : !rights ? -ENOMEM : fd_write_all(fd, rights, len);
     return r < 0 ? err_set(err, r, "cannot record the container's privileges") : 0;
 }
 
 int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
-    size_t len, len_then = 0;
-    auto_free uint8_t *rights = pack_rights(s, &len);
-    auto_free char *then = NULL;
-    int r = rights ? fd_read_file(folder, RIGHTS_FILE, len + 1, &then, &len_then) : -ENOMEM;
+    size_t len, saved_len = 0;
+    auto_free uint8_t *rights = pack_privileges(s, &len);
+    auto_free char *saved = NULL;
+    int r = rights ? fd_read_file(folder, RIGHTS_FILE, len + 1, &saved, &saved_len) : -ENOMEM;
     if (r < 0 && r != -EFBIG)
         return err_set(err, r, "cannot read the container's saved privileges");
-    if (r == 0 && len == len_then && memcmp(rights, then, len) == 0) return 0;
+    if (r == 0 && len == saved_len && memcmp(rights, saved, len) == 0) return 0;
     return err_say(err, -EPERM, "its image, mounts or privileges have changed since the snapshot");
 }

@@ -60,8 +60,9 @@ int prepare_mount_private(const struct paths *p, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     if (statfs(dir, &fs) < 0 || stat(dir, &here) < 0 || stat(p->run, &above) < 0)
         return err_set(err, -errno, "cannot stat %s", dir);
-    if (fs.f_type == TMPFS_MAGIC && here.st_dev != above.st_dev) return 0; /* an earlier agent's */
-    /* No limit on inodes: those of removed files that a container keeps open would take it from all. */
+    if (fs.f_type == TMPFS_MAGIC && here.st_dev != above.st_dev) return 0; /* already mounted */
+    /* Inodes are unlimited: a container that keeps deleted files open could otherwise exhaust them
+     * for all containers. */
     r = sys_mount("orlop-private", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
                   "mode=0700,size=256m,nr_inodes=0");
     return r < 0 ? err_set(err, r, "cannot mount a tmpfs on %s", dir) : 0;

@@ -10,7 +10,7 @@
 
 struct variable {
     char *text;
-    size_t name_len, place;
+    size_t name_len, index;
 };
 
 static int compare_names(const struct variable *a, const struct variable *b) {
@@ -18,10 +18,10 @@ static int compare_names(const struct variable *a, const struct variable *b) {
     return memcmp(a->text, b->text, a->name_len);
 }
 
-static int by_name_and_place(const void *x, const void *y) {
+static int by_name_and_index(const void *x, const void *y) {
     const struct variable *a = x, *b = y;
     int names = compare_names(a, b);
-    return names ? names : (a->place > b->place) - (a->place < b->place);
+    return names ? names : (a->index > b->index) - (a->index < b->index);
 }
 
 int env_unique(char **env, size_t *n) {
@@ -29,11 +29,11 @@ int env_unique(char **env, size_t *n) {
     auto_free struct variable *v = mem_array(*n, sizeof *v);
     if (!v) return -ENOMEM;
     for (size_t i = 0; i < *n; i++) v[i] = (struct variable){env[i], strcspn(env[i], "="), i};
-    qsort(v, *n, sizeof *v, by_name_and_place);
+    qsort(v, *n, sizeof *v, by_name_and_index);
     memset(env, 0, *n * sizeof *env);
     for (size_t i = 0, first = 0; i < *n; i++) {
         if (compare_names(&v[first], &v[i]) != 0) first = i;
-        env[v[first].place] = v[i].text;
+        env[v[first].index] = v[i].text;
     }
     size_t kept = 0;
     for (size_t i = 0; i < *n; i++)

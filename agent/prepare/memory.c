@@ -16,8 +16,8 @@
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 
-#define GIVEN PREPARE_MEMORY ".given"
-#define TOLD PREPARE_MEMORY ".told"
+#define CLAIM_FILE PREPARE_MEMORY ".given"
+#define RESULT_FILE PREPARE_MEMORY ".told"
 
 enum { ATTEMPT_MAX = 40 };
 
@@ -27,35 +27,36 @@ static int open_task(const struct paths *p, const char *task) {
     return fd < 0 ? -errno : fd;
 }
 
-static const char *name_attempt(uint64_t boot, uint32_t attempt, char buf[static ATTEMPT_MAX]) {
+static const char *format_attempt(uint64_t boot, uint32_t attempt, char buf[static ATTEMPT_MAX]) {
     snprintf(buf, ATTEMPT_MAX, "%llu %u", (unsigned long long) boot, attempt);
     return buf;
 }
 
-/* 1: to this one; 0: to another; -ENOENT: to none yet. */
-static int is_given(int dir, uint64_t boot, uint32_t attempt) {
+/* Returns 1 if this attempt claimed the memory, 0 if another did, and -ENOENT if none has. */
+static int is_claimed_by(int dir, uint64_t boot, uint32_t attempt) {
     char own[ATTEMPT_MAX];
     auto_free char *text = NULL;
-    int r = fd_read_file(dir, GIVEN, ATTEMPT_MAX, &text, NULL);
-    return r < 0 ? r : str_eq(text, name_attempt(boot, attempt, own));
+    int r = fd_read_file(dir, CLAIM_FILE, ATTEMPT_MAX, &text, NULL);
+    return r < 0 ? r : str_eq(text, format_attempt(boot, attempt, own));
 }
 
-/* Without room for the word it is not known. */
+/* Best effort: if the write fails, the result is reported as unknown. */
 void prepare_memory_record(const struct paths *p, const char *task, const char *why_not) {
-    char word[ERR_TEXT_MAX];
+    char result[ERR_TEXT_MAX];
     auto_fd int dir = open_task(p, task);
     auto_fd int fd =
-        dir < 0 ? -1 : openat(dir, TOLD, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    snprintf(word, sizeof word, "%s%s", str_empty(why_not) ? "+" : "-", why_not ? why_not : "");
-    if (fd >= 0) (void) !fd_write_all(fd, word, strlen(word));
+        dir < 0 ? -1 : openat(dir, RESULT_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    snprintf(result, sizeof result, "%s%s", str_empty(why_not) ? "+" : "-", why_not ? why_not : "");
+    if (fd >= 0) (void) !fd_write_all(fd, result, strlen(result));
 }
 
-static int give(int dir, const struct prepare_input *in, struct err *why) {
+static int claim_memory(int dir, const struct prepare_input *in, struct err *why) {
     char own[ATTEMPT_MAX];
-    int r = faccessat(dir, TOLD, F_OK, 0) == 0 ? 0 : is_given(dir, in->boot, in->attempt);
+    int r =
+        faccessat(dir, RESULT_FILE, F_OK, 0) == 0 ? 0 : is_claimed_by(dir, in->boot, in->attempt);
     if (r == 0) return err_say(why, -ESTALE, "an earlier start has already used the saved memory");
-    name_attempt(in->boot, in->attempt, own);
-    if (r == -ENOENT) r = fd_replace_file(dir, GIVEN, own, strlen(own), 0600);
+    format_attempt(in->boot, in->attempt, own);
+    if (r == -ENOENT) r = fd_replace_file(dir, CLAIM_FILE, own, strlen(own), 0600);
     if (r < 0) return err_set(why, r, "cannot mark the saved memory as used");
     r = openat(dir, PREPARE_MEMORY, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return r < 0 ? err_set(why, -errno, "cannot open the saved memory") : r;
@@ -68,7 +69,7 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
     if (dir < 0)
         return dir == -ENOENT ? 0 : err_set(err, dir, "cannot open the container's directory");
     if (faccessat(dir, PREPARE_MEMORY, F_OK, AT_SYMLINK_NOFOLLOW) < 0 && errno == ENOENT) return 0;
-    int r = give(dir, in, &why);
+    int r = claim_memory(dir, in, &why);
     if (r >= 0) {
         *ret = r;
         return 0;
@@ -78,8 +79,8 @@ int prepare_memory_open(const struct prepare_input *in, int *ret, struct err *er
     return r < 0 ? err_set(err, r, "cannot remove the memory of a snapshot") : 0;
 }
 
-/* Its report is the next attempt's, too. */
-static void tell_of_machine(const struct paths *p, const char *task) {
+/* Saves the result, because the next attempt overwrites the VM's report file. */
+static void record_vm_result(const struct paths *p, const char *task) {
     struct microvm_state s;
     microvm_read_state(p, task, &s);
     if (s.resumed || *s.booted_because) prepare_memory_record(p, task, s.booted_because);
@@ -87,17 +88,18 @@ static void tell_of_machine(const struct paths *p, const char *task) {
 
 enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
                                         char why_not[static ERR_TEXT_MAX]) {
-    auto_free char *word = NULL;
+    auto_free char *result = NULL;
     auto_fd int dir = t->st && t->st->orders.swap ? open_task(p, t->id) : -1;
     *why_not = 0;
     if (dir < 0) return PREPARE_MEMORY_UNKNOWN;
-    bool is_its = is_given(dir, t->boot, t->attempt) == 1;
-    if (is_its && microvm_wanted(t->st->spec->spec)) tell_of_machine(p, t->id);
-    if (fd_read_file(dir, TOLD, ERR_TEXT_MAX, &word, NULL) < 0 || !*word)
+    bool is_claimant = is_claimed_by(dir, t->boot, t->attempt) == 1;
+    if (is_claimant && microvm_wanted(t->st->spec->spec)) record_vm_result(p, t->id);
+    if (fd_read_file(dir, RESULT_FILE, ERR_TEXT_MAX, &result, NULL) < 0 || !*result)
         return PREPARE_MEMORY_UNKNOWN;
-    if (*word == '+' && is_its) return PREPARE_MEMORY_RESUMED;
+    if (*result == '+' && is_claimant) return PREPARE_MEMORY_RESUMED;
     snprintf(why_not, ERR_TEXT_MAX, "%s",
-             *word == '+' ? "it resumed from the saved memory, but has exited since" : word + 1);
+             *result == '+' ? "it resumed from the saved memory, but has exited since"
+                            : result + 1);
     str_make_printable(why_not, "");
     return PREPARE_MEMORY_COLD;
 }

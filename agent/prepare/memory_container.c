@@ -11,8 +11,8 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-static int make_place(const struct prepare_input *in, char ret[static PREPARE_PATH_MAX],
-                      struct err *err) {
+static int make_bundle_dir(const struct prepare_input *in, char ret[static PREPARE_PATH_MAX],
+                           struct err *err) {
     char sandbox[TASK_SANDBOX_MAX], root[PREPARE_PATH_MAX + sizeof "/rootfs"];
     task_sandbox_name(in->task->task, in->boot, in->attempt, sandbox);
     snprintf(root, sizeof root, "%s/rootfs", prepare_private_dir(in->paths, sandbox, ret));
@@ -23,16 +23,16 @@ static int make_place(const struct prepare_input *in, char ret[static PREPARE_PA
 int memory_container_prepare(const struct prepare_input *in, struct prepared *out, int folder,
                              struct err *why) {
     struct criu_programs programs;
-    char place[PREPARE_PATH_MAX];
+    char bundle_dir[PREPARE_PATH_MAX];
     int r = criu_admit(in->task, &programs, why);
     if (r == 0) r = criu_check_rights(in->task->spec, folder, why);
-    if (r == 0) r = make_place(in, place, why);
+    if (r == 0) r = make_bundle_dir(in, bundle_dir, why);
     if (r < 0) return r;
     struct arena *a = &out->arena;
     const char *dirs = getenv("PATH");
     auto_free char *path = dirs ? mem_printf("PATH=%s", dirs) : NULL;
     Orlop__SandboxMemory *m = arena_alloc(a, sizeof *m);
-    char *bundle = arena_strdup(a, place);
+    char *bundle = arena_strdup(a, bundle_dir);
     if (!m || !bundle) return err_set(why, -ENOMEM, "cannot prepare the memory restore");
     orlop__sandbox_memory__init(m);
     m->helper = arena_strdup(a, programs.helper);

@@ -23,7 +23,7 @@
 #include "runtime/vm/vm.h"
 
 enum {
-    JAIL_PIDS = 256, /* threads of the monitor, and programs of execs */
+    JAIL_PIDS = 256, /* QEMU's threads and exec processes */
     FILTER_BYTES = 64 << 10,
 };
 
@@ -33,7 +33,7 @@ static int no_memory(struct err *err) {
 
 /* --- the machine --- */
 
-/* As many processors as it may use time of. */
+/* The CPU limit rounded up, at least 1 and at most the host's CPU count. */
 static uint32_t count_cpus(const Orlop__Resources *r) {
     long here = sysconf(_SC_NPROCESSORS_ONLN);
     uint64_t most = here > 0 && here < VM_CPUS_MAX ? (uint64_t) here : VM_CPUS_MAX,
@@ -64,7 +64,7 @@ int microvm_begin(struct microvm *vm, struct err *err) {
         !vm->start.renew || !vm->keep)
         return no_memory(err);
     orlop__guest_renew__init(vm->start.renew); /* orlop-vm fills it in */
-    vm->n_keep = 1;                            /* the order itself */
+    vm->n_keep = 1;                            /* slot 0 is for the VmOrder file */
     int e = microvm_user(vm->private_dir, &vm->user);
     return e < 0 ? err_set(err, e, "cannot stat %s", vm->private_dir) : 0;
 }
@@ -101,7 +101,8 @@ static int add_template(struct microvm *vm, struct err *err) {
     return 0;
 }
 
-/* Another node may have written them: they are opened if they are plain files, and read in the jail alone. */
+/* The files may come from another node and are untrusted. Only regular files are opened, and they
+ * are parsed only in the jail. */
 static bool is_saved_machine(int folder, const char *const names[static VM_SAVED__COUNT]) {
     struct stat st;
     for (size_t i = 0; i < VM_SAVED__COUNT; i++)
@@ -167,8 +168,8 @@ int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *
 
 /* --- links --- */
 
-/* It goes when its last descriptor does, as a veth with its namespace. Addresses and routes come with the
- * start, as a container's. */
+/* The tap device is deleted when its last descriptor is closed. Addresses and routes are added at
+ * the start, as for a container. */
 static int open_tap(const char *name, struct err *err) {
     struct ifreq r = {.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR};
     auto_fd int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
@@ -180,12 +181,12 @@ static int open_tap(const char *name, struct err *err) {
     return steal_fd(&fd);
 }
 
-/* What a guest does not read waits in its taps, in memory of the node that no cgroup counts. A tenant's together keep a
- * quarter of the guest's memory. */
+/* Packets that a guest does not read queue in host memory that no cgroup accounts for. For a
+ * tenant's VM, all its queues together are limited to a quarter of the guest's memory. */
 static int limit_queue(const struct microvm *vm, const char *name, struct err *err) {
-    enum { PACKET_BYTES = 64 << 10, USUAL_PACKETS = 1000 };
+    enum { PACKET_BYTES = 64 << 10, DEFAULT_PACKETS = 1000 };
     uint64_t packets = vm->order.memory_bytes / 4 / PACKET_BYTES / vm->out->spec.n_links;
-    if (!vm->in->owner.set || packets >= USUAL_PACKETS) return 0;
+    if (!vm->in->owner.set || packets >= DEFAULT_PACKETS) return 0;
     struct ifreq r = {.ifr_qlen = (int) packets};
     snprintf(r.ifr_name, sizeof r.ifr_name, "%s", name);
     auto_fd int any = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -216,9 +217,9 @@ static int add_links(struct microvm *vm, struct err *err) {
     return r;
 }
 
-/* --- the order --- */
+/* --- the VM configuration (VmOrder) --- */
 
-static int read_filter(struct microvm *vm, struct err *err) {
+static int read_seccomp_filter(struct microvm *vm, struct err *err) {
     const Orlop__SandboxSpec *s = &vm->out->spec;
     if (s->fd_seccomp < 0) return 0;
     uint8_t *bytes = arena_alloc(&vm->out->arena, FILTER_BYTES);
@@ -229,7 +230,7 @@ static int read_filter(struct microvm *vm, struct err *err) {
     return 0;
 }
 
-/* What orlop-vm says of the start and of the end; also after another agent has begun. */
+/* orlop-vm reports the start and exit in this file, which survives an agent restart. */
 static int add_report(struct microvm *vm, struct err *err) {
     char path[MICROVM_REPORT_MAX];
     microvm_report_path(vm->in->paths, vm->in->task->task, path);
@@ -259,8 +260,8 @@ static int add_suspend(struct microvm *vm, struct err *err) {
     return s->fd_memory < 0 ? s->fd_memory : 0;
 }
 
-/* The kernel and what is in the jail. */
-static int add_base(struct microvm *vm, struct strv *files, struct err *err) {
+/* Adds the kernel and initrd, and lists the jail's files in FILES. */
+static int add_boot_files(struct microvm *vm, struct strv *files, struct err *err) {
     struct vm_boot boot;
     int r = microvm_node_base(vm->in->microvm, &boot, files, err);
     if (r < 0) return r;
@@ -270,7 +271,7 @@ static int add_base(struct microvm *vm, struct strv *files, struct err *err) {
     return vm->order.fd_kernel < 0 ? vm->order.fd_kernel : vm->order.fd_initrd;
 }
 
-/* The workload's spec without what is the host's. */
+/* Copies the sandbox spec for the guest, without the host-only fields. */
 static int add_workload(struct microvm *vm, struct err *err) {
     static char nothing[] = "";
     const Orlop__OneOff *of = vm->in->task->spec->oneoff;
@@ -281,7 +282,7 @@ static int add_workload(struct microvm *vm, struct err *err) {
     w->cgroup = nothing;
     w->log = NULL;
     w->lease = false;
-    w->stdin_open |= of && of->attached && of->input; /* its client comes later */
+    w->stdin_open |= of && of->attached && of->input; /* the client attaches later */
     vm->start.spec = w;
     return 0;
 }
@@ -299,11 +300,11 @@ static int write_order(struct microvm *vm, struct err *err) {
 
 int microvm_finish(struct microvm *vm, struct err *err) {
     struct strv files = {0};
-    int r = read_filter(vm, err);
+    int r = read_seccomp_filter(vm, err);
     if (r == 0) r = add_links(vm, err);
     if (r == 0) r = add_suspend(vm, err);
     if (r == 0) r = add_report(vm, err);
-    if (r >= 0) r = add_base(vm, &files, err);
+    if (r >= 0) r = add_boot_files(vm, &files, err);
     if (r >= 0) r = add_workload(vm, err);
     if (r == 0) r = write_order(vm, err);
     if (r == 0) r = microvm__jail(vm, &files, err);

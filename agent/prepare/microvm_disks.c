@@ -26,12 +26,12 @@
 #include "runtime/vm/vm.h"
 #include "runtime/vm/vmm.h"
 
-enum { DISK_PATH_MAX = VOLUMES_DISK_MAX, FD_PATH_MAX = 48, MAKE_MS = 60000 };
+enum { DISK_PATH_MAX = VOLUMES_DISK_MAX, FD_PATH_MAX = 48, MKFS_TIMEOUT_MS = 60000 };
 
-/* --- disks of the order --- */
+/* --- the VM's disk list --- */
 
-/* The place of a file among them; n_disks: it is not there. */
-static uint32_t find(const struct microvm *vm, const struct stat *file) {
+/* Returns the index of the disk backed by FILE, or n_disks if there is none. */
+static uint32_t find_disk(const struct microvm *vm, const struct stat *file) {
     struct stat st;
     uint32_t i = 0;
     for (; i < vm->order.n_disks; i++) {
@@ -43,7 +43,7 @@ static uint32_t find(const struct microvm *vm, const struct stat *file) {
     return i;
 }
 
-/* TAKES FD. Its place among them, which may be full. */
+/* Takes ownership of FD. Returns the index of the new disk, or a negative errno. */
 static int add_disk(struct microvm *vm, int fd, bool read_only, struct err *err) {
     Orlop__VmDisk *v = arena_alloc(&vm->out->arena, sizeof *v);
     if (!v || vm->order.n_disks == VM_DEVICES_MAX) {
@@ -62,7 +62,7 @@ static int add_disk(struct microvm *vm, int fd, bool read_only, struct err *err)
 }
 
 /* D is copied. */
-static int use(struct microvm *vm, int index, Orlop__GuestDisk *d, struct err *err) {
+static int add_guest_mount(struct microvm *vm, int index, Orlop__GuestDisk *d, struct err *err) {
     if (index < 0) return index;
     if (vm->start.n_disks == LIMIT_MOUNTS)
         return err_say(err, -E2BIG, "more than %d mounts", LIMIT_MOUNTS);
@@ -73,47 +73,49 @@ static int use(struct microvm *vm, int index, Orlop__GuestDisk *d, struct err *e
     return 0;
 }
 
-/* --- those that are written --- */
+/* --- writable disks --- */
 
 enum {
-    LEAST_DISK_BYTES = 4 << 20,
+    MIN_DISK_BYTES = 4 << 20,
     SMALL_DISK_BYTES = 64 << 20,
-    TENANT_DISK_TIB = 16, /* the time and memory that mke2fs takes count for no tenant */
+    TENANT_DISK_TIB = 16, /* bounds mke2fs, whose time and memory are not charged to the tenant */
 };
 
-/* mke2fs refuses a journal of half the disk: that of a small one it chooses itself. */
+/* mke2fs rejects a journal that takes half the disk, so small disks get its default journal
+ * size. */
 static int make_file_system(char *path, uint64_t bytes, struct err *err) {
     static char name[] = "mke2fs", quiet[] = "-qF", type[] = "-text4", reserved[] = "-m0",
                 inodes[] = "-i65536", journal[] = "-Jsize=16", extended[] = "-E",
                 empty[] = "nodiscard,assume_storage_prezeroed=1";
-    char program[] = "/sbin/mke2fs", said[ERR_TEXT_MAX] = "";
+    char program[] = "/sbin/mke2fs", output[ERR_TEXT_MAX] = "";
     char *argv[] = {
         name,     quiet, type, reserved, inodes, bytes < SMALL_DISK_BYTES ? quiet : journal,
         extended, empty, path, NULL};
-    int r = program_run(program, argv, "", MAKE_MS, said, sizeof said);
+    int r = program_run(program, argv, "", MKFS_TIMEOUT_MS, output, sizeof output);
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
     if (r < 0) return err_set(err, r, "cannot run mke2fs");
-    said[strcspn(said, "\n")] = 0;
-    return r ? err_say(err, -EIO, "mke2fs exited with code %d: %s", r, said) : 0;
+    output[strcspn(output, "\n")] = 0;
+    return r ? err_say(err, -EIO, "mke2fs exited with code %d: %s", r, output) : 0;
 }
 
-/* How another program reaches our FD. The /proc that is mounted may know us by another number than getpid. */
-static int name_for_others(int fd, char ret[static FD_PATH_MAX]) {
+/* A path by which another process can open FD. getpid() would be wrong if /proc belongs to another
+ * PID namespace. */
+static int proc_path_of_fd(int fd, char ret[static FD_PATH_MAX]) {
     char self[16] = "";
     if (readlink("/proc/self", self, sizeof self - 1) < 0) return -errno;
     snprintf(ret, FD_PATH_MAX, "/proc/%s/fd/%d", self, fd);
     return 0;
 }
 
-/* It has no name until it is whole. */
-static int make(const char *path, uint64_t bytes, struct err *err) {
+/* Uses O_TMPFILE, so that PATH appears only once the disk is complete. */
+static int create_disk(const char *path, uint64_t bytes, struct err *err) {
     char other[DISK_PATH_MAX + 8], fresh[FD_PATH_MAX];
     snprintf(other, sizeof other, "%s.new", path); /* an earlier release may have left one */
     if (unlink(other) < 0 && errno != ENOENT)
         return err_set(err, -errno, "cannot remove %s", other);
     snprintf(other, sizeof other, "%.*s", (int) (strrchr(path, '/') - path), path);
     auto_fd int fd = open(other, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
-    int r = fd < 0 || ftruncate(fd, (off_t) bytes) < 0 ? -errno : name_for_others(fd, fresh);
+    int r = fd < 0 || ftruncate(fd, (off_t) bytes) < 0 ? -errno : proc_path_of_fd(fd, fresh);
     if (r < 0) return err_set(err, r, "cannot create disk %s", path);
     r = make_file_system(fresh, bytes, err);
     if (r == 0 &&
@@ -122,17 +124,19 @@ static int make(const char *path, uint64_t bytes, struct err *err) {
     return r;
 }
 
-/* A link is not followed: the answer would tell a tenant which files the node has. */
+/* Does not follow symlinks, which would let a tenant probe for files on the host. */
 static bool is_missing(const char *path) {
     return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) < 0;
 }
 
-/* An O_PATH descriptor of the plain file PATH. A lock of its own: a large one takes seconds, and a tenant says how large. */
-static int make_once(const char *path, uint64_t bytes, struct stat *ret, struct err *err) {
+/* Returns an O_PATH descriptor of the regular file PATH. The lock is per disk, because creating a
+ * large one takes seconds and tenants choose the size. */
+static int open_or_create_disk(const char *path, uint64_t bytes, struct stat *ret,
+                               struct err *err) {
     struct volume_lock lock;
     int r = volume_lock(&lock, path, err);
     if (r < 0) return r;
-    r = is_missing(path) ? make(path, bytes, err) : 0;
+    r = is_missing(path) ? create_disk(path, bytes, err) : 0;
     volume_unlock(&lock);
     if (r < 0) return r;
     auto_fd int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -145,8 +149,8 @@ static bool has_quota(const struct microvm *vm) {
     return vm->in->owner.set && vm->in->task->disk_bytes;
 }
 
-/* 0: DIR has none. */
-static uint64_t bytes_of(const char *dir, const char *name) {
+/* Returns 0 if the file does not exist. */
+static uint64_t file_size(const char *dir, const char *name) {
     char path[PATH_MAX];
     struct stat st;
     snprintf(path, sizeof path, "%s/%s", dir, name);
@@ -154,24 +158,25 @@ static uint64_t bytes_of(const char *dir, const char *name) {
 }
 
 static bool disk_fits(uint64_t bytes, uint64_t root_bytes) {
-    return bytes <= root_bytes || bytes <= LEAST_DISK_BYTES || bytes == MICROVM_UNLIMITED_BYTES;
+    return bytes <= root_bytes || bytes <= MIN_DISK_BYTES || bytes == MICROVM_UNLIMITED_BYTES;
 }
 
-/* A state has eight bytes more for each page, and the devices. */
+/* Allows for the overhead of saved state: eight bytes per page, plus the device state. */
 static bool memory_fits(const char *dir, uint64_t limit) {
     static const char *const names[] = VM_SAVED_FILES;
     uint64_t bytes = limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20;
     uint64_t left = bytes + bytes / 256 + VMM_STATE_MAX;
     for (size_t i = 0; i < array_len(names); i++)
-        if (__builtin_sub_overflow(left, bytes_of(dir, names[i]), &left)) return false;
+        if (__builtin_sub_overflow(left, file_size(dir, names[i]), &left)) return false;
     return true;
 }
 
-/* Only a container's root has a project, and its /disk is whatever it has written there. */
+/* Only a plain container's root has a quota project. A file named "disk" there is ordinary
+ * container data. */
 static bool root_fits(const Orlop__Service *s, const char *dir) {
     uint32_t project = 0;
     if (quota_project_at(dir, &project) == 0 && project) return !microvm_wanted(s);
-    return disk_fits(bytes_of(dir, "disk"), s->resources->root_bytes);
+    return disk_fits(file_size(dir, "disk"), s->resources->root_bytes);
 }
 
 int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const char *dir,
@@ -187,11 +192,12 @@ int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const c
                           "memory: revert that setting until the container has started once");
 }
 
-/* A quota counts the disk in DIR as large as the root; but it may come from an earlier revision, or from a swap. */
+/* The quota counts the disk in DIR at the configured root size, but one from an earlier revision or
+ * a restore may be larger. */
 static int admit_size(const struct microvm *vm, const char *dir, struct err *err) {
     const Orlop__Resources *r = vm->in->task->spec->resources;
     if (!has_quota(vm) || !r || !r->root_bytes) return 0;
-    uint64_t bytes = bytes_of(dir, "disk");
+    uint64_t bytes = file_size(dir, "disk");
     if (disk_fits(bytes, r->root_bytes)) return 0;
     return err_say(err, -EFBIG,
                    "cannot shrink a disk of %llu MiB: set that `size` in `storage_opt`, or discard "
@@ -199,20 +205,21 @@ static int admit_size(const struct microvm *vm, const char *dir, struct err *err
                    (unsigned long long) ((bytes + (1 << 20) - 1) >> 20));
 }
 
-/* The place of the disk in PATH, which may be used already. Its lock goes with the last descriptor of this
- * opening, which the machine has: two machines would destroy its file system. -EBUSY: another has it. */
-static int add_own(struct microvm *vm, const char *path, uint64_t bytes, struct err *err) {
+/* Returns the index of the disk at PATH, adding it if necessary. Two VMs would corrupt its file
+ * system, so it is locked until the VM closes it. Returns -EBUSY if another VM has the lock. */
+static int add_writable_disk(struct microvm *vm, const char *path, uint64_t bytes,
+                             struct err *err) {
     char name[FD_PATH_MAX];
     struct stat st;
     if (vm->in->owner.set && bytes > (uint64_t) TENANT_DISK_TIB << 40 && is_missing(path))
         return err_say(err, -EFBIG, "a tenant's micro-VM has disks of at most %d TiB",
                        TENANT_DISK_TIB);
     if (has_quota(vm) && bytes == MICROVM_UNLIMITED_BYTES) bytes -= 4096;
-    auto_fd int seen = make_once(path, bytes, &st, err);
-    if (seen < 0) return seen;
-    uint32_t known = find(vm, &st);
+    auto_fd int path_fd = open_or_create_disk(path, bytes, &st, err);
+    if (path_fd < 0) return path_fd;
+    uint32_t known = find_disk(vm, &st);
     if (known < vm->order.n_disks) return (int) known;
-    snprintf(name, sizeof name, "/proc/self/fd/%d", seen);
+    snprintf(name, sizeof name, "/proc/self/fd/%d", path_fd);
     auto_fd int fd = open(name, O_RDWR | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot open the disk %s", path);
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
@@ -236,9 +243,10 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
     auto_fd int fd = image_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
     if (fd < 0) return fd;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "the image's disk");
-    uint32_t known = find(vm, &st);
-    return use(vm, known < vm->order.n_disks ? (int) known : add_disk(vm, steal_fd(&fd), true, err),
-               d, err);
+    uint32_t known = find_disk(vm, &st);
+    return add_guest_mount(
+        vm, known < vm->order.n_disks ? (int) known : add_disk(vm, steal_fd(&fd), true, err), d,
+        err);
 }
 
 int microvm_add_root(struct microvm *vm, int root, struct err *err) {
@@ -255,13 +263,13 @@ int microvm_add_root(struct microvm *vm, int root, struct err *err) {
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT, vm->task_dir);
     int i = admit_size(vm, path, err);
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT "/disk", vm->task_dir);
-    if (i == 0) i = add_own(vm, path, bytes, err);
-    return i < 0 ? err_wrap(err, i, "root file system") : use(vm, i, &own, err);
+    if (i == 0) i = add_writable_disk(vm, path, bytes, err);
+    return i < 0 ? err_wrap(err, i, "root file system") : add_guest_mount(vm, i, &own, err);
 }
 
 /* --- mounts --- */
 
-static void describe(Orlop__GuestDisk *d, const Orlop__Mount *m) {
+static void init_guest_disk(Orlop__GuestDisk *d, const Orlop__Mount *m) {
     orlop__guest_disk__init(d);
     d->use = ORLOP__GUEST_DISK__USE__VOLUME;
     d->target = m->target;
@@ -273,7 +281,7 @@ static void describe(Orlop__GuestDisk *d, const Orlop__Mount *m) {
 int microvm_add_image(struct microvm *vm, const char *digest, int root, const Orlop__Mount *m,
                       struct err *err) {
     Orlop__GuestDisk d;
-    describe(&d, m);
+    init_guest_disk(&d, m);
     return add_image(vm, digest, root, &d, err);
 }
 
@@ -302,21 +310,21 @@ int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err)
     out->places[out->n_places++] =
         (struct prepared_mount){.name = source, .how = how, .mount = slot};
     Orlop__GuestDisk d;
-    describe(&d, m);
+    init_guest_disk(&d, m);
     d.file_system = erofs;
     d.sub_path = entry;
-    return use(vm, index, &d, err);
+    return add_guest_mount(vm, index, &d, err);
 }
 
-/* A tenant's anonymous ones are as large as its root: so its quota counts them. Those that the image declares no quota
- * knows of: they are as large together. */
-static uint64_t size_of(const struct microvm *vm, const Orlop__Mount *m) {
+/* A tenant's anonymous volume gets the size of the root, which is how the quota counts it. Volumes
+ * that the image declares are unknown to the quota, and share one such size. */
+static uint64_t volume_disk_bytes(const struct microvm *vm, const Orlop__Mount *m) {
     const Orlop__TaskSpec *task = vm->in->task;
     const Orlop__Resources *r = task->spec->resources;
     uint64_t bytes = !*m->source && vm->in->owner.set && r ? r->root_bytes : 0;
     if (bytes && vm->image_volumes)
-        bytes = bytes / vm->image_volumes > LEAST_DISK_BYTES ? bytes / vm->image_volumes
-                                                             : LEAST_DISK_BYTES;
+        bytes =
+            bytes / vm->image_volumes > MIN_DISK_BYTES ? bytes / vm->image_volumes : MIN_DISK_BYTES;
     for (size_t i = 0; i < task->n_volumes; i++)
         if (*m->source && str_eq(task->volumes[i]->key, m->source))
             bytes = task->volumes[i]->size_bytes;
@@ -342,8 +350,8 @@ struct microvm_disks microvm_measure_anonymous(const char *parent) {
     return all;
 }
 
-/* Those that nothing mounts any more stay, for a rollback. Beside those of its file and of its image there is room for
- * one of them. */
+/* The allowance for anonymous volumes, in multiples of the root size: one per volume in the
+ * service, one for the image's volumes, and one for unused volumes that are kept for a rollback. */
 uint64_t microvm_anonymous_roots(const Orlop__Service *s) {
     uint64_t roots = 2;
     for (size_t i = 0; i < s->n_mounts; i++)
@@ -351,8 +359,9 @@ uint64_t microvm_anonymous_roots(const Orlop__Service *s) {
     return roots;
 }
 
-/* A new disk must fit beside all that are there; those that it mounts again must fit together. They may have been made when
- * its file had more of them, and are empty until the guest fills them. */
+/* A new disk must fit the allowance together with all existing disks. Reused disks must fit it too:
+ * they may date from a revision with a larger allowance, and are sparse until the guest fills
+ * them. */
 int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *dir,
                             struct err *err) {
     static const Orlop__Mount anonymous = ORLOP__MOUNT__INIT;
@@ -360,17 +369,19 @@ int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *
     uint64_t root = vm->in->owner.set && s->resources ? s->resources->root_bytes : 0;
     int r = admit_size(vm, dir, err);
     if (r < 0 || !root) return r;
-    uint64_t has = bytes_of(dir, "disk");
+    uint64_t has = file_size(dir, "disk");
     if (has_quota(vm) && has != MICROVM_UNLIMITED_BYTES) vm->inherited_bytes += has;
-    uint64_t bytes = has ? vm->inherited_bytes
-                         : microvm_measure_anonymous(parent).bytes + size_of(vm, &anonymous);
+    uint64_t bytes =
+        has ? vm->inherited_bytes
+            : microvm_measure_anonymous(parent).bytes + volume_disk_bytes(vm, &anonymous);
     if (bytes / microvm_anonymous_roots(s) <= root) return 0;
     return err_say(err, -EFBIG,
                    "the micro-VM has anonymous volumes of earlier revisions that its quota does "
                    "not cover: replace them with `up -V`");
 }
 
-/* A tenant's quota counts a volume with the size that its own app has given it, which is not known here. */
+/* A tenant's quota counts an external volume at the size set by the app that owns it, which is
+ * unknown here. */
 static bool is_of_another_app(const Orlop__TaskSpec *task, const Orlop__Mount *m, const char *dir) {
     const Orlop__Resources *r = task->spec->resources;
     bool external = false;
@@ -384,7 +395,7 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
     static char ext4[] = "ext4";
     char path[DISK_PATH_MAX];
     Orlop__GuestDisk d;
-    describe(&d, m);
+    init_guest_disk(&d, m);
     d.file_system = ext4;
     int r = volumes_make_disk(dir, *m->source ? vm->in->task->app : "", path, err);
     if (r < 0) return r;
@@ -393,7 +404,7 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
                        "external volume %s has no disk yet: first mount it in a micro-VM of the "
                        "app that owns it",
                        m->source);
-    int i = add_own(vm, path, size_of(vm, m), err);
+    int i = add_writable_disk(vm, path, volume_disk_bytes(vm, m), err);
     return i < 0 ? err_wrap(err, i, "volume %s", *m->source ? m->source : m->target)
-                 : use(vm, i, &d, err);
+                 : add_guest_mount(vm, i, &d, err);
 }

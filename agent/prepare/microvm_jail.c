@@ -15,7 +15,8 @@
 
 enum { RUN_BYTES = 64 << 10, RUN_MODE = 0700, USER_LEN = 24 };
 
-static Orlop__SandboxMount *add(struct microvm *vm, Orlop__SandboxSpec *s, const char *target) {
+static Orlop__SandboxMount *add_mount(struct microvm *vm, Orlop__SandboxSpec *s,
+                                      const char *target) {
     Orlop__SandboxMount *m = arena_alloc(&vm->out->arena, sizeof *m);
     char *own = arena_strdup(&vm->out->arena, target);
     if (!m || !own) return NULL;
@@ -34,7 +35,7 @@ static int add_detached(struct microvm *vm, Orlop__SandboxSpec *s, int fd, bool 
     }
     int at = (int) vm->out->n_fds;
     vm->out->fds[vm->out->n_fds++] = fd;
-    Orlop__SandboxMount *m = add(vm, s, target);
+    Orlop__SandboxMount *m = add_mount(vm, s, target);
     if (!m) return err_set(err, -ENOMEM, "micro-VM");
     m->kind = ORLOP__SANDBOX_MOUNT__KIND__DETACHED;
     m->fd = at;
@@ -67,7 +68,7 @@ static int add_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct str
     char program[PROGRAM_PATH_MAX];
     s->mounts = arena_alloc(&vm->out->arena, LIMIT_MOUNTS * sizeof(void *));
     if (!s->mounts) return err_set(err, -ENOMEM, "micro-VM");
-    Orlop__SandboxMount *run = add(vm, s, VM_RUN);
+    Orlop__SandboxMount *run = add_mount(vm, s, VM_RUN);
     if (!run) return err_set(err, -ENOMEM, "micro-VM");
     run->kind = ORLOP__SANDBOX_MOUNT__KIND__TMPFS;
     run->size_bytes = RUN_BYTES;
@@ -80,7 +81,7 @@ static int add_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct str
     return r;
 }
 
-/* In place of the image's, which the disk is made of. */
+/* Replaces the image's root, which the guest gets as a disk, with an empty tmpfs. */
 static int set_root(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     int fd = prepare_filesystem("tmpfs", "", "size=256k,mode=755", false, err);
     if (fd < 0) return fd;
@@ -90,7 +91,7 @@ static int set_root(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) 
     return 0;
 }
 
-static int set_filter(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+static int set_seccomp_filter(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     int fd = prepare_seccomp(0, err);
     if (fd < 0) return fd;
     s->fd_seccomp = (int32_t) vm->out->n_fds;
@@ -115,7 +116,7 @@ static int set_identity(const struct microvm *vm, Orlop__SandboxSpec *s, struct 
     return s->user ? 0 : err_set(err, -ENOMEM, "micro-VM");
 }
 
-/* The host's ends are made with the start. */
+/* The host side of each link is configured when the jail starts. */
 static int set_links(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     const Orlop__SandboxSpec *w = vm->start.spec;
     s->links = arena_alloc(&vm->out->arena, (w->n_links + 1) * sizeof *s->links);
@@ -147,12 +148,12 @@ static int add_kvm(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *
 }
 
 int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err) {
-    const Orlop__SandboxSpec *outer = &vm->out->spec; /* what is not the workload's own stays */
+    const Orlop__SandboxSpec *outer = &vm->out->spec; /* source of the host-side settings */
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     s.cgroup = outer->cgroup;
     s.log = outer->log;
     s.lease = outer->lease;
-    s.relayed = outer->relayed; /* a monitor that was taken over can open the jail's terminals */
+    s.relayed = outer->relayed; /* a compromised QEMU could open the jail's terminals */
     settings_copy_to_monitor(outer, &s);
     s.keep_fds = vm->keep;
     s.n_keep_fds = vm->n_keep;
@@ -161,7 +162,7 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     if (r == 0) r = add_files(vm, &s, files, err);
     if (r == 0) r = add_memory_dir(vm, &s, err);
     if (r == 0) r = add_kvm(vm, &s, err);
-    if (r == 0) r = set_filter(vm, &s, err);
+    if (r == 0) r = set_seccomp_filter(vm, &s, err);
     if (r == 0) r = set_root(vm, &s, err);
     if (r == 0) vm->out->spec = s;
     return r;

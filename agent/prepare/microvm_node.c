@@ -14,10 +14,9 @@
 #include "runtime/vm/vm.h"
 
 enum {
-    LOOK_AGAIN_MS = 60000, /* another kernel or QEMU may have been installed */
-    TEMPLATES_SHARE = 8, /* of the node's memory they take one part in so many, or there are none */
-    TEMPLATES_GUEST_MIB =
-        2048, /* larger kernels fill more than VM_TEMPLATE_MIB with what they know of it */
+    REFRESH_MS = 60000,  /* another kernel or QEMU may have been installed */
+    TEMPLATES_SHARE = 8, /* templates are used only if they fit in 1/8 of the node's memory */
+    TEMPLATES_GUEST_MIB = 2048, /* a larger guest's page metadata would exceed VM_TEMPLATE_MIB */
 };
 
 void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emulate) {
@@ -39,30 +38,30 @@ const char *microvm_node_class(const struct microvm_node *n) {
     return !n->offered ? "" : n->emulated ? "emulated" : "kvm";
 }
 
-static void forget(struct microvm_node *n) {
+static void drop_boot_files(struct microvm_node *n) {
     vm_boot_close(&n->boot);
     strv_fini(&n->files);
     n->seen_ms = 0;
 }
 
 void microvm_node_fini(struct microvm_node *n) {
-    forget(n);
+    drop_boot_files(n);
     vm_templates_fini(&n->templates);
     pthread_mutex_destroy(&n->mutex);
 }
 
-static int look(struct microvm_node *n, struct err *err) {
+static int refresh_boot_files(struct microvm_node *n, struct err *err) {
     const char *kernel = getenv("ORLOP_MICROVM_KERNEL");
     int64_t now = clock_mono_ms();
-    if (n->seen_ms && now - n->seen_ms < LOOK_AGAIN_MS) return 0;
-    forget(n);
+    if (n->seen_ms && now - n->seen_ms < REFRESH_MS) return 0;
+    drop_boot_files(n);
     int r = vm_jail_files(&n->files, err);
     if (r == 0) r = vm_boot_open(n->folder, str_empty(kernel) ? NULL : kernel, &n->boot, err);
     if (r == 0) n->seen_ms = now;
     return r;
 }
 
-static int copy(const struct microvm_node *n, struct vm_boot *ret, struct strv *files) {
+static int dup_boot_files(const struct microvm_node *n, struct vm_boot *ret, struct strv *files) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < n->files.n; i++) r = strv_add(files, n->files.v[i]);
     if (r < 0) return r;
@@ -79,14 +78,14 @@ int microvm_node_base(struct microvm_node *n, struct vm_boot *ret, struct strv *
                       struct err *err) {
     if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node cannot run micro-VMs: %s", n->why);
     pthread_mutex_lock(&n->mutex);
-    int r = look(n, err);
-    if (r == 0 && (r = copy(n, ret, files)) < 0)
+    int r = refresh_boot_files(n, err);
+    if (r == 0 && (r = dup_boot_files(n, ret, files)) < 0)
         err_set(err, r, "cannot open the micro-VM boot files");
     pthread_mutex_unlock(&n->mutex);
     return r;
 }
 
-static bool has_room(const struct vm_kind *k) {
+static bool can_use_template(const struct vm_kind *k) {
     long pages = sysconf(_SC_PHYS_PAGES), size = sysconf(_SC_PAGESIZE);
     uint64_t mib = pages > 0 && size > 0 ? (uint64_t) pages * (uint64_t) size >> 20 : 0;
     return mib / TEMPLATES_SHARE >= TEMPLATES_MAX * VM_TEMPLATE_MIB &&
@@ -97,9 +96,9 @@ enum vm_template_use microvm_node_template(struct microvm_node *n, struct vm_kin
                                            int ret_fds[static 2]) {
     enum vm_template_use use = VM_TEMPLATE_NONE;
     int fds[2];
-    if (!has_room(k)) return use;
+    if (!can_use_template(k)) return use;
     pthread_mutex_lock(&n->mutex);
-    if (look(n, NULL) == 0) { /* else its start says why */
+    if (refresh_boot_files(n, NULL) == 0) { /* the start reports a failure */
         k->boot = n->boot.key;
         k->reads_disks = n->boot.reads_disks;
         use = vm_templates_choose(&n->templates, k, clock_mono_ms(), fds);

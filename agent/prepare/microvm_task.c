@@ -17,7 +17,8 @@
 
 enum { REPORT_BYTES = 4096 };
 
-/* Each folder of that tmpfs has a number of its own for as long as it is there. */
+/* Derives the user ID from the directory's inode number, which is unique in that tmpfs while the
+ * directory exists. */
 int microvm_user(const char *private_dir, uint32_t *ret) {
     struct stat st;
     if (stat(private_dir, &st) < 0) return -errno;
@@ -25,7 +26,7 @@ int microvm_user(const char *private_dir, uint32_t *ret) {
     return 0;
 }
 
-/* --- one more process --- */
+/* --- exec --- */
 
 int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__KeeperExec *ret,
                   char *user, size_t size) {
@@ -38,7 +39,8 @@ int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__Ke
     auto_fd int fd = sys_memfd_create("exec", 0);
     if (!bytes || fd < 0) return bytes ? fd : -ENOMEM;
     if ((r = fd_write_all(fd, bytes, n)) < 0) return r;
-    /* Not the monitor's group: from its execve until it is undumpable, that could write its memory, and so leave the cage. */
+    /* Uses a different group than QEMU. Otherwise QEMU could write this process's memory between
+     * its execve and its becoming non-dumpable, and escape the sandbox. */
     snprintf(user, size, "%u:%u", id, id + USER_JAILS);
     orlop__keeper_exec__init(ret);
     ret->task = e->task;
@@ -57,7 +59,7 @@ int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__Ke
     return steal_fd(&fd);
 }
 
-/* --- how it goes --- */
+/* --- status --- */
 
 void microvm_report_path(const struct paths *p, const char *task,
                          char ret[static MICROVM_REPORT_MAX]) {
@@ -80,7 +82,8 @@ void microvm_read_state(const struct paths *p, const char *task, struct microvm_
     ret->resumed = r && r->resumed;
     ret->oom = r && r->out_of_memory;
     ret->error = !f ? 0 : f->error > 0 ? f->error : EIO;
-    /* A start that fails in CRIU's phase is tried again whatever `restart` says: no guest chooses that. */
+    /* A failure in the CRIU phase is retried regardless of `restart`, so a guest must not be able
+     * to report that phase. */
     const char *phase = !f ? "" : str_eq(f->phase, CRIU_PHASE) ? "vm" : f->phase;
     snprintf(ret->phase, sizeof ret->phase, "%s", phase);
     snprintf(ret->text, sizeof ret->text, "%s", f ? f->text : "");

@@ -20,18 +20,19 @@
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
-#define ROOM "room"
+#define ALLOWANCE_LINK "room"
 
 enum { NOTE_MAX = TENANT_FULL_MAX + VOLUMES_PATH_MAX };
 
-/* Once its note is dropped a project may be another's: nobody still works by what that note said. */
+/* A project ID can be reused once its note is deleted. The mutex keeps threads from acting on a
+ * stale note. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static bool has_quota(const Orlop__TaskSpec *task) {
     return tenant_of(task->app).set && task->disk_bytes;
 }
 
-/* --- notes --- */
+/* --- notes: symlinks that record the tenant and directory of a quota project --- */
 
 static const char *read_note(int dir, const char *name, char buf[static NOTE_MAX]) {
     ssize_t n = readlinkat(dir, name, buf, NOTE_MAX - 1);
@@ -44,7 +45,7 @@ static int write_note(const struct paths *p, uint32_t project, const char *text)
     if (str_eq(read_note(AT_FDCWD, quota_note_path(p, project, path), had), text)) return 0;
     int r = fd_mkdirs(AT_FDCWD, paths_state(p, QUOTA_NOTES, all), 0700);
     if (r < 0) return r;
-    (void) unlink(path); /* a root goes on with another task */
+    (void) unlink(path); /* another task may have inherited the root */
     return symlink(text, path) < 0 ? -errno : 0;
 }
 
@@ -65,11 +66,11 @@ int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
 
 int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     const Orlop__Service *s = task->spec;
-    char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ROOM], text[NOTE_MAX],
+    char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ALLOWANCE_LINK], text[NOTE_MAX],
         prefix[TENANT_FULL_MAX];
     uint64_t root = s->resources ? s->resources->root_bytes : 0;
     if (!has_quota(task) || !root || !prepare_has_anonymous(p, task->task)) return 0;
-    snprintf(path, sizeof path, "%s/" ROOM, prepare_task_dir(p, task->task, dir));
+    snprintf(path, sizeof path, "%s/" ALLOWANCE_LINK, prepare_task_dir(p, task->task, dir));
     snprintf(text, sizeof text, "%s%ju", tenant_beside(task->app, "", prefix),
              (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
     if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
@@ -79,43 +80,45 @@ int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, s
 /* --- counting --- */
 
 struct orphan { /* a project whose directory is gone */
-    int home;   /* on its file system */
+    int home;   /* a directory on its file system */
     uint32_t project;
-    struct quota_use has;
+    struct quota_use usage;
 };
 
 struct count {
     const struct paths *paths;
     const char *app;
-    int tasks, volumes; /* the folders */
+    int tasks, volumes; /* directory descriptors */
     uint64_t bytes, files;
     VEC(struct orphan) orphans;
 };
 
 static int add_orphan(struct count *c, const struct orphan *o) {
     if (vec_push(&c->orphans, *o) < 0) return -ENOMEM;
-    c->bytes += o->has.bytes;
-    c->files += o->has.files;
+    c->bytes += o->usage.bytes;
+    c->files += o->usage.files;
     return 0;
 }
 
-/* A volume may have more than its limit: it counts with the largest that it ever had. */
+/* Only roots count for usage above their limit. A volume is already charged at the largest limit
+ * that it ever had. */
 static int count_note(struct count *c, int notes, const char *name) {
     char text[NOTE_MAX], dir[PATHS_MAX + NOTE_MAX];
-    const char *place = tenant_bare(read_note(notes, name, text));
-    bool is_root = str_starts(place, "tasks/");
+    const char *relative_path = tenant_bare(read_note(notes, name, text));
+    bool is_root = str_starts(relative_path, "tasks/");
     struct orphan o = {.home = is_root ? c->tasks : c->volumes};
     if (str_to_u32(name, UINT32_MAX, &o.project) < 0) return 0;
-    int r = quota_read(o.home, o.project, &o.has);
-    if (r == 0 && !o.has.files) (void) unlinkat(notes, name, 0); /* or the next time */
+    int r = quota_read(o.home, o.project, &o.usage);
+    if (r == 0 && !o.usage.files) (void) unlinkat(notes, name, 0); /* best effort */
     if (!tenant_same(text, c->app)) return 0;
-    if (r < 0 || !o.has.files) return r;
-    uint32_t there = 0;
-    snprintf(dir, sizeof dir, "%s/%s", c->paths->state, place);
-    r = quota_project_at(dir, &there);
+    if (r < 0 || !o.usage.files) return r;
+    uint32_t current_project = 0;
+    snprintf(dir, sizeof dir, "%s/%s", c->paths->state, relative_path);
+    r = quota_project_at(dir, &current_project);
     if (r < 0 && r != -ENOENT) return r;
-    if (there != o.project) return add_orphan(c, &o);
-    if (is_root && o.has.bytes > o.has.most_bytes) c->bytes += o.has.bytes - o.has.most_bytes;
+    if (current_project != o.project) return add_orphan(c, &o);
+    if (is_root && o.usage.bytes > o.usage.most_bytes)
+        c->bytes += o.usage.bytes - o.usage.most_bytes;
     return 0;
 }
 
@@ -130,7 +133,8 @@ static int count_notes(struct count *c) {
     return r;
 }
 
-/* What a swap has brought beside the disks of a micro-VM: containers' volumes, or whatever an imported file had. */
+/* Measures restored files that are neither micro-VM disks nor in a quota project, such as container
+ * volumes or the contents of an imported snapshot. */
 static struct quota_use measure_outside_projects(const char *anonymous) {
     char path[PREPARE_PATH_MAX + NAME_MAX + 32];
     struct quota_use all = {0};
@@ -142,7 +146,7 @@ static struct quota_use measure_outside_projects(const char *anonymous) {
         if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || quota_is_limited(path)) continue;
         auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (dir < 0) continue;
-        (void) !quota_measure(dir, &bytes, &files); /* as far as it gets */
+        (void) !quota_measure(dir, &bytes, &files); /* a partial count is acceptable */
         if (fstatat(dir, "disk", &st, AT_SYMLINK_NOFOLLOW) == 0)
             of_disk = (uint64_t) st.st_blocks * 512;
         all.bytes += bytes > of_disk ? bytes - of_disk : 0;
@@ -154,19 +158,19 @@ static struct quota_use measure_outside_projects(const char *anonymous) {
 
 static void count_disks_of(struct count *c, const char *task) {
     char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16], text[NOTE_MAX];
-    uint64_t room;
-    snprintf(path, sizeof path, "%s/" ROOM, prepare_task_dir(c->paths, task, dir));
+    uint64_t allowance;
+    snprintf(path, sizeof path, "%s/" ALLOWANCE_LINK, prepare_task_dir(c->paths, task, dir));
     if (!tenant_same(read_note(AT_FDCWD, path, text), c->app) ||
-        str_to_u64(tenant_bare(text), UINT64_MAX, &room) < 0)
+        str_to_u64(tenant_bare(text), UINT64_MAX, &allowance) < 0)
         return;
     snprintf(path, sizeof path, "%s/" PREPARE_ANONYMOUS, dir);
-    struct microvm_disks has = microvm_measure_anonymous(path);
+    struct microvm_disks usage = microvm_measure_anonymous(path);
     struct quota_use beside = measure_outside_projects(path);
-    if (beside.files > quota_files(room)) c->files += beside.files - quota_files(room);
-    has.taken += beside.bytes;
-    if (has.taken <= room) return;
-    c->bytes += has.taken - room;
-    c->files += has.n;
+    if (beside.files > quota_files(allowance)) c->files += beside.files - quota_files(allowance);
+    usage.taken += beside.bytes;
+    if (usage.taken <= allowance) return;
+    c->bytes += usage.taken - allowance;
+    c->files += usage.n;
 }
 
 static int count_disks(struct count *c) {
@@ -178,19 +182,20 @@ static int count_disks(struct count *c) {
     return 0;
 }
 
-/* Each may grow by its part of what is left: an anonymous volume on its way to the next root may still be written to. */
+/* Divides the remaining quota among the orphans. They may still grow: an anonymous volume that is
+ * passing to the next task can be written to. */
 static int limit_orphans(const struct count *c, uint64_t bytes, uint64_t files) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < c->orphans.n; i++) {
         const struct orphan *o = &c->orphans.v[i];
-        uint64_t most = o->has.bytes + (bytes > c->bytes ? (bytes - c->bytes) / c->orphans.n : 0);
+        uint64_t most = o->usage.bytes + (bytes > c->bytes ? (bytes - c->bytes) / c->orphans.n : 0);
         r = quota_set(o->home, o->project, most ? most : 1,
-                      o->has.files + (files > c->files ? (files - c->files) / c->orphans.n : 0));
+                      o->usage.files + (files > c->files ? (files - c->files) / c->orphans.n : 0));
     }
     return r;
 }
 
-static int open_home(const struct paths *p, const char *name) {
+static int open_state_subdir(const struct paths *p, const char *name) {
     char path[PATHS_FULL_MAX];
     int fd = open(paths_state(p, name, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return fd >= 0 ? fd : open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -199,7 +204,7 @@ static int open_home(const struct paths *p, const char *name) {
 int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
     if (!has_quota(task)) return 0;
     const uint64_t bytes = task->disk_bytes, files = quota_files(bytes);
-    auto_fd int tasks = open_home(p, "tasks"), volumes = open_home(p, "volumes");
+    auto_fd int tasks = open_state_subdir(p, "tasks"), volumes = open_state_subdir(p, "volumes");
     struct count c = {.paths = p, .app = task->app, .tasks = tasks, .volumes = volumes};
     int r = count_disks(&c);
     pthread_mutex_lock(&mutex);

@@ -14,24 +14,24 @@
 #include "proto/base/fd.h"
 #include "proto/model/tenant.h"
 
-/* A link in a container's folder whose text is "<tenant>@". */
+/* A symlink in a container's private directory whose target is "<tenant>@". */
 #define OWNER "tenant"
 
-/* An empty file takes the kernel's memory, too. */
+/* An empty file counts as one block, because it also uses kernel memory. */
 static uint64_t blocks_of(const struct room *room, uint64_t bytes) {
     return bytes ? (bytes + room->block - 1) / room->block : 1;
 }
 
-static bool is_of_tenant(int all, const char *folder, const char *app) {
+static bool is_of_tenant(int all, const char *subdir, const char *app) {
     char path[NAME_MAX + sizeof "/" OWNER], owner[TENANT_FULL_MAX] = "";
-    snprintf(path, sizeof path, "%s/" OWNER, folder);
+    snprintf(path, sizeof path, "%s/" OWNER, subdir);
     return readlinkat(all, path, owner, sizeof owner - 1) > 0 && tenant_same(owner, app);
 }
 
-/* What is removed meanwhile takes no room. */
-static int count_folder(struct room *room, const char *all, const char *folder) {
+/* A directory that was removed concurrently counts as empty. */
+static int count_directory(struct room *room, const char *all, const char *subdir) {
     char path[PREPARE_PATH_MAX + NAME_MAX + 8];
-    snprintf(path, sizeof path, "%s/%s", all, folder);
+    snprintf(path, sizeof path, "%s/%s", all, subdir);
     DIR *d = opendir(path);
     if (!d) return errno == ENOENT ? 0 : -errno;
     struct stat st;
@@ -50,7 +50,7 @@ static int count_tenant(struct room *room, const char *dir) {
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
         if (*e->d_name != '.' && is_of_tenant(dirfd(d), e->d_name, room->app))
-            r = count_folder(room, all, e->d_name);
+            r = count_directory(room, all, e->d_name);
     closedir(d);
     return r;
 }
@@ -64,11 +64,11 @@ int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct
     if (symlink(tenant_beside(app, "", owner), path) < 0)
         return err_set(err, -errno, "cannot create %s", path);
     if (statfs(dir, &fs) < 0) return err_set(err, -errno, "cannot stat %s", dir);
-    uint64_t kept = fs.f_blocks / 4;
+    uint64_t reserved = fs.f_blocks / 4;
     *room = (struct room){.app = app,
                           .block = (uint64_t) fs.f_bsize,
                           .share = fs.f_blocks / 8,
-                          .spare = fs.f_bavail > kept ? fs.f_bavail - kept : 0};
+                          .spare = fs.f_bavail > reserved ? fs.f_bavail - reserved : 0};
     int r = count_tenant(room, dir);
     return r < 0 ? err_set(err, r, "cannot measure the tenant's tmpfs usage for %s", dir) : 0;
 }
@@ -91,14 +91,14 @@ int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err) {
 }
 
 void tmpfs_quota_release(int at, const char *dir) {
-    auto_fd int folder = openat(at, dir, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    auto_fd int subdir = openat(at, dir, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
-    if (folder < 0 || fstatat(folder, OWNER, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
-    DIR *d = fd_entries(folder);
+    if (subdir < 0 || fstatat(subdir, OWNER, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
+    DIR *d = fd_entries(subdir);
     if (!d) return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         if (e->d_type != DT_REG) continue;
-        int fd = openat(folder, e->d_name, O_WRONLY | O_TRUNC | O_NONBLOCK | O_CLOEXEC);
+        int fd = openat(subdir, e->d_name, O_WRONLY | O_TRUNC | O_NONBLOCK | O_CLOEXEC);
         fd_close(&fd);
     }
     closedir(d);

@@ -33,7 +33,8 @@ static char *proc_text(const char *path) {
     return fd_read_file(AT_FDCWD, path, COUNTERS_TEXT_MAX, &text, NULL) < 0 ? NULL : text;
 }
 
-/* RET: a link's name -> its numbers in TEXT. Without memory some are missing, and so not known. */
+/* Maps each interface name to its counters in TEXT. Interfaces dropped by an allocation failure are
+ * reported as unknown. */
 static void index_links(char *text, struct map *ret) {
     char *rest;
     for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
@@ -57,24 +58,26 @@ static void count_links(const struct map *links, struct counted *t) {
         if (!numbers) return;
         add_link(numbers, sum);
     }
-    for (size_t i = 0; t->n_networks && i < LINK_KINDS; i++) { /* what it sent came here */
+    /* The host side sees directions reversed. */
+    for (size_t i = 0; t->n_networks && i < LINK_KINDS; i++) {
         t->values[COUNTER_RECEIVED_BYTES + i] = sum[LINK_SENT + i];
         t->values[COUNTER_SENT_BYTES + i] = sum[i];
     }
 }
 
-/* Bridges, bonds and tunnels count again what a card has counted. A machine that is made of namespaces has no card. */
-static void count_cards(const struct map *links, int64_t *node) {
-    int64_t cards[LINK_NUMBERS] = {0}, others[LINK_NUMBERS] = {0}, *sum = others;
+/* Sums physical interfaces only, because bridges, bonds and tunnels count the same traffic again. A
+ * node without any, as in a network namespace, sums the virtual ones. */
+static void count_nics(const struct map *links, int64_t *node) {
+    int64_t nics[LINK_NUMBERS] = {0}, others[LINK_NUMBERS] = {0}, *sum = others;
     const char *name;
     void *numbers;
     for (size_t i = 0; map_next(links, &i, &name, &numbers);) {
         char path[64];
         if (str_eq(name, "lo") || str_starts(name, "ol")) continue;
         snprintf(path, sizeof path, "/sys/class/net/%s/device", name);
-        bool is_card = access(path, F_OK) == 0;
-        if (is_card) sum = cards;
-        add_link(numbers, is_card ? cards : others);
+        bool is_nic = access(path, F_OK) == 0;
+        if (is_nic) sum = nics;
+        add_link(numbers, is_nic ? nics : others);
     }
     if (!map_len(links)) return;
     node[NODE_COUNTER_RECEIVED_BYTES] = sum[0];
@@ -86,7 +89,7 @@ static int64_t meminfo_bytes(const char *text, const char *key) {
     return at ? strtoll(at + strlen(key), NULL, 10) * 1024 : COUNTER_UNKNOWN;
 }
 
-static void count_machine(int64_t *node) {
+static void count_cpu_and_memory(int64_t *node) {
     auto_free char *stat = proc_text("/proc/stat");
     auto_free char *memory = proc_text("/proc/meminfo");
     int64_t user, nice, system, irq, soft;
@@ -99,7 +102,7 @@ static void count_machine(int64_t *node) {
     if (free >= 0 && all >= free) node[NODE_COUNTER_MEMORY_USED_BYTES] = all - free;
 }
 
-static void count_the_rest(const struct paths *paths, int64_t *node) {
+static void count_agent_and_disk(const struct paths *paths, int64_t *node) {
     struct statvfs disk;
     node[NODE_COUNTER_CORES] = sysconf(_SC_NPROCESSORS_ONLN);
     node[NODE_COUNTER_AGENT_CPU_USEC] = self_cpu_usec();
@@ -109,7 +112,7 @@ static void count_the_rest(const struct paths *paths, int64_t *node) {
     node[NODE_COUNTER_DISK_FREE_BYTES] = (int64_t) (disk.f_bavail * disk.f_frsize);
 }
 
-static void count_group(const struct counters *c, struct counted *t) {
+static void count_cgroup(const struct counters *c, struct counted *t) {
     char name[CGROUP_NAME_MAX];
     Orlop__TaskSpec which = ORLOP__TASK_SPEC__INIT;
     which.task = t->task;
@@ -188,11 +191,11 @@ void counters_read(struct counters *c) {
     c->read_ns = clock_mono_ns();
     auto_free char *text = proc_text("/proc/thread-self/net/dev");
     if (text) index_links(text, &links);
-    count_machine(c->node);
-    count_cards(&links, c->node);
-    if (c->all) count_the_rest(c->paths, c->node);
+    count_cpu_and_memory(c->node);
+    count_nics(&links, c->node);
+    if (c->all) count_agent_and_disk(c->paths, c->node);
     for (size_t i = 0; i < c->n; i++) {
-        count_group(c, &c->v[i]);
+        count_cgroup(c, &c->v[i]);
         count_links(&links, &c->v[i]);
         if (c->all && c->v[i].restarted && !add_carried(c->paths, &c->v[i]))
             c->v[i].values[COUNTER_CPU_USEC] = COUNTER_UNKNOWN; /* it has just ended */
@@ -300,7 +303,7 @@ static void call_done(void *ctx) {
     free_call(k);
 }
 
-/* RET_OF: whose work it is. */
+/* RET_OF receives the tenant prefix under which the work is queued. */
 static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
                      char ret_of[static TENANT_FULL_MAX], struct err *why) {
     enum { REQUEST_BYTES = 64 << 10 };

@@ -20,7 +20,7 @@ static bool is_whiteout(const struct stat *st) {
     return S_ISCHR(st->st_mode) && st->st_rdev == 0;
 }
 
-static bool is_below(const struct strv *layers, const char *path) {
+static bool exists_in_layers(const struct strv *layers, const char *path) {
     struct stat st;
     for (size_t i = 0; i < layers->n; i++) {
         auto_fd int top = open(layers->v[i], O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -47,9 +47,9 @@ static int visit(const struct walk_entry *e, void *ctx) {
     if (S_ISLNK(e->st.st_mode) && str_eq(k->path, "/etc/mtab")) return 0; /* the runtime made it */
     if (w->each)
         w->each(w->ctx,
-                is_whiteout(&e->st)            ? 'D'
-                : is_below(w->layers, k->path) ? 'C'
-                                               : 'A',
+                is_whiteout(&e->st)                    ? 'D'
+                : exists_in_layers(w->layers, k->path) ? 'C'
+                                                       : 'A',
                 k->path);
     k->len = len + 1 + n;
     if (!S_ISDIR(e->st.st_mode))

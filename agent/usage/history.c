@@ -10,24 +10,24 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { HISTORY_BEHIND_MS = 5 }; /* the loop's timers may be a little early */
+enum { TIMER_SLACK_MS = 5 }; /* the loop's timers may be a little early */
 
 struct history {
     struct core *core;
     struct usage_ring hour;
     struct timer timer;
     bool reading, closing;
-    int64_t step; /* that is being read */
+    int64_t step; /* the step being sampled */
     struct counters both[2], *now, *before;
 };
 
-/* A counter that has begun anew has no rate. */
+/* A counter that was reset yields a gap. */
 static int64_t rate_of(int64_t now, int64_t before, double seconds) {
     if (before < 0 || now < before) return SERIES_GAP;
     return (int64_t) ((double) (now - before) / seconds + 0.5);
 }
 
-/* AT: where each kind is in the counters. BEFORE NULL: it is new. */
+/* AT maps each series to its counter index. BEFORE is NULL for the first sample. */
 static struct usage_ring_point point_of(const int64_t *now, const int64_t *before,
                                         const int at[static SERIES_KINDS], double seconds) {
     struct usage_ring_point p;
@@ -37,7 +37,7 @@ static struct usage_ring_point point_of(const int64_t *now, const int64_t *befor
     return p;
 }
 
-static void keep_step(struct history *h) {
+static void store_step(struct history *h) {
     static const int of_node[] = {NODE_COUNTER_BUSY_USEC, NODE_COUNTER_MEMORY_USED_BYTES,
                                   NODE_COUNTER_RECEIVED_BYTES, NODE_COUNTER_SENT_BYTES},
                      of_task[] = {COUNTER_CPU_USEC, COUNTER_WORKING_SET_BYTES,
@@ -45,7 +45,7 @@ static void keep_step(struct history *h) {
     struct counters *now = h->now, *before = h->before;
     double seconds = (double) (now->read_ns - before->read_ns) / 1e9;
     struct map known = {0};
-    for (size_t i = 0; i < before->n; i++) /* without memory: a gap */
+    for (size_t i = 0; i < before->n; i++) /* an allocation failure causes a gap */
         (void) !map_set(&known, before->v[i].sandbox, before->v[i].values);
     usage_ring_begin_step(&h->hour, h->step);
     struct usage_ring_point p =
@@ -76,7 +76,7 @@ static void on_step(void *ctx);
 static void await_step(struct history *h) {
     int64_t step_ms = h->hour.step_ms;
     uv_update_time(h->core->loop);
-    timer_start(&h->timer, h->core->loop, step_ms - clock_unix_ms() % step_ms + HISTORY_BEHIND_MS,
+    timer_start(&h->timer, h->core->loop, step_ms - clock_unix_ms() % step_ms + TIMER_SLACK_MS,
                 on_step, h);
 }
 
@@ -84,24 +84,24 @@ static void read_step(void *ctx) {
     counters_read(((struct history *) ctx)->now);
 }
 
-static void step_is_read(void *ctx) {
+static void on_step_read(void *ctx) {
     struct history *h = ctx;
     h->reading = false;
     if (h->closing) {
         history_free(h);
         return;
     }
-    keep_step(h);
+    store_step(h);
     await_step(h);
 }
 
 static void on_step(void *ctx) {
     struct history *h = ctx;
     h->step = clock_unix_ms() / h->hour.step_ms;
-    if (h->core->stop != CORE_RUNS) return; /* it ends when it has no job */
+    if (h->core->stop != CORE_RUNS) return; /* a new job would delay the agent's exit */
     h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
     if (h->reading) {
-        core_queue(h->core, CORE_QUERIES, "", read_step, step_is_read, h);
+        core_queue(h->core, CORE_QUERIES, "", read_step, on_step_read, h);
         return;
     }
     counters_fini(h->now);

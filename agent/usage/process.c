@@ -17,9 +17,9 @@
 
 enum { STAT_MAX = 4096, STATUS_MAX = 64 << 10, NET_MAX = 1 << 20 };
 
-/* --- texts ------------------------------------------------------------------------------------ */
+/* --- parsers ---------------------------------------------------------------------------------- */
 
-/* The name in brackets may hold anything: the last one ends it. */
+/* The command name may itself contain parentheses, so parsing starts after the last one. */
 bool process_parse_stat(const char *text, struct process_stat *ret) {
     const char *end = strrchr(text, ')');
     *ret = (struct process_stat){0};
@@ -68,7 +68,7 @@ void process_parse_net(const char *text, const char *device, uint64_t *ret_recei
     }
 }
 
-/* A line of names, and below it one of numbers. */
+/* /proc/net/snmp has a line of column names followed by a line of values. */
 bool process_parse_accepted(const char *text, uint64_t *ret) {
     const char *name = strstr(text, "\nTcp: "), *value = name ? strstr(name + 1, "\nTcp: ") : NULL;
     if (!value) return false;
@@ -104,11 +104,10 @@ bool process_accepted(int pid, const char *sandbox, uint64_t *ret) {
 void process_guest_net(const char *device, uint64_t *ret_received, uint64_t *ret_sent) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, "/proc/thread-self/net/dev", NET_MAX, &text, NULL) == 0)
-        process_parse_net(text, device, ret_sent, ret_received); /* what it sent came here */
+        process_parse_net(text, device, ret_sent, ret_received); /* reversed on the host side */
 }
 
-/* Words with blanks between them; without any, the name of the program, as the kernel's threads have
- * it. */
+/* Returns the arguments joined by spaces, or "[comm]" if there are none, as ps does. */
 static char *read_command(struct arena *a, int dir) {
     char text[PROCESS_COMMAND_MAX + 1];
     auto_fd int fd = openat(dir, "cmdline", O_RDONLY | O_CLOEXEC);

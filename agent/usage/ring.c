@@ -11,11 +11,11 @@
 struct hour_row {
     char app[TENANT_NAME_MAX + CHECK_NAME_MAX + 1], service[CHECK_NAME_MAX + 1];
     uint32_t slot;
-    int64_t first, last; /* steps; the points between them are set */
+    int64_t first, last; /* the range of steps with valid points */
     uint16_t points[USAGE_RING_POINTS][SERIES_KINDS];
 };
 
-/* A number in 16 bits: its first 11, and by how many they are shifted. That reaches to 4 TiB. */
+/* Values are stored as 16-bit floats: an 11-bit mantissa and a 5-bit shift, for up to 4 TiB. */
 enum {
     HOUR_BITS = 11,
     HOUR_MASK = (1 << HOUR_BITS) - 1,
@@ -23,7 +23,7 @@ enum {
     HOUR_GAP = UINT16_MAX
 };
 
-static uint16_t shrink(int64_t n) {
+static uint16_t encode_value(int64_t n) {
     int shift = 0;
     if (n < 0) return HOUR_GAP;
     if (n >= (int64_t) (HOUR_MASK - 1) << HOUR_SHIFT_MAX) return HOUR_GAP - 1;
@@ -31,7 +31,7 @@ static uint16_t shrink(int64_t n) {
     return (uint16_t) (shift << HOUR_BITS | (n + (INT64_C(1) << shift) / 2) >> shift);
 }
 
-static int64_t expand(uint16_t n) {
+static int64_t decode_value(uint16_t n) {
     return n == HOUR_GAP ? SERIES_GAP : (int64_t) (n & HOUR_MASK) << (n >> HOUR_BITS);
 }
 
@@ -53,8 +53,9 @@ void usage_ring_begin_step(struct usage_ring *h, int64_t step) {
     }
 }
 
-/* What has a point of the step before is about to get the next. */
-static bool make_room(struct usage_ring *h, const char *app) {
+/* Evicts the stalest row; a tenant with a quarter of all rows must evict its own. Rows updated in
+ * the previous step are still live, and are kept. */
+static bool evict_row(struct usage_ring *h, const char *app) {
     struct {
         const char *key;
         int64_t last;
@@ -80,7 +81,7 @@ static struct hour_row *row_for(struct usage_ring *h, const char *app, const cha
     char key[TENANT_FULL_MAX];
     snprintf(key, sizeof key, "%s/%s/%u", app, service, slot);
     struct hour_row *row = map_get(&h->rows, key);
-    if (row || (map_len(&h->rows) >= USAGE_RING_ROWS && !make_room(h, app))) return row;
+    if (row || (map_len(&h->rows) >= USAGE_RING_ROWS && !evict_row(h, app))) return row;
     row = mem_alloc(sizeof *row);
     if (!row || map_set(&h->rows, key, row) < 0) {
         mem_free(row);
@@ -103,13 +104,13 @@ void usage_ring_add(struct usage_ring *h, const char *app, const char *service, 
     if (row->first <= row->last - USAGE_RING_POINTS) row->first = row->last - USAGE_RING_POINTS + 1;
     uint16_t *kept = row->points[h->step % USAGE_RING_POINTS];
     for (size_t i = 0; i < SERIES_KINDS; i++) {
-        int64_t sum = expand(kept[i]);
+        int64_t sum = decode_value(kept[i]);
         series_add(&sum, p->v[i]);
-        kept[i] = shrink(sum);
+        kept[i] = encode_value(sum);
     }
 }
 
-static bool is_asked_for(const Orlop__UsageHistoryRequest *q, const struct hour_row *row) {
+static bool matches_query(const Orlop__UsageHistoryRequest *q, const struct hour_row *row) {
     if (q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES) return !*row->app;
     bool of_app = *tenant_bare(q->app) ? str_eq(q->app, row->app) : tenant_same(q->app, row->app);
     return *row->app && of_app && (!*q->service || str_eq(q->service, row->service)) &&
@@ -120,7 +121,8 @@ static void add_row(const struct hour_row *row, int64_t first, Orlop__UsageSerie
     for (enum series_kind kind = 0; kind < SERIES_KINDS; kind++) {
         int64_t *sums = series_list(to, kind);
         for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++)
-            series_add(&sums[step - first], expand(row->points[step % USAGE_RING_POINTS][kind]));
+            series_add(&sums[step - first],
+                       decode_value(row->points[step % USAGE_RING_POINTS][kind]));
     }
 }
 
@@ -132,12 +134,12 @@ void usage_ring_query(const struct usage_ring *h, const Orlop__UsageHistoryReque
     series_init(ret, q, a, h->step_ms, h->step, points);
     for (size_t i = 0; map_next(&h->rows, &i, NULL, &value);) {
         const struct hour_row *row = value;
-        if (row->last < first || !is_asked_for(q, row)) continue;
+        if (row->last < first || !matches_query(q, row)) continue;
         Orlop__UsageSeries *to =
             series_for(ret, (struct series_name){row->app, row->service, "", row->slot});
         if (to) add_row(row, first, to);
     }
-    /* Only now: a thousand containers that are nearly idle are not nothing. */
+    /* Round only after summing, or many nearly idle containers would add up to zero. */
     for (size_t i = 0; i < ret->answer.n_series; i++) {
         int64_t *cpu = ret->answer.series[i]->cpu_millis;
         for (size_t at = 0; at < points; at++)

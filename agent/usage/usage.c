@@ -26,9 +26,10 @@ struct sandbox {
     char name[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX];
     int32_t pid;
     bool own_network, of_tenant;
-    char (*links)[NET_IFNAME_MAX]; /* of a micro-VM: its network is not that of its process */
+    /* A micro-VM's taps, which are outside its process's namespace. */
+    char (*links)[NET_IFNAME_MAX];
     size_t n_links;
-    const Orlop__Service *mounted; /* where its changes are asked for */
+    const Orlop__Service *mounted; /* set only if changes were requested */
 };
 
 struct job {
@@ -38,10 +39,10 @@ struct job {
     bool processes, accepted, without_values, sizes, changes;
     struct image_store *images;
     char *passwd;
-    uint64_t memory_bytes; /* of the machine */
+    uint64_t memory_bytes; /* the node's total */
     int64_t boot_unix_ms;
-    struct sandbox *sandboxes; /* of answer.tasks, one by one */
-    size_t listed;             /* processes */
+    struct sandbox *sandboxes; /* parallel to answer.tasks */
+    size_t listed;             /* number of processes listed */
     Orlop__TaskUsageAnswer answer;
 };
 
@@ -66,12 +67,13 @@ static void add_process(pid_t pid, void *arg) {
     }
     bool fits = u->n_processes < l->room && l->job->listed < USAGE_PROCESSES_MAX &&
                 !l->job->arena.exhausted;
-    /* A tenant's process takes any uid: it would learn who has an account on the node. */
+    /* A tenant's process can take any uid, so the host's passwd would leak account names. */
     const char *passwd = l->in->of_tenant ? "root:x:0:" : l->job->passwd;
     Orlop__Process *p =
         fits ? process_describe(&l->job->arena, pid, l->in->name, passwd, l->job->boot_unix_ms)
              : NULL;
-    if (p && l->job->without_values) p->command[strcspn(p->command, " ")] = '\0'; /* the program */
+    /* Redact arguments. */
+    if (p && l->job->without_values) p->command[strcspn(p->command, " ")] = '\0';
     if (p) u->processes[u->n_processes++] = p;
     if (p) l->job->listed++;
     if (!fits) u->unlisted++;
@@ -84,8 +86,8 @@ struct changes {
     uint32_t unlisted;
 };
 
-/* Places for mounts are made in its layer, too, and are none of its doing. */
-static bool is_place(const Orlop__Service *s, const char *path) {
+/* The runtime creates mount points in the writable layer. They are not the container's changes. */
+static bool is_mount_point(const Orlop__Service *s, const char *path) {
     static const char *const own[] = {
         "/dev", "/proc", "/sys", "/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/.dockerenv"};
     for (size_t i = 0; i < array_len(own); i++)
@@ -95,7 +97,7 @@ static bool is_place(const Orlop__Service *s, const char *path) {
     return false;
 }
 
-/* The last one is "/etc", with nothing but such places in it. */
+/* Drops a trailing "/etc" entry, which means that /etc contains only mount points. */
 static void drop_bare_etc(struct strv *all) {
     if (!all->n || !str_eq(all->v[all->n - 1] + 1, "/etc")) return;
     mem_free(all->v[--all->n]);
@@ -105,14 +107,14 @@ static void drop_bare_etc(struct strv *all) {
 static void add_change(void *ctx, char kind, const char *path) {
     struct changes *c = ctx;
     if (!str_starts(path, "/etc/")) drop_bare_etc(&c->all);
-    if (is_place(c->spec, path)) return;
+    if (is_mount_point(c->spec, path)) return;
     c->bytes += strlen(path) + 4 * sizeof(char *);
     auto_free char *text = c->bytes < USAGE_BYTES / 2 ? mem_printf("%c%s", kind, path) : NULL;
     if (!text || strv_add(&c->all, text) < 0) c->unlisted++;
     if (c->bytes >= USAGE_BYTES / 2) strv_fini(&c->layers); /* the rest is only counted */
 }
 
-static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsage *u) {
+static void scan_writable_layer(struct job *j, const struct sandbox *s, Orlop__TaskUsage *u) {
     char dir[PREPARE_PATH_MAX], upper[PREPARE_PATH_MAX + 16];
     struct changes c = {.spec = s->mounted};
     struct fs_diff w = {.layers = &c.layers,
@@ -135,11 +137,11 @@ static void read_written(struct job *j, const struct sandbox *s, Orlop__TaskUsag
     strv_fini(&c.layers);
 }
 
-static void read_one(struct job *j, const char *parent, const struct sandbox *s,
-                     Orlop__TaskUsage *u) {
+static void read_task_usage(struct job *j, const char *parent, const struct sandbox *s,
+                            Orlop__TaskUsage *u) {
     struct cgroup_usage usage = {0};
     struct cgroup_stats stats;
-    if ((j->sizes || j->changes) && !u->own_kernel) read_written(j, s, u);
+    if ((j->sizes || j->changes) && !u->own_kernel) scan_writable_layer(j, s, u);
     if (cgroup_read_usage(parent, s->cgroup, &usage) < 0 ||
         cgroup_read_stats(parent, s->cgroup, &stats) < 0)
         return; /* it is just ending */
@@ -161,18 +163,18 @@ static void read_one(struct job *j, const char *parent, const struct sandbox *s,
         (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
 }
 
-static void run(void *ctx) {
+static void read_usage(void *ctx) {
     struct job *j = ctx;
-    static char nobody[] = "";
+    static char empty[] = "";
     char *text = NULL;
     struct sysinfo machine;
     if (sysinfo(&machine) == 0) j->memory_bytes = (uint64_t) machine.totalram * machine.mem_unit;
     if (j->processes && fd_read_file(AT_FDCWD, "/etc/passwd", PASSWD_MAX, &text, NULL) < 0)
         text = NULL;
-    j->passwd = text ? text : nobody;
+    j->passwd = text ? text : empty;
     j->boot_unix_ms = clock_unix_ms() - clock_boot_ms();
     for (size_t i = 0; i < j->answer.n_tasks && !j->call.cancelled; i++)
-        read_one(j, j->core->paths.cgroup, &j->sandboxes[i], j->answer.tasks[i]);
+        read_task_usage(j, j->core->paths.cgroup, &j->sandboxes[i], j->answer.tasks[i]);
     mem_free(text);
 }
 
@@ -183,15 +185,15 @@ static void free_job(struct job *j) {
     mem_free(j);
 }
 
-static void done(void *ctx) {
+static void send_usage(void *ctx) {
     struct job *j = ctx;
     struct bus_stream *s = pending_call_finish(&j->call);
     if (s) bus_respond_pb(s, &j->answer.base);
     free_job(j);
 }
 
-static bool is_meant(const Orlop__TaskUsageRequest *q, const struct map *named,
-                     const struct task *t) {
+static bool is_selected(const Orlop__TaskUsageRequest *q, const struct map *named,
+                        const struct task *t) {
     bool lives = t->st && t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
     bool files = t->st && (q->sizes || q->changes);
     return q->n_tasks ? (lives || files) && map_get(named, t->id) : lives;
@@ -224,7 +226,8 @@ static bool add_task(struct job *j, const struct task *t) {
     return u->task && u->trouble && (s->mounted || !j->changes) && add_links(j, t->st->spec, s);
 }
 
-/* Those of Q's names that are here. A viewer may ask all nodes for any number. */
+/* Collects the requested tasks that are on this node. A viewer may name any number, so allocations
+ * are sized by this result. */
 static int find_named(const struct rec *rec, const Orlop__TaskUsageRequest *q, struct map *ret) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < q->n_tasks; i++) {
@@ -241,11 +244,11 @@ static int add_tasks(struct job *j, const Orlop__TaskUsageRequest *q, const stru
     j->sandboxes = arena_alloc(&j->arena, most * sizeof *j->sandboxes);
     if (!j->answer.tasks || !j->sandboxes) return -ENOMEM;
     for (size_t i = 0; map_next(&j->core->rec.tasks, &i, NULL, &value);)
-        if (is_meant(q, named, value) && !add_task(j, value)) return -ENOMEM;
+        if (is_selected(q, named, value) && !add_task(j, value)) return -ENOMEM;
     return 0;
 }
 
-static int choose(struct job *j, const uint8_t *body, size_t len) {
+static int select_tasks(struct job *j, const uint8_t *body, size_t len) {
     const Orlop__TaskUsageRequest *q =
         arena_unpack(&j->arena, &orlop__task_usage_request__descriptor, body, len);
     if (!q) return -EBADMSG;
@@ -262,8 +265,9 @@ static int choose(struct job *j, const uint8_t *body, size_t len) {
     return r;
 }
 
-/* A question about containers of several tenants is none of theirs, and does not wait behind what one has asked. */
-static const char *whose(const struct job *j) {
+/* A request that spans tenants is queued under none of them, so it does not wait behind one
+ * tenant's requests. */
+static const char *queue_owner(const struct job *j) {
     const Orlop__TaskUsageAnswer *m = &j->answer;
     const char *app = m->n_tasks ? core_app_of(j->core, m->tasks[0]->task) : "";
     for (size_t i = 1; i < m->n_tasks; i++)
@@ -287,8 +291,8 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
     }
     *j = (struct job){.core = c, .images = images, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
     arena_init(&j->arena, USAGE_BYTES);
-    int r = choose(j, body, len);
-    const char *app = r == 0 ? whose(j) : "";
+    int r = select_tasks(j, body, len);
+    const char *app = r == 0 ? queue_owner(j) : "";
     if (r == 0 && !usage_has_room(c, app, j->sizes || j->changes)) r = -EAGAIN;
     if (r < 0) {
         bus_fail(s, -r, "%s",
@@ -300,5 +304,6 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
         return;
     }
     pending_call_accept(&j->call, s);
-    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, run, done, j);
+    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, read_usage, send_usage,
+               j);
 }

@@ -19,7 +19,7 @@
 #include "proto/base/timer.h"
 #include "proto/platform/helper.h"
 
-enum { LOOK_MS = 500, STATUS_MAX = 16 << 10 };
+enum { POLL_INTERVAL_MS = 500, STATUS_MAX = 16 << 10 };
 
 static const char program_name[] = "orlop-mount";
 
@@ -34,23 +34,23 @@ struct waiter {
 struct place {
     struct places *places;
     char *name;
-    struct list waiting;  /* the first one is served */
+    struct list waiting;  /* the helper works for the first waiter */
     struct helper helper; /* orlop-mount */
     struct helper_watch *watch;
     uint64_t switches; /* its context switches at the last poll */
     int64_t moved_ms;  /* when that number last changed */
     bool hangs;
     int64_t wanted_ms;
-    char text[ERR_TEXT_MAX]; /* what hangs */
+    char text[ERR_TEXT_MAX]; /* the error message while it hangs */
 };
 
 struct places {
     struct core *core;
-    struct map all; /* struct place, by name: those that somebody waits for, or that hang */
+    struct map all; /* name -> struct place: mount sources that have waiters or are hung */
     struct timer look;
 };
 
-/* ---- who waits ---- */
+/* ---- waiters ---- */
 
 static void waiter_end(struct waiter *w, int fd, bool file, const struct err *err) {
     mount_helper_cb cb = w->cb;
@@ -60,11 +60,11 @@ static void waiter_end(struct waiter *w, int fd, bool file, const struct err *er
     cb(ctx, fd, file, err);
 }
 
-static struct waiter *first(const struct place *p) {
+static struct waiter *first_waiter(const struct place *p) {
     return list_empty(&p->waiting) ? NULL : list_entry(p->waiting.next, struct waiter, node);
 }
 
-/* ---- one process ---- */
+/* ---- the helper process ---- */
 
 static int send_request(const struct place *p, const struct waiter *w, struct err *err) {
     auto_free struct mount_request *q = mem_alloc(sizeof *q);
@@ -95,7 +95,7 @@ static int start_helper(struct place *p, const struct waiter *w, struct err *err
     return r;
 }
 
-/* ---- one place ---- */
+/* ---- one mount source ---- */
 
 static void place_free(struct place *p) {
     (void) map_del(&p->places->all, p->name);
@@ -104,13 +104,14 @@ static void place_free(struct place *p) {
     mem_free(p);
 }
 
-/* The next one's turn; who cannot be served hears why. */
-static void go_on(struct place *p) {
+/* Starts a helper for the next waiter, failing those for which it cannot. Frees P if none is
+ * left. */
+static void serve_next_waiter(struct place *p) {
     struct err err = {0};
     p->hangs = false;
-    for (struct waiter *w; (w = first(p)) && start_helper(p, w, &err) < 0;)
+    for (struct waiter *w; (w = first_waiter(p)) && start_helper(p, w, &err) < 0;)
         waiter_end(w, err.code, false, &err);
-    if (!first(p)) place_free(p);
+    if (!first_waiter(p)) place_free(p);
 }
 
 static int read_response(const struct place *p, bool *ret_file, struct err *err) {
@@ -132,23 +133,23 @@ static void on_exited(void *ctx, int wait_status) {
     (void) wait_status;
     int fd = read_response(p, &file, &err);
     fd_close(&p->helper.control);
-    struct waiter *w = p->hangs ? NULL : first(p);
+    struct waiter *w = p->hangs ? NULL : first_waiter(p);
     if (!w) {
         if (fd >= 0) log_info("place.answers", "place=%s", p->name);
-        fd_close(&fd); /* whoever it was for asks again */
-        go_on(p);
+        fd_close(&fd); /* the waiter has failed already, and will retry */
+        serve_next_waiter(p);
         return;
     }
     list_del(&w->node);
     list_init(&w->node);
-    go_on(p);
+    serve_next_waiter(p);
     waiter_end(w, fd, file, &err);
 }
 
-/* ---- what hangs ---- */
+/* ---- hang detection ---- */
 
-/* A process that waits for a server is on no processor; one that copies much is, again and again. */
-static uint64_t switches_of(pid_t pid) {
+/* A process blocked on a server has no context switches, unlike one that is busy copying. */
+static uint64_t context_switches(pid_t pid) {
     char path[48];
     auto_free char *text = NULL;
     snprintf(path, sizeof path, "/proc/%d/status", (int) pid);
@@ -159,34 +160,34 @@ static uint64_t switches_of(pid_t pid) {
     return sum;
 }
 
-static void refuse_all(struct place *p) {
+static void fail_waiters(struct place *p) {
     struct err err = {0};
-    struct waiter *w = first(p);
+    struct waiter *w = first_waiter(p);
     if (w) mount_server_error(&w->what->how, w->what->volume, p->text);
     log_warn("place.hangs", "what=\"%s\" next=\"retry until it responds\"", p->text);
     (void) err_say(&err, -EAGAIN, "%s", p->text);
     p->hangs = true;
-    while ((w = first(p))) waiter_end(w, err.code, false, &err);
+    while ((w = first_waiter(p))) waiter_end(w, err.code, false, &err);
 }
 
 static void look(struct place *p, int64_t now_ms) {
-    uint64_t switches = switches_of(p->helper.pid);
+    uint64_t switches = context_switches(p->helper.pid);
     if (switches != p->switches) p->moved_ms = now_ms;
     p->switches = switches;
-    if (!p->hangs && now_ms - p->moved_ms >= MOUNT_HELPER_STALL_MS) refuse_all(p);
+    if (!p->hangs && now_ms - p->moved_ms >= MOUNT_HELPER_STALL_MS) fail_waiters(p);
     if (p->hangs && now_ms - p->wanted_ms >= MOUNT_HELPER_WANTED_MS)
         (void) kill(p->helper.pid, SIGKILL);
 }
 
-/* Nobody who is refused asks again at once, so the table stays as it is. */
-static void on_look(void *ctx) {
+/* Failed waiters do not retry synchronously, so the map does not change during the loop. */
+static void on_poll(void *ctx) {
     const struct places *p = ctx;
     void *place;
     int64_t now_ms = clock_mono_ms();
     for (size_t i = 0; map_next(&p->all, &i, NULL, &place);) look(place, now_ms);
 }
 
-/* ---- asking ---- */
+/* ---- interface ---- */
 
 static struct place *place_new(struct places *p, const char *name) {
     struct place *x = core_must(mem_zalloc(sizeof *x));
@@ -194,7 +195,8 @@ static struct place *place_new(struct places *p, const char *name) {
     x->name = core_must(mem_strdup(name));
     list_init(&x->waiting);
     if (map_set(&p->all, name, x) < 0) core_fatal("cannot track a mount", -ENOMEM);
-    if (map_len(&p->all) == 1) timer_repeat(&p->look, p->core->loop, LOOK_MS, LOOK_MS, on_look, p);
+    if (map_len(&p->all) == 1)
+        timer_repeat(&p->look, p->core->loop, POLL_INTERVAL_MS, POLL_INTERVAL_MS, on_poll, p);
     return x;
 }
 
@@ -213,7 +215,7 @@ void mount_helper_mount(struct places *p, const struct prepared_mount *what, int
     *w = (struct waiter){.what = what, .root = root, .cb = cb, .ctx = ctx};
     list_add_tail(&x->waiting, &w->node);
     x->wanted_ms = clock_mono_ms();
-    if (is_new) go_on(x);
+    if (is_new) serve_next_waiter(x);
 }
 
 static const char *name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
@@ -250,7 +252,7 @@ void mount_helper_close(struct places *p) {
     for (size_t i = 0; map_next(&p->all, &i, NULL, &value);) {
         struct place *x = value;
         ensure(list_empty(&x->waiting));
-        (void) kill(x->helper.pid, SIGKILL); /* our heir waits for it */
+        (void) kill(x->helper.pid, SIGKILL); /* reaped by the process that inherits it */
         helper_unwatch(x->watch);
         fd_close(&x->helper.control);
         mem_free(x->name);

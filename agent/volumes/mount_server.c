@@ -12,7 +12,7 @@
 
 enum { MOUNTINFO_MAX = 16 << 20 };
 
-static bool take_server(const char *source, char ret[static MOUNT_SERVER_MAX]) {
+static bool parse_server(const char *source, char ret[static MOUNT_SERVER_MAX]) {
     const char *from = source, *end = strstr(source, ":/");
     if (str_starts(source, "//")) {
         from = source + 2;
@@ -23,7 +23,8 @@ static bool take_server(const char *source, char ret[static MOUNT_SERVER_MAX]) {
     return true;
 }
 
-/* Of the mount that PATH is on, the last one of those with the longest name. */
+/* Finds the server of the mount that contains PATH: the longest matching mount point, and the
+ * latest among equals. */
 static bool server_of_mount(const char *path, char *mounts, char ret[static MOUNT_SERVER_MAX]) {
     size_t longest = 0;
     bool found = false;
@@ -31,7 +32,7 @@ static bool server_of_mount(const char *path, char *mounts, char ret[static MOUN
         size_t n = str_eq(m.point, "/") ? 0 : strlen(m.point);
         if (n < longest || strncmp(path, m.point, n) != 0 || (path[n] && path[n] != '/')) continue;
         longest = n;
-        found = take_server(m.source, ret);
+        found = parse_server(m.source, ret);
     }
     return found;
 }
@@ -43,7 +44,7 @@ bool mount_server(const struct mount_how *how, char *mounts, char ret[static MOU
         snprintf(ret, MOUNT_SERVER_MAX, "%.*s", (int) strcspn(o + 5, ","), o + 5);
         return *ret != 0;
     }
-    return take_server(how->source, ret);
+    return parse_server(how->source, ret);
 }
 
 void mount_server_error(const struct mount_how *how, const char *volume,
