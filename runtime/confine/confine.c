@@ -21,14 +21,14 @@
 
 static const unsigned inert = MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC;
 
-static int silence(struct err *err) {
+static int redirect_output(struct err *err) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0 || dup2(null, STDOUT_FILENO) < 0 || dup2(null, STDERR_FILENO) < 0)
         return err_set(err, -errno, "cannot open /dev/null");
     return 0;
 }
 
-_Noreturn static void end_as(pid_t child, const sigset_t *awaited) {
+_Noreturn static void wait_and_exit(pid_t child, const sigset_t *awaited) {
     for (;;) {
         int status, sig = sigwaitinfo(awaited, NULL);
         if (sig == SIGTERM) (void) kill(child, SIGKILL);
@@ -37,8 +37,8 @@ _Noreturn static void end_as(pid_t child, const sigset_t *awaited) {
     }
 }
 
-/* The pids of others mean nothing in there: no signal, no /proc/PID/root. */
-static int leave_processes(struct err *err) {
+/* In its own PID namespace, the process cannot signal others or reach their /proc/PID/root. */
+static int enter_pid_namespace(struct err *err) {
     sigset_t awaited, before;
     sigemptyset(&awaited);
     sigaddset(&awaited, SIGTERM);
@@ -46,21 +46,22 @@ static int leave_processes(struct err *err) {
     sigprocmask(SIG_BLOCK, &awaited, &before);
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
     if (pid < 0) return err_set(err, -errno, "cannot make a pid namespace");
-    if (pid > 0) end_as(pid, &awaited);
+    if (pid > 0) wait_and_exit(pid, &awaited);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
                ? err_set(err, -errno, "cannot set the parent-death signal")
                : 0;
 }
 
-static int put_socket(int root, int socket, struct err *err) {
+static int mount_socket(int root, int socket, struct err *err) {
     if (mknodat(root, CONFINE_SOCKET, S_IFREG | 0600, 0) < 0)
         return err_set(err, -errno, "cannot create the socket's mount point");
     int r = sys_move_mount(socket, "", root, CONFINE_SOCKET, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "cannot mount the socket") : 0;
 }
 
-/* An empty root with a /proc, which says where a descriptor leads, and what C puts there. */
+/* The new root has only /proc, which is needed to resolve descriptors, and the files that C
+ * adds. */
 static int change_root(const struct confinement *c, struct err *err) {
     static const struct mount_option tiny[] = {{"size", "4k"}, {"mode", "755"}, {NULL, NULL}},
                                      furnished[] = {{"size", "16m"}, {"mode", "755"}, {NULL, NULL}},
@@ -78,7 +79,7 @@ static int change_root(const struct confinement *c, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot mount an empty root");
     auto_fd int proc = mounts__put_new(root, "proc", "proc", own, inert | MOUNT_ATTR_RDONLY, err);
     if (proc < 0) return proc;
-    if (socket >= 0 && (r = put_socket(root, socket, err)) < 0) return r;
+    if (socket >= 0 && (r = mount_socket(root, socket, err)) < 0) return r;
     if (fchdir(root) < 0 || chroot(".") < 0) return err_set(err, -errno, "cannot change the root");
     return 0;
 }
@@ -92,7 +93,8 @@ static int drop_capabilities(uint64_t keep, struct err *err) {
     return 0;
 }
 
-/* Threads, no processes; the C library takes clone() where clone3() is not there, whose flags no filter can see. */
+/* Allows threads but not processes. Seccomp cannot inspect clone3()'s flags, so it returns ENOSYS
+ * and libc falls back to clone(). */
 static int allow_threads(scmp_filter_ctx ctx) {
     int r = seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(clone), 1,
                              SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD));
@@ -104,7 +106,8 @@ static int allow_family(scmp_filter_ctx ctx, unsigned family) {
                             SCMP_A0(SCMP_CMP_EQ, family, 0));
 }
 
-/* Sockets of the internet alone, as others lead to this machine's services; or the one that C names. */
+/* Network access allows only IP sockets, because other families reach host services. Unix sockets
+ * are allowed only if C names one. */
 static int allow_sockets(const struct confinement *c, scmp_filter_ctx ctx) {
     if (!c->network && !c->socket) return 0;
     int r = allow_threads(ctx);
@@ -113,12 +116,12 @@ static int allow_sockets(const struct confinement *c, scmp_filter_ctx ctx) {
     return r == 0 && c->network ? allow_family(ctx, AF_INET6) : r;
 }
 
-static int filter_calls(const struct confinement *c, struct err *err) {
+static int load_seccomp_filter(const struct confinement *c, struct err *err) {
     scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_ERRNO(EPERM));
     int r = ctx ? seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(capset), 0) : -ENOMEM;
     for (size_t i = 0; r == 0 && c->calls[i]; i++) {
         int nr = seccomp_syscall_resolve_name(c->calls[i]);
-        if (nr >= 0) r = seccomp_rule_add(ctx, SCMP_ACT_ALLOW, nr, 0); /* not on every machine */
+        if (nr >= 0) r = seccomp_rule_add(ctx, SCMP_ACT_ALLOW, nr, 0); /* varies by architecture */
     }
     if (r == 0) r = allow_sockets(c, ctx);
     if (r == 0) r = seccomp_load(ctx); /* sets no_new_privs */
@@ -129,13 +132,14 @@ static int filter_calls(const struct confinement *c, struct err *err) {
 int confine_self(const struct confinement *c, struct err *err) {
     int r = fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "1000");
     if (r < 0) return err_set(err, r, "oom_score_adj");
-    r = silence(err);
-    /* Sockets without a path are found by name in a network namespace. */
+    r = redirect_output(err);
+    /* A new network namespace hides the host's abstract Unix sockets. */
     if (r == 0 && c->socket && !c->network && unshare(CLONE_NEWNET) < 0)
         r = err_set(err, -errno, "cannot make a network namespace");
-    if (r == 0) r = leave_processes(err);
+    if (r == 0) r = enter_pid_namespace(err);
     if (r == 0) r = change_root(c, err);
-    /* In this order: containers can use up the kernel's room for the filters of who has no rights. */
-    if (r == 0) r = filter_calls(c, err);
+    /* Load the filter before dropping capabilities: containers can exhaust the kernel's memory
+     * limit for unprivileged filters. */
+    if (r == 0) r = load_seccomp_filter(c, err);
     return r == 0 ? drop_capabilities(c->capabilities, err) : r;
 }

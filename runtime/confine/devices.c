@@ -13,7 +13,7 @@
 #include "proto/base/str.h"
 #include "runtime/container/cgroup_ops.h"
 
-#define TOP "/sys/fs/cgroup" /* the runtimes look nowhere else */
+#define TOP "/sys/fs/cgroup" /* OCI runtimes hard-code this path */
 
 enum { TEXT_MAX = 1 << 16 };
 
@@ -23,8 +23,8 @@ static bool is_in_user_namespace(void) {
            !strstr(map, " 4294967295\n");
 }
 
-/* TEXT has lines of "NUMBER:CONTROLLERS:PATH", and is cut up. */
-static const char *path_in(char *text, bool v2) {
+/* TEXT has lines of "NUMBER:CONTROLLERS:PATH", and is modified. */
+static const char *cgroup_path_in(char *text, bool v2) {
     for (char *line; (line = strsep(&text, "\n")) != NULL;) {
         (void) strsep(&line, ":");
         const char *controllers = strsep(&line, ":");
@@ -33,7 +33,8 @@ static const char *path_in(char *text, bool v2) {
     return NULL;
 }
 
-/* Where we are in a container ourselves, what is mounted may begin further down. */
+/* Inside a container, only a subtree of the hierarchy may be mounted, so this tries ever shorter
+ * suffixes of PATH. */
 static int open_named(const char *tree, const char *path, const char *name) {
     for (; path && *path && strstr(path, name); path = strchr(path + 1, '/')) {
         auto_free char *whole = mem_printf("%s%s", tree, path);
@@ -49,14 +50,15 @@ int confine_devices(pid_t pid, const char *name, struct err *err) {
     auto_free char *text = NULL;
     char file[32];
     struct statfs fs;
-    /* There nobody may set rules, and no node of a file system that was mounted there opens. */
+    /* A user namespace cannot set device rules, nor open device nodes on file systems that it
+     * mounted. */
     if (is_in_user_namespace()) return 0;
     snprintf(file, sizeof file, "/proc/%d/cgroup", (int) pid);
     int r = fd_read_file(AT_FDCWD, file, TEXT_MAX, &text, NULL);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
     bool v2 = statfs(TOP, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
-    auto_fd int dir = open_named(v2 ? TOP : TOP "/devices", path_in(text, v2), name);
+    auto_fd int dir = open_named(v2 ? TOP : TOP "/devices", cgroup_path_in(text, v2), name);
     if (dir < 0) return err_set(err, dir, "cannot open the cgroup of %s", name);
-    /* On v2 the runtime's program stays: both must allow. */
+    /* On v2 the runtime's BPF program stays attached, and both must allow an access. */
     return v2 ? cgroup__bpf_devices(dir, NULL, 0, err) : cgroup__v1_devices(dir, NULL, 0, err);
 }

@@ -17,35 +17,35 @@ static bool has_memory(int threads, const char *thread) {
     return fd_read_file(threads, path, 256, &text, NULL) == 0 && !str_starts(text, "0 ");
 }
 
-/* The first thread may end long before the others. */
-static void note_life(pid_t pid, void *arg) {
-    bool *lives = arg;
+/* Checks all threads, because the main thread may exit long before the others. */
+static void check_process_alive(pid_t pid, void *arg) {
+    bool *alive = arg;
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/task", pid);
-    auto_dir DIR *d = *lives ? NULL : opendir(path);
-    for (struct dirent *e; !*lives && (e = fd_next_entry(d));)
-        *lives = *e->d_name != '.' && has_memory(dirfd(d), e->d_name);
+    auto_dir DIR *d = *alive ? NULL : opendir(path);
+    for (struct dirent *e; !*alive && (e = fd_next_entry(d));)
+        *alive = *e->d_name != '.' && has_memory(dirfd(d), e->d_name);
 }
 
-/* Some kernels list no process that is in its exit, but all count it. */
-static bool is_ending(int dir) {
-    bool lives = false;
+/* Some kernels omit exiting processes from cgroup.procs, but pids.current always counts them. */
+static bool is_exiting(int dir) {
+    bool alive = false;
     size_t listed = 0;
     uint64_t counted = 0;
-    if (cgroup__each_process(dir, note_life, &lives, &listed) < 0 || lives) return false;
+    if (cgroup__each_process(dir, check_process_alive, &alive, &listed) < 0 || alive) return false;
     return listed > 0 || (cgroup__read_u64(dir, "pids.current", &counted) == 0 && counted > 0);
 }
 
-static void each_ending(int dir, const char *group, void (*each)(const char *group, void *arg),
-                        void *arg) {
+static void each_exiting(int dir, const char *group, void (*each)(const char *group, void *arg),
+                         void *arg) {
     auto_dir DIR *d = fd_entries(dir);
     for (struct dirent *e; (e = fd_next_entry(d));) {
         if (e->d_type != DT_DIR || *e->d_name == '.') continue;
         auto_fd int below = openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
         if (below < 0) continue;
         if (*e->d_name == '@' && !*group)
-            each_ending(below, e->d_name, each, arg);
-        else if (is_ending(below))
+            each_exiting(below, e->d_name, each, arg);
+        else if (is_exiting(below))
             each(group, arg);
     }
 }
@@ -56,5 +56,5 @@ void cgroup_each_exiting(const char *parent, void (*each)(const char *group, voi
     const struct cgroup_tree *v1 = cgroup__v1_with(f, "pids");
     if (!v1 && !f->has_v2) return;
     auto_fd int dir = cgroup__open(f, v1 ? v1 : &f->v2, parent, NULL);
-    if (dir >= 0) each_ending(dir, "", each, arg);
+    if (dir >= 0) each_exiting(dir, "", each, arg);
 }

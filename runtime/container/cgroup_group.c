@@ -10,13 +10,16 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-/* A group pays for its members' bookkeeping, too: each must meet its own limit first. */
+/* The group is also charged for its members' cgroup metadata. The margin makes a member hit its own
+ * limit first. */
 enum { SPARE_BYTES = 4 << 20 };
-/* An eighth of the machine's. The limits of a few members add up to all that there are, and then no container can fork. */
+/* A group gets an eighth of the node's PIDs. The limits of a few members could add up to all PIDs,
+ * and then no container could fork. */
 enum { PIDS_SHARES = 8 };
-#define NO_LIMIT (UINT64_C(1) << 62) /* or more: v1 says it with the largest number of pages */
+#define NO_LIMIT (UINT64_C(1) << 62) /* or more: v1 reports "unlimited" as a huge number */
 
-/* v1 lets memory alone never be more than it is with swap: that is raised before it, and lowered after it. */
+/* v1 requires the memory limit to be at most the memory+swap limit. The latter is listed twice, so
+ * that it is raised first and lowered last. */
 static const struct {
     const char *limit, *usage, *none;
 } memory_files[] = {
@@ -30,17 +33,17 @@ static const struct {
 
 static const struct {
     const char *name;
-    uint64_t most;
+    uint64_t max;
 } weight_files[] = {{"cpu.shares", 262144}, {"cpu.weight", 10000}};
 
-static uint64_t lesser(uint64_t a, uint64_t b) {
+static uint64_t min_u64(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
 static int read_amount(int dir, const char *file, uint64_t *ret) {
     *ret = NO_LIMIT;
     int r = cgroup__read_u64(dir, file, ret);
-    *ret = lesser(*ret, NO_LIMIT);
+    *ret = min_u64(*ret, NO_LIMIT);
     return r == -EINVAL ? 0 : r; /* "max" */
 }
 
@@ -60,32 +63,34 @@ static int sum_of_members(int group, const char *file, uint64_t *ret) {
     return r;
 }
 
-/* Never below what it holds: that was within the limits when it was taken, and v2 would kill for it. */
+/* Never lowers the limit below the current usage, which was legitimate when it was charged. On v2
+ * that would trigger the OOM killer. */
 static int fit_memory(int group, size_t i, struct err *err) {
     const char *file = memory_files[i].limit;
-    uint64_t old, held = 0, sum = 0;
+    uint64_t old, used = 0, sum = 0;
     int r = read_amount(group, file, &old);
     if (r == -ENOENT) return 0;
     if (r == 0) r = sum_of_members(group, file, &sum);
-    if (r == 0) r = cgroup__read_u64(group, memory_files[i].usage, &held);
+    if (r == 0) r = cgroup__read_u64(group, memory_files[i].usage, &used);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
-    uint64_t limit = lesser(sum + SPARE_BYTES, NO_LIMIT);
-    if (limit < lesser(held, old)) limit = lesser(held, old);
+    uint64_t limit = min_u64(sum + SPARE_BYTES, NO_LIMIT);
+    if (limit < min_u64(used, old)) limit = min_u64(used, old);
     if (limit == old) return 0;
     r = limit == NO_LIMIT ? cgroup__write(group, file, err, "%s", memory_files[i].none)
                           : cgroup__write(group, file, err, "%llu", (unsigned long long) limit);
-    /* v1: it has taken more meanwhile; or the limit without swap is still higher. */
+    /* v1 rejects a lower limit if usage has grown meanwhile, or if the memory-only limit is still
+     * higher. */
     return limit < old && (r == -EBUSY || r == -EINVAL) ? 0 : r;
 }
 
-/* For the processor its members weigh against all others as they would without it. */
+/* The group's CPU weight is the sum of its members', so grouping does not change their share. */
 static int fit_weight(int group, size_t i, struct err *err) {
     const char *file = weight_files[i].name;
     uint64_t sum = 0;
     if (faccessat(group, file, F_OK, 0) < 0) return 0;
     int r = sum_of_members(group, file, &sum);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
-    sum = lesser(sum, weight_files[i].most);
+    sum = min_u64(sum, weight_files[i].max);
     return sum ? cgroup__write(group, file, err, "%llu", (unsigned long long) sum) : 0;
 }
 

@@ -20,7 +20,7 @@ uint64_t cgroup__sum(const char *text, const char *key) {
     return sum;
 }
 
-/* The group where CONTROLLER counts. */
+/* Opens the cgroup in the hierarchy that has CONTROLLER. */
 static int open_group(const struct cgroup_id *id, const char *controller, bool *ret_v1) {
     const struct cgroup_forest *f = id->forest;
     const struct cgroup_tree *t = cgroup__v1_with(f, controller);
@@ -29,7 +29,7 @@ static int open_group(const struct cgroup_id *id, const char *controller, bool *
     return cgroup__open(f, t ? t : &f->v2, id->parent, id->name);
 }
 
-/* A controller that is not there has moved nothing. */
+/* Without the controller, the totals stay 0. */
 static int read_io(const struct cgroup_id *id, struct cgroup_stats *ret) {
     bool v1;
     auto_fd int dir = open_group(id, "blkio", &v1);
@@ -43,7 +43,7 @@ static int read_io(const struct cgroup_id *id, struct cgroup_stats *ret) {
     return 0;
 }
 
-/* v1 says "none" with the largest number of pages. */
+/* v1 reports "unlimited" as a huge number. */
 static int read_limit(const struct cgroup_id *id, struct cgroup_stats *ret) {
     bool v1;
     uint64_t limit;
@@ -51,7 +51,7 @@ static int read_limit(const struct cgroup_id *id, struct cgroup_stats *ret) {
     if (dir < 0) return dir == -ENODEV ? 0 : dir;
     int r = cgroup__read_u64(dir, v1 ? "memory.limit_in_bytes" : "memory.max", &limit);
     if (r == 0 && limit < INT64_MAX / 2) ret->memory_limit_bytes = limit;
-    return r == -EINVAL || r == -ENOENT ? 0 : r; /* "max"; it is not counted */
+    return r == -EINVAL || r == -ENOENT ? 0 : r; /* "max", or no memory accounting */
 }
 
 int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret) {
@@ -63,17 +63,17 @@ int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats 
 
 /* --- counters --- */
 
-static void count_file(int dir, const char *file, int64_t per, int64_t *ret) {
+static void count_file(int dir, const char *file, int64_t divisor, int64_t *ret) {
     uint64_t n;
-    if (cgroup__read_u64(dir, file, &n) == 0) *ret = (int64_t) n / per;
+    if (cgroup__read_u64(dir, file, &n) == 0) *ret = (int64_t) n / divisor;
 }
 
 /* TEXT: lines of "KEY N", or NULL. */
-static void count_key(const char *text, const char *key, int64_t per, int64_t *ret) {
+static void count_key(const char *text, const char *key, int64_t divisor, int64_t *ret) {
     size_t len = strlen(key);
     for (const char *at = text; at && (at = strstr(at, key)); at += len)
         if ((at == text || at[-1] == '\n') && at[len] == ' ') {
-            *ret = strtoll(at + len, NULL, 10) / per;
+            *ret = strtoll(at + len, NULL, 10) / divisor;
             return;
         }
 }
@@ -109,13 +109,14 @@ static void count_throttling(const struct cgroup_id *id, int64_t *ret) {
 
 static void count_memory(const struct cgroup_id *id, bool all, int64_t *ret) {
     bool v1;
-    int64_t idle = 0, *bytes = &ret[COUNTER_MEMORY_BYTES];
+    int64_t inactive_file = 0, *bytes = &ret[COUNTER_MEMORY_BYTES];
     auto_fd int dir = open_group(id, "memory", &v1);
     if (dir < 0) return;
     count_file(dir, v1 ? "memory.usage_in_bytes" : "memory.current", 1, bytes);
     auto_free char *stat = text_of(dir, "memory.stat");
-    count_key(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &idle);
-    if (*bytes >= 0) ret[COUNTER_WORKING_SET_BYTES] = *bytes > idle ? *bytes - idle : 0;
+    count_key(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &inactive_file);
+    if (*bytes >= 0)
+        ret[COUNTER_WORKING_SET_BYTES] = *bytes > inactive_file ? *bytes - inactive_file : 0;
     if (!all) return;
     count_key(stat, v1 ? "total_rss" : "anon", 1, &ret[COUNTER_RSS_BYTES]);
     count_key(stat, v1 ? "total_cache" : "file", 1, &ret[COUNTER_CACHE_BYTES]);

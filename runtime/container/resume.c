@@ -16,10 +16,10 @@
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
-enum { RESUME_S = 25 }; /* less than the agent waits for a start */
+enum { RESUME_TIMEOUT_S = 25 }; /* below the agent's start timeout */
 
-/* Those that are inherited. CRIU 3.17 brings none of them back. */
-static int set_bounds(struct child *c, struct err *err) {
+/* CRIU 3.17 restores none of these, so the restored processes must inherit them. */
+static int set_inherited_restrictions(struct child *c, struct err *err) {
     if (c->spec->no_new_privs && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return err_set(err, -errno, "cannot set no_new_privs");
     int r = rootfs__lock(c, err);
@@ -43,12 +43,12 @@ const struct child_phase resume__phases[] = {
     {"hostname", child__set_hostname},
     {"user", child__look_up_user},
     {"stdio", child__stdio},
-    {"user", set_bounds},
+    {"user", set_inherited_restrictions},
     {NULL, NULL},
 };
 /* clang-format on */
 
-_Noreturn static void become_helper(const struct child *c, int answer) {
+_Noreturn static void exec_helper(const struct child *c, int answer) {
     static char verb[] = "resume";
     const Orlop__SandboxMemory *m = c->spec->memory;
     char *argv[] = {m->helper, verb, m->criu, NULL}, *env[] = {m->path, NULL};
@@ -66,12 +66,13 @@ _Noreturn static void become_helper(const struct child *c, int answer) {
     _exit(127);
 }
 
-static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *err) {
+static int read_helper_response(const struct child *c, int from, pid_t *ret, struct err *err) {
     struct pollfd p[] = {{.fd = from, .events = POLLIN}, {.fd = c->process.status_fd}};
     struct criu_response a;
-    int n = poll(p, array_len(p), RESUME_S * 1000); /* all signals are blocked */
+    int n = poll(p, array_len(p), RESUME_TIMEOUT_S * 1000); /* all signals are blocked */
     if (n < 0) return err_set(err, -errno, "cannot wait for criu");
-    if (n == 0) return err_say(err, -ETIMEDOUT, "criu restore timed out after %d s", RESUME_S);
+    if (n == 0)
+        return err_say(err, -ETIMEDOUT, "criu restore timed out after %d s", RESUME_TIMEOUT_S);
     if (p[1].revents) return err_say(err, -EPIPE, "the container monitor has disconnected");
     if (read(from, &a, sizeof a) != sizeof a)
         return err_say(err, -EIO, "orlop-criu exited without a response");
@@ -79,17 +80,17 @@ static int hear_helper(const struct child *c, int from, pid_t *ret, struct err *
     return a.err.code ? err_say(err, -EIO, "%.*s", ERR_TEXT_MAX - 1, a.err.text) : 0;
 }
 
-/* What a failure leaves in the cgroup goes with that. */
+/* Processes left by a failed restore are killed when the cgroup is removed. */
 int resume__run(struct child *c, pid_t *ret, struct err *err) {
     int ends[2];
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return err_set(err, -errno, "cannot start orlop-criu");
     auto_fd int from = ends[0], to = ends[1];
     pid_t helper = _Fork();
-    if (helper == 0) become_helper(c, to);
+    if (helper == 0) exec_helper(c, to);
     if (helper < 0) return err_set(err, -errno, "cannot start orlop-criu");
     fd_close(&to);
-    int r = hear_helper(c, from, ret, err);
+    int r = read_helper_response(c, from, ret, err);
     if (r < 0) (void) kill(helper, SIGKILL);
     (void) waitpid(helper, NULL, 0);
     return r;

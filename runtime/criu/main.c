@@ -24,7 +24,8 @@ int main(int argc, char **argv) {
         saves ? criu_save(&(struct criu_save){argv[2], argv[3], argv[4], argv[5], argv[6], argv[7]},
                           &a.err)
               : criu_resume(argv[2], &a.pid, &a.err);
-    /* Who has the answer finds it free, whoever has a copy of the descriptor. */
+    /* Unlock before responding. Closing would not release the lock while another process has a copy
+     * of the descriptor. */
     if (saves) (void) fcntl(CRIU_LOCK, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
     return write(CRIU_RESPONSE, &a, sizeof a) != sizeof a;
 }

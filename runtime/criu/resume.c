@@ -16,8 +16,8 @@
 #include "runtime/criu/commands.h"
 #include "runtime/criu/run.h"
 
-/* The mount at TARGET of the sandbox, without those on it, is at NAME of the room, too. */
-static int show_mount(const char *target, const char *name, struct err *err) {
+/* Bind-mounts the container's mount at TARGET, without submounts, on NAME in CRIU_WORK_DIR. */
+static int bind_into_work_dir(const char *target, const char *name, struct err *err) {
     struct statx sx;
     auto_fd int at = sys_openat2(CRIU_SUBJECT, target, O_PATH | O_NOFOLLOW, 0,
                                  RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
@@ -31,7 +31,7 @@ static int show_mount(const char *target, const char *name, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot mount %s for criu", target) : 0;
 }
 
-static int add_outside(struct run *run, struct err *err) {
+static int add_externals(struct run *run, struct err *err) {
     auto_free char *all = NULL;
     size_t len = 0;
     int r = fd_read_file(CRIU_DIR, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
@@ -41,9 +41,9 @@ static int add_outside(struct run *run, struct err *err) {
         if (i >= CRIU_STREAMS) {
             snprintf(name, sizeof name, "m%zu", i);
             run_add(run, "--external=mnt[%s]:" CRIU_WORK_DIR "/%s", name, name);
-            r = show_mount(all + at, name, err);
+            r = bind_into_work_dir(all + at, name, err);
         } else if (all[at]) {
-            int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* for as long as we are */
+            int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* stays open for CRIU to inherit */
             if (fd < 0) return err_set(err, -errno, "standard streams");
             run_add(run, "--inherit-fd=fd[%d]:%s", fd, all + at);
         }
@@ -51,7 +51,8 @@ static int add_outside(struct run *run, struct err *err) {
     return r;
 }
 
-/* CRIU makes a folder in /tmp, which stays when it is killed. The folder that has CRIU itself stays in sight. */
+/* CRIU leaves a directory in /tmp when it is killed, so it gets a private /tmp. If CRIU is
+ * installed below /tmp, that directory stays visible. */
 static int replace_tmp(const char *criu, struct err *err) {
     static const char tmp[] = "/tmp/";
     char top[PROGRAM_PATH_MAX];
@@ -80,8 +81,8 @@ int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {
     run_add(&run, "--restore-detached");
     run_add(&run, "--pidfile=" CRIU_WORK_DIR "/pid");
     run_add(&run, "--root=" CRIU_WORK_DIR "/root");
-    if (r == 0) r = show_mount("/", "root", err);
-    if (r == 0) r = add_outside(&run, err);
+    if (r == 0) r = bind_into_work_dir("/", "root", err);
+    if (r == 0) r = add_externals(&run, err);
     if (r == 0) r = replace_tmp(criu, err);
     if (r == 0) r = run_criu(&run, true, err);
     run_fini(&run);

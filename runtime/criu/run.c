@@ -29,8 +29,8 @@ void run_add(struct run *r, const char *fmt, ...) {
     if (!r->error) r->error = n < 0 || n >= ARGUMENT_MAX ? -ENAMETOOLONG : strv_add(&r->argv, word);
 }
 
-static int make_room(struct err *err) {
-    static const char *const tools[] = {"tar", "gzip"}; /* for a tmpfs */
+static int make_work_dir(struct err *err) {
+    static const char *const tools[] = {"tar", "gzip"}; /* CRIU archives tmpfs mounts with these */
     char path[PROGRAM_PATH_MAX], link[16];
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
     if (r == 0)
@@ -56,12 +56,12 @@ int run_begin(struct run *r, const char *criu, const char *verb, struct err *err
     run_add(r, "--images-dir=/proc/self/fd/%d", CRIU_DIR);
     run_add(r, "--verbosity=1");
     run_add(r, "--manage-cgroups=ignore");
-    run_add(r, "--tcp-close"); /* it comes back at another address, and its peers have gone on */
+    run_add(r, "--tcp-close"); /* connections cannot survive: the restored address differs */
     run_add(r, "--file-locks");
-    return make_room(err);
+    return make_work_dir(err);
 }
 
-_Noreturn static void become_criu(char **argv, int log, bool mortal) {
+_Noreturn static void exec_criu(char **argv, int log, bool mortal) {
     static char path[] = "PATH=" CRIU_WORK_DIR "/bin";
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if ((!mortal || prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) && dup2(null, 0) == 0 &&
@@ -77,7 +77,7 @@ int run_criu(struct run *r, bool mortal, struct err *err) {
     auto_fd int log = open("log", O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     pid_t pid = log < 0 ? -1 : _Fork();
     if (pid < 0) return err_set(err, -errno, "cannot start criu");
-    if (pid == 0) become_criu(r->argv.v, log, mortal);
+    if (pid == 0) exec_criu(r->argv.v, log, mortal);
     int status = program_wait(pid);
     if (status <= 0) return status < 0 ? err_set(err, status, "cannot wait for criu") : 0;
     if (WIFSIGNALED(status))

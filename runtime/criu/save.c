@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* CRIU runs in the container's network and UTS namespaces, and so leaves them out. It takes the frozen processes by ptrace, thaws
- * the cgroup to work in them, and freezes it again before it lets them go. */
+/* CRIU runs in the container's network and UTS namespaces, so it does not dump them. It seizes the
+ * frozen processes with ptrace, thaws the cgroup to run code in them, and freezes it again before
+ * detaching. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -45,7 +46,8 @@ static bool has_parent_outside(const struct members *m, const char *pid) {
     return !map_get(&m->pids, parent);
 }
 
-/* CRIU would leave it out without a word; and if its client goes meanwhile, end in the middle of its work. */
+/* CRIU would silently omit an exec process, and would abort if that process's client disconnected
+ * during the dump. */
 static int refuse_execs(const struct criu_save *s, struct err *err) {
     struct members m = {0};
     const char *pid;
@@ -74,32 +76,33 @@ static int name_streams(const char *streams, struct strv *ret, struct err *err) 
 }
 
 static int name_mounts(struct strv *ret, struct err *err) {
-    auto_free char *its = NULL, *ours = NULL;
-    int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &its, NULL);
-    if (r == 0) r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &ours, NULL);
+    auto_free char *container_mounts = NULL, *host_mounts = NULL;
+    int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &container_mounts, NULL);
+    if (r == 0)
+        r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &host_mounts, NULL);
     return r < 0 ? err_set(err, r, "cannot read the container's mounts")
-                 : criu_parse_mounts(its, ours, ret, err);
+                 : criu_parse_mounts(container_mounts, host_mounts, ret, err);
 }
 
-static int write_outside(const struct strv *outside, struct err *err) {
+static int write_externals(const struct strv *externals, struct err *err) {
     auto_fd int fd = openat(CRIU_DIR, CRIU_OUTSIDE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : 0;
-    for (size_t i = 0; r == 0 && i < outside->n; i++)
-        r = fd_write_all(fd, outside->v[i], strlen(outside->v[i]) + 1);
+    for (size_t i = 0; r == 0 && i < externals->n; i++)
+        r = fd_write_all(fd, externals->v[i], strlen(externals->v[i]) + 1);
     return r < 0 ? err_set(err, r, "cannot write the list of external mounts") : 0;
 }
 
-static int enter(const char *namespace, int kind, struct err *err) {
+static int enter_namespace(const char *namespace, int kind, struct err *err) {
     auto_fd int fd = openat(CRIU_SUBJECT, namespace, O_RDONLY | O_CLOEXEC);
     return fd < 0 || setns(fd, kind) < 0
                ? err_set(err, -errno, "cannot enter the container's namespace %s", namespace)
                : 0;
 }
 
-static int dump(const struct criu_save *s, const struct strv *outside, struct err *err) {
+static int dump(const struct criu_save *s, const struct strv *externals, struct err *err) {
     struct run run = {0};
-    int r = enter("ns/net", CLONE_NEWNET, err);
-    if (r == 0) r = enter("ns/uts", CLONE_NEWUTS, err);
+    int r = enter_namespace("ns/net", CLONE_NEWNET, err);
+    if (r == 0) r = enter_namespace("ns/uts", CLONE_NEWUTS, err);
     if (r == 0 && unshare(CLONE_NEWNS) < 0)
         r = err_set(err, -errno, "cannot make a mount namespace");
     if (r == 0) r = run_begin(&run, s->criu, "dump", err);
@@ -107,11 +110,11 @@ static int dump(const struct criu_save *s, const struct strv *outside, struct er
     run_add(&run, "--leave-running");
     run_add(&run, "--freeze-cgroup=/proc/%d/fd/%d", (int) getpid(), CRIU_FREEZER);
     run_add(&run, "--ghost-limit=1G"); /* files that are open and deleted */
-    for (size_t i = 0; i < outside->n; i++) {
+    for (size_t i = 0; i < externals->n; i++) {
         if (i >= CRIU_STREAMS)
-            run_add(&run, "--external=mnt[%s]:m%zu", outside->v[i], i);
-        else if (*outside->v[i])
-            run_add(&run, "--external=%s", outside->v[i]);
+            run_add(&run, "--external=mnt[%s]:m%zu", externals->v[i], i);
+        else if (*externals->v[i])
+            run_add(&run, "--external=%s", externals->v[i]);
     }
     if (r == 0) r = run_criu(&run, false, err);
     run_fini(&run);
@@ -119,18 +122,18 @@ static int dump(const struct criu_save *s, const struct strv *outside, struct er
 }
 
 int criu_save(const struct criu_save *s, struct err *err) {
-    struct strv outside = {0};
+    struct strv externals = {0};
     struct pollfd agent = {.fd = CRIU_RESPONSE};
     pid_t pid = _Fork();
     if (pid < 0) return err_set(err, -errno, "cannot fork");
     if (pid > 0) _exit(0);
     int r = refuse_execs(s, err);
-    if (r == 0) r = name_streams(s->streams, &outside, err);
-    if (r == 0) r = name_mounts(&outside, err);
-    if (r == 0) r = write_outside(&outside, err);
-    if (r == 0) r = dump(s, &outside, err);
-    strv_fini(&outside);
-    /* Who has called it off has thawed, perhaps before CRIU froze again. */
+    if (r == 0) r = name_streams(s->streams, &externals, err);
+    if (r == 0) r = name_mounts(&externals, err);
+    if (r == 0) r = write_externals(&externals, err);
+    if (r == 0) r = dump(s, &externals, err);
+    strv_fini(&externals);
+    /* An agent that cancelled has thawed the cgroup, but CRIU may have frozen it again. */
     if (poll(&agent, 1, 0) == 1) (void) !cgroup_freeze(s->cgroup_parent, s->cgroup, false, NULL);
     return r;
 }

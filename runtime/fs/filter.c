@@ -17,13 +17,13 @@ enum { LINKS_MAX = 4 << 20, CHUNK = 128 << 10 };
 
 struct tree_filter {
     char name[TREE_NAME_MAX];
-    char folder[TAR_PATH_MAX]; /* the last one that is still open, with its slash */
-    struct map links;          /* hashes of the symlinks' paths */
+    char dir[TAR_PATH_MAX]; /* the current directory, with a trailing slash */
+    struct map links;       /* hashes of the symlinks' paths */
     struct tar_member m;
     struct tar_extra extra;
     uint64_t content; /* bytes of a file that are still to come, with their padding */
     bool ended, strip_root;
-    size_t have, want; /* of HEAD: a header, or a header and what it says of the next one */
+    size_t have, want; /* bytes in HEAD, and needed for a header with any extended data */
     char head[TAR_BLOCK + TAR_EXTRA_MAX + 1];
 };
 
@@ -49,44 +49,46 @@ static bool is_word(const char *text, size_t n, const char *word) {
     return strlen(word) == n && memcmp(text, word, n) == 0;
 }
 
-/* Its own name is from AT to END of its path. */
-static bool has_place(const struct tree_filter *s, size_t at, size_t end) {
+/* The member must be the requested name, or lie in the current directory or one of its ancestors.
+ * Its base name is path[AT..END). */
+static bool is_expected_path(const struct tree_filter *s, size_t at, size_t end) {
     const char *own = s->m.path + at;
     size_t n = end - at;
     if (!at) return is_word(own, n, s->name) && (s->m.type == '5' || !str_eq(s->name, "."));
     return n && !is_word(own, n, ".") && !is_word(own, n, "..") &&
-           strncmp(s->folder, s->m.path, at) == 0;
+           strncmp(s->dir, s->m.path, at) == 0;
 }
 
-static int take_member(struct tree_filter *s, struct buf *out, struct err *err) {
+static int filter_member(struct tree_filter *s, struct buf *out, struct err *err) {
     const struct tar_member *m = &s->m;
     char key[24];
-    bool is_folder = m->type == '5', slash = str_ends(m->path, "/");
+    bool is_dir = m->type == '5', slash = str_ends(m->path, "/");
     size_t len = strlen(m->path), end = len - slash, at = end;
     while (at && m->path[at - 1] != '/') at--;
     snprintf(key, sizeof key, "%llx", (unsigned long long) str_hash(m->path, end));
-    bool is_plain = m->type == '0' || (!m->size && (is_folder || m->type == '2'));
-    if (!is_plain || slash != is_folder || !has_place(s, at, end) ||
-        (is_folder && map_get(&s->links, key)))
+    bool is_plain = m->type == '0' || (!m->size && (is_dir || m->type == '2'));
+    if (!is_plain || slash != is_dir || !is_expected_path(s, at, end) ||
+        (is_dir && map_get(&s->links, key)))
         return err_say(err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", m->path);
     if (m->type == '2' && map_len(&s->links) == LINKS_MAX)
         return err_say(err, -EFBIG, "the tar archive has more than %d symlinks", LINKS_MAX);
-    snprintf(s->folder, sizeof s->folder, "%.*s", (int) (is_folder ? len : at), m->path);
+    snprintf(s->dir, sizeof s->dir, "%.*s", (int) (is_dir ? len : at), m->path);
     s->content = m->size + tar_padding(m->size);
     int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
-    if (s->strip_root) memmove(s->m.path, m->path + 2, len - 1); /* has_place checked the prefix */
+    if (s->strip_root)
+        memmove(s->m.path, m->path + 2, len - 1); /* is_expected_path checked the prefix */
     if (r == 0 && *m->path) r = tar_put(out, m);
     return r < 0 ? err_set(err, r, "cannot forward the tar archive") : 0;
 }
 
-/* HEAD has what was wanted. */
-static int take_head(struct tree_filter *s, struct buf *out, struct err *err) {
+/* Called when HEAD has WANT bytes. */
+static int parse_header(struct tree_filter *s, struct buf *out, struct err *err) {
     static const char end[2 * TAR_BLOCK];
     int r = tar_get((const uint8_t *) s->head, &s->m, err);
     if (r < 0) return r;
     if (r == 0) {
         s->ended = true;
-        (void) buf_add(out, end, sizeof end); /* the caller asks OUT */
+        (void) buf_add(out, end, sizeof end); /* the caller checks buf_error */
         return 0;
     }
     bool is_extra = strchr("xgLK", s->m.type) != NULL;
@@ -100,7 +102,7 @@ static int take_head(struct tree_filter *s, struct buf *out, struct err *err) {
     s->head[TAR_BLOCK + len] = 0;
     if (is_extra) return tar_parse_extra(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
     tar_apply(&s->extra, &s->m);
-    return take_member(s, out, err);
+    return filter_member(s, out, err);
 }
 
 int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
@@ -116,15 +118,16 @@ int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct bu
         }
         memcpy(s->head + s->have, from, len);
         s->have += len;
-        int r = s->have == s->want ? take_head(s, out, err) : 0;
+        int r = s->have == s->want ? parse_header(s, out, err) : 0;
         if (r < 0) return r;
     }
     return buf_error(out) < 0 ? err_set(err, buf_error(out), "cannot forward the tar archive")
                               : s->ended;
 }
 
-/* To the end of IN: who sends may not be done with the tar. */
-static int pass_all(struct tree_filter *s, int in, int out, struct buf *passed, struct err *err) {
+/* Reads IN until EOF, because the sender may write more after the end marker. */
+static int filter_stream(struct tree_filter *s, int in, int out, struct buf *passed,
+                         struct err *err) {
     auto_free char *chunk = mem_alloc(CHUNK);
     if (!chunk) return err_set(err, -ENOMEM, "copy");
     for (;;) {
@@ -144,7 +147,7 @@ int tree_pass(int in, int out, const char *path, struct err *err) {
     struct tree_filter *s = tree_filter_new(path);
     struct buf passed;
     buf_init(&passed, 8 * CHUNK);
-    int r = s ? pass_all(s, in, out, &passed, err) : err_set(err, -ENOMEM, "copy");
+    int r = s ? filter_stream(s, in, out, &passed, err) : err_set(err, -ENOMEM, "copy");
     buf_fini(&passed);
     tree_filter_free(s);
     return r;

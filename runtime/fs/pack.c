@@ -24,7 +24,7 @@ struct packer {
     char chunk[CHUNK];
 };
 
-static int say(struct packer *p, int code, const char *what) {
+static int fail_on_member(struct packer *p, int code, const char *what) {
     return err_set(p->err, code, "%s %s", what, p->m.path);
 }
 
@@ -38,10 +38,10 @@ static int put_header(struct packer *p, const struct stat *st, char type, uint64
     buf_reset(&p->header);
     int r = tar_put(&p->header, &p->m);
     if (r == 0) r = fd_write_all(p->how->out, p->header.data, p->header.len);
-    return r < 0 ? say(p, r, "send") : 0;
+    return r < 0 ? fail_on_member(p, r, "send") : 0;
 }
 
-/* SIZE bytes, whatever becomes of the file: that is what its header says. */
+/* Writes exactly SIZE bytes, as the header announced, even if the file changes. */
 static int put_content(struct packer *p, int fd, uint64_t size) {
     uint64_t left = size + tar_padding(size);
     while (left > 0) {
@@ -49,11 +49,11 @@ static int put_content(struct packer *p, int fd, uint64_t size) {
         uint64_t real = left > tar_padding(size) ? left - tar_padding(size) : 0;
         ssize_t n = real ? read(fd, p->chunk, real < want ? (size_t) real : want) : 0;
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return say(p, -errno, "read");
-        if (n == 0) memset(p->chunk, 0, want); /* it has become shorter, or this is the padding */
+        if (n < 0) return fail_on_member(p, -errno, "read");
+        if (n == 0) memset(p->chunk, 0, want); /* the file has shrunk, or this is padding */
         if (n == 0) n = (ssize_t) want;
         int r = fd_write_all(p->how->out, p->chunk, (size_t) n);
-        if (r < 0) return say(p, r, "send");
+        if (r < 0) return fail_on_member(p, r, "send");
         left -= (uint64_t) n;
     }
     return 0;
@@ -61,14 +61,14 @@ static int put_content(struct packer *p, int fd, uint64_t size) {
 
 static int put_file(struct packer *p, int top, const struct stat *st) {
     auto_fd int fd = os_reopen_to_read(top);
-    if (fd < 0) return say(p, fd, "open");
+    if (fd < 0) return fail_on_member(p, fd, "open");
     int r = put_header(p, st, '0', (uint64_t) st->st_size);
     return r < 0 ? r : put_content(p, fd, (uint64_t) st->st_size);
 }
 
 static int put_symlink(struct packer *p, int top, const struct stat *st) {
     ssize_t n = readlinkat(top, "", p->m.link, sizeof p->m.link - 1);
-    if (n < 0) return say(p, -errno, "read");
+    if (n < 0) return fail_on_member(p, -errno, "read");
     p->m.link[n] = 0;
     int r = put_header(p, st, '2', 0);
     p->m.link[0] = 0;
@@ -96,7 +96,7 @@ static int put_directory(const struct level *parent, const struct walk_entry *e)
     if (r < 0 || (l.dev != parent->dev && (p->how->one_mount || os_is_pseudo_fs(e->handle))))
         return r;
     r = walk_children(e, WALK_HANDLES, put_child, &l);
-    return r < 0 && !l.result ? say(p, r, "open") : r;
+    return r < 0 && !l.result ? fail_on_member(p, r, "open") : r;
 }
 
 static int put_entry(const struct level *l, const struct walk_entry *e) {
@@ -105,7 +105,7 @@ static int put_entry(const struct level *l, const struct walk_entry *e) {
     if (l->path_len + n + 2 > TAR_PATH_MAX)
         return err_say(p->err, -ENAMETOOLONG, "a path is too long");
     memcpy(p->m.path + l->path_len, e->name, n + 1);
-    if (e->error) return say(p, e->error, "open");
+    if (e->error) return fail_on_member(p, e->error, "open");
     if (S_ISREG(e->st.st_mode)) return put_file(p, e->handle, &e->st);
     if (S_ISLNK(e->st.st_mode)) return put_symlink(p, e->handle, &e->st);
     if (S_ISDIR(e->st.st_mode)) return put_directory(l, e);

@@ -8,7 +8,7 @@
 
 #include "proto/base/str.h"
 
-/* Where the fields of a ustar header are. */
+/* Field offsets and lengths in a ustar header. */
 enum {
     NAME = 0,
     NAME_LEN = 100,
@@ -26,7 +26,7 @@ enum {
     PREFIX_LEN = 155,
 };
 
-/* --- out ------------------------------------------------------------------------------------- */
+/* --- writing ---------------------------------------------------------------------------------- */
 
 static void put_octal(uint8_t *field, size_t len, uint64_t v) {
     for (size_t i = len - 1; i > 0; i--, v >>= 3) field[i - 1] = (uint8_t) ('0' + (v & 7));
@@ -37,7 +37,7 @@ static bool fits(uint64_t v, size_t len) {
     return v >> (3 * (len - 1)) == 0;
 }
 
-static unsigned sum_of(const uint8_t *h) {
+static unsigned header_checksum(const uint8_t *h) {
     unsigned total = 0;
     for (size_t i = 0; i < TAR_BLOCK; i++) total += i >= SUM && i < SUM + 8 ? ' ' : h[i];
     return total;
@@ -58,7 +58,7 @@ static void put_fields(uint8_t h[static TAR_BLOCK], const struct tar_member *m) 
 }
 
 static void put_checksum(uint8_t h[static TAR_BLOCK]) {
-    put_octal(h + SUM, 7, sum_of(h));
+    put_octal(h + SUM, 7, header_checksum(h));
     h[SUM + 7] = ' ';
 }
 
@@ -115,9 +115,9 @@ int tar_put(struct buf *b, const struct tar_member *m) {
     return r < 0 ? r : put_block(b, m);
 }
 
-/* --- in -------------------------------------------------------------------------------------- */
+/* --- reading ---------------------------------------------------------------------------------- */
 
-/* Octal, or, with the first bit set, binary as GNU has it. */
+/* Parses octal, or GNU's base-256 encoding if the top bit is set. */
 static bool get_number(const uint8_t *field, size_t len, uint64_t *ret) {
     uint64_t v = 0;
     size_t i = 0;
@@ -157,7 +157,7 @@ int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret, struc
     static const uint8_t zeros[TAR_BLOCK];
     uint64_t sum, mode, mtime;
     if (memcmp(block, zeros, sizeof zeros) == 0) return 0;
-    if (!get_number(block + SUM, 8, &sum) || sum != sum_of(block))
+    if (!get_number(block + SUM, 8, &sum) || sum != header_checksum(block))
         return err_say(err, -EBADMSG, "invalid or damaged tar archive");
     *ret = (struct tar_member){.type = (char) block[TYPE]};
     if (!ret->type || ret->type == '7') ret->type = '0';
@@ -172,7 +172,7 @@ int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret, struc
     return 1;
 }
 
-static bool take_path(char to[static TAR_PATH_MAX], bool *has, const char *value, size_t len) {
+static bool parse_path(char to[static TAR_PATH_MAX], bool *has, const char *value, size_t len) {
     if (len >= TAR_PATH_MAX || memchr(value, 0, len)) return false;
     memcpy(to, value, len);
     to[len] = 0;
@@ -180,7 +180,7 @@ static bool take_path(char to[static TAR_PATH_MAX], bool *has, const char *value
     return true;
 }
 
-static bool take_u64(const char *value, size_t len, uint64_t max, uint64_t *ret) {
+static bool parse_u64(const char *value, size_t len, uint64_t max, uint64_t *ret) {
     char text[24];
     if (len >= sizeof text) return false;
     memcpy(text, value, len);
@@ -188,19 +188,19 @@ static bool take_u64(const char *value, size_t len, uint64_t max, uint64_t *ret)
     return str_to_u64(text, max, ret) == 0;
 }
 
-static bool take_id(const char *value, size_t len, bool *has, uint32_t *ret) {
+static bool parse_id(const char *value, size_t len, bool *has, uint32_t *ret) {
     uint64_t v;
-    *has = take_u64(value, len, UINT32_MAX - 1, &v);
+    *has = parse_u64(value, len, UINT32_MAX - 1, &v);
     if (*has) *ret = (uint32_t) v;
     return *has;
 }
 
-/* Seconds, perhaps with a fraction; before 1970 it is nobody's. */
-static bool take_mtime(struct tar_extra *x, const char *value, size_t len) {
+/* Parses seconds with an optional fraction. Negative times are ignored. */
+static bool parse_mtime(struct tar_extra *x, const char *value, size_t len) {
     const char *dot = memchr(value, '.', len);
     size_t whole = dot ? (size_t) (dot - value) : len;
     uint64_t s;
-    if (!take_u64(value, whole, INT64_MAX, &s)) return len > 0 && *value == '-';
+    if (!parse_u64(value, whole, INT64_MAX, &s)) return len > 0 && *value == '-';
     x->mtime = (int64_t) s;
     x->mtime_ns = 0;
     int64_t unit = 100000000;
@@ -214,19 +214,19 @@ static bool is_key(const char *key, size_t len, const char *name) {
     return strlen(name) == len && memcmp(key, name, len) == 0;
 }
 
-static bool take_record(struct tar_extra *x, const char *key, size_t key_len, const char *value,
-                        size_t len) {
-    if (is_key(key, key_len, "path")) return take_path(x->path, &x->has_path, value, len);
-    if (is_key(key, key_len, "linkpath")) return take_path(x->link, &x->has_link, value, len);
-    if (is_key(key, key_len, "uid")) return take_id(value, len, &x->has_uid, &x->uid);
-    if (is_key(key, key_len, "gid")) return take_id(value, len, &x->has_gid, &x->gid);
-    if (is_key(key, key_len, "mtime")) return take_mtime(x, value, len);
+static bool parse_pax_record(struct tar_extra *x, const char *key, size_t key_len,
+                             const char *value, size_t len) {
+    if (is_key(key, key_len, "path")) return parse_path(x->path, &x->has_path, value, len);
+    if (is_key(key, key_len, "linkpath")) return parse_path(x->link, &x->has_link, value, len);
+    if (is_key(key, key_len, "uid")) return parse_id(value, len, &x->has_uid, &x->uid);
+    if (is_key(key, key_len, "gid")) return parse_id(value, len, &x->has_gid, &x->gid);
+    if (is_key(key, key_len, "mtime")) return parse_mtime(x, value, len);
     if (!is_key(key, key_len, "size")) return !(key_len > 10 && memcmp(key, "GNU.sparse", 10) == 0);
-    x->has_size = take_u64(value, len, INT64_MAX / 2, &x->size);
+    x->has_size = parse_u64(value, len, INT64_MAX / 2, &x->size);
     return x->has_size;
 }
 
-static bool take_records(struct tar_extra *x, const char *data, size_t len) {
+static bool parse_pax_records(struct tar_extra *x, const char *data, size_t len) {
     while (len > 0) {
         size_t n = 0, digits = 0;
         for (; digits < len && digits < 8 && data[digits] >= '0' && data[digits] <= '9'; digits++)
@@ -234,7 +234,7 @@ static bool take_records(struct tar_extra *x, const char *data, size_t len) {
         if (n > len || n < digits + 4 || data[digits] != ' ' || data[n - 1] != '\n') return false;
         const char *key = data + digits + 1, *end = data + n - 1;
         const char *eq = memchr(key, '=', (size_t) (end - key));
-        if (!eq || !take_record(x, key, (size_t) (eq - key), eq + 1, (size_t) (end - eq) - 1))
+        if (!eq || !parse_pax_record(x, key, (size_t) (eq - key), eq + 1, (size_t) (end - eq) - 1))
             return false;
         data += n;
         len -= n;
@@ -244,9 +244,9 @@ static bool take_records(struct tar_extra *x, const char *data, size_t len) {
 
 int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len, struct err *err) {
     bool ok = true;
-    if (type == 'L') ok = take_path(x->path, &x->has_path, data, strnlen(data, len));
-    if (type == 'K') ok = take_path(x->link, &x->has_link, data, strnlen(data, len));
-    if (type == 'x') ok = take_records(x, data, len);
+    if (type == 'L') ok = parse_path(x->path, &x->has_path, data, strnlen(data, len));
+    if (type == 'K') ok = parse_path(x->link, &x->has_link, data, strnlen(data, len));
+    if (type == 'x') ok = parse_pax_records(x, data, len);
     return ok ? 0
               : err_say(err, -EBADMSG, "an extended header is damaged, or describes a sparse file");
 }

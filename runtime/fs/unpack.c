@@ -23,23 +23,23 @@ enum { CHUNK = 128 << 10, LATE_MODES_BYTES = 16 << 20 };
 struct unpacker {
     const struct tree_unpack *how;
     bool placed;
-    int dir;                 /* without a root: the folder that gets all */
-    char base[TAR_PATH_MAX]; /* with one: its path there */
-    char top[NAME_MAX + 1];  /* what the first part of each name is replaced by; "": it stays */
+    int dir;                 /* the destination directory, used if there is no root */
+    char base[TAR_PATH_MAX]; /* its path inside the root */
+    char top[NAME_MAX + 1];  /* replaces the first component of each name, unless empty */
     struct tar_member m;
     struct tar_extra extra;
-    char path[TAR_PATH_MAX]; /* of the member, below that folder */
-    struct strv late_modes;  /* "MODE PATH" of directories that their owner cannot fill */
+    char path[TAR_PATH_MAX]; /* of the member, relative to the destination */
+    struct strv late_modes;  /* "MODE PATH" of directories whose mode lacks owner access */
     size_t late_bytes;
     size_t left_out;
     struct err *err;
     char chunk[CHUNK];
 };
 
-/* --- where it goes --------------------------------------------------------------------------- */
+/* --- destination paths ------------------------------------------------------------------------ */
 
-/* PATH without what has no meaning: no first slash, no "." and no empty parts. False: it has "..". */
-static bool clean(const char *path, char ret[static TAR_PATH_MAX]) {
+/* Removes leading slashes, "." and empty components. Returns false if PATH has a ".." component. */
+static bool normalize_path(const char *path, char ret[static TAR_PATH_MAX]) {
     size_t n = 0;
     for (const char *at = path; *at;) {
         size_t len = strcspn(at, "/");
@@ -62,8 +62,8 @@ static int open_at(const struct unpacker *u, const char *path, int flags) {
     return fd < 0 ? -errno : fd;
 }
 
-/* TO is no folder: its own folder gets what comes, under its name. */
-static int place_as(struct unpacker *u, const char *to) {
+/* TO is not a directory: extracts into its parent, and renames the top entry to TO's base name. */
+static int set_renamed_destination(struct unpacker *u, const char *to) {
     size_t len = strlen(to);
     while (len > 1 && to[len - 1] == '/') len--;
     size_t at = len;
@@ -81,8 +81,9 @@ static int place_as(struct unpacker *u, const char *to) {
     return u->dir < 0 ? err_set(u->err, u->dir, "cannot open directory %s", u->base) : 0;
 }
 
-/* As `cp` has it: the first member decides with what there is. */
-static int place(struct unpacker *u) {
+/* Follows the rules of `cp`, based on the type of the first member and of the existing
+ * destination. */
+static int resolve_destination(struct unpacker *u) {
     const char *to = u->how->to;
     bool folder = u->m.type == '5', slash = str_ends(to, "/");
     u->placed = true;
@@ -100,13 +101,13 @@ static int place(struct unpacker *u) {
     if (u->how->into || (slash && !folder))
         return err_say(u->err, -ENOTDIR, "no such directory: %s", to);
     if (fd >= 0 && folder) return err_say(u->err, -EEXIST, "%s is a file, not a directory", to);
-    return place_as(u, to);
+    return set_renamed_destination(u, to);
 }
 
-/* Where the member NAME is to be, below the folder. "": it is that folder itself. */
-static int find_place(struct unpacker *u, const char *name, char ret[static TAR_PATH_MAX]) {
+/* Maps the member NAME to a path relative to the destination. "" is the destination itself. */
+static int destination_path(struct unpacker *u, const char *name, char ret[static TAR_PATH_MAX]) {
     char own[TAR_PATH_MAX];
-    if (!clean(name, own))
+    if (!normalize_path(name, own))
         return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", name);
     const char *rest = own + strcspn(own, "/");
     bool whole = !u->top[0]; /* names stay as they are */
@@ -120,8 +121,8 @@ static int find_place(struct unpacker *u, const char *name, char ret[static TAR_
     return 0;
 }
 
-/* The first LEN bytes of PATH. */
-static int open_at_place(const struct unpacker *u, const char *path, int len) {
+/* Opens the directory named by the first LEN bytes of PATH. */
+static int open_destination_dir(const struct unpacker *u, const char *path, int len) {
     char folder[2 * TAR_PATH_MAX];
     if (u->how->root >= 0) {
         snprintf(folder, sizeof folder, "%s/%.*s", u->base, len, path);
@@ -137,8 +138,8 @@ static bool is_refused(const struct unpacker *u, int dir) {
 }
 
 /* `tar c a/b/file` has no member for a and b. */
-static int make_folders(const struct unpacker *u, const char *path, int len) {
-    auto_fd int fd = open_at_place(u, path, 0);
+static int make_parents(const struct unpacker *u, const char *path, int len) {
+    auto_fd int fd = open_destination_dir(u, path, 0);
     for (int at = 0, n; fd >= 0 && at < len; at += n + 1) {
         char name[NAME_MAX + 1];
         n = (int) strcspn(path + at, "/");
@@ -146,18 +147,18 @@ static int make_folders(const struct unpacker *u, const char *path, int len) {
         if (is_refused(u, fd)) return -EMEDIUMTYPE;
         if (mkdirat(fd, name, 0755) < 0 && errno != EEXIST) return -errno;
         fd_close(&fd);
-        fd = open_at_place(u, path, at + n);
+        fd = open_destination_dir(u, path, at + n);
     }
     return steal_fd(&fd);
 }
 
-/* The folder of PATH; *ret_name: the rest. */
-static int open_folder(struct unpacker *u, const char *path, bool make, const char **ret_name) {
+/* Opens the parent directory of PATH, and sets *RET_NAME to the base name. */
+static int open_parent(struct unpacker *u, const char *path, bool make, const char **ret_name) {
     const char *slash = strrchr(path, '/');
     int len = slash ? (int) (slash - path) : 0;
     *ret_name = slash ? slash + 1 : path;
-    int fd = open_at_place(u, path, len);
-    if (fd == -ENOENT && make) fd = make_folders(u, path, len);
+    int fd = open_destination_dir(u, path, len);
+    if (fd == -ENOENT && make) fd = make_parents(u, path, len);
     if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
         if (fd >= 0) fd_close(&fd);
         return err_say(u->err, -EPERM,
@@ -168,9 +169,9 @@ static int open_folder(struct unpacker *u, const char *path, bool make, const ch
     return fd < 0 ? err_set(u->err, fd, "cannot open the directory of %s", path) : fd;
 }
 
-/* --- what it is ------------------------------------------------------------------------------ */
+/* --- members ---------------------------------------------------------------------------------- */
 
-static int say(struct unpacker *u, int code, const char *what) {
+static int fail_on_member(struct unpacker *u, int code, const char *what) {
     return err_set(u->err, code, "cannot %s %s", what, u->path);
 }
 
@@ -180,13 +181,14 @@ static int read_all(struct unpacker *u, void *to, size_t n) {
     return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar archive is truncated");
 }
 
-/* OUT -1: it is passed over. */
-static int take_content(struct unpacker *u, int out) {
+/* Discards the content if OUT is -1. */
+static int copy_content(struct unpacker *u, int out) {
     uint64_t left = u->m.size;
     while (left > 0) {
         size_t n = left < CHUNK ? (size_t) left : CHUNK;
         int r = read_all(u, u->chunk, n);
-        if (r == 0 && out >= 0 && (r = fd_write_all(out, u->chunk, n)) < 0) r = say(u, r, "write");
+        if (r == 0 && out >= 0 && (r = fd_write_all(out, u->chunk, n)) < 0)
+            r = fail_on_member(u, r, "write");
         if (r < 0) return r;
         left -= n;
     }
@@ -204,13 +206,13 @@ static uint32_t mode_of(const struct unpacker *u) {
     return u->m.mode & (all ? 07777 : 01777);
 }
 
-static int finish(struct unpacker *u, int fd) {
+static int set_file_attributes(struct unpacker *u, int fd) {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
                                       {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
     if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
-        return say(u, -errno, "set the owner of");
-    if (fchmod(fd, mode_of(u)) < 0) return say(u, -errno, "set the mode of");
-    if (u->m.mtime) (void) futimens(fd, times); /* it is as good without */
+        return fail_on_member(u, -errno, "set the owner of");
+    if (fchmod(fd, mode_of(u)) < 0) return fail_on_member(u, -errno, "set the mode of");
+    if (u->m.mtime) (void) futimens(fd, times); /* best effort */
     return 0;
 }
 
@@ -218,12 +220,12 @@ static int make_file(struct unpacker *u, int folder, const char *name) {
     struct stat st;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode))
         return err_say(u->err, -EISDIR, "%s is a directory, not a file", u->path);
-    (void) unlinkat(folder, name, 0); /* else the next line says why */
+    (void) unlinkat(folder, name, 0); /* openat reports a failure */
     auto_fd int fd =
         openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0) return say(u, -errno, "create");
-    int r = take_content(u, fd);
-    return r < 0 ? r : finish(u, fd);
+    if (fd < 0) return fail_on_member(u, -errno, "create");
+    int r = copy_content(u, fd);
+    return r < 0 ? r : set_file_attributes(u, fd);
 }
 
 static int defer_mode(struct unpacker *u) {
@@ -231,7 +233,9 @@ static int defer_mode(struct unpacker *u) {
     u->late_bytes += strlen(u->path) + 64;
     if (u->late_bytes > LATE_MODES_BYTES)
         return err_say(u->err, -E2BIG, "the archive has too many read-only directories");
-    return !entry || strv_add(&u->late_modes, entry) < 0 ? say(u, -ENOMEM, "set the mode of") : 0;
+    return !entry || strv_add(&u->late_modes, entry) < 0
+               ? fail_on_member(u, -ENOMEM, "set the mode of")
+               : 0;
 }
 
 /* In reverse order, so that each parent is still accessible. */
@@ -240,7 +244,7 @@ static int set_late_modes(struct unpacker *u) {
         char *space;
         const char *name;
         mode_t mode = (mode_t) strtoul(u->late_modes.v[i], &space, 8);
-        auto_fd int parent = open_folder(u, space + 1, false, &name);
+        auto_fd int parent = open_parent(u, space + 1, false, &name);
         if (parent < 0) return parent;
         auto_fd int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (fd < 0 || fchmod(fd, mode) < 0)
@@ -249,38 +253,39 @@ static int set_late_modes(struct unpacker *u) {
     return 0;
 }
 
-/* It stays writable until the end of the archive. */
-static int make_folder(struct unpacker *u, int folder, const char *name) {
+/* The directory stays writable until the end of the archive. */
+static int make_directory(struct unpacker *u, int folder, const char *name) {
     if (!*name) return 0;
     bool made = mkdirat(folder, name, 0700) == 0;
-    if (!made && errno != EEXIST) return say(u, -errno, "create directory");
+    if (!made && errno != EEXIST) return fail_on_member(u, -errno, "create directory");
     auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 && u->how->root >= 0 && !made) return 0; /* a symlink to one: looked at when used */
-    if (fd < 0) return say(u, -errno, "open directory");
+    if (fd < 0 && u->how->root >= 0 && !made) return 0; /* may be a symlink; checked on use */
+    if (fd < 0) return fail_on_member(u, -errno, "open directory");
     if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
-        return say(u, -errno, "set the owner of");
+        return fail_on_member(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
-    if (ours && fchmod(fd, mode_of(u) | 0700) < 0) return say(u, -errno, "set the mode of");
+    if (ours && fchmod(fd, mode_of(u) | 0700) < 0)
+        return fail_on_member(u, -errno, "set the mode of");
     return ours && (mode_of(u) & 0700) != 0700 ? defer_mode(u) : 0;
 }
 
 static int make_symlink(struct unpacker *u, int folder, const char *name) {
     (void) unlinkat(folder, name, 0);
-    if (symlinkat(u->m.link, folder, name) < 0) return say(u, -errno, "create symlink");
+    if (symlinkat(u->m.link, folder, name) < 0) return fail_on_member(u, -errno, "create symlink");
     if (u->how->owners &&
         fchownat(folder, name, tree_id(u, u->m.uid), tree_id(u, u->m.gid), AT_SYMLINK_NOFOLLOW) < 0)
-        return say(u, -errno, "set the owner of");
+        return fail_on_member(u, -errno, "set the owner of");
     return 0;
 }
 
-/* To a member that came before, whose folder is opened as safely. */
+/* Hard-links to an earlier member. The target's path gets the same checks as any other. */
 static int make_link(struct unpacker *u, int folder, const char *name) {
     char path[TAR_PATH_MAX];
     const char *of;
     struct stat there, old;
-    int r = find_place(u, u->m.link, path);
+    int r = destination_path(u, u->m.link, path);
     if (r < 0) return r;
-    auto_fd int from = open_folder(u, path, false, &of);
+    auto_fd int from = open_parent(u, path, false, &of);
     if (from < 0) return from;
     if (fstatat(from, of, &there, AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(u->err, -errno, "cannot link %s to %s", u->path, path);
@@ -302,36 +307,36 @@ static int check_not_mounted(struct unpacker *u, int folder, const char *name) {
     return err_say(u->err, -EBUSY, "cannot replace %s: it is a mount point", u->path);
 }
 
-static int take_member(struct unpacker *u) {
+static int extract_member(struct unpacker *u) {
     const char *name;
-    int r = u->placed ? 0 : place(u);
-    if (r == 0) r = find_place(u, u->m.path, u->path);
+    int r = u->placed ? 0 : resolve_destination(u);
+    if (r == 0) r = destination_path(u, u->m.path, u->path);
     if (r < 0) return r;
     if (u->m.type == 'S')
         return err_say(u->err, -EBADMSG, "%s is a sparse entry: use tar without --sparse", u->path);
     if (!strchr("0125", u->m.type)) {
         u->left_out++;
-        return take_content(u, -1);
+        return copy_content(u, -1);
     }
-    auto_fd int folder = open_folder(u, u->path, !u->how->changes, &name);
+    auto_fd int folder = open_parent(u, u->path, !u->how->changes, &name);
     if (folder < 0) return folder;
     if (u->how->changes && str_starts(name, WHITEOUT)) {
         const char *gone = name + sizeof WHITEOUT - 1;
         if (str_eq(gone, ".") || str_eq(gone, ".."))
             return err_say(u->err, -EBADMSG, "'%.200s' points outside the destination", u->path);
         r = fd_remove_tree(folder, gone);
-        return r < 0 && r != -ENOENT ? say(u, r, "apply whiteout") : take_content(u, -1);
+        return r < 0 && r != -ENOENT ? fail_on_member(u, r, "apply whiteout") : copy_content(u, -1);
     }
-    if (u->m.type == '5') r = make_folder(u, folder, name);
+    if (u->m.type == '5') r = make_directory(u, folder, name);
     if (u->m.type != '5' && !*name) return err_say(u->err, -EBADMSG, "a file has no name");
     if (u->m.type != '5' && (r = check_not_mounted(u, folder, name)) < 0) return r;
     if (u->m.type == '0') return make_file(u, folder, name);
     if (u->m.type == '1') r = make_link(u, folder, name);
     if (u->m.type == '2') r = make_symlink(u, folder, name);
-    return r < 0 ? r : take_content(u, -1);
+    return r < 0 ? r : copy_content(u, -1);
 }
 
-static int learn(struct unpacker *u) {
+static int read_extended_header(struct unpacker *u) {
     if (u->m.size > TAR_EXTRA_MAX) return err_say(u->err, -EBADMSG, "a tar header is too long");
     size_t n = (size_t) u->m.size;
     int r = read_all(u, u->chunk, n + tar_padding(n));
@@ -339,23 +344,25 @@ static int learn(struct unpacker *u) {
     return r < 0 ? r : tar_parse_extra(&u->extra, u->m.type, u->chunk, n, u->err);
 }
 
-/* Who sends may be a guest, or a node that was taken over: the other files of the folder are not his to write. */
-static int check_asked(struct unpacker *u, const char *path) {
+/* The sender may be an untrusted guest or a compromised node, so it may write only below the
+ * requested name. */
+static int check_requested(struct unpacker *u, const char *path) {
     const char *name = u->how->name;
     char own[TAR_PATH_MAX];
     if (!name || str_eq(name, ".")) return 0;
-    if (clean(path, own) && strcspn(own, "/") == strlen(name) && str_starts(own, name)) return 0;
+    if (normalize_path(path, own) && strcspn(own, "/") == strlen(name) && str_starts(own, name))
+        return 0;
     return err_say(u->err, -EBADMSG, "unexpected entry '%.100s' in the tar archive", path);
 }
 
-static int take_asked(struct unpacker *u) {
-    int r = check_asked(u, u->m.path);
-    if (r == 0 && u->m.type == '1') r = check_asked(u, u->m.link);
-    return r < 0 ? r : take_member(u);
+static int check_and_extract(struct unpacker *u) {
+    int r = check_requested(u, u->m.path);
+    if (r == 0 && u->m.type == '1') r = check_requested(u, u->m.link);
+    return r < 0 ? r : extract_member(u);
 }
 
-/* 1: there was a member. */
-static int next(struct unpacker *u) {
+/* Returns 1 after a member, 0 at the end of the archive, or a negative errno. */
+static int extract_next(struct unpacker *u) {
     uint8_t block[TAR_BLOCK];
     ssize_t n = fd_read_full(u->how->in, block, sizeof block);
     int r = n < 0 ? err_set(u->err, (int) n, "cannot read the tar archive") : 0;
@@ -365,10 +372,10 @@ static int next(struct unpacker *u) {
     if (r == 0) r = tar_get(block, &u->m, u->err);
     if (r <= 0) return r;
     if (strchr("xgLK", u->m.type)) {
-        r = learn(u);
+        r = read_extended_header(u);
     } else {
         tar_apply(&u->extra, &u->m);
-        r = take_asked(u);
+        r = check_and_extract(u);
     }
     return r < 0 ? r : 1;
 }
@@ -380,8 +387,8 @@ int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err 
     u->err = err;
     u->dir = -1;
     int r;
-    while ((r = next(u)) > 0) continue;
-    while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* who sends may not be done */
+    while ((r = extract_next(u)) > 0) continue;
+    while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* drain the sender */
     if (r == 0) r = set_late_modes(u);
     strv_fini(&u->late_modes);
     *ret_left_out = u->left_out;

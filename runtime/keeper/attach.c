@@ -53,9 +53,9 @@ int keeper__taps_open(struct keeper *k, struct attempt *a, const int fds[static 
 
 int64_t keeper__tap_show(struct stream *s) {
     if (!s->tap.pipe.ready) return STREAM_STEP;
-    if (s->tap.seen > 0) return s->tap.seen; /* the disk did not take them yet */
+    if (s->tap.seen > 0) return s->tap.seen; /* already copied, but not logged yet */
     ssize_t n = tee(s->source.fd, s->tap.pipe.fd, STREAM_STEP, SPLICE_F_NONBLOCK);
-    if (n < 0 && errno == EAGAIN) return 0; /* on_pipe() comes */
+    if (n < 0 && errno == EAGAIN) return 0; /* on_pipe() resumes the stream */
     if (n < 0) keeper__tap_close(s);
     if (n <= 0) return STREAM_STEP;
     s->tap.seen = n;
@@ -77,7 +77,7 @@ int keeper__taps_start(struct keeper *k, struct attempt *a, const Orlop__Sandbox
     return keeper__taps_open(k, a, pipes, err);
 }
 
-/* The other end of its standard input: its terminal, or the FIFO that it holds open itself. */
+/* Opens the write side of the container's stdin: the terminal master or the FIFO. */
 static int open_input(const struct keeper *k, const struct attempt *a) {
     char path[PATHS_FULL_MAX];
     if (a->terminal.master.ready) return fcntl(a->terminal.master.fd, F_DUPFD_CLOEXEC, 0);
@@ -101,7 +101,7 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
         return;
     }
     fifo_watchdog_enter(&k->paths, a->start.cgroup);
-    int input = open_input(k, a); /* most have none */
+    int input = open_input(k, a); /* fails for a container without stdin */
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperExecStarted s = ORLOP__KEEPER_EXEC_STARTED__INIT;
     s.pid = a->start.pid;

@@ -26,7 +26,7 @@ static struct {
     pthread_cond_t entered;
     bool started;
     unsigned depth;
-    uint64_t section; /* counts them */
+    uint64_t section; /* sequence number of the guarded section */
     const struct paths *paths;
     const char *cgroup;
 } guard = {.lock = PTHREAD_MUTEX_INITIALIZER, .entered = PTHREAD_COND_INITIALIZER};
@@ -85,7 +85,7 @@ static void watch_section(uint64_t section) {
     }
 }
 
-_Noreturn static void *watch(void *unused) {
+_Noreturn static void *watchdog_thread(void *unused) {
     (void) unused;
     for (uint64_t section = 0;;) {
         section = wait_for_section_after(section);
@@ -102,7 +102,7 @@ static bool start_thread(void) {
     (void) pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
     sigfillset(&all);
     (void) pthread_sigmask(SIG_SETMASK, &all, &before);
-    int r = pthread_create(&thread, &attr, watch, NULL);
+    int r = pthread_create(&thread, &attr, watchdog_thread, NULL);
     (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
     (void) pthread_attr_destroy(&attr);
     return r == 0;

@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-static int this_boot(uint64_t *ret) {
+static int read_boot_hash(uint64_t *ret) {
     auto_free char *id = NULL;
     size_t n;
     int r = fd_read_file(AT_FDCWD, "/proc/sys/kernel/random/boot_id", 256, &id, &n);
@@ -26,7 +26,7 @@ void lease_set_inherit(struct lease *l, bool yes) {
 
 int lease_open(const char *path, struct lease **ret, struct err *err) {
     uint64_t boot = 0;
-    int r = this_boot(&boot);
+    int r = read_boot_hash(&boot);
     if (r < 0) return err_set(err, r, "cannot read the kernel's boot id");
     auto_fd int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 || ftruncate(fd, sizeof **ret) < 0)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The last lines of a log. Newlines are counted from its end back, then lines from there on, as a
- * reader sees them: a line may come in many parts, and another stream's between them. */
+/* Seeks to the last lines of a log. It counts newlines backwards from the end, then counts lines
+ * forwards as a reader would, because a line can span many records that interleave with the other
+ * stream's. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,8 +10,8 @@
 
 enum { TRIES = 16 };
 
-/* Newlines of the open file from its end back: the offset behind the one before the WANTED last, or
- * 0 with *ret_found less than WANTED. */
+/* Returns the offset at which the last WANTED lines of the open file start. If it has fewer,
+ * returns 0 with their number in *RET_FOUND. */
 static uint64_t seek_back(struct log_reader *r, uint64_t wanted, uint64_t *ret_found) {
     uint64_t found = 0;
     for (uint64_t end = r->size; end > 0;) {
@@ -31,7 +32,7 @@ static uint64_t seek_back(struct log_reader *r, uint64_t wanted, uint64_t *ret_f
     return 0;
 }
 
-/* Stand so that at least the last WANTED lines lie ahead, if there are as many. */
+/* Finds a position that is followed by at least WANTED lines, or else the start of the log. */
 static void seek_lines(struct log_reader *r, uint64_t wanted, uint32_t *ret_number,
                        uint64_t *ret_pos) {
     uint32_t highest = 0, lowest = logfile__next_number(r, 0, &highest);
@@ -51,10 +52,10 @@ static void seek_lines(struct log_reader *r, uint64_t wanted, uint32_t *ret_numb
     }
 }
 
-/* Does STREAM stand between two lines at POS of file NUMBER? */
+/* Whether STREAM is at a line boundary at POS of file NUMBER. */
 static bool is_between_lines(struct log_reader *r, unsigned stream, uint32_t number, uint64_t pos) {
     for (uint32_t n = number; n; n--) {
-        if (logfile__open_number(r, n) < 0) return true; /* the first that is left */
+        if (logfile__open_number(r, n) < 0) return true; /* older files were rotated away */
         (void) logfile__refresh(r);
         uint64_t end = n == number ? pos : r->size;
         logfile__seek_to(r, end);
@@ -71,8 +72,8 @@ static bool is_between_lines(struct log_reader *r, unsigned stream, uint32_t num
     return true;
 }
 
-/* Is each stream's first line from there on a whole one, or left out? */
-static bool begins_well(struct log_reader *r, uint32_t number, uint64_t pos) {
+/* Whether each stream's first line after POS is either complete or skipped. */
+static bool starts_on_line_boundaries(struct log_reader *r, uint32_t number, uint64_t pos) {
     int64_t first[2] = {r->lines[0].first, r->lines[1].first};
     for (unsigned i = 0; i < 2; i++)
         if (first[i] > r->skip && !is_between_lines(r, i + 1, number, pos)) return false;
@@ -87,8 +88,8 @@ static int count_lines(struct log_reader *r, int64_t *ret) {
     return e;
 }
 
-/* As logfile__stand_at; -ESTALE: the file is rotated away. */
-static int stand_at(struct log_reader *r, uint32_t number, uint64_t pos) {
+/* Like logfile__stand_at, but returns -ESTALE if the file was rotated away. */
+static int seek_checked(struct log_reader *r, uint32_t number, uint64_t pos) {
     int e = logfile__stand_at(r, number, pos);
     bool gone = r->number != number || (!number && r->stop_number);
     return e == 0 && gone ? -ESTALE : e;
@@ -100,19 +101,19 @@ static int seek_tail(struct log_reader *r, int64_t tail) {
     int e;
     r->stops = false;
     logfile__note_end(r);
-    for (;; back = back * 8 + 64) { /* again if a line of the other stream was cut */
+    for (;; back = back * 8 + 64) { /* go further back if a line was cut */
         int64_t total = 0;
-        r->stops = true; /* it may grow as fast as we count */
+        r->stops = true; /* the log may grow as fast as it is counted */
         r->completes = false;
         seek_lines(r, back, &number, &pos);
-        e = stand_at(r, number, pos);
+        e = seek_checked(r, number, pos);
         if (e == 0) e = count_lines(r, &total);
         r->skip = total > tail ? total - tail : 0;
         r->tail = total - r->skip;
-        if (e < 0 || begins_well(r, number, pos)) break;
+        if (e < 0 || starts_on_line_boundaries(r, number, pos)) break;
     }
     r->stops = r->completes = false;
-    return e < 0 ? e : stand_at(r, number, pos);
+    return e < 0 ? e : seek_checked(r, number, pos);
 }
 
 int logfile__seek_tail(struct log_reader *r, int64_t tail) {
@@ -120,7 +121,7 @@ int logfile__seek_tail(struct log_reader *r, int64_t tail) {
     /* A fast writer may rotate away what we have just counted. */
     for (int i = 0; i < TRIES && e == -ESTALE; i++) e = seek_tail(r, tail);
     if (e != -ESTALE) return e;
-    r->skip = 0; /* it is faster than we can count: all that is there */
+    r->skip = 0; /* rotation outpaces the counting: return everything */
     r->stops = false;
     logfile__note_end(r);
     return 0;

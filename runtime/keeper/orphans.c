@@ -11,10 +11,10 @@
 #include "reap.h"
 #include "runtime/container/handover.h"
 
-enum { PACE_MS = 50 }; /* a sandbox can cause any number of signals */
+enum { REAP_DELAY_MS = 50 }; /* a container can cause SIGCHLD at any rate */
 
-static void look_soon(struct keeper *k) {
-    k->strays_ms = k->now_ms + PACE_MS;
+static void schedule_reap(struct keeper *k) {
+    k->strays_ms = k->now_ms + REAP_DELAY_MS;
     loop_events(&k->loop, &k->children, 0);
 }
 
@@ -22,7 +22,7 @@ static void on_child(struct loop_source *s, uint32_t events) {
     (void) events;
     struct signalfd_siginfo info;
     (void) !read(s->fd, &info, sizeof info);
-    look_soon(container_of(s, struct keeper, children));
+    schedule_reap(container_of(s, struct keeper, children));
 }
 
 int keeper__orphans_init(struct keeper *k) {
@@ -35,7 +35,7 @@ int keeper__orphans_init(struct keeper *k) {
     if (r < 0)
         fd_close(&fd);
     else
-        look_soon(k); /* those of who has become us */
+        schedule_reap(k); /* children inherited across a re-exec */
     return r;
 }
 
@@ -52,7 +52,7 @@ static bool is_watched(struct keeper *k, pid_t pid) {
     return keeper__pid_lives(k, pid) || (k->hold.child_pidfd.ready && k->hold.child == pid);
 }
 
-/* One that is watched hides those behind it, until its own end was taken. */
+/* A watched zombie is left to its own handler. Until then it hides the zombies queued after it. */
 static int reap_stray(void *ctx, const struct reaped *dead) {
     if (is_watched(ctx, dead->pid)) return -EBUSY;
     reap_plain(dead->pid);
@@ -62,7 +62,7 @@ static int reap_stray(void *ctx, const struct reaped *dead) {
 void keeper__orphans_turn(struct keeper *k) {
     if (k->now_ms < k->strays_ms) return;
     if (reap_all(reap_stray, k) < 0) {
-        look_soon(k);
+        schedule_reap(k);
         return;
     }
     k->strays_ms = INT64_MAX;

@@ -19,8 +19,8 @@
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
-enum { LANES = 3, LANE_BYTES = 32 << 10, TERMINAL_BYTES = 1 << 20 /* more than one holds */ };
-enum { FD_PATH_MAX = 32, UNREAD_LOOK_MS = 1000 };
+enum { LANES = 3, LANE_BYTES = 32 << 10, TERMINAL_BYTES = 1 << 20 /* more than a pty buffers */ };
+enum { FD_PATH_MAX = 32, UNREAD_POLL_MS = 1000 };
 
 /* ---- the relay ---- */
 
@@ -35,14 +35,15 @@ static bool is_empty(const struct relay_half *l) {
     return l->at == l->end;
 }
 
-/* Of an output, the keeper's side first: to close a pipe takes its lock, too. */
+/* Closes the destination first, which for output is the keeper's side: closing the container's pipe
+ * can block on its lock. */
 static void end_lane(struct relay_half *l) {
     fd_close(&l->to);
     fd_close(&l->from);
 }
 
-/* False: nothing more will come. */
-static bool fill(struct relay_half *l) {
+/* Returns false at the end of the input. */
+static bool read_lane(struct relay_half *l) {
     size_t most = l->left >= 0 && l->left < LANE_BYTES ? (size_t) l->left : LANE_BYTES;
     ssize_t n = read(l->from, l->bytes, most);
     if (n <= 0) return n < 0 && errno == EAGAIN && l->left < 0;
@@ -52,26 +53,28 @@ static bool fill(struct relay_half *l) {
     return true;
 }
 
-/* False: nobody reads any more. */
-static bool pour(struct relay_half *l) {
+/* Returns false if the reader is gone. */
+static bool write_lane(struct relay_half *l) {
     ssize_t n = write(l->to, l->bytes + l->at, l->end - l->at);
     if (n > 0) l->at += (size_t) n;
     return n >= 0 || errno == EAGAIN;
 }
 
-/* A terminal that nobody has open gives no error when it is full, and poll does not wait for it: the rest is dropped. */
-static void step(struct relay_half *l, const struct pollfd *seen) {
-    if ((is_empty(l) && !fill(l)) || !pour(l)) end_lane(l);
+/* Data is dropped after POLLHUP: a full terminal that nobody has open returns no write error, and
+ * poll would spin. */
+static void pump_lane(struct relay_half *l, const struct pollfd *seen) {
+    if ((is_empty(l) && !read_lane(l)) || !write_lane(l)) end_lane(l);
     if (seen->events == POLLOUT && seen->revents & POLLHUP) l->at = l->end;
 }
 
-static struct pollfd awaited(const struct relay_half *l) {
+static struct pollfd lane_pollfd(const struct relay_half *l) {
     if (is_empty(l) && l->left < 0) return (struct pollfd){.fd = l->from, .events = POLLIN};
     return (struct pollfd){.fd = l->to, .events = POLLOUT};
 }
 
-/* Others may have been given the pipes, and write for ever. A terminal tells only a part of what it holds. */
-static void wind_up(struct relay_half lanes[static LANES], struct relay *r) {
+/* Limits the output to what is buffered now, because other processes may hold the pipes and write
+ * forever. FIONREAD underreports for a terminal. */
+static void begin_drain(struct relay_half lanes[static LANES], struct relay *r) {
     for (int i = 1; i < LANES; i++) {
         fd_close(&r->readers[i - 1]);
         if (ioctl(lanes[i].from, FIONREAD, &lanes[i].left) < 0) lanes[i].left = 0;
@@ -80,31 +83,33 @@ static void wind_up(struct relay_half lanes[static LANES], struct relay *r) {
     end_lane(&lanes[0]);
 }
 
-/* The pages of the input count for us, and its pipe may have been handed to a process that stays. So what is unread at
- * the end is taken back. This leads to that pipe without being a reader or writer of it; "": there is none. */
+/* Unread input is charged to the relay's cgroup, and a surviving process may hold the pipe, so it
+ * is discarded at exit. This path reaches the pipe through an O_PATH descriptor, which is neither
+ * reader nor writer. "" if there is no pipe. */
 static char input_path[FD_PATH_MAX];
 
-static int unread_input(bool take) {
-    static char nowhere[LANE_BYTES];
+static int unread_input(bool discard) {
+    static char scratch[LANE_BYTES];
     int n = 0, fd = open(input_path, O_RDONLY | O_NONBLOCK);
     if (fd < 0) return 0;
     (void) ioctl(fd, FIONREAD, &n);
-    for (ssize_t got; take && n > 0 && (got = read(fd, nowhere, sizeof nowhere)) > 0;)
+    for (ssize_t got; discard && n > 0 && (got = read(fd, scratch, sizeof scratch)) > 0;)
         n -= (int) got;
     fd_close(&fd);
     return n;
 }
 
-_Noreturn static void leave(int signal) {
+_Noreturn static void discard_input_and_exit(int signal) {
     (void) signal;
     (void) unread_input(true);
     _exit(0);
 }
 
-/* A process that has closed its output may still read. OVER never tells of one whose keeper has died. */
-static void await_reading(int over) {
+/* A process that has closed its output may still read. This polls, because OVER never fires if the
+ * keeper has died. */
+static void wait_for_input_read(int over) {
     while (over >= 0 && unread_input(false) > 0)
-        if (poll(&(struct pollfd){.fd = over, .events = POLLIN}, 1, UNREAD_LOOK_MS) > 0) return;
+        if (poll(&(struct pollfd){.fd = over, .events = POLLIN}, 1, UNREAD_POLL_MS) > 0) return;
 }
 
 static void close_others(const int *keep, size_t n) {
@@ -116,8 +121,8 @@ static void close_others(const int *keep, size_t n) {
     }
 }
 
-/* Until the keeper has closed what the process can reach. */
-static void pass_gate(struct relay *r, int gate, int over) {
+/* Waits until the keeper has closed its copies of the descriptors that the container can reach. */
+static void wait_for_gate(struct relay *r, int gate, int over) {
     enum { SINGLES = 6 };
     int keep[SINGLES + 3 * LANES] = {gate, over, r->slave, r->readers[0], r->readers[1], r->input};
     char none;
@@ -133,21 +138,21 @@ static void pass_gate(struct relay *r, int gate, int over) {
     for (int i = 0; i < LANES; i++) fd_close(&r->far[i]);
 }
 
-static void pass_size(const struct relay_half *input) {
+static void copy_window_size(const struct relay_half *input) {
     struct winsize size;
     if (ioctl(input->from, TIOCGWINSZ, &size) == 0 && (size.ws_row || size.ws_col))
         (void) ioctl(input->to, TIOCSWINSZ, &size);
 }
 
-/* The second terminal becomes ours, and tells by signals of its size and its end: their descriptor. With STAYS the
- * process's output has no end while it has closed its terminal. */
+/* Makes the outer pty the controlling terminal, and returns a signalfd for its resizes and hangup.
+ * STAYS holds the container's pty open, so that output does not end when the process closes it. */
 static int take_terminal(struct relay *r, bool stays) {
-    sigset_t told;
-    sigemptyset(&told);
-    sigaddset(&told, SIGWINCH);
-    sigaddset(&told, SIGHUP);
-    (void) sigprocmask(SIG_BLOCK, &told, NULL);
-    int signals = signalfd(-1, &told, 0);
+    sigset_t mask;
+    sigemptyset(&mask);
+    sigaddset(&mask, SIGWINCH);
+    sigaddset(&mask, SIGHUP);
+    (void) sigprocmask(SIG_BLOCK, &mask, NULL);
+    int signals = signalfd(-1, &mask, 0);
     r->outer[0] = r->slave;
     r->outer[1] = dup(r->slave);
     r->near[1] = dup(r->near[0]);
@@ -157,19 +162,19 @@ static int take_terminal(struct relay *r, bool stays) {
     return signals;
 }
 
-static void hear_terminal(int signals, const struct relay_half *input) {
+static void handle_terminal_signal(int signals, const struct relay_half *input) {
     struct signalfd_siginfo info;
     if (read(signals, &info, sizeof info) != sizeof info || info.ssi_signo == SIGHUP) _exit(0);
-    pass_size(input);
+    copy_window_size(input);
 }
 
-_Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
+_Noreturn static void run_relay(struct relay r, int gate, int over, bool sibling) {
     static char bytes[LANES][LANE_BYTES]; /* the keeper never touches it */
     struct relay_half lanes[LANES];
     (void) prctl(PR_SET_NAME, "orlop-relay");
     (void) setsid();
-    pass_gate(&r, gate, over);
-    (void) sigaction(RELAY_LEAVE, &(struct sigaction){.sa_handler = leave}, NULL);
+    wait_for_gate(&r, gate, over);
+    (void) sigaction(RELAY_LEAVE, &(struct sigaction){.sa_handler = discard_input_and_exit}, NULL);
     int signals = r.slave < 0 ? -1 : take_terminal(&r, sibling);
     for (int i = 0; i < LANES; i++) {
         lanes[i] = (struct relay_half){.from = i ? r.near[i] : r.outer[i],
@@ -179,23 +184,23 @@ _Noreturn static void run(struct relay r, int gate, int over, bool sibling) {
         (void) fcntl(r.near[i], F_SETFL, O_NONBLOCK);
         (void) fcntl(r.outer[i], F_SETFL, O_NONBLOCK);
     }
-    if (signals >= 0) pass_size(&lanes[0]);      /* it may have changed already */
-    int alive = sibling ? dup(lanes[1].to) : -1; /* also when its sandbox closes all its streams */
+    if (signals >= 0) copy_window_size(&lanes[0]); /* it may have changed already */
+    int alive = sibling ? dup(lanes[1].to) : -1;   /* outlive the container's streams */
     while (alive >= 0 || lanes[0].to >= 0 || lanes[1].to >= 0 || lanes[2].to >= 0) {
-        struct pollfd p[] = {awaited(&lanes[0]), awaited(&lanes[1]), awaited(&lanes[2]),
+        struct pollfd p[] = {lane_pollfd(&lanes[0]), lane_pollfd(&lanes[1]), lane_pollfd(&lanes[2]),
                              (struct pollfd){.fd = over, .events = POLLIN},
                              (struct pollfd){.fd = signals, .events = POLLIN}};
         if (poll(p, array_len(p), -1) < 0) continue;
-        if (p[LANES + 1].revents) hear_terminal(signals, &lanes[0]);
+        if (p[LANES + 1].revents) handle_terminal_signal(signals, &lanes[0]);
         for (int i = 0; i < LANES; i++)
-            if (p[i].revents) step(&lanes[i], &p[i]);
+            if (p[i].revents) pump_lane(&lanes[i], &p[i]);
         if (!p[LANES].revents) continue;
         fd_close(&over);
         fd_close(&alive);
-        wind_up(lanes, &r);
+        begin_drain(lanes, &r);
     }
-    await_reading(over);
-    leave(0);
+    wait_for_input_read(over);
+    discard_input_and_exit(0);
 }
 
 /* ---- the keeper's side ---- */
@@ -227,7 +232,7 @@ void relay_swap_terminal(struct relay *r, int *master) {
     *master = steal_fd(&r->master);
 }
 
-static int name_input(struct relay *r) {
+static int open_input_handle(struct relay *r) {
     *input_path = 0;
     if (r->slave >= 0 || r->near[0] < 0) return 0;
     snprintf(input_path, sizeof input_path, "/proc/self/fd/%d", r->near[0]);
@@ -237,14 +242,14 @@ static int name_input(struct relay *r) {
 }
 
 pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
-    int gate[2], named = name_input(r);
+    int gate[2], named = open_input_handle(r);
     if (named < 0) return err_set(err, named, "cannot open the container's stdin pipe");
     if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->gate = gate[1];
     struct clone_args args = {.flags = sibling ? CLONE_PARENT : 0,
                               .exit_signal = sibling ? 0 : SIGCHLD};
     pid_t pid = sys_clone3(&args, sizeof args);
-    if (pid == 0) run(*r, gate[0], over, sibling);
+    if (pid == 0) run_relay(*r, gate[0], over, sibling);
     fd_close(&gate[0]);
     return pid < 0 ? err_set(err, pid, "cannot start the relay of the container's standard streams")
                    : pid;

@@ -59,7 +59,7 @@ static bool is_splicing(pid_t tid, unsigned ret_fds[static 2]) {
     return true;
 }
 
-/* Without synchronisation: the descriptor may be of a network file system that hangs. */
+/* AT_STATX_DONT_SYNC: the descriptor may be on a hung network file system. */
 static bool is_our_fifo(const struct search *s, pid_t tid, unsigned fd) {
     char path[PROC_PATH_MAX];
     struct statx st;

@@ -20,7 +20,7 @@ int machine_id_make(char ret[static MACHINE_ID_DIGITS + 1]) {
     return 0;
 }
 
-/* The root is a stranger's: a device or a FIFO is not opened. */
+/* The root is untrusted, so this checks for a regular file before opening it for I/O. */
 static int replace_id_in(int root, const char *path, const char *id) {
     char had[MACHINE_ID_DIGITS + 1] = "";
     struct stat st;

@@ -11,10 +11,10 @@ struct work_thread {
     uv_async_t done;
     work_thread_cb run, after;
     void *ctx;
-    bool closing; /* read behind `due` */
+    bool closing; /* synchronised by `due` */
 };
 
-static void work(void *arg) {
+static void thread_main(void *arg) {
     struct work_thread *l = arg;
     for (;;) {
         uv_sem_wait(&l->due);
@@ -51,7 +51,7 @@ int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, v
         mem_free(l);
         return r;
     }
-    r = uv_thread_create(&l->thread, work, l);
+    r = uv_thread_create(&l->thread, thread_main, l);
     if (r < 0) {
         uv_close((uv_handle_t *) &l->done, on_closed);
         return r;
@@ -68,6 +68,6 @@ void work_thread_close(struct work_thread *l) {
     if (!l) return;
     l->closing = true;
     uv_sem_post(&l->due);
-    (void) uv_thread_join(&l->thread); /* it has no job: at once */
+    (void) uv_thread_join(&l->thread); /* the thread is idle, so this does not block */
     uv_close((uv_handle_t *) &l->done, on_closed);
 }

@@ -43,7 +43,7 @@ static int propagation_of(const struct mount_how *how, unsigned long *ret, struc
                          how->source, s);
 }
 
-static int find_folder(const struct mount_how *how, struct err *err) {
+static int ensure_bind_source(const struct mount_how *how, struct err *err) {
     struct stat st;
     if (stat(how->source, &st) == 0) return 0;
     int e = -errno;
@@ -63,7 +63,7 @@ int mount_make(const struct mount_how *how, int root, bool *ret_file, struct err
                                 .writable_below = how->writable_below,
                                 .read_only = how->read_only};
     int r = how->volume ? copy_into_empty(how->fills ? root : -1, how->target, how->source, err)
-                        : find_folder(how, err);
+                        : ensure_bind_source(how, err);
     if (r == 0 && !str_empty(how->disk_dir)) return mount_make_disk(how, err);
     if (r == 0) r = propagation_of(how, &bind.propagation, err);
     return r < 0 ? r : prepare_bind_as(&bind, ret_file, err);

@@ -41,7 +41,7 @@ int namespaces_serve(int control) {
     return !ok;
 }
 
-static int receive(const struct helper *h) {
+static int receive_namespace(const struct helper *h) {
     int code = 0, fd, r = helper_recv(h->control, &code, sizeof code, &fd);
     if (fd >= 0) return fd;
     return r < 0 ? r : code < 0 ? code : -EIO;
@@ -57,11 +57,11 @@ static int write_maps(pid_t pid, uint32_t first) {
     return r < 0 ? r : fd_write_file(proc, "gid_map", map);
 }
 
-static int create_user(struct helper *h, uint32_t first, int shared, struct err *err) {
+static int create_user_namespace(struct helper *h, uint32_t first, int shared, struct err *err) {
     int r = helper_start(h, (const char *const[]){"orlop-mount", "namespaces", NULL}, -1, err);
     if (r < 0) return r;
     r = helper_send(h->control, &first, sizeof first, shared);
-    auto_fd int user = r < 0 ? r : receive(h);
+    auto_fd int user = r < 0 ? r : receive_namespace(h);
     if (user == -ENOSPC)
         return err_say(err, user,
                        "cannot create a user namespace: raise the sysctl user.max_user_namespaces");
@@ -70,7 +70,7 @@ static int create_user(struct helper *h, uint32_t first, int shared, struct err 
 }
 
 int namespaces_begin(struct helper *h, uint32_t first, int shared, struct err *err) {
-    int user = create_user(h, first, shared, err);
+    int user = create_user_namespace(h, first, shared, err);
     if (user >= 0 && helper_send(h->control, "", 1, -1) < 0)
         (void) kill(h->pid, SIGKILL); /* namespaces_finish then fails */
     return user;
@@ -78,7 +78,7 @@ int namespaces_begin(struct helper *h, uint32_t first, int shared, struct err *e
 
 int namespaces_finish(const struct helper *h, int ret[static NAMESPACES], struct err *err) {
     for (size_t i = 0; i < NAMESPACES; i++) {
-        if ((ret[i] = receive(h)) >= 0) continue;
+        if ((ret[i] = receive_namespace(h)) >= 0) continue;
         for (size_t k = 0; k < i; k++) fd_close(&ret[k]);
         return err_set(err, ret[i], "cannot create the container's namespaces");
     }
@@ -90,7 +90,7 @@ int namespaces_probe(const char *directory, struct err *err) {
     struct helper h;
     if (uname(&u) < 0 || strverscmp(u.release, "5.19") < 0)
         return err_say(err, -EOPNOTSUPP, "id-mapped overlay layers need Linux 5.19 or later");
-    auto_fd int user = create_user(&h, USERNS_BASE, -1, err);
+    auto_fd int user = create_user_namespace(&h, USERNS_BASE, -1, err);
     (void) helper_stop(&h, SIGKILL);
     if (user < 0) return user;
     auto_fd int clone = sys_open_tree(AT_FDCWD, directory, OPEN_TREE_CLONE);

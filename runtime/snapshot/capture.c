@@ -16,8 +16,8 @@
 enum {
     WARM_PASSES_MAX = 4,
     WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little to settle */
-    WARM_ENOUGH_MS = 10,          /* and so does one that made reflinks for no longer */
-    IDS_A_JOB = 64,
+    WARM_ENOUGH_MS = 10,          /* the same for a pass that made reflinks within this time */
+    IDS_PER_JOB = 64,
     ALWAYS_COPY_BYTES = 64 << 20,
     CLOCK_TICK_MS = 20,
 };
@@ -32,7 +32,7 @@ void snapstore_capture_free(struct snapstore_capture *c) {
         mem_free(c->sources[i].only);
     }
     if (c->reflinks >= 0 && fd_remove_tree(c->shelf.work, c->reflinks_name) < 0) {
-        /* a sweep does it */
+        /* the next sweep removes it */
     }
     fd_close(&c->reflinks);
     chunks_free(c->chunks);
@@ -72,7 +72,7 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     return s->only ? 0 : err_set(err, -ENOMEM, "cannot open a directory");
 }
 
-static int estimate(struct snapstore_capture *c, struct err *err) {
+static int estimate_space(struct snapstore_capture *c, struct err *err) {
     int r = run_pass(c, CAPTURE_BEGIN, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
         struct source *s = &c->sources[i];
@@ -131,7 +131,7 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
     if (r == 0) r = thread_pool_new(&c->shelf, false, &c->crew, err);
-    if (r == 0) r = s->references ? plan_references(c, err) : estimate(c, err);
+    if (r == 0) r = s->references ? plan_references(c, err) : estimate_space(c, err);
     if (r == 0) c->reflinks = snapdir_make_work_dir(&c->shelf, c->reflinks_name, err);
     if (r == 0 && c->reflinks < 0) r = c->reflinks;
     if (r < 0)
@@ -145,7 +145,8 @@ uint64_t snapstore_estimate(const struct snapstore_capture *c) {
     return c->room_bytes;
 }
 
-/* What is written during a pass is left for the next, and at last for settle: so again, while passes get shorter. */
+/* Pre-copy: each pass stores what was written during the previous one. Repeats while passes get
+ * shorter, to minimise the work left for settle. */
 int snapstore_warm(struct snapstore_capture *c, struct err *err) {
     int64_t before_ms = INT32_MAX;
     for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
@@ -154,9 +155,9 @@ int snapstore_warm(struct snapstore_capture *c, struct err *err) {
         int r = run_pass(c, CAPTURE_WARM, err);
         if (r < 0) return r;
         int64_t took_ms = clock_mono_ms() - began_ms;
-        bool much = c->chunks->new_bytes - had > WARM_ENOUGH_BYTES ||
-                    (c->flushed && took_ms > WARM_ENOUGH_MS);
-        if (!much || took_ms > before_ms * 3 / 4) break;
+        bool worth_repeating = c->chunks->new_bytes - had > WARM_ENOUGH_BYTES ||
+                               (c->flushed && took_ms > WARM_ENOUGH_MS);
+        if (!worth_repeating || took_ms > before_ms * 3 / 4) break;
         before_ms = took_ms;
     }
     return 0;
@@ -197,7 +198,7 @@ static void mark_source(struct chunks *chunks, const struct source *s, struct sn
             mark_span(chunks, p, t);
 }
 
-static int give_some_ids(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+static int hash_chunk_range(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct chunks *chunks = job->ctx;
     int r = 0;
     for (size_t k = job->from; r == 0 && k < job->to && k < chunks->n; k++)
@@ -206,11 +207,11 @@ static int give_some_ids(const struct crew_job *job, struct chunk_io *h, struct 
     return r;
 }
 
-static int give_ids(struct snapstore_capture *c, struct err *err) {
-    struct crew_job job = {.run = give_some_ids, .ctx = c->chunks, .fd = -1};
+static int hash_new_chunks(struct snapstore_capture *c, struct err *err) {
+    struct crew_job job = {.run = hash_chunk_range, .ctx = c->chunks, .fd = -1};
     int r = 0;
     for (job.from = c->chunks->first_new; r == 0 && job.from < c->chunks->n; job.from = job.to) {
-        job.to = job.from + IDS_A_JOB;
+        job.to = job.from + IDS_PER_JOB;
         r = thread_pool_submit(c->crew, &job, err);
     }
     return r < 0 ? r : thread_pool_wait(c->crew, err);
@@ -246,7 +247,7 @@ static int list_source(const struct chunks *chunks, const struct source *s, stru
             listing_put(&b, f->depth, f->name, &(struct listing_head){.size = f->inode->entry});
     }
     size_t len = b.len;
-    /* What a restore would refuse is no snapshot. */
+    /* Parse the listing now, so that no snapshot is stored that a restore would reject. */
     int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot list the files in the snapshot")
                               : listing_parse(buf_take(&b), len, ret, err);
     buf_fini(&b);
@@ -277,7 +278,7 @@ int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret, stru
     int r = read_reflinks(c, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++)
         mark_source(c->chunks, &c->sources[i], &ret[i]);
-    if (r == 0) r = give_ids(c, err);
+    if (r == 0) r = hash_new_chunks(c, err);
     if (r == 0) r = chunks_commit(c->chunks, err);
     if (r == 0 && c->shelf.options.references && (r = references_clear(&c->shelf)) < 0)
         return err_set(err, r, "cannot clean up the snapshot store");

@@ -16,7 +16,7 @@ enum {
     CHUNKS_MAX = 1 << 26, /* 4 TiB */
     BLOCK_BYTES = 4096,
     SMALL_BYTES = 16 << 10,
-    STRIDE_BYTES = 4 << 20, /* how often room is looked at, and the disk set to work */
+    STRIDE_BYTES = 4 << 20, /* free space is checked and writeback started at this interval */
     FILE_NAME_MAX = SNAPDIR_NAME_MAX + 8,
 };
 #define INDEX_MAX ((size_t) CHUNKS_MAX * sizeof(struct chunk_record) + SNAPSTORE_ID_BYTES)
@@ -38,12 +38,12 @@ static const char *file_of(const struct chunks *c, uint32_t segment, const char 
     return buf;
 }
 
-/* ---- the two tables ---- */
+/* ---- hash tables by ID and by fingerprint ---- */
 
-/* Where KEY, which is LEN bytes at OFFSET of a record, is or would be. All of it counts, and a salt: the ids in a
- * pack are anybody's choice. */
-static uint32_t *place_of(const struct chunks *c, uint32_t *table, const void *key, size_t offset,
-                          size_t len) {
+/* Returns the slot that holds KEY, or the empty slot for it. KEY matches LEN bytes at OFFSET of a
+ * record. The hash is salted and covers the whole key, because the IDs in a pack are untrusted. */
+static uint32_t *find_slot(const struct chunks *c, uint32_t *table, const void *key, size_t offset,
+                           size_t len) {
     uint64_t hash = c->salt, word;
     for (size_t i = 0; i < len; i += sizeof word) {
         memcpy(&word, (const char *) key + i, sizeof word);
@@ -57,24 +57,25 @@ static uint32_t *place_of(const struct chunks *c, uint32_t *table, const void *k
     }
 }
 
-static uint32_t *place_of_id(const struct chunks *c, const struct snapstore_id *id) {
-    return place_of(c, c->by_id, id, offsetof(struct chunk_record, id), sizeof *id);
+static uint32_t *slot_by_id(const struct chunks *c, const struct snapstore_id *id) {
+    return find_slot(c, c->by_id, id, offsetof(struct chunk_record, id), sizeof *id);
 }
 
-static uint32_t *place_of_print(const struct chunks *c, const struct chunk_fingerprint *print) {
-    return place_of(c, c->by_print, print, offsetof(struct chunk_record, print), sizeof *print);
+static uint32_t *slot_by_fingerprint(const struct chunks *c,
+                                     const struct chunk_fingerprint *print) {
+    return find_slot(c, c->by_print, print, offsetof(struct chunk_record, print), sizeof *print);
 }
 
-/* Of twins, which captures side by side make, the first one is found. */
-static void enter(struct chunks *c, uint32_t number) {
-    uint32_t *p = place_of_print(c, &c->all[number].is.print);
+/* Concurrent captures can store duplicates. Lookups find the first. */
+static void index_chunk(struct chunks *c, uint32_t number) {
+    uint32_t *p = slot_by_fingerprint(c, &c->all[number].is.print);
     if (*p == CHUNK_NONE) *p = number;
     if (!c->all[number].has_id) return;
-    p = place_of_id(c, &c->all[number].is.id);
+    p = slot_by_id(c, &c->all[number].is.id);
     if (*p == CHUNK_NONE) *p = number;
 }
 
-static int grow(struct chunks *c) {
+static int grow_tables(struct chunks *c) {
     uint32_t room = c->room ? 2 * c->room : 256;
     if (room > CHUNKS_MAX) return -EFBIG;
     struct chunk *all = mem_resize(c->all, room, sizeof *all);
@@ -86,25 +87,25 @@ static int grow(struct chunks *c) {
     c->by_id = tables;
     c->by_print = tables + 2 * (size_t) room;
     c->room = room;
-    for (uint32_t i = 0; i < c->n; i++) enter(c, i);
+    for (uint32_t i = 0; i < c->n; i++) index_chunk(c, i);
     return 0;
 }
 
-static int append(struct chunks *c, const struct chunk_record *is, bool has_id) {
-    int r = c->n == c->room ? grow(c) : 0;
+static int append_chunk(struct chunks *c, const struct chunk_record *is, bool has_id) {
+    int r = c->n == c->room ? grow_tables(c) : 0;
     if (r < 0) return r;
     c->all[c->n] =
         (struct chunk){.is = *is, .segment = (uint32_t) c->segments.n - 1, .has_id = has_id};
-    enter(c, c->n++);
+    index_chunk(c, c->n++);
     return 0;
 }
 
 uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint32_t len) {
-    uint32_t number = *place_of_id(c, id);
+    uint32_t number = *slot_by_id(c, id);
     return number != CHUNK_NONE && c->all[number].is.len == len ? number : CHUNK_NONE;
 }
 
-/* ---- what is there ---- */
+/* ---- stored chunks ---- */
 
 static int load_index(struct chunks *c, const char *file) {
     auto_free char *data = NULL;
@@ -118,12 +119,12 @@ static int load_index(struct chunks *c, const char *file) {
     r = strv_add(&c->segments, name);
     for (size_t at = 0; r == 0 && at + sizeof is < len; at += sizeof is) {
         memcpy(&is, data + at, sizeof is);
-        if (is.len <= CHUNK_BYTES) r = append(c, &is, true);
+        if (is.len <= CHUNK_BYTES) r = append_chunk(c, &is, true);
     }
     return r;
 }
 
-static int load(struct chunks *c) {
+static int load_indexes(struct chunks *c) {
     struct strv names = {0};
     int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
@@ -136,8 +137,8 @@ int chunks_open(const struct snapdir *s, struct chunks **ret, struct err *err) {
     auto_chunks struct chunks *c = mem_zalloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "cannot read the snapshot store");
     *c = (struct chunks){.shelf = s, .lock = PTHREAD_MUTEX_INITIALIZER, .new_fd = -1};
-    int r = getrandom(&c->salt, sizeof c->salt, 0) < 0 ? -errno : grow(c);
-    if (r == 0) r = load(c);
+    int r = getrandom(&c->salt, sizeof c->salt, 0) < 0 ? -errno : grow_tables(c);
+    if (r == 0) r = load_indexes(c);
     if (r < 0) return err_set(err, r, "cannot read the snapshot store");
     c->first_new = c->n;
     *ret = steal_ptr(&c);
@@ -147,7 +148,7 @@ int chunks_open(const struct snapdir *s, struct chunks **ret, struct err *err) {
 void chunks_free(struct chunks *c) {
     char file[FILE_NAME_MAX];
     if (!c) return;
-    if (c->new_fd >= 0) /* else a sweep does */
+    if (c->new_fd >= 0) /* uncommitted; a sweep removes it if this fails */
         (void) unlinkat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
                         0);
     fd_close(&c->new_fd);
@@ -157,8 +158,8 @@ void chunks_free(struct chunks *c) {
     mem_free(c);
 }
 
-static int fetch(const struct chunks *c, struct chunk_io *h, const struct chunk *k,
-                 struct snapstore_id *ret_id) {
+static int read_and_hash(const struct chunks *c, struct chunk_io *h, const struct chunk *k,
+                         struct snapstore_id *ret_id) {
     char file[FILE_NAME_MAX];
     if (h->fd < 0 || h->segment != k->segment) {
         fd_close(&h->fd);
@@ -174,13 +175,13 @@ static int fetch(const struct chunks *c, struct chunk_io *h, const struct chunk 
 
 int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct snapstore_id id;
-    int r = number == CHUNK_NONE ? -EBADMSG : fetch(c, h, &c->all[number], &id);
+    int r = number == CHUNK_NONE ? -EBADMSG : read_and_hash(c, h, &c->all[number], &id);
     if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
     if (r == -EBADMSG) return err_say(err, r, "the snapshot store on this node is damaged");
     return r < 0 ? err_set(err, r, "cannot read the snapshot store") : 0;
 }
 
-/* ---- new ones ---- */
+/* ---- new chunks ---- */
 
 static int begin_segment(struct chunks *c) {
     char name[SNAPDIR_NAME_MAX], file[FILE_NAME_MAX];
@@ -192,8 +193,9 @@ static int begin_segment(struct chunks *c) {
     return c->new_fd < 0 ? -errno : 0;
 }
 
-/* Sets IS->at. Whole chunks begin at a block, so that each gives all its room back when it goes. */
-static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struct err *err) {
+/* Sets IS->at. Full-size chunks are block-aligned, so that punching one out frees all of its
+ * space. */
+static int reserve_chunk(struct chunks *c, struct chunk_record *is, bool has_id, struct err *err) {
     uint64_t most = c->shelf->options.most_written_bytes;
     if (most && c->new_bytes + is->len > most)
         return err_say(err, -EDQUOT,
@@ -201,7 +203,7 @@ static int reserve(struct chunks *c, struct chunk_record *is, bool has_id, struc
                        "snapshot rm`");
     int r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
-    if (r == 0) r = append(c, is, has_id);
+    if (r == 0) r = append_chunk(c, is, has_id);
     if (r < 0) return err_set(err, r, "cannot add to the snapshot store");
     c->new_bytes = is->at + is->len;
     return 0;
@@ -215,7 +217,7 @@ static int write_chunk(const struct chunks *c, const struct chunk_io *h,
     if (r < 0) return r;
     r = fd_pwrite_all(c->new_fd, h->data, is->len, is->at);
     if (r < 0) return err_set(err, r, "cannot write to the snapshot store");
-    if (crosses && stride > 1 && !hurry) /* a head start; commit hears of failures */
+    if (crosses && stride > 1 && !hurry) /* early writeback; the commit reports errors */
         (void) sync_file_range(c->new_fd, (off_t) (stride - 2) * STRIDE_BYTES, STRIDE_BYTES,
                                SYNC_FILE_RANGE_WRITE);
     return 0;
@@ -227,11 +229,11 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
     int r = fingerprint_compute(&h->printer, h->data, len, &is.print);
     if (r < 0) return err_set(err, r, "cannot add to the snapshot store");
     pthread_mutex_lock(&c->lock);
-    uint32_t number = *place_of_print(c, &is.print);
+    uint32_t number = *slot_by_fingerprint(c, &is.print);
     bool is_new = number == CHUNK_NONE;
     if (is_new) {
         number = c->n;
-        r = reserve(c, &is, false, err);
+        r = reserve_chunk(c, &is, false, err);
     }
     pthread_mutex_unlock(&c->lock);
     *ret_number = number;
@@ -249,7 +251,7 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
 
 int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk *k = &c->all[number];
-    int r = fetch(c, h, k, &k->is.id);
+    int r = read_and_hash(c, h, k, &k->is.id);
     k->has_id = r == 0;
     return r < 0 ? err_set(err, r, "cannot read back from the snapshot store") : 0;
 }
@@ -257,10 +259,10 @@ int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct
 int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
                   uint32_t *ret_number, struct err *err) {
     struct chunk_record is = {.id = *id, .len = len};
-    if (*place_of_id(c, id) != CHUNK_NONE)
+    if (*slot_by_id(c, id) != CHUNK_NONE)
         return err_say(err, -EBADMSG, "the list of files gives one chunk two lengths");
     *ret_number = c->n;
-    return reserve(c, &is, true, err);
+    return reserve_chunk(c, &is, true, err);
 }
 
 int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
@@ -270,7 +272,7 @@ int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct er
                  : write_chunk(c, h, is, false, err);
 }
 
-/* ---- keeping the used ones of a segment, whose chunks are FROM to TO ---- */
+/* ---- committing and pruning a segment, whose chunks are [FROM, TO) ---- */
 
 static uint32_t count_used(const struct chunks *c, uint32_t from, uint32_t to) {
     uint32_t n = 0;
@@ -292,7 +294,7 @@ static int write_index(const struct chunks *c, uint32_t from, uint32_t to) {
     return r;
 }
 
-/* All gaps, not only the new ones: a sweep may have died before it came to them. */
+/* Punches old gaps too, because an earlier sweep may have been interrupted. */
 static int punch_gaps(const struct chunks *c, int fd, uint32_t from, uint32_t to) {
     uint64_t end = 0;
     for (uint32_t i = from; i < to; i++) {
@@ -309,15 +311,16 @@ static int punch_gaps(const struct chunks *c, int fd, uint32_t from, uint32_t to
     return ftruncate(fd, (off_t) end) < 0 ? -errno : 0;
 }
 
-/* By the folder, not by our tables: others add to it meanwhile. Our MORE chunks are on the disk, but in no index yet. */
-static int check_small(const struct chunks *c, uint64_t more, struct err *err) {
+/* Counts from the directory, because other captures add chunks concurrently. MORE chunks are
+ * written but not yet indexed. */
+static int check_small_chunk_limit(const struct chunks *c, uint64_t more, struct err *err) {
     uint64_t most = c->shelf->options.most_small_chunks, n = more, bytes = 0;
     struct strv names = {0};
     if (!most) return 0;
     int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; i < names.n; i++) {
         struct stat st;
-        if (fstatat(c->shelf->chunks, names.v[i], &st, 0) < 0) continue; /* it was taken back */
+        if (fstatat(c->shelf->chunks, names.v[i], &st, 0) < 0) continue; /* removed meanwhile */
         if (str_ends(names.v[i], ".index"))
             n += (uint64_t) st.st_size / sizeof(struct chunk_record);
         else
@@ -337,15 +340,16 @@ int chunks_commit(struct chunks *c, struct err *err) {
     if (used) {
         r = punch_gaps(c, c->new_fd, c->first_new, c->n);
         if (r == 0 && (fsync(c->new_fd) < 0 || fsync(c->shelf->chunks) < 0)) r = -errno;
-        if (r == 0 && (r = check_small(c, used, err)) < 0) return r;
+        if (r == 0 && (r = check_small_chunk_limit(c, used, err)) < 0) return r;
         if (r == 0) r = write_index(c, c->first_new, c->n);
-        if (r == 0) { /* others may count on it from here on */
+        if (r == 0) { /* other captures may now reference the segment */
             fd_close(&c->new_fd);
             c->first_new = c->n;
             c->new_bytes = 0;
         }
     }
-    /* Also with nothing new: we may count on an index whose writer has not come this far. */
+    /* Sync even without new chunks: this capture may use an index that its writer has not synced
+     * yet. */
     if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
     return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
 }
@@ -356,8 +360,8 @@ static uint32_t end_of_segment(const struct chunks *c, uint32_t from) {
     return to;
 }
 
-static int remove_ending(const struct chunks *c, const struct strv *names, const char *end,
-                         const struct map *kept) {
+static int remove_with_suffix(const struct chunks *c, const struct strv *names, const char *end,
+                              const struct map *kept) {
     char name[SNAPDIR_NAME_MAX];
     for (size_t i = 0; i < names->n; i++) {
         snprintf(name, sizeof name, "%.*s", (int) strcspn(names->v[i], "."), names->v[i]);
@@ -368,7 +372,7 @@ static int remove_ending(const struct chunks *c, const struct strv *names, const
     return fsync(c->shelf->chunks) < 0 ? -errno : 0;
 }
 
-/* Needs no room, so it comes first. No index may outlive its data. */
+/* Runs first because it needs no free space. Indexes are deleted before their data. */
 static int remove_unused_segments(struct chunks *c) {
     struct map kept = {0};
     struct strv names = {0};
@@ -377,8 +381,8 @@ static int remove_unused_segments(struct chunks *c) {
         to = end_of_segment(c, from);
         if (count_used(c, from, to)) r = map_set(&kept, c->segments.v[c->all[from].segment], c);
     }
-    if (r == 0) r = remove_ending(c, &names, ".index", &kept);
-    if (r == 0) r = remove_ending(c, &names, ".data", &kept);
+    if (r == 0) r = remove_with_suffix(c, &names, ".index", &kept);
+    if (r == 0) r = remove_with_suffix(c, &names, ".data", &kept);
     strv_fini(&names);
     map_fini(&kept);
     return r;
@@ -390,7 +394,7 @@ static bool has_slack(const struct chunks *c, const struct stat *st, uint32_t fr
     return (uint64_t) st->st_blocks * 512 > bytes + bytes / 16 + CHUNK_BYTES;
 }
 
-static int thin_out(const struct chunks *c, uint32_t from, uint32_t to) {
+static int prune_segment(const struct chunks *c, uint32_t from, uint32_t to) {
     char file[FILE_NAME_MAX];
     struct stat st;
     uint32_t used = count_used(c, from, to);
@@ -408,7 +412,7 @@ int chunks_prune(struct chunks *c, struct err *err) {
     int r = remove_unused_segments(c);
     for (uint32_t from = 0, to; r == 0 && from < c->n; from = to) {
         to = end_of_segment(c, from);
-        r = thin_out(c, from, to);
+        r = prune_segment(c, from, to);
     }
     return r < 0 ? err_set(err, r, "cannot clean up the snapshot store") : 0;
 }

@@ -5,27 +5,27 @@
 #include <limits.h>
 #include <openssl/evp.h>
 
-static int turn(const struct snapstore_cipher *c, uint8_t *to, const uint8_t *from, size_t n,
-                struct err *err) {
+static int apply_keystream(const struct snapstore_cipher *c, uint8_t *to, const uint8_t *from,
+                           size_t n, struct err *err) {
     int done;
     bool ok = n <= INT_MAX && EVP_EncryptUpdate(c->ctx, to, &done, from, (int) n) == 1;
     return ok ? 0 : err_set(err, -EIO, "cannot encrypt the snapshot");
 }
 
-static int read_through(void *ctx, void *data, size_t n, struct err *err) {
+static int read_decrypted(void *ctx, void *data, size_t n, struct err *err) {
     const struct snapstore_cipher *c = ctx;
     int r = c->below.read(c->below.ctx, data, n, err);
-    return r < 0 ? r : turn(c, data, data, n, err);
+    return r < 0 ? r : apply_keystream(c, data, data, n, err);
 }
 
-static int write_through(void *ctx, const void *data, size_t n, struct err *err) {
+static int write_encrypted(void *ctx, const void *data, size_t n, struct err *err) {
     const struct snapstore_cipher *c = ctx;
-    uint8_t hidden[4096];
+    uint8_t encrypted[4096];
     int r = 0;
-    for (size_t at = 0; r == 0 && at < n; at += sizeof hidden) {
-        size_t len = n - at < sizeof hidden ? n - at : sizeof hidden;
-        r = turn(c, hidden, (const uint8_t *) data + at, len, err);
-        if (r == 0) r = c->below.write(c->below.ctx, hidden, len, err);
+    for (size_t at = 0; r == 0 && at < n; at += sizeof encrypted) {
+        size_t len = n - at < sizeof encrypted ? n - at : sizeof encrypted;
+        r = apply_keystream(c, encrypted, (const uint8_t *) data + at, len, err);
+        if (r == 0) r = c->below.write(c->below.ctx, encrypted, len, err);
     }
     return r;
 }
@@ -36,7 +36,7 @@ int snapstore_cipher_init(struct snapstore_cipher *c, const uint8_t key[static S
     *c = (struct snapstore_cipher){.below = *pipe, .ctx = EVP_CIPHER_CTX_new()};
     if (!c->ctx || EVP_EncryptInit_ex(c->ctx, EVP_aes_256_ctr(), NULL, key, counter) != 1)
         return err_set(err, -ENOMEM, "cannot encrypt the snapshot");
-    *pipe = (struct snapstore_pipe){.read = read_through, .write = write_through, .ctx = c};
+    *pipe = (struct snapstore_pipe){.read = read_decrypted, .write = write_encrypted, .ctx = c};
     return 0;
 }
 

@@ -19,7 +19,7 @@
 
 enum {
     SPAN_CHUNKS = 64,
-    REFLINK_MIN_BYTES = 1 << 20, /* less is read sooner than it is written back */
+    REFLINK_MIN_BYTES = 1 << 20, /* smaller files are faster to read than to write back */
 };
 
 struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n, bool referenced) {
@@ -54,7 +54,7 @@ static bool is_zeros(const uint8_t *p, size_t n) {
     return !p[0] && !memcmp(p, p + 1, n - 1);
 }
 
-/* FROM: the bytes of the span. TO: whether to write it back first. */
+/* JOB->from is the span's length in bytes. JOB->to is nonzero if it must be written back first. */
 static int read_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct snapstore_capture *c = job->ctx;
     struct span *s = job->what;
@@ -63,7 +63,7 @@ static int read_span(const struct crew_job *job, struct chunk_io *h, struct err 
         uint32_t len = listing_piece_len(job->from, k);
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
-        memset(h->data + n, 0, len - (size_t) n); /* it has shrunk, and the next pass sees that */
+        memset(h->data + n, 0, len - (size_t) n); /* the file has shrunk; the next pass notices */
         if (is_zeros(h->data, len)) continue;
         if (!s->ids)
             r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
@@ -75,7 +75,7 @@ static int read_span(const struct crew_job *job, struct chunk_io *h, struct err 
     return r;
 }
 
-/* The next chunks from *PLACE on that are not all hole, up to *RET_END. 0: there are none. */
+/* Finds the next range of chunks with data, [*PLACE, *RET_END). Returns 0 if there is none. */
 static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) {
     if (*place * CHUNK_BYTES >= size) return 0;
     off_t from = lseek(fd, (off_t) (*place * CHUNK_BYTES), SEEK_DATA);
@@ -88,7 +88,7 @@ static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) 
     return 1;
 }
 
-/* By the crew, or with H by the caller, who is one of it. */
+/* Queues the reads in the thread pool. A pool thread passes its H, and reads directly. */
 static int read_file(struct snapstore_capture *c, struct inode *i, int fd, bool referenced,
                      struct chunk_io *h, struct err *err) {
     struct span **tail = &i->spans;
@@ -130,7 +130,7 @@ static int reflink_file(const struct crew_job *job, struct chunk_io *h, struct e
     int r = copy < 0 ? -errno : reflink_follow(&i->reflink, copy, job->fd, again);
     if (r == -EIO) return err_set(err, r, "cannot write a file back to its disk");
     i->reflink.unread = r == 0 && !again;
-    /* btrfs refuses those that are marked not to be copied on write. */
+    /* Fall back to reading: btrfs cannot reflink NOCOW files. */
     return r < 0 ? read_file(c, i, job->fd, false, h, err) : 0;
 }
 

@@ -57,7 +57,7 @@ void fingerprint_fini(struct fingerprint_ctx *p) {
 
 int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
                         struct chunk_fingerprint *ret) {
-    static const uint8_t nonce[12]; /* always the same: equal chunks shall have equal prints */
+    static const uint8_t nonce[12]; /* fixed, so that equal chunks have equal fingerprints */
     int len;
     bool ok = EVP_EncryptInit_ex(p->ctx, NULL, NULL, NULL, nonce) == 1 &&
               EVP_EncryptUpdate(p->ctx, NULL, &len, data, (int) n) == 1 &&

@@ -67,7 +67,7 @@ bool listing_next_piece(const struct listing *l, struct listing_cursor *k) {
     return false;
 }
 
-static bool xattrs_are_sound(const struct listing_head *h) {
+static bool xattrs_are_valid(const struct listing_head *h) {
     size_t at = 0;
     for (struct listing_xattr x; listing_next_xattr(h, &at, &x);)
         if (!listing_keeps_xattr(x.name)) return false;
@@ -92,9 +92,9 @@ static bool is_linkable(const struct listing *l, uint64_t number) {
            !S_ISDIR(l->entries[number].head->mode);
 }
 
-static bool body_is_sound(struct listing *l, const struct listing_head *h) {
+static bool body_is_valid(struct listing *l, const struct listing_head *h) {
     if (h->mode & ~(uint32_t) (S_IFMT | 07777) || h->mtime_ns > 999999999 || h->uid == UINT32_MAX ||
-        h->gid == UINT32_MAX || !xattrs_are_sound(h))
+        h->gid == UINT32_MAX || !xattrs_are_valid(h))
         return false;
     switch (h->mode & S_IFMT) {
     case 0:
@@ -120,10 +120,10 @@ struct parser {
     size_t at;
     size_t cap;
     unsigned depth;                         /* of the last entry */
-    uint32_t last[SNAPSTORE_DEPTH_MAX + 2]; /* the way to it */
+    uint32_t last[SNAPSTORE_DEPTH_MAX + 2]; /* the last entry at each depth */
 };
 
-static bool is_in_place(const struct parser *p, unsigned depth, const struct listing_entry *e) {
+static bool is_in_order(const struct parser *p, unsigned depth, const struct listing_entry *e) {
     const struct listing_entry *all = p->l->entries;
     if (!p->l->n) return depth == 0 && str_eq(e->name, ".") && S_ISDIR(e->head->mode);
     if (!depth || depth > p->depth + 1 || depth > SNAPSTORE_DEPTH_MAX) return false;
@@ -132,11 +132,11 @@ static bool is_in_place(const struct parser *p, unsigned depth, const struct lis
                             : strcmp(all[p->last[depth]].name, e->name) < 0;
 }
 
-static void end_from(struct parser *p, unsigned depth) {
+static void close_subtrees(struct parser *p, unsigned depth) {
     for (unsigned d = depth; p->l->n && d <= p->depth; d++) p->l->entries[p->last[d]].end = p->l->n;
 }
 
-static int make_room(struct parser *p) {
+static int grow_entries(struct parser *p) {
     if (p->l->n == LISTING_ENTRIES_MAX) return -EBADMSG;
     return array_grow(&p->l->entries, &p->cap, p->l->n + 1);
 }
@@ -149,10 +149,10 @@ static int parse_entry(struct parser *p) {
     if (name > NAME_MAX || len > left) return -EBADMSG;
     e.head = (const struct listing_head *) (e.name + name + 1);
     len += (size_t) e.head->xattrs_len + e.head->data_len;
-    if (len > left || !is_in_place(p, depth, &e) || !body_is_sound(l, e.head)) return -EBADMSG;
-    int r = make_room(p);
+    if (len > left || !is_in_order(p, depth, &e) || !body_is_valid(l, e.head)) return -EBADMSG;
+    int r = grow_entries(p);
     if (r < 0) return r;
-    end_from(p, depth);
+    close_subtrees(p, depth);
     e.parent = depth ? p->last[depth - 1] : 0;
     p->at += len;
     p->depth = depth;
@@ -171,7 +171,7 @@ int listing_parse(char *data, size_t len, struct listing *ret, struct err *err) 
         listing_fini(&l);
         return r;
     }
-    end_from(&p, 0);
+    close_subtrees(&p, 0);
     *ret = l;
     return 0;
 }

@@ -107,8 +107,7 @@ static int receive_live_chunks(const struct snapdir *dir, const struct snapstore
 
 int snapstore_receive_live(const struct snapstore *s, const struct snapstore_pipe *pipe,
                            size_t max_trees, uint64_t *ret_bytes, struct err *err) {
-    auto_snapdir struct snapdir dir =
-        SNAPDIR_CLOSED; /* its lock keeps sweeps from the new chunks */
+    auto_snapdir struct snapdir dir = SNAPDIR_CLOSED; /* its lock protects new chunks from sweeps */
     auto_free struct snapstore_id *ids = mem_array(max_trees + 1, sizeof *ids);
     uint64_t lacking;
     uint32_t n = 0;

@@ -27,9 +27,9 @@ struct snapstore_pipe snapstore_pipe_of(int *fd) {
 struct packer {
     const struct snapstore_pack *pack;
     const struct snapstore_pipe *pipe;
-    struct snapdir shelf;
+    struct snapdir dir;
     struct chunks *chunks;
-    struct chunk_io hand;
+    struct chunk_io io;
     uint64_t lacking_bytes;
     struct err *err;
 };
@@ -37,22 +37,22 @@ struct packer {
 static int packer_init(struct packer *p, const struct snapstore *s, const struct snapstore_pack *k,
                        enum shelf_use use, struct err *err) {
     *p = (struct packer){
-        .pack = k, .pipe = &k->pipe, .shelf = SNAPDIR_CLOSED, .hand.fd = -1, .err = err};
-    int r = snapdir_open(&p->shelf, s, use, err);
-    if (r == 0) r = chunks_open(&p->shelf, &p->chunks, err);
-    if (r == 0 && chunk_io_init(&p->hand, &p->shelf) < 0)
+        .pack = k, .pipe = &k->pipe, .dir = SNAPDIR_CLOSED, .io.fd = -1, .err = err};
+    int r = snapdir_open(&p->dir, s, use, err);
+    if (r == 0) r = chunks_open(&p->dir, &p->chunks, err);
+    if (r == 0 && chunk_io_init(&p->io, &p->dir) < 0)
         r = err_set(err, -ENOMEM, "cannot open the snapshot store");
     return r;
 }
 
 static void packer_fini(struct packer *p) {
-    chunk_io_fini(&p->hand);
+    chunk_io_fini(&p->io);
     chunks_free(p->chunks);
-    snapdir_close(&p->shelf);
+    snapdir_close(&p->dir);
 }
 
-/* Each tree stands by itself: so packs can be put one behind the other. */
-static void forget_marks(struct packer *p) {
+/* Each tree is self-contained, so that packs can be concatenated. */
+static void clear_marks(struct packer *p) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
 }
 
@@ -73,27 +73,27 @@ static int send_loose_piece(struct packer *p, int loose, const struct listing *l
     size_t n;
     auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
     int r = fd < 0 ? -errno
-                   : snapdir_read_piece(fd, h, &listing_pieces(h, &n)[k->next - 1], p->hand.data);
+                   : snapdir_read_piece(fd, h, &listing_pieces(h, &n)[k->next - 1], p->io.data);
     if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
-    return p->pipe->write(p->pipe->ctx, p->hand.data, k->len, p->err);
+    return p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
 }
 
 /* WANTED is NULL without a dialogue. */
 static int send_chunks(struct packer *p, const struct snapstore_id *id, const struct listing *l,
                        const uint8_t *wanted) {
-    auto_fd int loose = wanted ? loose_lock(&p->shelf, id) : -1;
+    auto_fd int loose = wanted ? loose_lock(&p->dir, id) : -1;
     size_t i = 0;
     for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
             continue;
-        int r = snapdir_check_cancel(&p->shelf, p->err);
+        int r = snapdir_check_cancel(&p->dir, p->err);
         if (r == 0 && number == CHUNK_NONE && loose >= 0) {
             if ((r = send_loose_piece(p, loose, l, &k)) < 0) return r;
             continue;
         }
-        if (r == 0) r = chunks_read(p->chunks, &p->hand, number, p->err);
-        if (r == 0) r = p->pipe->write(p->pipe->ctx, p->hand.data, k.len, p->err);
+        if (r == 0) r = chunks_read(p->chunks, &p->io, number, p->err);
+        if (r == 0) r = p->pipe->write(p->pipe->ctx, p->io.data, k.len, p->err);
         if (r < 0) return r;
         p->chunks->all[number].used = true;
     }
@@ -102,8 +102,8 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
 
 static int send_tree(struct packer *p, const struct snapstore_id *id) {
     auto_listing struct listing l = {0};
-    forget_marks(p);
-    int r = snapdir_read_tree(&p->shelf, id, &l, p->err);
+    clear_marks(p);
+    int r = snapdir_read_tree(&p->dir, id, &l, p->err);
     const uint64_t len = l.len;
     if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
     if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
@@ -134,7 +134,7 @@ static int check_digest(const struct packer *p, const void *data, size_t len,
     return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
 }
 
-/* Memory grows with what has come, not with what is announced. */
+/* Allocates as data arrives, because the announced length is untrusted. */
 static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
     uint64_t len = 0, most = p->pack->most_listing_bytes;
     struct buf b;
@@ -144,8 +144,8 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
         r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
     while (r == 0 && b.len < len) {
         uint32_t n = listing_piece_len(len - b.len, 0);
-        r = p->pipe->read(p->pipe->ctx, p->hand.data, n, p->err);
-        if (r == 0 && buf_add(&b, p->hand.data, n) < 0)
+        r = p->pipe->read(p->pipe->ctx, p->io.data, n, p->err);
+        if (r == 0 && buf_add(&b, p->io.data, n) < 0)
             r = err_set(p->err, buf_error(&b), "cannot receive the snapshot");
     }
     if (r == 0) r = check_digest(p, b.data, b.len, id);
@@ -154,8 +154,8 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
     return r;
 }
 
-/* Which pieces will come. */
-static int choose(struct packer *p, const struct listing *l, uint8_t *coming) {
+/* Sets a bit in COMING for each piece that the sender will transmit. */
+static int plan_transfer(struct packer *p, const struct listing *l, uint8_t *coming) {
     uint64_t lacking = 0;
     size_t i = 0;
     for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
@@ -169,37 +169,39 @@ static int choose(struct packer *p, const struct listing *l, uint8_t *coming) {
         p->chunks->all[number].used = true;
     }
     p->lacking_bytes += lacking;
-    return snapdir_fits(&p->shelf, p->shelf.top, lacking + l->len, p->err);
+    return snapdir_fits(&p->dir, p->dir.top, lacking + l->len, p->err);
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
     auto_free uint8_t *coming = mem_zalloc(bits_len(l));
-    int r = coming ? choose(p, l, coming) : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
+    int r = coming ? plan_transfer(p, l, coming)
+                   : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
     if (r == 0 && p->pack->dialogue) r = p->pipe->write(p->pipe->ctx, coming, bits_len(l), p->err);
     size_t i = 0;
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(l, &k); i++) {
         if (!has_bit(coming, i)) continue;
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
-        r = snapdir_check_cancel(&p->shelf, p->err);
-        if (r == 0) r = p->pipe->read(p->pipe->ctx, p->hand.data, k.len, p->err);
-        if (r == 0) r = check_digest(p, p->hand.data, k.len, k.id);
+        r = snapdir_check_cancel(&p->dir, p->err);
+        if (r == 0) r = p->pipe->read(p->pipe->ctx, p->io.data, k.len, p->err);
+        if (r == 0) r = check_digest(p, p->io.data, k.len, k.id);
         if (r == 0 && number >= p->chunks->first_new)
-            r = chunks_fill(p->chunks, &p->hand, number, p->err);
+            r = chunks_fill(p->chunks, &p->io, number, p->err);
     }
     return r;
 }
 
-/* Tree by tree, so that only one listing is in memory, and what has come need not come again. */
+/* Commits each tree separately, so that only one listing is in memory and a retry can skip the
+ * chunks already received. */
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    forget_marks(p);
+    clear_marks(p);
     int r = receive_listing(p, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
     if (r == 0) r = receive_chunks(p, &l);
     if (r == 0) r = chunks_commit(p->chunks, p->err);
-    return r < 0 ? r : snapdir_put_tree(&p->shelf, id, l.data, l.len, p->err);
+    return r < 0 ? r : snapdir_put_tree(&p->dir, id, l.data, l.len, p->err);
 }
 
 int snapstore_receive(const struct snapstore *s, const struct snapstore_pack *p,

@@ -12,24 +12,24 @@
 
 #include "proto/base/mem.h"
 
-enum { EXTENTS_A_CALL = 1024, EXTENTS_MAX_BYTES = 64 << 20 };
+enum { EXTENTS_PER_CALL = 1024, EXTENTS_MAX_BYTES = 64 << 20 };
 
 struct extent {
     uint64_t from, to;
-    uint64_t shift; /* from its place in the file to that on the disk */
+    uint64_t shift; /* physical offset minus logical offset */
 };
 
-/* Those that have bytes, once all are written back. */
+/* Flushes the file, and lists the extents that hold data. */
 static int read_extents(int fd, struct buf *ret) {
     const uint32_t plain = FIEMAP_EXTENT_LAST | FIEMAP_EXTENT_SHARED | FIEMAP_EXTENT_MERGED;
-    auto_free struct fiemap *m = mem_zalloc(sizeof *m + EXTENTS_A_CALL * sizeof *m->fm_extents);
+    auto_free struct fiemap *m = mem_zalloc(sizeof *m + EXTENTS_PER_CALL * sizeof *m->fm_extents);
     if (!m) return -ENOMEM;
     buf_init(ret, EXTENTS_MAX_BYTES);
     for (uint64_t at = 0;;) {
         *m = (struct fiemap){.fm_start = at,
                              .fm_length = FIEMAP_MAX_OFFSET,
                              .fm_flags = at ? 0 : FIEMAP_FLAG_SYNC,
-                             .fm_extent_count = EXTENTS_A_CALL};
+                             .fm_extent_count = EXTENTS_PER_CALL};
         if (ioctl(fd, FS_IOC_FIEMAP, m) < 0) return -errno;
         for (uint32_t k = 0; k < m->fm_mapped_extents; k++) {
             const struct fiemap_extent *x = &m->fm_extents[k];
@@ -37,10 +37,10 @@ static int read_extents(int fd, struct buf *ret) {
                                x->fe_logical + x->fe_length, x->fe_physical - x->fe_logical};
             at = e.to;
             if (x->fe_flags & FIEMAP_EXTENT_UNWRITTEN) continue;
-            if (x->fe_flags & ~plain) e.shift = 1; /* where no block is */
+            if (x->fe_flags & ~plain) e.shift = 1; /* location unknown; real shifts are aligned */
             buf_add(ret, &e, sizeof e);
         }
-        if (m->fm_mapped_extents < EXTENTS_A_CALL || buf_error(ret)) return buf_error(ret);
+        if (m->fm_mapped_extents < EXTENTS_PER_CALL || buf_error(ret)) return buf_error(ret);
     }
 }
 
@@ -53,7 +53,8 @@ static struct walk walk_of(const struct buf *b) {
     return (struct walk){first, first ? first + b->len / sizeof *first : NULL};
 }
 
-/* The shift at PLACE, 2 for a hole; lowers *UNTIL to where that ends. */
+/* Returns the shift at offset PLACE, or 2 for a hole. Lowers *UNTIL to the end of that extent or
+ * hole. */
 static uint64_t shift_at(struct walk *w, uint64_t place, uint64_t *until) {
     while (w->at != w->end && w->at->to <= place) w->at++;
     if (w->at == w->end) return 2;
@@ -63,13 +64,13 @@ static uint64_t shift_at(struct walk *w, uint64_t place, uint64_t *until) {
     return inside ? w->at->shift : 2;
 }
 
-static int share(int copy, int file, uint64_t from, uint64_t to) {
+static int clone_range(int copy, int file, uint64_t from, uint64_t to) {
     const struct file_clone_range range = {
         .src_fd = file, .src_offset = from, .src_length = to - from, .dest_offset = from};
     return from < to && ioctl(copy, FICLONERANGE, &range) < 0 ? -errno : 0;
 }
 
-static int share_difference(int copy, const struct buf *had, int file, const struct buf *has) {
+static int clone_changed_ranges(int copy, const struct buf *had, int file, const struct buf *has) {
     struct walk a = walk_of(had), b = walk_of(has);
     struct stat st;
     uint64_t from = 0;
@@ -78,23 +79,23 @@ static int share_difference(int copy, const struct buf *had, int file, const str
         until = (uint64_t) st.st_size;
         uint64_t shift = shift_at(&a, place, &until);
         if (shift != shift_at(&b, place, &until) || shift == 1) continue;
-        int r = share(copy, file, from, place);
+        int r = clone_range(copy, file, from, place);
         if (r < 0) return r;
         from = until;
     }
-    return share(copy, file, from, (uint64_t) st.st_size);
+    return clone_range(copy, file, from, (uint64_t) st.st_size);
 }
 
 static int catch_up(const struct reflink *l, int copy, int file) {
     struct buf now = {0};
     int r = read_extents(file, &now);
-    if (r == 0) r = share_difference(copy, &l->extents, file, &now);
+    if (r == 0) r = clone_changed_ranges(copy, &l->extents, file, &now);
     buf_fini(&now);
     return r;
 }
 
-/* Where btrfs says that an extent is need not tell two apart: it may be compressed, or be moved. */
-static bool has_true_extents(int fd) {
+/* Only on XFS does a physical offset identify an extent. btrfs compresses and relocates them. */
+static bool has_stable_extents(int fd) {
     struct statfs fs;
     return fstatfs(fd, &fs) == 0 && fs.f_type == XFS_SUPER_MAGIC;
 }
@@ -104,7 +105,7 @@ int reflink_follow(struct reflink *l, int copy, int file, bool again) {
     buf_fini(&l->extents);
     if (r < 0 && r != -EIO)
         r = ftruncate(copy, 0) < 0 || ioctl(copy, FICLONE, file) < 0 ? -errno : 0;
-    if (r == 0 && again && has_true_extents(copy) && read_extents(copy, &l->extents) < 0)
+    if (r == 0 && again && has_stable_extents(copy) && read_extents(copy, &l->extents) < 0)
         buf_fini(&l->extents);
     return r;
 }

@@ -15,19 +15,19 @@
 #include "runtime/snapshot/restore_attrs.h"
 
 enum {
-    PIECES_A_JOB = 64,
-    NAMES_A_LOOK = 256,  /* at the disk: they take room that the bytes of a tree do not tell of */
-    SYNC_EACH_MAX = 256, /* more are synced with all of their file system */
+    PIECES_PER_JOB = 64,
+    NAMES_PER_SPACE_CHECK = 256, /* inodes need space beyond the tree's byte count */
+    SYNC_EACH_MAX = 256,         /* above this, one syncfs replaces the fsync calls */
 };
 
 struct restore {
     struct snapdir shelf;
     struct chunks *chunks;
-    struct thread_pool *crew;
+    struct thread_pool *pool;
     struct listing to, from;
     bool *touched; /* for each entry of TO */
     size_t n_touched, n_made;
-    int top, disk;           /* open_disk */
+    int top, disk;           /* the destination, and the result of open_disk */
     int loose;               /* the tree's loose files, or negative */
     uint32_t *loose_entries; /* for each entry of TO, its number in the whole tree */
     bool take_loose, short_of_room;
@@ -41,7 +41,7 @@ static int fail_on(const struct restore *t, int code, const char *name) {
     return err_set(t->err, code, "cannot restore \"%.100s\"", shown);
 }
 
-static void touch(struct restore *t, uint32_t entry) {
+static void mark_touched(struct restore *t, uint32_t entry) {
     t->n_touched += !t->touched[entry];
     t->touched[entry] = true;
 }
@@ -51,7 +51,7 @@ static int open_below(int dir, const char *name, int flags) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
 }
 
-/* ---- bytes ---- */
+/* ---- file data ---- */
 
 static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     const struct restore *t = job->ctx;
@@ -70,10 +70,10 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
         r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
         if (r < 0) return err_set(err, r, "cannot restore a file");
     }
-    if (job->to - job->from < PIECES_A_JOB) return 0;
-    /* A head start; the sync hears of failures. */
+    if (job->to - job->from < PIECES_PER_JOB) return 0;
+    /* Start writeback early. The final sync reports errors. */
     (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
-                           (off_t) PIECES_A_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
+                           (off_t) PIECES_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
     return snapdir_fits(&t->shelf, t->disk, 0, err);
 }
 
@@ -84,7 +84,7 @@ static int punch(int fd, uint64_t place) {
                : 0;
 }
 
-/* Gives the crew each run of pieces that OLD, which may be NULL, has not. */
+/* Queues a write for each run of pieces that differs from OLD, which may be NULL. */
 static int fill_file(struct restore *t, int fd, struct listing_entry *e,
                      const struct listing_head *old) {
     size_t n, n_old = 0, o = 0;
@@ -101,8 +101,8 @@ static int fill_file(struct restore *t, int fd, struct listing_entry *e,
         bool skip = k == n || (there && snapstore_id_eq(&was[o].id, &p[k].id));
         o += there;
         job.to = k + !skip;
-        if (!skip && job.to - job.from < PIECES_A_JOB) continue;
-        if (job.to > job.from && (r = thread_pool_submit(t->crew, &job, t->err)) < 0) return r;
+        if (!skip && job.to - job.from < PIECES_PER_JOB) continue;
+        if (job.to > job.from && (r = thread_pool_submit(t->pool, &job, t->err)) < 0) return r;
         job.from = k + 1;
     }
     return 0;
@@ -119,7 +119,7 @@ static int copy_loose(const struct restore *t, int from, int to, const struct li
         if (r == 0)
             r = fd_pwrite_all(to, data, listing_piece_len(e->head->size, p[k].place), offset);
         if (r < 0) return fail_on(t, r, e->name);
-        if ((k + 1) % PIECES_A_JOB && k + 1 < n) continue;
+        if ((k + 1) % PIECES_PER_JOB && k + 1 < n) continue;
         if (t->short_of_room)
             loose_free_range(&t->shelf, from, 0,
                              offset + listing_piece_len(e->head->size, p[k].place));
@@ -129,7 +129,7 @@ static int copy_loose(const struct restore *t, int from, int to, const struct li
 }
 
 /* Creates ENTRY in DIR from its loose file. Returns 1 if it has none. */
-static int bring_loose(const struct restore *t, int dir, uint32_t entry) {
+static int restore_loose(const struct restore *t, int dir, uint32_t entry) {
     const struct listing_entry *e = &t->to.entries[entry];
     char name[LOOSE_NAME_MAX];
     loose_name(t->loose_entries[entry], name);
@@ -144,15 +144,15 @@ static int bring_loose(const struct restore *t, int dir, uint32_t entry) {
 
 /* ---- names ---- */
 
-static int open_folder_at(const struct restore *t, uint32_t entry) {
+static int open_directory_entry(const struct restore *t, uint32_t entry) {
     if (!entry) return open_below(t->top, ".", O_PATH | O_DIRECTORY);
-    auto_fd int above = open_folder_at(t, t->to.entries[entry].parent);
+    auto_fd int above = open_directory_entry(t, t->to.entries[entry].parent);
     return above < 0 ? above : open_below(above, t->to.entries[entry].name, O_PATH | O_DIRECTORY);
 }
 
 static int make_link(const struct restore *t, int dir, const struct listing_entry *e) {
     const struct listing_entry *first = &t->to.entries[e->head->size];
-    auto_fd int there = open_folder_at(t, first->parent);
+    auto_fd int there = open_directory_entry(t, first->parent);
     if (there < 0) return there;
     return linkat(there, first->name, dir, e->name, 0) < 0 ? -errno : 0;
 }
@@ -168,32 +168,35 @@ static bool is_same(const struct listing_head *a, const struct listing_head *b) 
     return !memcmp(a, b, sizeof *a) && !memcmp(a + 1, b + 1, (size_t) a->xattrs_len + a->data_len);
 }
 
-/* Hard links are always made anew: so a file that stays has no name that it should not have. */
-static bool can_stay(const struct listing_head *old, const struct listing_head *new) {
+/* Hard links are always recreated, so that a reused file keeps no stale link. */
+static bool can_reuse(const struct listing_head *old, const struct listing_head *new) {
     if (S_ISDIR(old->mode) || S_ISREG(old->mode))
         return (old->mode & S_IFMT) == (new->mode &S_IFMT);
     return old->mode && is_same(old, new);
 }
 
-static int bring_folder(struct restore *t, int dir, uint32_t entry,
-                        const struct listing_entry *old);
+static int restore_directory(struct restore *t, int dir, uint32_t entry,
+                             const struct listing_entry *old);
 
-/* OLD: what is there and stays, or NULL. */
-static int bring(struct restore *t, int dir, uint32_t entry, const struct listing_entry *old) {
+/* OLD is the existing entry to reuse, or NULL. */
+static int restore_entry(struct restore *t, int dir, uint32_t entry,
+                         const struct listing_entry *old) {
     struct listing_entry *e = &t->to.entries[entry];
     bool same = old && is_same(old->head, e->head);
-    if (!same && e->head->mode) touch(t, entry);
-    if (!old) touch(t, e->parent);
-    int r = old || ++t->n_made % NAMES_A_LOOK ? 0 : snapdir_fits(&t->shelf, t->disk, 0, t->err);
+    if (!same && e->head->mode) mark_touched(t, entry);
+    if (!old) mark_touched(t, e->parent);
+    int r = old || ++t->n_made % NAMES_PER_SPACE_CHECK
+                ? 0
+                : snapdir_fits(&t->shelf, t->disk, 0, t->err);
     if (r < 0) return r;
     if (S_ISDIR(e->head->mode)) {
         if (!old && mkdirat(dir, e->name, 0700) < 0) return fail_on(t, -errno, e->name);
         auto_fd int below = open_below(dir, e->name, O_PATH | O_DIRECTORY);
-        return below < 0 ? fail_on(t, below, e->name) : bring_folder(t, below, entry, old);
+        return below < 0 ? fail_on(t, below, e->name) : restore_directory(t, below, entry, old);
     }
     if (same) return 0;
     if (S_ISREG(e->head->mode)) {
-        if (!old && t->loose >= 0 && (r = bring_loose(t, dir, entry)) <= 0) return r;
+        if (!old && t->loose >= 0 && (r = restore_loose(t, dir, entry)) <= 0) return r;
         auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
         return fd < 0 ? fail_on(t, fd, e->name) : fill_file(t, fd, e, old ? old->head : NULL);
     }
@@ -201,20 +204,20 @@ static int bring(struct restore *t, int dir, uint32_t entry, const struct listin
     return r < 0 ? fail_on(t, r, e->name) : 0;
 }
 
-static int bring_folder(struct restore *t, int dir, uint32_t entry,
-                        const struct listing_entry *old) {
+static int restore_directory(struct restore *t, int dir, uint32_t entry,
+                             const struct listing_entry *old) {
     const struct listing_entry *to = t->to.entries, *from = t->from.entries;
     uint32_t b = entry + 1, a = old ? (uint32_t) (old - from) + 1 : 0, a_end = old ? old->end : 0;
     int r = 0;
     while (r == 0 && (a < a_end || b < to[entry].end)) {
         int order = a == a_end ? 1 : -1;
         if (a < a_end && b < to[entry].end) order = strcmp(from[a].name, to[b].name);
-        if (order < 0 || (order == 0 && !can_stay(from[a].head, to[b].head))) {
-            touch(t, entry);
+        if (order < 0 || (order == 0 && !can_reuse(from[a].head, to[b].head))) {
+            mark_touched(t, entry);
             r = fd_remove_tree(dir, from[a].name);
             if (r < 0) return fail_on(t, r, from[a].name);
         } else {
-            r = bring(t, dir, b, order == 0 ? &from[a] : NULL);
+            r = restore_entry(t, dir, b, order == 0 ? &from[a] : NULL);
             b = to[b].end;
         }
         if (order <= 0) a = from[a].end;
@@ -223,16 +226,16 @@ static int bring_folder(struct restore *t, int dir, uint32_t entry,
     return r;
 }
 
-/* ---- the rest ---- */
+/* ---- attributes, sync and setup ---- */
 
 static int sync_entry(int dir, const struct listing_entry *e) {
-    if (!S_ISDIR(e->head->mode) && !S_ISREG(e->head->mode)) return 0; /* goes with its folder */
+    if (!S_ISDIR(e->head->mode) && !S_ISREG(e->head->mode)) return 0; /* synced with its parent */
     auto_fd int fd = open_below(dir, e->name, O_RDONLY | O_NONBLOCK);
     if (fd < 0) return fd;
     return fsync(fd) < 0 ? -errno : 0;
 }
 
-/* ENTRY, which is in DIR, after all below it. */
+/* Calls ACT in post-order for the touched entries at and below ENTRY, which is in DIR. */
 static int each_touched(const struct restore *t, int dir, uint32_t entry,
                         int (*act)(int dir, const struct listing_entry *e)) {
     const struct listing_entry *e = &t->to.entries[entry];
@@ -278,8 +281,8 @@ static int check_room(struct restore *t, uint64_t bytes) {
     return 0;
 }
 
-static int prepare(struct restore *t, const struct snapstore *s,
-                   const struct snapstore_restore *what) {
+static int prepare_restore(struct restore *t, const struct snapstore *s,
+                           const struct snapstore_restore *what) {
     int r = snapdir_open(&t->shelf, s, SNAPDIR_READ, t->err);
     if (r == 0) r = snapdir_read_tree(&t->shelf, &what->tree, &t->to, t->err);
     if (r == 0)
@@ -291,23 +294,24 @@ static int prepare(struct restore *t, const struct snapstore *s,
         r = listing_extract(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && t->to.bytes > t->from.bytes) r = check_room(t, t->to.bytes - t->from.bytes);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
-    if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->crew, t->err);
+    if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->pool, t->err);
     if (r < 0) return r;
     t->touched = mem_array(t->to.n, sizeof *t->touched);
     return t->touched ? 0 : err_set(t->err, -ENOMEM, "cannot restore a directory");
 }
 
 static int write_all(struct restore *t) {
-    touch(t, 0);
-    int r = bring_folder(t, t->top, 0, t->from.entries);
-    if (r == 0) r = thread_pool_wait(t->crew, t->err);
+    mark_touched(t, 0);
+    int r = restore_directory(t, t->top, 0, t->from.entries);
+    if (r == 0) r = thread_pool_wait(t->pool, t->err);
     if (r == 0) r = each_touched(t, t->top, 0, restore_attrs);
     if (r < 0) return r;
     if (t->n_touched <= SYNC_EACH_MAX) return each_touched(t, t->top, 0, sync_entry);
     return syncfs(t->top) < 0 ? err_set(t->err, -errno, "cannot sync what was restored") : 0;
 }
 
-/* Who is asked how full the disk is: a folder with a quota would tell the room of that. */
+/* Returns the descriptor for free space checks. It is TOP's parent, because a directory with a
+ * project quota reports the quota instead of the disk. */
 static int open_disk(int top) {
     int above = sys_openat2(top, "..", O_PATH | O_CLOEXEC, 0, RESOLVE_NO_XDEV);
     return above == -EXDEV ? open_below(top, ".", O_PATH) : above;
@@ -319,7 +323,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     auto_fd int disk = top < 0 ? top : open_disk(top);
     if (disk < 0) return err_set(err, disk, "cannot restore into a directory");
     struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .loose = -1, .err = err};
-    int r = prepare(&t, s, what);
+    int r = prepare_restore(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);
     if (r == 0) r = write_all(&t);
     if (what->obey_quotas) sys_obey_quotas(false);
@@ -327,7 +331,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
         err_set(err, r, "cannot remove the downloaded files");
     if (r == 0 && !what->path && t.loose < 0)
         stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
-    thread_pool_free(t.crew);
+    thread_pool_free(t.pool);
     chunks_free(t.chunks);
     listing_fini(&t.to);
     listing_fini(&t.from);

@@ -12,7 +12,7 @@
 
 #include "proto/base/mem.h"
 
-/* Those of the tree before, and ACLs that it has inherited. */
+/* Removes the attributes of the previous tree, and inherited ACLs. */
 static int clear_xattrs(const char *path) {
     ssize_t len = llistxattr(path, NULL, 0);
     if (len <= 0) return len < 0 && errno != EOPNOTSUPP ? -errno : 0;
@@ -24,7 +24,7 @@ static int clear_xattrs(const char *path) {
     return len < 0 ? -errno : 0;
 }
 
-/* In this order: chown takes setuid bits and capabilities away. */
+/* chown comes first, because it clears setuid bits and file capabilities. */
 int restore_attrs(int dir, const struct listing_entry *e) {
     const struct listing_head *h = e->head;
     const struct timespec mtime = {.tv_sec = h->mtime_s, .tv_nsec = h->mtime_ns};

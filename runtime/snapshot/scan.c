@@ -20,7 +20,7 @@ enum { KEY_MAX = 40 };
 enum {
     NAME_COST = 48,
     INODE_COST = sizeof(struct inode) + 2 * KEY_MAX
-}; /* with malloc's and the tables' */
+}; /* including malloc and hash table overhead */
 
 struct scan {
     struct snapstore_capture *capture;
@@ -73,12 +73,12 @@ static int fail_at(const struct scan *w, int code, const char *name) {
     return err_set(w->err, code, "cannot read \"%.100s\"", shown);
 }
 
-static int too_much(const struct scan *w) {
+static int listing_limit_error(const struct scan *w) {
     return err_say(w->err, -EFBIG, "a directory exceeds the snapshot limit of %d files or 800 GiB",
                    LISTING_ENTRIES_MAX);
 }
 
-static int too_many(struct err *err) {
+static int tenant_limit_error(struct err *err) {
     return err_say(err, -EDQUOT, "too many files on one node for a tenant's snapshots in progress");
 }
 
@@ -87,7 +87,7 @@ int scan_account(struct snapstore_capture *c, struct source *s, struct err *err)
     uint64_t before = s->memory_bytes;
     s->memory_bytes = s->names_bytes + s->extra_bytes + map_len(&s->inodes) * INODE_COST;
     uint64_t all = *c->shelf.options.memory_bytes += s->memory_bytes - before;
-    return most && all > most ? too_many(err) : 0;
+    return most && all > most ? tenant_limit_error(err) : 0;
 }
 
 static uint64_t bytes_in(const struct stat *st) {
@@ -96,7 +96,7 @@ static uint64_t bytes_in(const struct stat *st) {
     return on_disk < size ? on_disk : size;
 }
 
-/* ST is NULL for a further name of an inode. */
+/* ST is NULL for an additional hard link. */
 static int add_name(struct scan *w, const char *name, unsigned depth, struct inode *i,
                     const struct stat *st) {
     struct source *s = w->source;
@@ -108,7 +108,8 @@ static int add_name(struct scan *w, const char *name, unsigned depth, struct ino
         i->pass = w->capture->pass;
         i->entry = s->n_found;
     }
-    if (s->n_found == LISTING_ENTRIES_MAX || s->listed_bytes > LISTING_MAX) return too_much(w);
+    if (s->n_found == LISTING_ENTRIES_MAX || s->listed_bytes > LISTING_MAX)
+        return listing_limit_error(w);
     if (array_grow(&s->found, &s->cap_found, s->n_found + 1) < 0) return fail_at(w, -ENOMEM, name);
     char *own = mem_strdup(name);
     if (!own) return fail_at(w, -ENOMEM, name);
@@ -159,11 +160,12 @@ static int read_extra(const struct scan *w, struct inode *i, int fd) {
     return r;
 }
 
-/* A change within the clock's tick leaves ctime as it is, and a write stamps the file before its bytes arrive. */
+/* Whether the ctime is old enough to rely on. A change within one clock tick does not alter it, and
+ * a write updates it before the data arrives. */
 static bool is_quiet(const struct scan *w, const struct stat *st) {
     int64_t quiet_ms = w->capture->shelf.options.quiet_ms;
     if (!quiet_ms) quiet_ms = CAPTURE_QUIET_MS;
-    if (!st->st_ctim.tv_nsec) quiet_ms += 1000; /* it may count in seconds */
+    if (!st->st_ctim.tv_nsec) quiet_ms += 1000; /* the file system may store whole seconds */
     int64_t until_ms = clock__ns(CLOCK_REALTIME_COARSE) / 1000000 - quiet_ms;
     if (st->st_ctim.tv_sec != until_ms / 1000) return st->st_ctim.tv_sec < until_ms / 1000;
     return st->st_ctim.tv_nsec / 1000000 < until_ms % 1000;
@@ -187,7 +189,8 @@ static bool is_unchanged(const struct inode *i, const struct stat *st) {
            !memcmp(&now, &i->head, offsetof(struct listing_head, xattrs_len));
 }
 
-static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st, const char *name) {
+static int capture_inode(struct scan *w, struct inode *i, int fd, const struct stat *st,
+                         const char *name) {
     struct snapstore_capture *c = w->capture;
     if (c->step == CAPTURE_BEGIN) {
         w->source->uncached_bytes += bytes_in(st);
@@ -209,20 +212,24 @@ static int learn(struct scan *w, struct inode *i, int fd, const struct stat *st,
     if (file >= 0) return content_take(c, w->source, i, file, w->err);
     i->stamp.trusted = false;
     return file == -EWOULDBLOCK && c->step == CAPTURE_WARM ? 0
-                                                           : fail_at(w, file, name); /* a lease */
+                                                           : fail_at(w, file, name); /* leased */
 }
 
 static int scan_name(struct scan *w, int dir, const char *name, unsigned depth);
 
-static int scan_folder(struct scan *w, int dir, const char *name, unsigned depth) {
+static int scan_directory(struct scan *w, int dir, const char *name, unsigned depth) {
     struct strv names = {0};
     if (!depth && w->source->only) return scan_name(w, dir, w->source->only, 1);
     uint64_t most = w->capture->shelf.options.most_memory_bytes / (NAME_MAX + 1);
     bool is_capped = most && most < LISTING_ENTRIES_MAX;
     int r = snapdir_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
     if (r == -ENOENT) r = 0; /* it was removed meanwhile */
-    if (r < 0) r = r != -EFBIG ? fail_at(w, r, name) : is_capped ? too_many(w->err) : too_much(w);
-    /* Counted while we are below them, which bounds the names of all levels together. */
+    if (r < 0)
+        r = r != -EFBIG ? fail_at(w, r, name)
+            : is_capped ? tenant_limit_error(w->err)
+                        : listing_limit_error(w);
+    /* Pending names are accounted during the recursion, which bounds their total over all
+     * levels. */
     w->source->listed_bytes += names.n * sizeof(struct listing_head);
     for (size_t k = 0; k < names.n; k++) w->source->names_bytes += strlen(names.v[k]) + NAME_COST;
     for (size_t k = 0; r == 0 && k < names.n; k++) {
@@ -239,11 +246,11 @@ static int scan_opened(struct scan *w, int fd, const char *name, unsigned depth)
     if (fstat(fd, &st) < 0) return fail_at(w, -errno, name);
     struct inode *i = scan_inode(w->source, st.st_dev, st.st_ino);
     if (!i) return fail_at(w, -ENOMEM, name);
-    if (i->pass == w->capture->pass) /* a folder only if it was renamed under our eyes */
+    if (i->pass == w->capture->pass) /* seen already: a hard link, or a concurrent rename */
         return S_ISDIR(i->head.mode) || S_ISDIR(st.st_mode) ? 0 : add_name(w, name, depth, i, NULL);
-    int r = learn(w, i, fd, &st, name);
+    int r = capture_inode(w, i, fd, &st, name);
     if (r == 0) r = add_name(w, name, depth, i, &st);
-    return r == 0 && S_ISDIR(st.st_mode) ? scan_folder(w, fd, name, depth) : r;
+    return r == 0 && S_ISDIR(st.st_mode) ? scan_directory(w, fd, name, depth) : r;
 }
 
 static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) {

@@ -17,7 +17,7 @@ struct known_head {
     char boot[40];
 };
 
-static bool name_for(int folder, const char *only, char ret[static KNOWN_NAME_MAX]) {
+static bool cache_file_name(int folder, const char *only, char ret[static KNOWN_NAME_MAX]) {
     struct stat st;
     if (fstat(folder, &st) < 0) return false;
     snprintf(ret, KNOWN_NAME_MAX, "%llx-%llx-%llx", (unsigned long long) st.st_dev,
@@ -36,17 +36,17 @@ void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
     struct known_head head = {.tree = *tree};
     char name[KNOWN_NAME_MAX];
     struct buf b;
-    if (!name_for(folder, only, name) || !read_boot(&head)) return;
+    if (!cache_file_name(folder, only, name) || !read_boot(&head)) return;
     buf_init(&b, KNOWN_MAX);
     buf_add(&b, &head, sizeof head);
     for (uint32_t i = 0; i < n; i++) buf_add(&b, &found[i].inode->stamp, sizeof(struct stamp));
     if (snapstore__add_sum(&b) == 0 && snapdir_put(shelf, shelf->known, name, b.data, b.len) < 0)
-        (void) unlinkat(shelf->known, name, 0); /* the disk is full: it can do without */
+        (void) unlinkat(shelf->known, name, 0); /* the cache is optional */
     buf_fini(&b);
 }
 
-static bool recall_pieces(const struct chunks *chunks, struct inode *i,
-                          const struct listing_head *h) {
+static bool load_cached_pieces(const struct chunks *chunks, struct inode *i,
+                               const struct listing_head *h) {
     size_t n;
     const struct listing_piece *p = listing_pieces(h, &n);
     struct span **tail = &i->spans;
@@ -66,8 +66,8 @@ static bool recall_pieces(const struct chunks *chunks, struct inode *i,
     return true;
 }
 
-static void recall(const struct chunks *chunks, struct source *s, const struct stamp *stamp,
-                   const struct listing_head *h) {
+static void load_cached_inode(const struct chunks *chunks, struct source *s,
+                              const struct stamp *stamp, const struct listing_head *h) {
     struct inode *i = scan_inode(s, stamp->dev, stamp->ino);
     if (!i || i->head.mode) return;
     i->head = *h;
@@ -75,7 +75,7 @@ static void recall(const struct chunks *chunks, struct source *s, const struct s
     size_t extra = (size_t) i->head.xattrs_len + i->head.data_len;
     if (extra && !(i->extra = mem_dup(listing_xattrs(h), extra))) return;
     s->extra_bytes += extra;
-    if (recall_pieces(chunks, i, h)) i->stamp = *stamp;
+    if (load_cached_pieces(chunks, i, h)) i->stamp = *stamp;
 }
 
 uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
@@ -85,7 +85,7 @@ uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     struct known_head head, now = {0};
     struct stamp stamp;
     size_t len;
-    if (!name_for(s->folder, s->only, name) ||
+    if (!cache_file_name(s->folder, s->only, name) ||
         fd_read_file(c->shelf.known, name, KNOWN_MAX, &data, &len) < 0 || len < sizeof head ||
         snapstore__check_sum(data, len) < 0)
         return 0;
@@ -97,7 +97,7 @@ uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     for (uint32_t i = 0; i < l.n; i++) {
         memcpy(&stamp, data + sizeof head + i * sizeof stamp, sizeof stamp);
         if (stamp.trusted && l.entries[i].head->mode)
-            recall(c->chunks, s, &stamp, l.entries[i].head);
+            load_cached_inode(c->chunks, s, &stamp, l.entries[i].head);
     }
     return l.bytes;
 }

@@ -26,7 +26,7 @@ static int mark_tree(const struct snapdir *s, struct chunks *chunks, const struc
     auto_listing struct listing l = {0};
     bool complete = true;
     int r = snapdir_read_tree(s, id, &l, err);
-    if (r == -EBADMSG) return 0; /* nothing can be had of it */
+    if (r == -EBADMSG) return 0; /* a corrupt tree keeps no chunks alive */
     for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(&l, &k);) {
         uint32_t number = chunks_find(chunks, k.id, k.len);
         if (number != CHUNK_NONE) chunks->all[number].used = true;
@@ -36,8 +36,8 @@ static int mark_tree(const struct snapdir *s, struct chunks *chunks, const struc
     return r == 0 && complete ? sweep_loose(s, id, err) : r;
 }
 
-static int judge_tree(struct chunks *chunks, const struct snapstore_sweep *what, const char *name,
-                      struct snapstore_swept *swept, struct err *err) {
+static int mark_or_remove_tree(struct chunks *chunks, const struct snapstore_sweep *what,
+                               const char *name, struct snapstore_swept *swept, struct err *err) {
     const struct snapdir *s = chunks->shelf;
     struct snapstore_id id;
     struct stat st;
@@ -66,7 +66,7 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
     if (r < 0) err_set(err, r, "cannot read the snapshot store");
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         r = snapdir_check_cancel(s, err);
-        if (r == 0) r = judge_tree(chunks, what, names.v[i], swept, err);
+        if (r == 0) r = mark_or_remove_tree(chunks, what, names.v[i], swept, err);
     }
     strv_fini(&names);
     if (r == 0 && fsync(s->trees) < 0)
@@ -74,7 +74,7 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
     return r;
 }
 
-static int sweep_leavings(const struct snapdir *s, struct err *err) {
+static int sweep_leftovers(const struct snapdir *s, struct err *err) {
     struct strv names = {0};
     int r = snapdir_names(s->work, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
@@ -96,7 +96,7 @@ int snapstore_sweep(const struct snapstore *s, const struct snapstore_sweep *wha
     }
     if (r == 0) r = chunks_open(&shelf, &chunks, err);
     if (r == 0) r = sweep_trees(chunks, what, &swept, err);
-    if (r == 0) r = sweep_leavings(&shelf, err);
+    if (r == 0) r = sweep_leftovers(&shelf, err);
     if (r == 0) r = chunks_prune(chunks, err);
     if (r < 0) return r;
     for (const struct chunk *k = chunks->all; k < chunks->all + chunks->n; k++)

@@ -12,8 +12,8 @@
 enum { THREADS_MIN = 2, THREADS_MAX = 8, WAITING_MAX = 32 };
 
 struct worker {
-    struct thread_pool *crew;
-    struct chunk_io hand;
+    struct thread_pool *pool;
+    struct chunk_io io;
     pthread_t thread;
 };
 
@@ -22,7 +22,7 @@ struct thread_pool {
     bool obey_quotas;
     struct worker workers[THREADS_MAX];
     size_t n_workers;
-    pthread_mutex_t lock; /* for all below */
+    pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t given, done;
     struct crew_job waiting[WAITING_MAX];
     size_t n_given, n_taken, n_done;
@@ -30,15 +30,15 @@ struct thread_pool {
     struct err failure;
 };
 
-/* Called with the lock, which it gives up meanwhile. */
+/* Called with the lock held. Releases it while the job runs. */
 static void run_next(struct worker *w) {
-    struct thread_pool *c = w->crew;
+    struct thread_pool *c = w->pool;
     struct crew_job job = c->waiting[c->n_taken++ % WAITING_MAX];
     struct err err = {0};
     bool skip = c->failure.code || c->ending;
     pthread_mutex_unlock(&c->lock);
     int r = skip ? 0 : snapdir_check_cancel(c->shelf, &err);
-    if (!skip && r == 0) r = job.run(&job, &w->hand, &err);
+    if (!skip && r == 0) r = job.run(&job, &w->io, &err);
     fd_close(&job.fd);
     pthread_mutex_lock(&c->lock);
     err.code = r;
@@ -47,9 +47,9 @@ static void run_next(struct worker *w) {
     if (c->n_given - c->n_taken <= WAITING_MAX / 2) pthread_cond_signal(&c->done);
 }
 
-static void *work(void *arg) {
+static void *worker_main(void *arg) {
     struct worker *w = arg;
-    struct thread_pool *c = w->crew;
+    struct thread_pool *c = w->pool;
     if (c->obey_quotas) sys_obey_quotas(true);
     pthread_mutex_lock(&c->lock);
     while (c->n_taken < c->n_given || !c->ending) {
@@ -69,13 +69,13 @@ static size_t threads_wanted(void) {
     return n < THREADS_MAX ? (size_t) n : THREADS_MAX;
 }
 
-static int hire(struct thread_pool *c) {
+static int start_worker(struct thread_pool *c) {
     struct worker *w = &c->workers[c->n_workers];
-    w->crew = c;
-    int r = chunk_io_init(&w->hand, c->shelf);
-    if (r == 0) r = -pthread_create(&w->thread, NULL, work, w);
+    w->pool = c;
+    int r = chunk_io_init(&w->io, c->shelf);
+    if (r == 0) r = -pthread_create(&w->thread, NULL, worker_main, w);
     if (r < 0)
-        chunk_io_fini(&w->hand);
+        chunk_io_fini(&w->io);
     else
         c->n_workers++;
     return r;
@@ -91,7 +91,7 @@ int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_poo
                               .given = PTHREAD_COND_INITIALIZER,
                               .done = PTHREAD_COND_INITIALIZER};
     int r = 0;
-    for (size_t n = threads_wanted(); r == 0 && n > 0; n--) r = hire(c);
+    for (size_t n = threads_wanted(); r == 0 && n > 0; n--) r = start_worker(c);
     if (r < 0) {
         thread_pool_free(c);
         return err_set(err, r, "cannot start threads");
@@ -132,7 +132,7 @@ void thread_pool_free(struct thread_pool *c) {
     pthread_mutex_unlock(&c->lock);
     for (size_t i = 0; i < c->n_workers; i++) {
         pthread_join(c->workers[i].thread, NULL);
-        chunk_io_fini(&c->workers[i].hand);
+        chunk_io_fini(&c->workers[i].io);
     }
     mem_free(c);
 }
