@@ -20,7 +20,8 @@ const char *host_of(const char *address, char ret[static HOST_MAX], const char *
     return ret;
 }
 
-/* Link-local ones say nothing without their device, and multicast ones are of no machine. */
+/* Rejects IPv6 link-local addresses, which need an interface, and multicast and IPv4-mapped
+ * ones. */
 bool host_to_ip(const char *host, struct host_ip *ret) {
     struct in_addr v4;
     struct in6_addr v6;
@@ -43,7 +44,7 @@ const char *host_from_ip(const struct host_ip *ip, char buf[static HOST_IP_MAX])
     return buf;
 }
 
-/* --- the kernel's view --- */
+/* --- local addresses --- */
 
 union address {
     struct sockaddr any;
@@ -51,11 +52,11 @@ union address {
     struct sockaddr_in6 v6;
 };
 
-/* Any port will do where nothing is sent. Of several addresses others are told the one that stays, and not
- * a temporary one, which privacy makes anew each day (IPV6_PREFER_SRC_PUBLIC of the kernel's header). */
+/* No packet is sent, so any port works. PREFER_PUBLIC is IPV6_PREFER_SRC_PUBLIC: the advertised
+ * address must be stable, not a temporary privacy address. */
 enum { DISCARD = 9, PREFER_PUBLIC = 2 };
 
-static socklen_t fill(union address *a, const struct host_ip *ip, uint16_t port) {
+static socklen_t fill_sockaddr(union address *a, const struct host_ip *ip, uint16_t port) {
     *a = (union address){.v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)}};
     if (host_is_v6(ip)) {
         memcpy(&a->v6.sin6_addr, ip->v6, sizeof ip->v6);
@@ -71,7 +72,7 @@ bool host_source_ip(const char *host, struct host_ip *ret) {
     union address a;
     *ret = (struct host_ip){0};
     if (!host_to_ip(host, &ip)) return false;
-    socklen_t len = fill(&a, &ip, DISCARD);
+    socklen_t len = fill_sockaddr(&a, &ip, DISCARD);
     auto_fd int fd = socket(a.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 #ifdef IPV6_ADDR_PREFERENCES /* not on macOS */
     int which = PREFER_PUBLIC;
@@ -90,7 +91,7 @@ bool host_is_local(const char *host) {
     struct host_ip ip;
     union address a;
     if (!host_to_ip(host, &ip)) return true;
-    socklen_t len = fill(&a, &ip, 0);
+    socklen_t len = fill_sockaddr(&a, &ip, 0);
     auto_fd int fd = socket(a.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     return fd < 0 || bind(fd, &a.any, len) == 0;
 }

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { SITE = 16 }; /* a subnet is mostly a part of a site, which is behind the default route */
+enum {
+    SITE_PREFIX_LEN = 16
+}; /* subnets within one /16 are merged, as they usually belong to one site */
 
 const struct reach_range host_subnets_ranges[HOST_SUBNETS_RANGES] = {
     {0x0a000000, 8}, {0x64400000, 10}, {0xc6120000, 15}, {0xac100000, 12}, {0xc0a80000, 16}};
@@ -13,35 +15,36 @@ static uint32_t mask(uint32_t prefix_len) {
     return prefix_len ? UINT32_MAX << (32 - prefix_len) : 0;
 }
 
-static bool same(uint32_t a, uint32_t b, uint32_t prefix_len) {
+static bool same_prefix(uint32_t a, uint32_t b, uint32_t prefix_len) {
     return ((a ^ b) & mask(prefix_len)) == 0;
 }
 
-static uint32_t least(uint32_t a, uint32_t b) {
+static uint32_t min_u32(uint32_t a, uint32_t b) {
     return a < b ? a : b;
 }
 
 bool host_subnet_overlaps(const struct host_subnet *r, uint32_t subnet, uint32_t prefix_len) {
-    return same(r->subnet, subnet, least(r->prefix_len, prefix_len));
+    return same_prefix(r->subnet, subnet, min_u32(r->prefix_len, prefix_len));
 }
 
-/* A grows until it holds B. */
-static void cover(struct host_subnet *a, const struct host_subnet *b) {
-    a->prefix_len = least(a->prefix_len, b->prefix_len);
-    while (!same(a->subnet, b->subnet, a->prefix_len)) a->prefix_len--;
+/* Shortens A's prefix until A contains B. */
+static void widen_to_cover(struct host_subnet *a, const struct host_subnet *b) {
+    a->prefix_len = min_u32(a->prefix_len, b->prefix_len);
+    while (!same_prefix(a->subnet, b->subnet, a->prefix_len)) a->prefix_len--;
     a->subnet &= mask(a->prefix_len);
 }
 
-static void add(struct host_subnets *l, struct host_subnet r) {
+static void insert_merged(struct host_subnets *l, struct host_subnet r) {
     size_t n = 0;
     for (size_t i = 0; i < l->n; i++) {
         const struct host_subnet *other = &l->v[i];
-        if (!same(other->subnet, r.subnet, least(SITE, least(other->prefix_len, r.prefix_len)))) {
+        if (!same_prefix(other->subnet, r.subnet,
+                         min_u32(SITE_PREFIX_LEN, min_u32(other->prefix_len, r.prefix_len)))) {
             l->v[n++] = *other;
             continue;
         }
         if (other->prefix_len <= r.prefix_len) memcpy(r.by, other->by, sizeof r.by);
-        cover(&r, other);
+        widen_to_cover(&r, other);
     }
     ensure(n < HOST_SUBNETS_MAX);
     for (l->n = n + 1; n > 0 && l->v[n - 1].subnet > r.subnet; n--) l->v[n] = l->v[n - 1];
@@ -60,6 +63,6 @@ void host_subnets_add(struct host_subnets *l, uint32_t subnet, uint32_t prefix_l
             part.subnet = range->subnet;
             part.prefix_len = range->prefix_len;
         }
-        add(l, part);
+        insert_merged(l, part);
     }
 }

@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-/* Edits between A and B (an exchange of neighbours counts one), at most LIMIT + 1. */
+/* Edit distance, where swapping adjacent characters is one edit. Returns LIMIT + 1 for long
+ * strings. */
 static unsigned distance(const char *a, const char *b, unsigned limit) {
     enum { MAX = 40 };
     size_t n = strlen(a), m = strlen(b);

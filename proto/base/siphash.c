@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* By the paper of Aumasson and Bernstein, with one round for each word and three at the end. */
+/* SipHash-1-3, from the paper by Aumasson and Bernstein. */
 #include "siphash.h"
 
 #include <endian.h>

@@ -11,15 +11,15 @@
 
 enum { REPLACEMENT = 0xfffd, HIGH = 0xd800, LOW = 0xdc00, SURROGATES_END = 0xe000, GROWTH = 3 };
 
-static char *put(char *to, uint32_t c) {
-    size_t behind = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+static char *put_utf8(char *to, uint32_t c) {
+    size_t trailing = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
     static const unsigned char lead[] = {0, 0xc0, 0xe0, 0xf0};
-    *to++ = (char) (lead[behind] | c >> 6 * behind);
-    while (behind--) *to++ = (char) (0x80 | (c >> 6 * behind & 0x3f));
+    *to++ = (char) (lead[trailing] | c >> 6 * trailing);
+    while (trailing--) *to++ = (char) (0x80 | (c >> 6 * trailing & 0x3f));
     return to;
 }
 
-/* The character of UTF-16 at S, and its length in bytes. */
+/* Decodes one UTF-16 character into *RET, and returns its length in bytes. */
 static size_t from_utf16(const unsigned char *s, size_t n, bool little, uint32_t *ret) {
     uint32_t unit[2] = {0};
     for (size_t i = 0; i < 2 && 2 * i + 1 < n; i++)
@@ -46,7 +46,7 @@ static char *convert(const char *text, size_t n, char *to, int *ret_bad) {
                         : str_utf8(text + at, n - at, &c);
         if (!k) c = REPLACEMENT;
         if (c == REPLACEMENT) *ret_bad = 1;
-        to = put(to, c);
+        to = put_utf8(to, c);
         at += k ? k : 1;
     }
     *to = 0;
@@ -55,15 +55,14 @@ static char *convert(const char *text, size_t n, char *to, int *ret_bad) {
 
 int text_to_utf8(char **text, size_t *n) {
     int bad = 0;
-    bool marked = *n && (unsigned char) **text >= 0xef;
-    if (!marked && str_is_utf8(*text, *n)) return 0;
-    char *now =
-        mem_alloc(*n * GROWTH + 1); /* at once: it may be a secret, and growing leaves copies */
-    if (!now) return -ENOMEM;
-    size_t len = (size_t) (convert(*text, *n, now, &bad) - now);
+    bool may_have_bom = *n && (unsigned char) **text >= 0xef;
+    if (!may_have_bom && str_is_utf8(*text, *n)) return 0;
+    char *converted = mem_alloc(*n * GROWTH + 1); /* realloc could leave copies of a secret */
+    if (!converted) return -ENOMEM;
+    size_t len = (size_t) (convert(*text, *n, converted, &bad) - converted);
     explicit_bzero(*text, *n);
     mem_free(*text);
-    *text = now;
+    *text = converted;
     *n = len;
     return bad;
 }

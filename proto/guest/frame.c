@@ -21,8 +21,8 @@ void guest_channel_fini(struct guest_channel *c) {
     buf_fini(&c->out);
 }
 
-/* The first N bytes are done with. A buffer that one large frame has made is given back. */
-static void drop(struct buf *b, size_t *n) {
+/* Discards the first *N bytes. Frees an emptied buffer that a large frame has enlarged. */
+static void consume(struct buf *b, size_t *n) {
     if (*n == b->len && b->cap > KEEP_BYTES)
         buf_fini(b);
     else
@@ -32,7 +32,7 @@ static void drop(struct buf *b, size_t *n) {
 
 int guest_channel_read(struct guest_channel *c) {
     char bytes[8 << 10];
-    drop(&c->in, &c->taken);
+    consume(&c->in, &c->taken);
     for (size_t all = 0; all < READ_BYTES;) {
         ssize_t n = read(c->fd, bytes, sizeof bytes);
         if (n < 0 && errno == EINTR) continue;
@@ -45,7 +45,7 @@ int guest_channel_read(struct guest_channel *c) {
     return 0;
 }
 
-static size_t announced(const char *at) {
+static size_t frame_length(const char *at) {
     const unsigned char *p = (const unsigned char *) at;
     return (size_t) p[0] | (size_t) p[1] << 8 | (size_t) p[2] << 16 | (size_t) p[3] << 24;
 }
@@ -55,7 +55,7 @@ int guest_channel_next(struct guest_channel *c, const ProtobufCMessageDescriptor
     size_t have = c->in.len - c->taken;
     if (have < GUEST_PREFIX) return 0;
     const char *at = c->in.data + c->taken;
-    size_t n = announced(at);
+    size_t n = frame_length(at);
     if (n > c->frame_max)
         return err_say(err, -EMSGSIZE, "a frame of %zu bytes, more than %zu", n, c->frame_max);
     if (have - GUEST_PREFIX < n) return 0;
@@ -68,7 +68,7 @@ int guest_channel_next(struct guest_channel *c, const ProtobufCMessageDescriptor
 
 int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m) {
     size_t n = protobuf_c_message_get_packed_size(m);
-    if (c->sent) drop(&c->out, &c->sent);
+    if (c->sent) consume(&c->out, &c->sent);
     if (n > GUEST_DOWN_MAX) return -EMSGSIZE;
     if (c->out.len + GUEST_PREFIX + n > c->out.max) return -ENOBUFS;
     auto_free uint8_t *frame = mem_alloc(GUEST_PREFIX + n);
@@ -86,6 +86,6 @@ int guest_channel_flush(struct guest_channel *c) {
         if (n <= 0) return n < 0 ? -errno : -EPIPE;
         c->sent += (size_t) n;
     }
-    if (c->sent) drop(&c->out, &c->sent);
+    if (c->sent) consume(&c->out, &c->sent);
     return 0;
 }

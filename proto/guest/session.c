@@ -17,12 +17,12 @@ const struct guest_process *guest_session_find(const struct guest_session *s, ui
     return NULL;
 }
 
-static struct guest_process *find(struct guest_session *s, uint64_t number) {
+static struct guest_process *find_process(struct guest_session *s, uint64_t number) {
     const struct guest_process *p = guest_session_find(s, number);
     return p ? &s->processes[p - s->processes] : NULL;
 }
 
-static int add(struct guest_session *s, uint64_t number, struct err *err) {
+static int add_process(struct guest_session *s, uint64_t number, struct err *err) {
     for (size_t i = 0; i < array_len(s->processes); i++) {
         if (s->processes[i].used) continue;
         s->processes[i] = (struct guest_process){
@@ -33,7 +33,7 @@ static int add(struct guest_session *s, uint64_t number, struct err *err) {
                    GUEST_PROCESSES_MAX - 1);
 }
 
-static int give(uint32_t *credit, uint32_t more, struct err *err) {
+static int add_credit(uint32_t *credit, uint32_t more, struct err *err) {
     if (more == 0 || more > GUEST_CREDIT_MAX - *credit)
         return err_say(err, -EPROTO, "invalid flow control credit of %u bytes with %u outstanding",
                        more, *credit);
@@ -41,22 +41,22 @@ static int give(uint32_t *credit, uint32_t more, struct err *err) {
     return 0;
 }
 
-/* --- down --- */
+/* --- host to guest --- */
 
-static int start(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
+static int start_workload(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->process != 0 || s->asked || !m->start->spec)
         return err_say(err, -EPROTO, "duplicate or invalid start request");
-    int r = add(s, 0, err);
+    int r = add_process(s, 0, err);
     s->asked = r == 0;
     return r;
 }
 
 static int begin_exec(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
-    const struct guest_process *workload = find(s, 0);
+    const struct guest_process *workload = find_process(s, 0);
     if (!workload || !workload->started) return err_say(err, -ESRCH, "the workload is not running");
     if (m->process <= s->last_exec)
         return err_say(err, -EPROTO, "an exec in the micro-VM reuses a process number");
-    int r = add(s, m->process, err);
+    int r = add_process(s, m->process, err);
     if (r == 0) s->last_exec = m->process;
     return r;
 }
@@ -77,35 +77,37 @@ static int check_size(const Orlop__GuestSize *z, struct err *err) {
     return err_say(err, -EPROTO, "invalid terminal size %u by %u", z->rows, z->cols);
 }
 
-static int to_process(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
-    struct guest_process *p = find(s, m->process);
-    bool was = m->process ? m->process <= s->last_exec : s->asked;
-    if (!p) return err_say(err, was ? -ESRCH : -EPROTO, "no such process");
+static int check_process_frame(struct guest_session *s, const Orlop__GuestDown *m,
+                               struct err *err) {
+    struct guest_process *p = find_process(s, m->process);
+    bool existed = m->process ? m->process <= s->last_exec : s->asked;
+    if (!p) return err_say(err, existed ? -ESRCH : -EPROTO, "no such process");
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_INPUT) return put_input(p, m->input.len, err);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CREDIT) return give(&p->output, m->credit, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CREDIT)
+        return add_credit(&p->output, m->credit, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESIZE) return check_size(m->resize, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_SIGNAL && m->signal >= 1 && m->signal <= SIGNAL_MAX)
         return 0;
     return err_say(err, -EPROTO, "unknown frame type or signal number");
 }
 
-/* To a copy of a machine, which knows of no workload yet. */
-static int greet_again(struct guest_session *s, struct err *err) {
+/* Sent to a VM that was cloned from a template, before it has a workload. */
+static int restart_handshake(struct guest_session *s, struct err *err) {
     if (s->asked)
         return err_say(err, -EPROTO, "handshake request after the micro-VM's workload started");
     s->greeted = false;
     return 0;
 }
 
-/* To a machine that was saved: of what it has had with another host only the workload is left. */
-static int resume(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
+/* Sent to a restored VM. Only the workload survives from its previous session. */
+static int resume_workload(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
     if (m->process != 0 || !m->resume->spec)
         return err_say(err, -EPROTO, "invalid request to resume a micro-VM");
     *s = (struct guest_session){.greeted = true, .asked = true};
-    return add(s, 0, err);
+    return add_process(s, 0, err);
 }
 
-static int ask_still(struct guest_session *s, struct err *err) {
+static int request_freeze(struct guest_session *s, struct err *err) {
     if (!s->asked) return err_say(err, -EPROTO, "no workload to freeze");
     s->stills++;
     return 0;
@@ -118,20 +120,20 @@ static int set_checking_idle(struct guest_session *s, bool checking, struct err 
 }
 
 int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m, struct err *err) {
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return greet_again(s, err);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume(s, m, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_GREET) return restart_handshake(s, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESUME) return resume_workload(s, m, err);
     if (!s->greeted)
         return err_say(err, -EPROTO, "the host sent a frame before the guest's handshake");
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return ask_still(s, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_STILL) return request_freeze(s, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE) return set_checking_idle(s, true, err);
-    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start(s, m, err);
+    if (m->what_case == ORLOP__GUEST_DOWN__WHAT_START) return start_workload(s, m, err);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_EXEC) return begin_exec(s, m, err);
-    return m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW ? 0 : to_process(s, m, err);
+    return m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW ? 0 : check_process_frame(s, m, err);
 }
 
-/* --- up --- */
+/* --- guest to host --- */
 
-static int greet(struct guest_session *s, const Orlop__GuestHello *h, struct err *err) {
+static int accept_hello(struct guest_session *s, const Orlop__GuestHello *h, struct err *err) {
     if (s->greeted) return err_say(err, -EPROTO, "the guest repeated its handshake");
     if (h->version != GUEST_VERSION)
         return err_say(err, -EPROTO, "the guest init uses protocol version %u, not %d", h->version,
@@ -164,27 +166,27 @@ static int take_failure(struct guest_process *p, const Orlop__KeeperFailure *f, 
     return 0;
 }
 
-static int of_started(struct guest_process *p, const Orlop__GuestUp *m, struct err *err) {
+static int check_running_frame(struct guest_process *p, const Orlop__GuestUp *m, struct err *err) {
     if (m->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT) return take_output(p, m->output.len, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_ERRORS) return take_output(p, m->errors.len, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_ENDED) return take_end(p, m->ended, err);
-    if (m->what_case == ORLOP__GUEST_UP__WHAT_CREDIT) return give(&p->input, m->credit, err);
+    if (m->what_case == ORLOP__GUEST_UP__WHAT_CREDIT) return add_credit(&p->input, m->credit, err);
     return err_say(err, -EPROTO, "unexpected frame for a running process");
 }
 
-static int take_still(struct guest_session *s, struct err *err) {
+static int accept_freeze_ack(struct guest_session *s, struct err *err) {
     if (!s->stills) return err_say(err, -EPROTO, "unexpected freeze acknowledgement");
     s->stills--;
     return 0;
 }
 
 int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct err *err) {
-    if (m->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return greet(s, m->hello, err);
-    if (m->what_case == ORLOP__GUEST_UP__WHAT_STILL) return take_still(s, err);
+    if (m->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return accept_hello(s, m->hello, err);
+    if (m->what_case == ORLOP__GUEST_UP__WHAT_STILL) return accept_freeze_ack(s, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_IDLE) return set_checking_idle(s, false, err);
-    struct guest_process *p = find(s, m->process);
+    struct guest_process *p = find_process(s, m->process);
     if (!p) return err_say(err, -EPROTO, "frame for an unknown process");
-    if (p->started) return of_started(p, m, err);
+    if (p->started) return check_running_frame(p, m, err);
     if (m->what_case == ORLOP__GUEST_UP__WHAT_FAILED) return take_failure(p, m->failed, err);
     if (m->what_case != ORLOP__GUEST_UP__WHAT_STARTED || m->started == 0)
         return err_say(err, -EPROTO, "unexpected frame for a starting process");

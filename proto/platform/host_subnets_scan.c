@@ -15,12 +15,12 @@
 #include "proto/base/str.h"
 
 enum {
-    WIDEST = 8, /* what is wider leads everywhere, as the two halves that a VPN has */
+    MIN_PREFIX_LEN = 8, /* shorter prefixes act as default routes, like a VPN's two /1s */
     ANSWER_MAX = 65536,
     RESOLV_MAX = 65536,
 };
 
-/* --- the kernel's routes: those of its addresses are among them -------------------------------- */
+/* --- kernel routes, which include the host's own addresses ------------------------------------ */
 
 struct route {
     uint32_t subnet, gateway, link;
@@ -47,7 +47,7 @@ static void parse_attributes(const char *at, size_t left, struct route *ret) {
     }
 }
 
-static void take_route(struct host_subnets *l, const char *body, size_t len) {
+static void add_route(struct host_subnets *l, const char *body, size_t len) {
     struct rtmsg m;
     struct route r = {0};
     char by[IF_NAMESIZE] = "a route";
@@ -58,13 +58,13 @@ static void take_route(struct host_subnets *l, const char *body, size_t len) {
         return;
     parse_attributes(body + NLMSG_ALIGN(sizeof m), len - sizeof m, &r);
     if (r.link) (void) if_indextoname(r.link, by);
-    if (str_starts(by, "ol")) return; /* ours */
-    if (m.rtm_dst_len >= WIDEST) host_subnets_add(l, r.subnet, m.rtm_dst_len, by);
+    if (str_starts(by, "ol")) return; /* Orlop's own interfaces */
+    if (m.rtm_dst_len >= MIN_PREFIX_LEN) host_subnets_add(l, r.subnet, m.rtm_dst_len, by);
     if (r.has_gateway) host_subnets_add(l, r.gateway, 32, by);
 }
 
-/* True: that was the last one. */
-static bool take_answer(struct host_subnets *l, const char *at, size_t left, int *ret) {
+/* Returns true at the end of the dump. */
+static bool parse_response(struct host_subnets *l, const char *at, size_t left, int *ret) {
     struct nlmsghdr h;
     while (left >= sizeof h) {
         memcpy(&h, at, sizeof h);
@@ -73,7 +73,7 @@ static bool take_answer(struct host_subnets *l, const char *at, size_t left, int
         if (h.nlmsg_type == NLMSG_ERROR) *ret = -EIO;
         if (h.nlmsg_type == NLMSG_ERROR) return true;
         if (h.nlmsg_type == RTM_NEWROUTE)
-            take_route(l, at + NLMSG_HDRLEN, h.nlmsg_len - NLMSG_HDRLEN);
+            add_route(l, at + NLMSG_HDRLEN, h.nlmsg_len - NLMSG_HDRLEN);
         size_t step = NLMSG_ALIGN(h.nlmsg_len);
         if (step > left) break;
         at += step;
@@ -82,7 +82,7 @@ static bool take_answer(struct host_subnets *l, const char *at, size_t left, int
     return false;
 }
 
-static int look_at_routes(struct host_subnets *l) {
+static int scan_routes(struct host_subnets *l) {
     struct {
         struct nlmsghdr h;
         struct rtmsg m;
@@ -99,13 +99,13 @@ static int look_at_routes(struct host_subnets *l) {
         ssize_t n = recv(fd, answer, ANSWER_MAX, 0);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return n < 0 ? -errno : -EIO;
-        if (take_answer(l, answer, (size_t) n, &r)) return r;
+        if (parse_response(l, answer, (size_t) n, &r)) return r;
     }
 }
 
 /* --- resolvers ------------------------------------------------------------------------------- */
 
-static void look_at_resolvers(struct host_subnets *l, const char *path) {
+static void scan_resolvers(struct host_subnets *l, const char *path) {
     auto_free char *text = NULL;
     char word[64], address[64];
     uint32_t ip;
@@ -120,9 +120,9 @@ static void look_at_resolvers(struct host_subnets *l, const char *path) {
 
 int host_subnets_scan(struct host_subnets *ret, struct err *err) {
     *ret = (struct host_subnets){0};
-    int r = look_at_routes(ret);
+    int r = scan_routes(ret);
     if (r < 0) return err_set(err, r, "cannot list this node's IP routes");
-    look_at_resolvers(ret, "/etc/resolv.conf");
-    look_at_resolvers(ret, "/run/systemd/resolve/resolv.conf"); /* behind 127.0.0.53 */
+    scan_resolvers(ret, "/etc/resolv.conf");
+    scan_resolvers(ret, "/run/systemd/resolve/resolv.conf"); /* upstreams of 127.0.0.53 */
     return 0;
 }
