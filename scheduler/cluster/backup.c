@@ -16,7 +16,7 @@ enum { CHUNK = 256 << 10, BACKUP_MAX = 512 << 20 };
 
 static const char head[16] = "orlop backup 1\n";
 
-/* --- out ------------------------------------------------------------------------------------- */
+/* --- backup ----------------------------------------------------------------------------------- */
 
 struct backup {
     struct bus_stream *stream;
@@ -107,13 +107,13 @@ void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCM
     backup_pump(b, stream);
 }
 
-/* --- in -------------------------------------------------------------------------------------- */
+/* --- restore ---------------------------------------------------------------------------------- */
 
 struct restore {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     struct buf data;
-    uint64_t inc; /* before */
+    uint64_t inc; /* the incarnation before the restore */
     bool force, proposed;
 };
 

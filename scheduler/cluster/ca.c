@@ -26,9 +26,9 @@
 #include "scheduler/session/agents.h"
 #include "sign.h"
 
-/* --- what people see ------------------------------------------------------------------------- */
+/* --- cluster information ---------------------------------------------------------------------- */
 
-static unsigned count_of(const struct state *s, const char *ca) {
+static unsigned count_ca_users(const struct state *s, const char *ca) {
     const Orlop__StoredPrincipal *p;
     unsigned n = 0;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
@@ -46,7 +46,7 @@ static int fill_cas(const struct state *s, struct arena *a, Orlop__Cluster *m) {
         orlop__cluster_ca__init(out);
         out->name = ca->name;
         out->created_unix_ms = ca->created_unix_ms;
-        out->in_use = count_of(s, ca->name);
+        out->in_use = count_ca_users(s, ca->name);
     }
     return 0;
 }
@@ -116,7 +116,7 @@ static void new_ca_fini(struct new_ca *c) {
     cert_forget_key(c->key);
 }
 
-/* OLD: the one that it takes over from; NULL: none. */
+/* OLD is the CA being replaced, which cross-signs the new one, or NULL. */
 static int new_ca_init(struct new_ca *c, const Orlop__StoredCa *old, int64_t now_ms,
                        struct err *err) {
     *c = (struct new_ca){.m = ORLOP__STORED_CA__INIT};
@@ -137,7 +137,7 @@ static int new_ca_init(struct new_ca *c, const Orlop__StoredCa *old, int64_t now
 
 struct init_call {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     char address[sizeof((struct member *) 0)->address];
     char node[CERT_NAME_MAX + 1];
     bool proposed, again;
@@ -155,7 +155,7 @@ static void init_closed(void *ctx, struct bus_stream *stream, const struct err *
     init_free(c);
 }
 
-/* The name that this machine has already as a node, or else its host's. */
+/* Uses this machine's existing node name, or else its host name. */
 static void find_name(const struct sched *s, char ret[static CERT_NAME_MAX + 1]) {
     void *value;
     *ret = 0;
@@ -178,8 +178,9 @@ static int save_members(const struct init_call *c, const char *dir, struct err *
     return members_save(dir, &all, err);
 }
 
-/* SELF's next certificate into STATE/cluster. Its key stays: the log knows it, and where all were off until their
- * certificates had run out, nobody can write another one there before they are signed. */
+/* Issues SELF's next certificate into STATE/cluster. The key is reused because the log records it:
+ * if all certificates expired during an outage, no new key could be committed before they are
+ * renewed. */
 static int sign_own(const struct cluster *c, const Orlop__StoredPrincipal *self, struct err *err) {
     const struct state *s = &c->sched->state;
     auto_free char *cas = sign_trusted(s), *request = NULL, *cert = NULL;
@@ -201,19 +202,19 @@ static int write_files(struct init_call *c, struct err *err) {
     return r < 0 ? r : sign_own(cluster, self, err);
 }
 
-/* We say it from now on to those who come. */
-static void take_address(struct init_call *c) {
+/* Advertises the corrected address from now on. */
+static void adopt_address(struct init_call *c) {
     struct cluster *cluster = c->sched->cluster;
     snprintf(cluster->address, sizeof cluster->address, "%s", c->address);
     cluster__follow_table(cluster);
     if (c->stream) answer_cluster(c->sched, c->stream, false);
 }
 
-static void go_on(struct init_call *c) {
+static void finish_init(struct init_call *c) {
     struct err err = {0};
     int r = write_files(c, &err);
     if (!r) r = cluster_load(c->sched->cluster, &err);
-    if (!r) ca_turn(c->sched->cluster); /* our key into the log */
+    if (!r) ca_turn(c->sched->cluster); /* records this scheduler's key in the log */
     if (r < 0) log_error("cluster.init", "error=\"%s\"", err.text);
     if (c->stream && r < 0)
         bus_fail(c->stream, r, "%s", err.text);
@@ -226,15 +227,15 @@ static void init_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     c->proposed = false;
     if (status == 0 && c->again)
-        take_address(c);
+        adopt_address(c);
     else if (status == 0)
-        go_on(c);
+        finish_init(c);
     else if (c->stream)
         bus_fail(c->stream, status, "cannot write to the Raft log now; retry");
     init_free(c);
 }
 
-/* The first scheduler has no token, and no key that it would come back with. */
+/* The first scheduler joins without a token, so its join key is all zeros. */
 static int propose_init(struct init_call *c, struct err *err) {
     struct sched *s = c->sched;
     struct new_ca ca;
@@ -267,8 +268,9 @@ static int propose_init(struct init_call *c, struct err *err) {
     return r;
 }
 
-/* The only scheduler was told a wrong address, and nobody can find it: no other has one of it yet. */
-static bool corrects(const struct sched *s, const Orlop__ClusterInitRequest *q) {
+/* The only scheduler may correct its advertised address, since no other scheduler depends on it
+ * yet. */
+static bool is_address_correction(const struct sched *s, const Orlop__ClusterInitRequest *q) {
     const struct state *st = &s->state;
     return q->given && st->n_members == 1 && st->members[0].id == store_id(s->store) &&
            !str_eq(st->members[0].address, q->address);
@@ -291,7 +293,7 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
     static const struct bus_stream_ops ops = {.closed = init_closed};
     const Orlop__ClusterInitRequest *q = (const void *) req;
     struct err err = {0};
-    if (s->cluster->identity && !corrects(s, q)) {
+    if (s->cluster->identity && !is_address_correction(s, q)) {
         answer_cluster(s, stream, true);
         return;
     }
@@ -311,10 +313,10 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
         if (r < 0) bus_fail(stream, r, "%s", err.text);
         return;
     }
-    if (identities_ca(&s->state)) { /* the last one got so far; or this is from a backup */
+    if (identities_ca(&s->state)) { /* an interrupted init, or a restored backup */
         const Orlop__StoredPrincipal *first = identities_scheduler(&s->state);
         snprintf(c->node, sizeof c->node, "%s", first ? first->name : "");
-        go_on(c);
+        finish_init(c);
         return;
     }
     find_name(s, c->node);
@@ -335,7 +337,7 @@ static bool state_is_behind_files(const struct cluster *c) {
             identity_n_cas(c->identity) < map_len(&s->identities.cas));
 }
 
-static bool is_due(const struct cluster *c) {
+static bool renewal_is_due(const struct cluster *c) {
     const struct cert_info *i = identity_info(c->identity);
     const struct state *s = &c->sched->state;
     int64_t now_s = clock_unix_ms() / 1000;
@@ -344,13 +346,13 @@ static bool is_due(const struct cluster *c) {
            cert_is_past_half_life(i, now_s);
 }
 
-static bool is_judged(void *ctx, const struct bus_peer *p) {
+static bool is_peer_known(void *ctx, const struct bus_peer *p) {
     const Orlop__StoredPrincipal *row;
     return !*p->name || roles_find(ctx, p, &row, NULL) != -EAGAIN;
 }
 
 void ca_hang_up_unknown(struct cluster *c) {
-    bus_disconnect_unless(c->sched->bus, is_judged, c->sched);
+    bus_disconnect_unless(c->sched->bus, is_peer_known, c->sched);
 }
 
 static void renew_own(struct cluster *c, const Orlop__StoredPrincipal *self) {
@@ -372,7 +374,7 @@ static void ca_dropped(void *ctx, int status, uint64_t idx) {
     c->dropping = false;
 }
 
-static void drop_unused(struct cluster *c) {
+static void drop_unused_ca(struct cluster *c) {
     const struct state *s = &c->sched->state;
     size_t i = 0;
     if (map_len(&s->identities.cas) < 2 || !c->sched->ready || c->dropping) return;
@@ -389,10 +391,10 @@ void ca_turn(struct cluster *c) {
     const struct cert_info *own = identity_info(c->identity);
     const Orlop__StoredPrincipal *self = identities_find(&s->state, own->name);
     if (own->role != ROLE_SCHEDULER || !self || self->id != own->id) return;
-    if (is_due(c) && !state_is_behind_files(c)) renew_own(c, self);
+    if (renewal_is_due(c) && !state_is_behind_files(c)) renew_own(c, self);
     own = identity_info(c->identity);
     renew_note(s, self, own->issuer, own->key, true);
-    drop_unused(c);
+    drop_unused_ca(c);
     rekey_turn(c);
 }
 
@@ -400,7 +402,7 @@ void ca_turn(struct cluster *c) {
 
 struct rotate_call {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     bool proposed;
 };
 
@@ -416,14 +418,15 @@ static void rotate_closed(void *ctx, struct bus_stream *stream, const struct err
     rotate_free(c);
 }
 
-/* They would find out by themselves, in some minutes. */
-static void tell_nodes(struct sched *s) {
-    static const struct bus_stream_ops nobody = {0};
+/* Otherwise the nodes would notice the new CA only after several minutes. */
+static void request_node_renewals(struct sched *s) {
+    static const struct bus_stream_ops no_callbacks = {0};
     const char *name;
     struct bus_stream *out;
     for (size_t i = 0; map_next(&s->state.nodes, &i, &name, NULL);) {
         struct bus_conn *conn = agents_conn(s->agents, name);
-        if (conn) (void) !bus_request(conn, ORLOP__METHOD__RENEW, NULL, 0, &nobody, NULL, &out);
+        if (conn)
+            (void) !bus_request(conn, ORLOP__METHOD__RENEW, NULL, 0, &no_callbacks, NULL, &out);
     }
 }
 
@@ -431,7 +434,7 @@ static void rotate_applied(void *ctx, int status, uint64_t idx) {
     struct rotate_call *c = ctx;
     (void) idx;
     c->proposed = false;
-    if (status == 0) tell_nodes(c->sched);
+    if (status == 0) request_node_renewals(c->sched);
     if (c->stream && status == 0)
         answer_cluster(c->sched, c->stream, false);
     else if (c->stream)
@@ -461,7 +464,7 @@ void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     struct err err = {0};
     (void) req;
     if (!identities_ca(&s->state) || map_len(&s->state.identities.cas) == IDENTITIES_CAS_MAX) {
-        ca_show(s, stream, req); /* it is under way, or there is nothing to change */
+        ca_show(s, stream, req); /* a rotation is in progress, or there is no CA */
         return;
     }
     struct rotate_call *c = mem_zalloc(sizeof *c);

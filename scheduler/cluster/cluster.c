@@ -27,10 +27,11 @@ static void on_turn(struct sched_waiter *w) {
     ca_turn(c);
 }
 
-/* Of a machine that was demoted the agent gets a node's certificate: the next process is a bystander. */
+/* After a demotion the agent installs a node certificate. The scheduler then exits, and restarts as
+ * a worker stub. */
 static void on_minute(void *ctx) {
     struct cluster *c = ctx;
-    if (c->renewed) ca_hang_up_unknown(c); /* those whose handshake was under way then */
+    if (c->renewed) ca_hang_up_unknown(c); /* peers that were mid-handshake at the renewal */
     c->renewed = false;
     if (worker_stub_needed(&c->sched->paths))
         (void) kill(getpid(), SIGTERM);
@@ -49,15 +50,17 @@ static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
     return member_list_get(ctx, a);
 }
 
-/* The book is ahead of the state while the log is replayed: after a join, and after a restart until there is a leader. */
+/* The saved member list is ahead of the state while the log is replayed: after a join, and after a
+ * restart until there is a leader. */
 static bool joined_later(const struct sched *s, const char *name) {
     const struct member *m = member_list_find(s->cluster, 0, name);
     return m && m->id >= s->state.next_member;
 }
 
-/* --- life ------------------------------------------------------------------------------------ */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
-/* A member of several reads its log only once another one leads: who has lost the key is to know before. */
+/* Reports a missing log key at startup. In a multi-member cluster the log is not read until a
+ * leader is elected. */
 static int expect_key(const struct cluster *c, struct err *err) {
     bool member = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
     int r = member && c->sched->seal ? seal_expect_key(c->sched->seal, err) : 0;
@@ -110,9 +113,9 @@ bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), 
     return true;
 }
 
-/* --- what schedulers ask each other ---------------------------------------------------------- */
+/* --- requests between schedulers -------------------------------------------------------------- */
 
-/* A number is believed only to whom the book has under the name of its certificate. */
+/* The claimed Raft ID must match the member list's entry for the name in the peer's certificate. */
 void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__RaftOpen *open = (const void *) req;
     const struct cluster *c = s->cluster;

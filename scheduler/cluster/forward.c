@@ -19,8 +19,8 @@ static const char *unreachable_voter(const struct cluster *c, const struct store
     return NULL;
 }
 
-static void say_nobody_leads(const struct cluster *c, struct bus_stream *stream,
-                             const struct store_view *v) {
+static void fail_no_leader(const struct cluster *c, struct bus_stream *stream,
+                           const struct store_view *v) {
     const char *unreachable = unreachable_voter(c, v);
     unsigned voters = 0, heard = 0;
     for (size_t i = 0; i < v->n; i++) {
@@ -57,17 +57,19 @@ bool cluster_lacks_leader(const struct cluster *c) {
     return cluster_lacks_quorum(&v);
 }
 
-/* The log says so unless it is far behind, and the leader itself unless its greeting is still under way. */
+/* Checks both sources: the local log may be far behind, and the leader's hello response may still
+ * be pending. */
 bool cluster_leader_checks_callers(const struct cluster *c) {
     struct store_view v = {0};
     if (c->sched->store) store_get_view(c->sched->store, &v);
     return c->sched->state.rules >= RULES_ASKERS || peers_checks_callers(c, v.leader);
 }
 
-/* What needs no role counts for nobody's share, and the way to the leader is everybody's: so each address has a pace.
- * The HTTP API's worker bounds its strangers itself: with one pace for all of them, each could keep the others out. */
-static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t method,
-                     const uint8_t *body, size_t len) {
+/* Requests that need no role are charged to no tenant, but share the connection to the leader, so
+ * they are rate limited per address (per /64 for IPv6). The HTTP API worker limits its own clients:
+ * one shared limit would let any of them lock out the rest. */
+static bool passes_rate_limit(struct cluster *c, const struct bus_conn *from, uint32_t method,
+                              const uint8_t *body, size_t len) {
     struct host_ip ip = bus_conn_peer_ip(from);
     char who[HOST_IP_MAX];
     const struct bus_peer peer = bus_conn_peer(from);
@@ -80,8 +82,9 @@ static bool may_pass(struct cluster *c, const struct bus_conn *from, uint32_t me
     return cert_limit_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
 }
 
-/* Tenants and nodes pay for their bytes. A viewer has no share: with its largest request the queue stays below what the bus takes. */
-static bool has_room(const struct bus_conn *leader, const struct bus_conn *from) {
+/* Tenants and nodes are charged for their bytes, but viewers are not. This bound keeps the queue
+ * below the bus's limit, even after a viewer's largest request. */
+static bool has_queue_space(const struct bus_conn *leader, const struct bus_conn *from) {
     enum { VIEWERS_QUEUE = 4 << 20 };
     return bus_conn_peer(from).role != ROLE_VIEWER || bus_conn_queued(leader) < VIEWERS_QUEUE;
 }
@@ -105,23 +108,23 @@ static struct bus_conn *find_relay(const struct cluster *c, const struct store_v
 
 static void forward_request(struct cluster *c, struct bus_stream *stream, uint32_t method,
                             const uint8_t *body, size_t len, bool may_relay) {
-    static const struct bus_stream_ops nobody = {0};
+    static const struct bus_stream_ops no_callbacks = {0};
     struct store_view v = {0};
     struct bus_stream *out;
     if (c->sched->store) store_get_view(c->sched->store, &v);
     struct bus_conn *leader = v.leader && v.leader != v.self ? peers_conn(c, v.leader) : NULL;
     if (!leader && may_relay) leader = find_relay(c, &v);
     if (!leader) {
-        say_nobody_leads(c, stream, &v);
+        fail_no_leader(c, stream, &v);
         return;
     }
-    if (!has_room(leader, bus_stream_conn(stream)) ||
-        !may_pass(c, bus_stream_conn(stream), method, body, len) ||
-        bus_request(leader, method, body, len, &nobody, NULL, &out) < 0) {
+    if (!has_queue_space(leader, bus_stream_conn(stream)) ||
+        !passes_rate_limit(c, bus_stream_conn(stream), method, body, len) ||
+        bus_request(leader, method, body, len, &no_callbacks, NULL, &out) < 0) {
         bus_fail(stream, -EAGAIN, "cannot forward more requests to the leader now; retry");
         return;
     }
-    bus_stream_accept(stream, &nobody, NULL);
+    bus_stream_accept(stream, &no_callbacks, NULL);
     bus_relay(stream, out);
 }
 

@@ -26,8 +26,8 @@ static bool is_free(const struct state *s, const char *name) {
     return !identities_find(s, name) && !state_node(s, name);
 }
 
-/* Everything else becomes '-'; people come as user@host. */
-static size_t clean(const char *wanted, char ret[static CERT_NAME_MAX + 1]) {
+/* Replaces invalid characters with '-'. '@' is allowed because users are named user@host. */
+static size_t sanitize_name(const char *wanted, char ret[static CERT_NAME_MAX + 1]) {
     size_t n = 0;
     for (; wanted[n] && n < CERT_NAME_MAX - SUFFIX_MAX; n++) {
         bool good = isalnum((unsigned char) wanted[n]) || strchr("-_.@", wanted[n]);
@@ -39,7 +39,7 @@ static size_t clean(const char *wanted, char ret[static CERT_NAME_MAX + 1]) {
 }
 
 bool join_name(const struct state *s, const char *wanted, char ret[static CERT_NAME_MAX + 1]) {
-    size_t n = clean(wanted, ret);
+    size_t n = sanitize_name(wanted, ret);
     for (unsigned i = 2; !is_free(s, ret); i++) {
         if (i > JOIN_NAMES_MAX) return false;
         snprintf(ret + n, SUFFIX_MAX + 1, "-%u", i);
@@ -51,7 +51,7 @@ bool join_name(const struct state *s, const char *wanted, char ret[static CERT_N
 
 struct join_call {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     bool proposed, keeps_key;
     unsigned tries;
     uint8_t hash[TOKEN_HASH_LEN], key[CERT_KEY_LEN];
@@ -71,8 +71,9 @@ static void join_closed(void *ctx, struct bus_stream *stream, const struct err *
     join_free(c);
 }
 
-/* P has its certificate and what else it needs; a scheduler the log's KEY as well. */
-static void welcome(struct join_call *c, const Orlop__StoredPrincipal *p) {
+/* Sends P its certificate, the CAs and the member list. A scheduler also gets the log's encryption
+ * keys. */
+static void send_join_response(struct join_call *c, const Orlop__StoredPrincipal *p) {
     struct sched *s = c->sched;
     Orlop__JoinAnswer m = ORLOP__JOIN_ANSWER__INIT;
     uint8_t key[SEAL_KEY_LEN];
@@ -117,14 +118,14 @@ static void join_applied(void *ctx, int status, uint64_t idx) {
     join_free(c);
 }
 
-static int propose(struct join_call *c) {
+static int propose_principal(struct join_call *c) {
     char name[CERT_NAME_MAX + 1];
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
     if (!join_name(&c->sched->state, c->wanted, name)) return -ENOSPC;
     if (getrandom(&p.id, sizeof p.id, 0) != sizeof p.id) return -EIO;
     p.name = name;
-    p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* the token's own word counts */
+    p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* apply uses the token's role */
     p.key = (ProtobufCBinaryData){sizeof c->key, c->key};
     p.ca = identities_ca(&c->sched->state)->name;
     if (c->keeps_key && c->sched->state.rules >= RULES_ONE_KEY) {
@@ -140,8 +141,8 @@ static int propose(struct join_call *c) {
     return r;
 }
 
-/* A request to join proves nothing of who sends it: whoever has seen one can repeat it. The certificate is of no use
- * to him, but a scheduler is told the log's key as well. */
+/* Anyone who has seen a certificate request can replay it. The certificate is useless without the
+ * private key, but a scheduler's response also has the log key, so it needs a scheduler token. */
 static int may_repeat(const Orlop__StoredPrincipal *p, const Orlop__StoredToken *t,
                       struct err *why) {
     if (role_of_name(p->role) != ROLE_SCHEDULER || role_of_name(t->role) == ROLE_SCHEDULER)
@@ -151,8 +152,9 @@ static int may_repeat(const Orlop__StoredPrincipal *p, const Orlop__StoredToken 
         "this node started joining as a scheduler, but the token is not a scheduler token");
 }
 
-/* The key is in the log: by this request, or by one that was cut short, whose token may be used up. Else it is
- * proposed; when somebody else was faster with the name or the token, this looks again. */
+/* Responds if the key is already in the log, from this request or an interrupted one whose token
+ * may be spent. Otherwise proposes it and runs again, since a concurrent join may take the name or
+ * token. */
 static void try_join(struct join_call *c) {
     const struct state *s = &c->sched->state;
     const Orlop__StoredToken *t;
@@ -162,18 +164,18 @@ static void try_join(struct join_call *c) {
     ProtobufCBinaryData hash = {sizeof c->hash, c->hash};
     int r = identities_admit(s, hash, sched_now_ms(c->sched), &t, &err);
     if (p && t && (r = may_repeat(p, t, &err)) == 0) {
-        welcome(c, p);
+        send_join_response(c, p);
         return;
     }
     if (!r) r = identities_have_room(s, t->tenant, &err);
     if (!r && ++c->tries > TRIES_MAX)
         r = err_say(&err, -EAGAIN, "too many concurrent joins, or the cluster is full; retry");
-    if (!r && (r = propose(c)) < 0)
+    if (!r && (r = propose_principal(c)) < 0)
         (void) err_say(&err, r, "the scheduler cannot accept changes now; nothing was changed");
     if (r < 0) bus_fail(c->stream, r, "%s", err.text);
 }
 
-/* 0: the token is good. *RET: also one that was used up, or has run out. */
+/* Returns 0 if the token is valid. *RET is also set for a spent or expired token. */
 static int find_token(struct sched *s, const uint8_t *secret, uint8_t hash[static TOKEN_HASH_LEN],
                       const Orlop__StoredToken **ret, struct err *why) {
     token_hash(secret, hash);
@@ -193,10 +195,11 @@ bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
     return invited;
 }
 
-/* A join may be repeated, and is a signature each time. */
-static bool has_turn(struct sched *s, const Orlop__StoredToken *t, bool over) {
+/* Joins can be repeated and each costs a signature, so spent tokens and tenants' tokens are rate
+ * limited. */
+static bool passes_rate_limit(struct sched *s, const Orlop__StoredToken *t, bool spent) {
     char id[TOKEN_ID_MAX], who[TENANT_NAME_MAX + TOKEN_ID_MAX + 1];
-    if (!over && !*t->tenant) return true;
+    if (!spent && !*t->tenant) return true;
     snprintf(who, sizeof who, "%s %s", t->tenant, *t->tenant ? "" : token_id(t->hash.data, id));
     return cert_limit_admits(&s->cluster->strangers, who, clock_mono_ns());
 }
@@ -218,12 +221,13 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, -EINVAL, "invalid token: the secret must be %d bytes", TOKEN_SECRET_LEN);
         return;
     }
-    /* First what is cheap. One that was used may be that of a join that was cut short. */
+    /* Cheap checks come first. A spent token is not rejected yet: this may be the retry of an
+     * interrupted join. */
     const Orlop__StoredToken *t;
     int r = find_token(s, q->secret.data, c->hash, &t, &err);
     if (!t)
         bus_fail(stream, r, "%s", err.text);
-    else if (!has_turn(s, t, r < 0))
+    else if (!passes_rate_limit(s, t, r < 0))
         bus_fail(stream, -EAGAIN, "too many join requests with this kind of token; retry");
     else if (cert_request_key(c->request, c->key, &err) < 0)
         bus_fail(stream, -EBADMSG, "%s", err.text);

@@ -10,8 +10,8 @@
 
 enum { ANSWER_BYTES = 1 << 20 };
 
-static int fill(const struct cluster *c, const struct store_view *v, struct arena *a,
-                Orlop__MemberListAnswer *ret) {
+static int fill_members(const struct cluster *c, const struct store_view *v, struct arena *a,
+                        Orlop__MemberListAnswer *ret) {
     const Orlop__Members *m = member_list_get(c, a);
     Orlop__MemberInfo *infos = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *infos);
     ret->members = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *ret->members);
@@ -39,7 +39,7 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     arena_init(&a, ANSWER_BYTES);
     if (s->store) store_get_view(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_note(&v, text, sizeof text);
-    if (fill(s->cluster, &v, &a, &m) < 0)
+    if (fill_members(s->cluster, &v, &a, &m) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_respond_pb(stream, &m.base);
@@ -50,7 +50,7 @@ void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMes
 
 struct removal {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     uint64_t id;
     bool proposed;
 };

@@ -25,8 +25,8 @@ static const struct store_member *in_raft(const struct store_view *v, uint64_t i
     return NULL;
 }
 
-/* An even number of voters survives no more than one less: a learner becomes a voter together with
- * another one, or when it makes the number odd. */
+/* An even number of voters adds no fault tolerance, so learners are promoted in pairs, or singly to
+ * make the number odd. */
 static bool may_promote(const struct store_view *v) {
     size_t voters = 0, learners = 0;
     for (size_t i = 0; i < v->n; i++) {
@@ -61,7 +61,7 @@ static void on_step(void *ctx, int status) {
     if (status == 0) members_turn(c);
 }
 
-static void nothing(void *ctx) {
+static void ignore_transfer(void *ctx) {
     (void) ctx;
 }
 
@@ -69,7 +69,7 @@ static void take_step(struct cluster *c, const struct step *step) {
     static const char *const names[] = {"", "add", "learn", "promote", "remove"};
     struct store *s = c->sched->store;
     int r = step->what == STORE_REMOVE && step->id == store_id(s)
-                ? store_transfer(s, nothing, NULL)
+                ? store_transfer(s, ignore_transfer, NULL)
                 : store_change(s, step->what, step->id, on_step, c);
     if (r == 0)
         log_info("cluster.change", "member=%lu what=%s", (unsigned long) step->id,
@@ -112,7 +112,7 @@ void members_turn(struct cluster *c) {
 
 struct hello {
     struct cluster *cluster;
-    struct bus_stream *stream; /* NULL: who asked is gone */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
     char node[sizeof((struct member *) 0)->node];
     bool proposed;
 };
@@ -129,7 +129,7 @@ static void hello_closed(void *ctx, struct bus_stream *stream, const struct err 
     hello_free(h);
 }
 
-static void welcome(struct cluster *c, struct bus_stream *stream, const struct member *m) {
+static void send_welcome(struct cluster *c, struct bus_stream *stream, const struct member *m) {
     struct arena a;
     Orlop__MemberWelcome w = ORLOP__MEMBER_WELCOME__INIT;
     arena_init(&a, 1 << 20);
@@ -146,7 +146,7 @@ static void hello_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     h->proposed = false;
     if (h->stream && status == 0 && m)
-        welcome(h->cluster, h->stream, m);
+        send_welcome(h->cluster, h->stream, m);
     else if (h->stream)
         bus_fail(h->stream, status < 0 ? -EAGAIN : -EKEYREVOKED,
                  status < 0 ? "cannot update the member list now; retry"
@@ -177,8 +177,9 @@ static void propose_hello(struct cluster *c, struct bus_stream *stream, const ch
     if (r < 0) bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now");
 }
 
-/* Who has moved is to be found before a leader can write it down: it may be needed for one. */
-static void note_address(struct cluster *c, const char *node, const Orlop__MemberHello *m) {
+/* Uses a peer's new address before it is committed, because that peer may be needed to elect a
+ * leader. */
+static void update_peer_address(struct cluster *c, const char *node, const Orlop__MemberHello *m) {
     for (size_t i = 0; i < c->n_book; i++) {
         struct member *b = &c->book[i];
         if (!m->id || b->id != m->id || !str_eq(b->node, node) || str_eq(b->address, m->address))
@@ -188,9 +189,9 @@ static void note_address(struct cluster *c, const char *node, const Orlop__Membe
     }
 }
 
-/* Who has moved does not answer where it was: this is a copy. It asks again, and so does one whose
- * old connection has not been missed yet. */
-static bool answers_elsewhere(const struct cluster *c, const char *node, const char *address) {
+/* A scheduler that is still connected at its old address has been cloned, not moved. One that did
+ * move retries until the stale connection times out. */
+static bool is_connected_elsewhere(const struct cluster *c, const char *node, const char *address) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         const struct peer *p = &c->peers[i];
         if (p->up && str_eq(p->member.node, node)) return !str_eq(p->member.address, address);
@@ -202,14 +203,14 @@ void members_hello(struct sched *sched, struct bus_stream *stream, const Protobu
     const Orlop__MemberHello *m = (const void *) req;
     struct cluster *c = sched->cluster;
     struct bus_peer who = bus_conn_peer(bus_stream_conn(stream));
-    if (m->id && answers_elsewhere(c, who.name, m->address)) {
+    if (m->id && is_connected_elsewhere(c, who.name, m->address)) {
         bus_fail(stream, -EEXIST,
                  "another node is already named %s; a cloned machine must join with its own "
                  "identity (orlop join --again)",
                  who.name);
         return;
     }
-    note_address(c, who.name, m);
+    update_peer_address(c, who.name, m);
     const struct state *s = &c->sched->state;
     if (m->id && s->n_members && m->id < s->next_member && !state_member(s, m->id)) {
         bus_fail(stream, -EKEYREVOKED, "%s is no longer a scheduler of this cluster", who.name);
@@ -217,8 +218,8 @@ void members_hello(struct sched *sched, struct bus_stream *stream, const Protobu
     }
     const struct member *known = state_member_on(s, who.name);
     if (known && known->id == m->id && str_eq(known->address, m->address))
-        welcome(c, stream, known);
-    else if (!c->sched->ready || s->n_members == 0) /* our own row is the first */
+        send_welcome(c, stream, known);
+    else if (!c->sched->ready || s->n_members == 0) /* the leader adds itself first */
         bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
     else
         propose_hello(c, stream, who.name, m);
@@ -226,7 +227,7 @@ void members_hello(struct sched *sched, struct bus_stream *stream, const Protobu
 
 /* --- our own hello --------------------------------------------------------------------------- */
 
-static void take_number(struct cluster *c, const Orlop__MemberWelcome *w) {
+static void adopt_member_id(struct cluster *c, const Orlop__MemberWelcome *w) {
     struct err err = {0};
     int r = store_join(c->log_dir, w->id, &err);
     if (r == 0) r = members_save(c->dir, w->members, &err);
@@ -242,32 +243,32 @@ static void take_number(struct cluster *c, const Orlop__MemberWelcome *w) {
     peers_connect(c);
 }
 
-static void greeted(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
+static void on_welcome(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
     struct cluster *c = ctx;
     struct arena a;
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
     if (w && w->hears_askers) peers_set_checks_callers(c, bus_stream_conn(stream));
-    if (w && w->id && w->members && member_list_is_joining(c) && !c->closing) take_number(c, w);
+    if (w && w->id && w->members && member_list_is_joining(c) && !c->closing) adopt_member_id(c, w);
     arena_fini(&a);
 }
 
-/* Who has no vote takes the last leader for the present one for ever. */
-static bool is_led(const struct store_view *v) {
+/* Also checks that the leader is reachable, because a non-voter never forgets the last one. */
+static bool has_live_leader(const struct store_view *v) {
     const struct store_member *leader = in_raft(v, v->leader);
     return leader && leader->heard;
 }
 
-/* We were removed, or the others are: `orlop recover` must not be used while a majority goes on, but
- * who leads or follows is not ended by it. */
-static void stand_back(struct cluster *c, const char *why) {
+/* A peer says that this scheduler was removed. That is ignored while there is a leader, so that a
+ * mistaken `orlop recover` on a minority cannot stop the majority. */
+static void retire_if_leaderless(struct cluster *c, const char *why) {
     struct store_view v = {0};
     if (!c->sched->store || c->removed) return;
     store_get_view(c->sched->store, &v);
     log_error("cluster.removed", "why=\"%s\" next=\"%s\"", why,
-              is_led(&v) ? "ignore it, as this scheduler has a leader"
-                         : "this scheduler stops participating");
-    if (is_led(&v)) return;
+              has_live_leader(&v) ? "ignore it, as this scheduler has a leader"
+                                  : "this scheduler stops participating");
+    if (has_live_leader(&v)) return;
     c->removed = true;
     store_retire(c->sched->store);
     peers_close(c);
@@ -278,13 +279,14 @@ static void greeting_closed(void *ctx, struct bus_stream *stream, const struct e
     struct cluster *c = ctx;
     (void) stream;
     if (err->code == -EKEYREVOKED)
-        stand_back(c, err->text);
+        retire_if_leaderless(c, err->text);
     else if (err->code && err->code != -EAGAIN && err->code != -ECONNRESET)
         log_warn("cluster.hello", "error=\"%s\"", err->text);
 }
 
-/* Others find us by another address when ours is no longer of this machine. */
-static void look_where_we_are(struct cluster *c, const struct member *other) {
+/* If the advertised address is no longer local, switches to the source address of the route to
+ * OTHER. */
+static void update_own_address(struct cluster *c, const struct member *other) {
     char host[HOST_MAX], there[HOST_MAX], text[HOST_IP_MAX], moved[sizeof c->address];
     struct host_ip here;
     const char *port;
@@ -307,7 +309,7 @@ static int send_hello(struct cluster *c, const struct member *other, struct bus_
                       const struct bus_stream_ops *ops) {
     Orlop__MemberHello m = ORLOP__MEMBER_HELLO__INIT;
     struct bus_stream *stream;
-    look_where_we_are(c, other);
+    update_own_address(c, other);
     m.id = member_list_is_joining(c) ? 0 : store_id(c->sched->store);
     m.address = c->address;
     return bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, ops, c, &stream);
@@ -325,7 +327,7 @@ static void id_request_closed(void *ctx, struct bus_stream *stream, const struct
 /* Only the leader assigns an id, and a joining scheduler does not know the leader, so it asks every peer. It asks one at a
  * time, because a second id would invalidate the first. */
 static void request_id(struct cluster *c, size_t first_peer) {
-    static const struct bus_stream_ops ops = {.data = greeted, .closed = id_request_closed};
+    static const struct bus_stream_ops ops = {.data = on_welcome, .closed = id_request_closed};
     if (!member_list_is_joining(c) || c->closing) return;
     for (size_t i = first_peer; i < STATE_MEMBERS_MAX && !c->asking; i++) {
         const struct peer *p = &c->peers[i];
@@ -335,7 +337,7 @@ static void request_id(struct cluster *c, size_t first_peer) {
 }
 
 void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.data = greeted, .closed = greeting_closed};
+    static const struct bus_stream_ops ops = {.data = on_welcome, .closed = greeting_closed};
     if (member_list_is_joining(c))
         request_id(c, 0);
     else if (c->sched->store)

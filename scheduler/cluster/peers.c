@@ -22,21 +22,21 @@ static void connect_store(struct cluster *c, const struct peer *p, struct bus_co
     if (c->sched->store && p->member.id) store_connect(c->sched->store, p->member.id, conn);
 }
 
-static bool is_answered_by(const struct peer *p, const struct bus_conn *conn) {
+static bool has_expected_identity(const struct peer *p, const struct bus_conn *conn) {
     struct bus_peer who = bus_conn_peer(conn);
     return bus_conn_is_up(conn) && who.role == ROLE_SCHEDULER && str_eq(who.name, p->member.node);
 }
 
 static bool takes_requests(const struct peer *p) {
-    return p->up && p->requests && is_answered_by(p, p->requests);
+    return p->up && p->requests && has_expected_identity(p, p->requests);
 }
 
 static void on_up(void *ctx, struct bus_conn *conn) {
     struct cluster *c = ctx;
     struct peer *p = peer_of(c, conn);
-    if (!p) return; /* hung up meanwhile */
+    if (!p) return; /* closed meanwhile, or the request connection */
     struct bus_peer who = bus_conn_peer(conn);
-    if (!is_answered_by(p, conn)) {
+    if (!has_expected_identity(p, conn)) {
         log_warn("cluster.peer", "address=\"%s\" wanted=\"%s\" answers=\"%s\" role=%s",
                  p->member.address, p->member.node, who.name, role_name(who.role));
         return;
@@ -61,7 +61,7 @@ static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
 
 static const struct bus_conn_ops ops = {.up = on_up, .down = on_down};
 
-/* NULL: it is tried again. */
+/* Returns NULL on failure. on_beat retries. */
 static struct bus_conn *dial_one(struct cluster *c, const struct peer *p) {
     char url[sizeof p->member.address + 8];
     struct err err = {0};
@@ -89,9 +89,9 @@ static void dial(struct cluster *c, struct peer *p) {
     dial_requests(c, p);
 }
 
-static void hang_up(struct cluster *c, struct peer *p) {
+static void disconnect_peer(struct cluster *c, struct peer *p) {
     struct bus_conn *conn = p->conn;
-    p->conn = NULL; /* its last callbacks concern nobody */
+    p->conn = NULL; /* so that its remaining callbacks are ignored */
     connect_store(c, p, NULL);
     if (conn) bus_conn_close(conn);
     close_requests(p);
@@ -100,7 +100,7 @@ static void hang_up(struct cluster *c, struct peer *p) {
 static bool is_heard(const struct store_view *v, uint64_t id) {
     for (size_t i = 0; i < v->n; i++)
         if (v->members[i].id == id) return v->members[i].heard;
-    return true; /* not of Raft yet: it has nothing to say */
+    return true; /* not a Raft member yet, so silence is expected */
 }
 
 static void on_beat(void *ctx) {
@@ -111,13 +111,13 @@ static void on_beat(void *ctx) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
         if (!*p->member.node) continue;
-        int64_t patience = p->up ? PEERS_DIAL_MS + STORE_SILENT_MS : PEERS_DIAL_MS;
+        int64_t timeout_ms = p->up ? PEERS_DIAL_MS + STORE_SILENT_MS : PEERS_DIAL_MS;
         if (p->up) c->ops->peer_beat(c, &p->member, p->conn);
         if (p->up && !takes_requests(p) && now - p->requests_ms >= PEERS_DIAL_MS)
             dial_requests(c, p);
-        if (p->conn && now - p->since_ms < patience) continue;
+        if (p->conn && now - p->since_ms < timeout_ms) continue;
         if (p->conn && p->up && is_heard(&v, p->member.id)) continue;
-        hang_up(c, p);
+        disconnect_peer(c, p);
         dial(c, p);
     }
     c->ops->beat(c);
@@ -128,13 +128,13 @@ static bool is_wanted(const struct cluster *c, const struct peer *p) {
     return m && m->id == p->member.id && str_eq(m->address, p->member.address);
 }
 
-static struct peer *free_place(struct cluster *c, const struct member *m) {
-    struct peer *place = NULL;
+static struct peer *free_slot(struct cluster *c, const struct member *m) {
+    struct peer *slot = NULL;
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
-        if (str_eq(c->peers[i].member.node, m->node)) return NULL; /* has one */
-        if (!*c->peers[i].member.node && !place) place = &c->peers[i];
+        if (str_eq(c->peers[i].member.node, m->node)) return NULL; /* already has a slot */
+        if (!*c->peers[i].member.node && !slot) slot = &c->peers[i];
     }
-    return place;
+    return slot;
 }
 
 void peers_sync(struct cluster *c) {
@@ -142,14 +142,14 @@ void peers_sync(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
         if (!*p->member.node || is_wanted(c, p)) continue;
-        hang_up(c, p);
+        disconnect_peer(c, p);
         *p = (struct peer){0};
     }
     for (size_t i = 0; i < c->n_book; i++) {
         const struct member *m = &c->book[i];
         if (!*m->address || str_eq(m->node, member_list_self(c))) continue;
         any = true;
-        struct peer *p = free_place(c, m);
+        struct peer *p = free_slot(c, m);
         if (!p) continue;
         p->member = *m;
         dial(c, p);
@@ -171,7 +171,7 @@ void peers_follow(struct cluster *c) {
             struct peer *p = &c->peers[k];
             if (v.members[i].id != last || p->member.id != last || !p->up) continue;
             if (v.members[i].silent_ms < PEERS_LED_MS) continue;
-            hang_up(c, p);
+            disconnect_peer(c, p);
             dial(c, p);
         }
 }
@@ -182,7 +182,7 @@ void peers_connect(struct cluster *c) {
 }
 
 void peers_close(struct cluster *c) {
-    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) hang_up(c, &c->peers[i]);
+    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) disconnect_peer(c, &c->peers[i]);
 }
 
 void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn) {

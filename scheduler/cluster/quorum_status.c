@@ -49,5 +49,5 @@ const char *cluster_role_on(const struct sched *s, const struct store_view *v, c
         if (!v->members[i].heard) return "silent";
         return v->members[i].role == STORE_VOTER ? "follower" : "learner";
     }
-    return m ? "learner" : ""; /* Raft's members follow the table */
+    return m ? "learner" : ""; /* in the member table, but not yet added to Raft */
 }

@@ -24,7 +24,7 @@ static bool is_heard(const struct store_view *v, uint64_t id) {
     return false;
 }
 
-/* "m2, m3", those that Q does not name. */
+/* Lists the other schedulers that Q does not name, such as "m2, m3". */
 static void list_unnamed(const struct cluster *c, const Orlop__MemberRecoverRequest *q,
                          struct buf *ret) {
     for (size_t i = 0; i < c->n_book; i++) {
@@ -34,8 +34,8 @@ static void list_unnamed(const struct cluster *c, const Orlop__MemberRecoverRequ
     }
 }
 
-static int check(const struct cluster *c, const struct store_view *v,
-                 const Orlop__MemberRecoverRequest *q, struct err *why) {
+static int check_recovery(const struct cluster *c, const struct store_view *v,
+                          const Orlop__MemberRecoverRequest *q, struct err *why) {
     if (v->n < 2) return err_say(why, -EINVAL, "nothing to recover: this is the only scheduler");
     if (v->leader)
         return err_say(why, -EINVAL,
@@ -65,7 +65,7 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
     struct store_view v = {0};
     struct err why = {0};
     if (s->store) store_get_view(s->store, &v);
-    int r = check(s->cluster, &v, (const void *) req, &why);
+    int r = check_recovery(s->cluster, &v, (const void *) req, &why);
     if (r == 0 && bus_conn_peer(bus_stream_conn(stream)).uid == (uid_t) -1)
         r = err_say(&why, -EPERM,
                     "a scheduler without a quorum cannot check for revoked certificates; run "
@@ -77,5 +77,5 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
     }
     log_warn("cluster.recover", "next=\"restart as the only scheduler\"");
     bus_respond_pb(stream, &m.base);
-    (void) raise(SIGTERM); /* the end in order; the anchor starts the next one */
+    (void) raise(SIGTERM); /* shut down cleanly; the anchor restarts the scheduler */
 }

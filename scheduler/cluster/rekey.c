@@ -19,7 +19,7 @@
 #include "scheduler/core/roles.h"
 #include "scheduler/raft/store.h"
 
-static void propose_name(struct cluster *c) {
+static void propose_key_name(struct cluster *c) {
     uint8_t name[SEAL_NAME_LEN];
     Orlop__EntryCa e = ORLOP__ENTRY_CA__INIT;
     seal_name(c->rekey.key, name);
@@ -29,7 +29,7 @@ static void propose_name(struct cluster *c) {
     if (r < 0) log_debug("log.key", "error=%d next=\"retry\"", r);
 }
 
-static void on_told(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_key_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct cluster *c = ctx;
     (void) stream;
     if (err->code) c->rekey.failed = true;
@@ -38,10 +38,10 @@ static void on_told(void *ctx, struct bus_stream *stream, const struct err *err)
         c->rekey.told = err->code;
     }
     if (--c->rekey.open || c->closing) return;
-    if (!c->rekey.failed && c->sched->ready) propose_name(c);
+    if (!c->rekey.failed && c->sched->ready) propose_key_name(c);
 }
 
-/* Who has the older CA's key can still answer under any name: only the log knows the keys of members. */
+/* A holder of the old CA's key can forge any name, so the peer's key is checked against the log. */
 static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
     const struct member *m = member_list_find(c, 0, node);
     struct bus_conn *conn = m ? peers_conn(c, m->id) : NULL;
@@ -52,7 +52,7 @@ static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
 }
 
 /* Schedulers that have joined and are not in Raft yet count, too: they will read the log. */
-static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t *i) {
+static const Orlop__StoredPrincipal *next_other_scheduler(const struct cluster *c, size_t *i) {
     const Orlop__StoredPrincipal *p;
     while ((p = identities_next(&c->sched->state.identities.principals, i)))
         if (!p->removed_unix_ms && role_of_name(p->role) == ROLE_SCHEDULER &&
@@ -61,7 +61,7 @@ static const Orlop__StoredPrincipal *next_other(const struct cluster *c, size_t 
     return NULL;
 }
 
-/* One for each CA, however often it is tried. */
+/* Generates one key per CA, and reuses it on retries. */
 static int make_key(struct cluster *c, const char *ca, struct err *err) {
     if (!str_eq(c->rekey.ca, ca) && getrandom(c->rekey.key, SEAL_KEY_LEN, 0) != SEAL_KEY_LEN)
         return err_set(err, -EIO, "cannot generate a key");
@@ -69,25 +69,25 @@ static int make_key(struct cluster *c, const char *ca, struct err *err) {
     return seal_add(c->sched->seal, c->rekey.key, err);
 }
 
-static void tell_all(struct cluster *c) {
-    static const struct bus_stream_ops ops = {.closed = on_told};
+static void send_key_to_all(struct cluster *c) {
+    static const struct bus_stream_ops ops = {.closed = on_key_sent};
     const Orlop__StoredPrincipal *p;
     struct bus_stream *out;
     Orlop__LogKey m = ORLOP__LOG_KEY__INIT;
     m.key = (ProtobufCBinaryData){SEAL_KEY_LEN, c->rekey.key};
     c->rekey.failed = false;
-    for (size_t i = 0; (p = next_other(c, &i));) {
+    for (size_t i = 0; (p = next_other_scheduler(c, &i));) {
         struct bus_conn *conn = conn_of(c, p->name);
         int r = conn ? bus_request_pb(conn, ORLOP__METHOD__LOG_KEY, &m.base, &ops, c, &out) : -1;
         c->rekey.open += r == 0;
         c->rekey.failed = c->rekey.failed || r < 0;
     }
-    if (!c->rekey.open && !c->rekey.failed) propose_name(c); /* there is no other one */
+    if (!c->rekey.open && !c->rekey.failed) propose_key_name(c); /* this is the only scheduler */
 }
 
-static bool are_there(const struct cluster *c) {
+static bool all_connected(const struct cluster *c) {
     const Orlop__StoredPrincipal *p;
-    for (size_t i = 0; (p = next_other(c, &i));)
+    for (size_t i = 0; (p = next_other_scheduler(c, &i));)
         if (!conn_of(c, p->name)) return false;
     return true;
 }
@@ -97,20 +97,21 @@ void rekey_turn(struct cluster *c) {
     struct err err = {0};
     int r = 0;
     if (!c->sched->seal) return;
-    if (ca->log_key.len == SEAL_NAME_LEN) { /* of a backup: another cluster's, and not here */
+    if (ca->log_key.len == SEAL_NAME_LEN) { /* ENOKEY after restoring another cluster's backup */
         r = seal_use(c->sched->seal, ca->log_key.data, &err);
         if (r < 0 && r != -ENOKEY) log_warn("log.key", "error=\"%s\"", err.text);
         return;
     }
-    if (!ca->new_log_key || !c->sched->ready || c->rekey.open || !are_there(c)) return;
+    if (!ca->new_log_key || !c->sched->ready || c->rekey.open || !all_connected(c)) return;
     r = make_key(c, ca->name, &err);
     if (r < 0)
         log_warn("log.key", "error=\"%s\" next=\"keep the current key\"", err.text);
     else
-        tell_all(c);
+        send_key_to_all(c);
 }
 
-/* Not of a scheduler that is not known here, as Raft is: a forged one would fill the disk with keys. */
+/* Unlike Raft traffic, this requires a scheduler that the local state knows. A forged one could
+ * fill the disk with keys. */
 void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__LogKey *m = (const void *) req;
     const Orlop__Empty yes = ORLOP__EMPTY__INIT;

@@ -19,23 +19,23 @@
 #include "scheduler/core/roles.h"
 #include "sign.h"
 
-enum { KEYS_SAID_MAX = 2 }; /* that who asks has, and that it gets */
+enum { NOTE_KEYS_MAX = 2 }; /* the caller's current key and its new one */
 
 struct note {
-    const char *ca; /* "": as it was */
-    ProtobufCBinaryData keys[KEYS_SAID_MAX];
+    const char *ca; /* "": unchanged */
+    ProtobufCBinaryData keys[NOTE_KEYS_MAX];
     size_t n_keys;
-    bool keeps; /* the first of them, and has no other */
+    bool keeps; /* keys[0] is the member's only, permanent key */
 };
 
-static bool keys_count(const struct sched *s) {
+static bool keys_are_tracked(const struct sched *s) {
     return s->state.rules >= RULES_KEYS_KNOWN;
 }
 
-/* --- into the log ---------------------------------------------------------------------------- */
+/* --- recording a member's CA and keys in the log ---------------------------------------------- */
 
-static int propose(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n,
-                   sched_cb cb, void *ctx) {
+static int propose_note(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n,
+                        sched_cb cb, void *ctx) {
     Orlop__StoredPrincipal m = *p;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
     m.ca = (char *) (uintptr_t) n->ca;
@@ -46,9 +46,9 @@ static int propose(struct sched *s, const Orlop__StoredPrincipal *p, const struc
     return sched_propose_one(s, ORLOP__ENTRY__WHAT_PRINCIPAL, &e, cb, ctx);
 }
 
-/* -EAGAIN: nobody leads, as far as is known. */
-static int tell_leader(const struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n,
-                       const struct bus_stream_ops *ops, void *ctx) {
+/* Returns -EAGAIN if no leader is known or connected. */
+static int send_note_to_leader(const struct sched *s, const Orlop__StoredPrincipal *p,
+                               const struct note *n, const struct bus_stream_ops *ops, void *ctx) {
     struct store_view v = {0};
     struct bus_stream *out;
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
@@ -62,10 +62,11 @@ static int tell_leader(const struct sched *s, const Orlop__StoredPrincipal *p, c
     return leader ? bus_request_pb(leader, ORLOP__METHOD__RENEW, &q.base, ops, ctx, &out) : -EAGAIN;
 }
 
-/* A note that is not in the log yet: each request of its member would make it again. */
+/* An uncommitted note. It is tracked so that the member's further requests do not propose it
+ * again. */
 struct open_note {
     struct cluster *cluster;
-    char what[CERT_NAME_MAX + sizeof " 111"]; /* whose it is, and what kind */
+    char what[CERT_NAME_MAX + sizeof " 111"]; /* the member's name and the kind of note */
 };
 
 static void note_free(struct open_note *o) {
@@ -78,20 +79,22 @@ static void note_applied(void *ctx, int status, uint64_t idx) {
     note_free(ctx);
 }
 
-static void note_told(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_note_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
     (void) stream, (void) err;
     note_free(ctx);
 }
 
 static int note_once(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n) {
-    static const struct bus_stream_ops ops = {.closed = note_told};
+    static const struct bus_stream_ops ops = {.closed = on_note_sent};
     struct open_note now = {.cluster = s->cluster};
     snprintf(now.what, sizeof now.what, "%s %d%d%d", p->name, *n->ca != 0, n->n_keys > 0, n->keeps);
     if (map_get(&s->cluster->notes, now.what)) return 0;
     struct open_note *o = mem_dup(&now, sizeof now);
     if (!o) return -ENOMEM;
     int r = map_set(&s->cluster->notes, o->what, o);
-    if (!r) r = s->ready ? propose(s, p, n, note_applied, o) : tell_leader(s, p, n, &ops, o);
+    if (!r)
+        r = s->ready ? propose_note(s, p, n, note_applied, o)
+                     : send_note_to_leader(s, p, n, &ops, o);
     if (r < 0) note_free(o);
     return r;
 }
@@ -102,7 +105,7 @@ void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca
     struct note n = {.ca = "", .keeps = keeps && s->state.rules >= RULES_ONE_KEY};
     if (identities_keeps_key(p)) n.keeps = false;
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
-    if (n.keeps || (keys_count(s) && !p->only_key.len && !identities_has_key(p, key)))
+    if (n.keeps || (keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key)))
         n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
     if (!*n.ca && !n.n_keys) return;
     int r = note_once(s, p, &n);
@@ -110,14 +113,15 @@ void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca
 }
 
 void renew_record_key(struct sched *s, const struct bus_peer *peer) {
-    if (peer->role == ROLE_NONE || !keys_count(s)) return;
+    if (peer->role == ROLE_NONE || !keys_are_tracked(s)) return;
     const Orlop__StoredPrincipal *p = identities_find(&s->state, peer->name);
     if (p && p->id == peer->id && !identities_knows_keys(p)) renew_note(s, p, "", peer->key, false);
 }
 
 /* --- certificates ---------------------------------------------------------------------------- */
 
-/* Who is given a certificate throws away the one that it has. */
+/* Refuses a certificate for a key that would be rejected, because the caller discards its working
+ * certificate. */
 static int check_request(const Orlop__StoredPrincipal *p, const char *request, struct err *why) {
     uint8_t key[CERT_KEY_LEN];
     if (!p->only_key.len) return 0;
@@ -129,9 +133,9 @@ static int check_request(const Orlop__StoredPrincipal *p, const char *request, s
         p->name);
 }
 
-/* REQUEST "": none is asked for. */
-static void answer(const struct sched *s, struct bus_stream *stream,
-                   const Orlop__StoredPrincipal *p, const char *request) {
+/* An empty REQUEST returns the CAs without a certificate. */
+static void send_response(const struct sched *s, struct bus_stream *stream,
+                          const Orlop__StoredPrincipal *p, const char *request) {
     Orlop__RenewAnswer m = ORLOP__RENEW_ANSWER__INIT;
     struct err err = {0};
     auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
@@ -150,18 +154,18 @@ static void answer(const struct sched *s, struct bus_stream *stream,
     bus_respond_pb(stream, &m.base);
 }
 
-/* One that waits for the log. */
+/* A renewal that waits for its log entry to commit. */
 struct renewal {
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: who asked is gone */
-    bool asked;                /* the log, or the leader */
+    struct bus_stream *stream; /* NULL once the caller has disconnected */
+    bool pending;              /* proposed, or forwarded to the leader */
     uint64_t id;
     char name[CERT_NAME_MAX + 1];
     char request[CERT_PEM_MAX];
 };
 
 static void renewal_free(struct renewal *c) {
-    if (!c->stream && !c->asked) mem_free(c);
+    if (!c->stream && !c->pending) mem_free(c);
 }
 
 static void renewal_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -172,34 +176,34 @@ static void renewal_closed(void *ctx, struct bus_stream *stream, const struct er
     renewal_free(c);
 }
 
-static void noted(struct renewal *c, int status) {
+static void finish_renewal(struct renewal *c, int status) {
     const Orlop__StoredPrincipal *p = identities_find(&c->sched->state, c->name);
-    c->asked = false;
+    c->pending = false;
     if (c->stream && status < 0)
         bus_fail(c->stream, -EAGAIN, "cannot issue a certificate now; retry");
     else if (c->stream && (!p || p->id != c->id))
         bus_fail(c->stream, -EKEYREVOKED, "%s was removed from this cluster", c->name);
     else if (c->stream)
-        answer(c->sched, c->stream, p, c->request);
+        send_response(c->sched, c->stream, p, c->request);
     renewal_free(c);
 }
 
-static void noted_here(void *ctx, int status, uint64_t idx) {
+static void on_renewal_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
-    noted(ctx, status);
+    finish_renewal(ctx, status);
 }
 
-static void noted_there(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_renewal_forwarded(void *ctx, struct bus_stream *stream, const struct err *err) {
     (void) stream;
-    noted(ctx, err->code);
+    finish_renewal(ctx, err->code);
 }
 
-/* N of P into the log, then the answer to REQUEST. */
-static void answer_later(struct sched *s, struct bus_stream *stream,
-                         const Orlop__StoredPrincipal *p, const struct note *n,
-                         const char *request) {
+/* Commits note N about P, then responds to REQUEST. */
+static void respond_after_commit(struct sched *s, struct bus_stream *stream,
+                                 const Orlop__StoredPrincipal *p, const struct note *n,
+                                 const char *request) {
     static const struct bus_stream_ops ops = {.closed = renewal_closed};
-    static const struct bus_stream_ops there = {.closed = noted_there};
+    static const struct bus_stream_ops forward_ops = {.closed = on_renewal_forwarded};
     struct renewal *c = mem_zalloc(sizeof *c);
     if (!c) {
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -211,21 +215,23 @@ static void answer_later(struct sched *s, struct bus_stream *stream,
     snprintf(c->name, sizeof c->name, "%s", p->name);
     snprintf(c->request, sizeof c->request, "%s", request);
     bus_stream_accept(stream, &ops, c);
-    int r = s->ready ? propose(s, p, n, noted_here, c) : tell_leader(s, p, n, &there, c);
-    c->asked = r == 0;
+    int r = s->ready ? propose_note(s, p, n, on_renewal_applied, c)
+                     : send_note_to_leader(s, p, n, &forward_ops, c);
+    c->pending = r == 0;
     if (r < 0) bus_fail(stream, -EAGAIN, "the cluster has no leader yet; retry");
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-/* Another scheduler says something of somebody. It can sign by itself, so it is given no certificate. */
-static void take_note(struct sched *s, struct bus_stream *stream, const struct bus_peer *peer,
-                      const Orlop__RenewRequest *q) {
+/* Another scheduler reports a member's CA or keys. It can sign certificates itself, so none is
+ * issued. */
+static void handle_peer_note(struct sched *s, struct bus_stream *stream,
+                             const struct bus_peer *peer, const Orlop__RenewRequest *q) {
     struct note n = {.ca = q->ca, .n_keys = q->n_keys, .keeps = q->keeps_key && q->n_keys};
     struct err why = {0};
     const Orlop__StoredPrincipal *p = identities_find(&s->state, q->name);
     int r = roles_check(s, peer, NEED_PEER, &why);
-    if (!r && (*q->request || n.n_keys > KEYS_SAID_MAX))
+    if (!r && (*q->request || n.n_keys > NOTE_KEYS_MAX))
         r = err_say(&why, -EPERM, "a member can only renew its own certificate");
     if (!r && !s->ready) r = err_say(&why, -EAGAIN, "this scheduler is not the leader");
     if (!r && !p) r = err_say(&why, -EKEYREVOKED, "%s was removed from this cluster", q->name);
@@ -236,13 +242,13 @@ static void take_note(struct sched *s, struct bus_stream *stream, const struct b
     if (str_eq(p->ca, n.ca) || !str_eq(identities_ca(&s->state)->name, n.ca)) n.ca = "";
     if (n.n_keys) memcpy(n.keys, q->keys, n.n_keys * sizeof *n.keys);
     if (*n.ca || n.n_keys)
-        answer_later(s, stream, p, &n, "");
+        respond_after_commit(s, stream, p, &n, "");
     else
-        answer(s, stream, p, "");
+        send_response(s, stream, p, "");
 }
 
-/* All people of a tenant have one share. */
-static int check_pace(struct sched *s, const Orlop__StoredPrincipal *p, struct err *why) {
+/* All users of a tenant share one rate limit. */
+static int check_rate_limit(struct sched *s, const Orlop__StoredPrincipal *p, struct err *why) {
     char who[CERT_NAME_MAX + TENANT_NAME_MAX];
     snprintf(who, sizeof who, "%s %s", p->tenant, *p->tenant ? "" : p->name);
     if (cert_limit_admits(&s->cluster->renewals, who, clock_mono_ns())) return 0;
@@ -257,11 +263,11 @@ void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     struct err why = {0};
     uint8_t key[CERT_KEY_LEN];
     if (*q->name) {
-        take_note(s, stream, &peer, q);
+        handle_peer_note(s, stream, &peer, q);
         return;
     }
     int r = roles_find(s, &peer, &p, &why);
-    if (!r && *q->request) r = check_pace(s, p, &why);
+    if (!r && *q->request) r = check_rate_limit(s, p, &why);
     if (!r && *q->request) r = cert_request_key(q->request, key, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
@@ -270,8 +276,8 @@ void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     renew_note(s, p, q->ca, peer.key, q->keeps_key);
     struct note n = {
         .ca = "", .keys = {{sizeof peer.key, peer.key}, {sizeof key, key}}, .n_keys = 2};
-    if (*q->request && keys_count(s) && !p->only_key.len && !identities_has_key(p, key))
-        answer_later(s, stream, p, &n, q->request);
+    if (*q->request && keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key))
+        respond_after_commit(s, stream, p, &n, q->request);
     else
-        answer(s, stream, p, q->request);
+        send_response(s, stream, p, q->request);
 }

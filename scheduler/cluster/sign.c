@@ -10,8 +10,8 @@
 
 enum { TRUSTED_MAX = IDENTITIES_CAS_MAX * CERT_PEM_MAX };
 
-/* The state's own time stands still while nothing is written: what it dates is old after quiet months,
- * and without new certificates nothing can be written. */
+/* Uses the wall clock, because the state's time advances only with writes. After idle months it
+ * would issue expired certificates, and no write could succeed without valid ones. */
 int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
                char **ret, struct err *err) {
     const Orlop__StoredCa *ca = identities_ca(s);

@@ -15,7 +15,7 @@
 #include "proto/identity/members.h"
 #include "scheduler/core/group.h"
 
-struct bystander {
+struct worker_stub {
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
     struct bus *bus;
     uv_signal_t signals[2];
@@ -30,8 +30,8 @@ bool worker_stub_needed(const struct paths *paths) {
     return node;
 }
 
-/* As the agent has heard last: "alpha (10.0.0.1:7670), beta (10.0.0.2:7670)". */
-static void name_schedulers(const char *dir, struct buf *out) {
+/* Formats the agent's saved list, such as "alpha (10.0.0.1:7670), beta (10.0.0.2:7670)". */
+static void list_schedulers(const char *dir, struct buf *out) {
     struct arena a;
     const Orlop__Members *m;
     arena_init(&a, 1 << 20);
@@ -44,11 +44,11 @@ static void name_schedulers(const char *dir, struct buf *out) {
 
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
-    const struct bystander *b = ctx;
+    const struct worker_stub *b = ctx;
     struct buf names;
     (void) c, (void) method, (void) body, (void) len;
     buf_init(&names, ERR_TEXT_MAX);
-    name_schedulers(b->dir, &names);
+    list_schedulers(b->dir, &names);
     bus_fail(stream, -ENOTCONN,
              "this is a worker node; run the command on a scheduler, or connect to one with 'orlop "
              "context': %s",
@@ -57,14 +57,14 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
 }
 
 static void on_signal(uv_signal_t *s, int signum) {
-    struct bystander *b = s->data;
+    struct worker_stub *b = s->data;
     (void) signum;
     for (size_t i = 0; i < array_len(b->signals); i++)
         uv_close((uv_handle_t *) &b->signals[i], NULL);
     bus_close(b->bus, NULL, NULL);
 }
 
-static int watch_signals(uv_loop_t *loop, struct bystander *b) {
+static int watch_signals(uv_loop_t *loop, struct worker_stub *b) {
     static const int signals[] = {SIGTERM, SIGINT};
     int r = 0;
     for (size_t i = 0; i < array_len(signals) && !r; i++) {
@@ -78,14 +78,14 @@ static int watch_signals(uv_loop_t *loop, struct bystander *b) {
 int worker_stub_run(uv_loop_t *loop, const struct paths *paths, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
     char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
-    struct bystander b = {0};
+    struct worker_stub b = {0};
     paths_state(paths, "cluster", b.dir);
     snprintf(url, sizeof url, "ipc://%s", paths_run(paths, "api.sock", path));
     int r = watch_signals(loop, &b);
     if (!r) r = bus_new(loop, &b.bus);
     if (r < 0) return err_set(err, r, "cannot start the RPC transport");
     r = bus_listen(b.bus, url, &ops, &b, NULL, err);
-    if (r < 0) return r; /* the process ends */
+    if (r < 0) return r; /* fatal, so nothing is cleaned up */
     group_grant_access(paths);
     log_info("scheduler.bystander", "state=\"%s\"", paths->state);
     return uv_run(loop, UV_RUN_DEFAULT);

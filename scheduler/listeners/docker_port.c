@@ -20,38 +20,39 @@
 #include "scheduler/api/socket.h"
 #include "server_cert.h"
 
-enum { LOOK_MS = 1000 };
+enum { SWEEP_INTERVAL_MS = 1000 };
 
-/* One certificate. */
-struct seat {
-    struct http_worker *desk; /* NULL: it is free */
+/* The worker for one client certificate. */
+struct slot {
+    struct http_worker *worker; /* NULL: the slot is free */
     struct bus_peer who;
     char tenant[TENANT_NAME_MAX];
     size_t clients;
 };
 
-struct client_of_port {
+struct port_client {
     struct list link; /* the oldest first */
     struct docker_port *port;
     struct tls_pipe *pipe;
-    struct seat *seat; /* NULL: a stranger so far */
-    int64_t came_ms;
+    struct slot *slot; /* NULL until authenticated */
+    int64_t accepted_ms;
 };
 
 struct docker_port {
     struct sched *sched;
     int listener;
-    uv_poll_t coming;
-    struct timer look;
-    struct server_cert face;
+    uv_poll_t accept_poll;
+    struct timer sweep_timer;
+    struct server_cert cert;
     struct list clients;
-    size_t strangers;
-    struct seat seats[DOCKER_PORT_MEMBERS];
+    size_t unauthenticated;
+    struct slot slots[DOCKER_PORT_MEMBERS];
 };
 
-/* --- what workers ask ------------------------------------------------------------------------ */
+/* --- requests from workers -------------------------------------------------------------------- */
 
-/* No matter of rights: Docker's clients ask for more than some may have, and would give up. */
+/* This is not authorization. Docker clients give up when a request is denied, so some requests get
+ * a reduced or stub response instead. */
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct sched *s = ctx;
@@ -66,33 +67,33 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
         api_conn_ops.request(s, c, stream, method, body, len);
 }
 
-/* --- seats ----------------------------------------------------------------------------------- */
+/* --- worker slots ----------------------------------------------------------------------------- */
 
-static bool is_same(const struct bus_peer *a, const struct bus_peer *b) {
+static bool is_same_peer(const struct bus_peer *a, const struct bus_peer *b) {
     return str_eq(a->name, b->name) && a->id == b->id && a->role == b->role &&
            memcmp(a->key, b->key, sizeof a->key) == 0;
 }
 
-/* WHO's own, else one that is free. NULL: there is none for it. */
-static struct seat *find_seat(struct docker_port *p, const struct bus_peer *who,
+/* Returns WHO's slot or a free one, or NULL if a limit is reached. */
+static struct slot *find_slot(struct docker_port *p, const struct bus_peer *who,
                               const char *tenant) {
-    struct seat *free_one = NULL;
+    struct slot *free_one = NULL;
     size_t of_tenants = 0, of_own = 0;
-    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
-        if (t->desk && is_same(&t->who, who)) return t;
-        if (!t->desk) free_one = t;
-        of_tenants += t->desk && *t->tenant;
-        of_own += t->desk && str_eq(t->tenant, tenant);
+    for (struct slot *t = p->slots; t < p->slots + DOCKER_PORT_MEMBERS; t++) {
+        if (t->worker && is_same_peer(&t->who, who)) return t;
+        if (!t->worker) free_one = t;
+        of_tenants += t->worker && *t->tenant;
+        of_own += t->worker && str_eq(t->tenant, tenant);
     }
     bool full = of_tenants >= DOCKER_PORT_MEMBERS / 2 || of_own >= DOCKER_PORT_OF_TENANT;
     return *tenant && full ? NULL : free_one;
 }
 
-static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
+static int open_slot(struct docker_port *p, struct slot *t, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
     struct sched *s = p->sched;
     char name[32], dir[PATHS_FULL_MAX];
-    snprintf(name, sizeof name, "docker-tls/%td", t - p->seats);
+    snprintf(name, sizeof name, "docker-tls/%td", t - p->slots);
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->paths, name, dir), 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     const struct desk_config c = {.loop = s->loop,
@@ -103,30 +104,30 @@ static int open_seat(struct docker_port *p, struct seat *t, struct err *err) {
                                   .ops = &ops,
                                   .ctx = s,
                                   .as = &t->who};
-    return http_worker_open(&c, &t->desk, err);
+    return http_worker_open(&c, &t->worker, err);
 }
 
-static int take_seat(struct docker_port *p, const struct bus_peer *who, struct seat **ret,
-                     struct err *err) {
+static int acquire_slot(struct docker_port *p, const struct bus_peer *who, struct slot **ret,
+                        struct err *err) {
     const Orlop__StoredPrincipal *row = NULL;
     int r = roles_check(p->sched, who, NEED_READ, err);
     if (r == 0 && who->role == ROLE_SCHEDULER)
         r = err_say(err, -EPERM, "the Docker API requires a user's certificate");
     if (r == 0) r = roles_find(p->sched, who, &row, err);
     if (r < 0) return r;
-    struct seat *t = *ret = find_seat(p, who, row->tenant);
+    struct slot *t = *ret = find_slot(p, who, row->tenant);
     if (!t || t->clients >= DOCKER_PORT_CLIENTS)
         return err_say(err, -EBUSY, "too many Docker API clients; retry later");
-    if (t->desk) return 0;
+    if (t->worker) return 0;
     t->who = *who;
     snprintf(t->tenant, sizeof t->tenant, "%s", row->tenant);
-    return open_seat(p, t, err);
+    return open_slot(p, t, err);
 }
 
 /* --- clients --------------------------------------------------------------------------------- */
 
-/* A socket on which WHY is the answer to whatever is asked. Clients show the sentence. */
-static int refusal(const struct err *why) {
+/* Returns a socket that yields an HTTP error response with WHY, which Docker clients print. */
+static int error_response_socket(const struct err *why) {
     struct err plain = *why;
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0) return -errno;
@@ -141,86 +142,87 @@ static int refusal(const struct err *why) {
     return ends[0];
 }
 
-static int on_shaken(void *ctx, const struct bus_peer *who) {
-    struct client_of_port *k = ctx;
+static int on_handshake(void *ctx, const struct bus_peer *who) {
+    struct port_client *k = ctx;
     struct err why = {0};
-    struct seat *t = NULL;
-    if (take_seat(k->port, who, &t, &why) < 0) return refusal(&why);
-    k->port->strangers--;
-    k->seat = t;
+    struct slot *t = NULL;
+    if (acquire_slot(k->port, who, &t, &why) < 0) return error_response_socket(&why);
+    k->port->unauthenticated--;
+    k->slot = t;
     t->clients++;
-    return http_worker_connect(t->desk);
+    return http_worker_connect(t->worker);
 }
 
 static void end_client(void *ctx) {
-    struct client_of_port *k = ctx;
-    if (k->seat)
-        k->seat->clients--;
+    struct port_client *k = ctx;
+    if (k->slot)
+        k->slot->clients--;
     else
-        k->port->strangers--;
+        k->port->unauthenticated--;
     tls_pipe_close(k->pipe);
     list_del(&k->link);
     mem_free(k);
 }
 
-static void on_coming(uv_poll_t *h, int status, int events);
+static void on_connection(uv_poll_t *h, int status, int events);
 
-/* Strangers that are late, seats that nobody has any more; and a listener that was out of descriptors. */
-static void on_look(void *ctx) {
+/* Closes timed-out handshakes, clients of removed members and idle workers. Resumes accepting after
+ * an error. */
+static void on_sweep(void *ctx) {
     struct docker_port *p = ctx;
     bool busy = false;
     list_each_safe (it, &p->clients) {
-        struct client_of_port *k = list_entry(it, struct client_of_port, link);
-        bool late = clock_mono_ms() - k->came_ms > DOCKER_PORT_HANDSHAKE_MS;
-        if (k->seat ? !roles_is_member(p->sched, &k->seat->who) : late) end_client(k);
+        struct port_client *k = list_entry(it, struct port_client, link);
+        bool late = clock_mono_ms() - k->accepted_ms > DOCKER_PORT_HANDSHAKE_MS;
+        if (k->slot ? !roles_is_member(p->sched, &k->slot->who) : late) end_client(k);
     }
-    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++) {
-        if (t->desk && !t->clients && !http_worker_has_worker(t->desk))
-            http_worker_close(steal_ptr(&t->desk), false);
-        busy |= t->desk != NULL;
+    for (struct slot *t = p->slots; t < p->slots + DOCKER_PORT_MEMBERS; t++) {
+        if (t->worker && !t->clients && !http_worker_has_worker(t->worker))
+            http_worker_close(steal_ptr(&t->worker), false);
+        busy |= t->worker != NULL;
     }
-    (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
-    if (!busy && list_empty(&p->clients)) timer_stop(&p->look);
+    (void) uv_poll_start(&p->accept_poll, UV_READABLE, on_connection);
+    if (!busy && list_empty(&p->clients)) timer_stop(&p->sweep_timer);
 }
 
-static void end_a_stranger(struct docker_port *p) {
+static void evict_unauthenticated(struct docker_port *p) {
     struct tls_pipe *pipes[DOCKER_PORT_HANDSHAKES + 1];
     size_t n = 0;
     list_each (it, &p->clients) {
-        const struct client_of_port *k = list_entry(it, struct client_of_port, link);
-        if (!k->seat) pipes[n++] = k->pipe;
+        const struct port_client *k = list_entry(it, struct port_client, link);
+        if (!k->slot) pipes[n++] = k->pipe;
     }
     end_client(tls_pipe_victim(pipes, n));
 }
 
 static int add_client(struct docker_port *p, int accepted, struct err *err) {
-    static const struct tls_pipe_ops ops = {.shaken = on_shaken, .over = end_client};
+    static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_client};
     static const int on = 1;
     auto_fd int fd = accepted;
-    int r = server_cert_update(&p->face, &p->sched->state, fd, err);
+    int r = server_cert_update(&p->cert, &p->sched->state, fd, err);
     if (r < 0) return r;
-    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
-    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
-                      sizeof on); /* who is gone leaves its seat */
-    auto_free struct client_of_port *k = mem_zalloc(sizeof *k);
-    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* best effort */
+    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on); /* detects dead clients */
+    auto_free struct port_client *k = mem_zalloc(sizeof *k);
+    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->cert.tls, steal_fd(&fd), &ops, k);
     if (!k || !k->pipe) return err_set(err, -ENOMEM, "cannot accept a connection");
     k->port = p;
-    k->came_ms = clock_mono_ms();
+    k->accepted_ms = clock_mono_ms();
     list_add_tail(&p->clients, &steal_ptr(&k)->link);
-    if (++p->strangers > DOCKER_PORT_HANDSHAKES) end_a_stranger(p);
+    if (++p->unauthenticated > DOCKER_PORT_HANDSHAKES) evict_unauthenticated(p);
     return 0;
 }
 
-static void on_coming(uv_poll_t *h, int status, int events) {
+static void on_connection(uv_poll_t *h, int status, int events) {
     struct docker_port *p = h->data;
     struct err err = {0};
     (void) status;
     (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
-    if (!timer_active(&p->look))
-        timer_repeat(&p->look, p->sched->loop, LOOK_MS, LOOK_MS, on_look, p);
+    if (!timer_active(&p->sweep_timer))
+        timer_repeat(&p->sweep_timer, p->sched->loop, SWEEP_INTERVAL_MS, SWEEP_INTERVAL_MS,
+                     on_sweep, p);
     if ((fd < 0 ? err_set(&err, -errno, "cannot accept a connection") : add_client(p, fd, &err)) ==
         0)
         return;
@@ -235,17 +237,17 @@ static int set_up(struct docker_port *p, const char *wish, struct err *err) {
     const char *names = listen_parse(wish, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS must be PORT[,NAME...], for example 2376");
-    int r = server_cert_init(&p->face, "ORLOP_DOCKER_TLS", names, err);
+    int r = server_cert_init(&p->cert, "ORLOP_DOCKER_TLS", names, err);
     if (r < 0) return r;
     p->listener = listen_everywhere(port);
-    r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->coming, p->listener);
+    r = p->listener < 0 ? p->listener : uv_poll_init(p->sched->loop, &p->accept_poll, p->listener);
     return r < 0 ? err_set(err, r, "cannot listen on port %u", port) : 0;
 }
 
 static void port_free(struct docker_port *p) {
     if (!p) return;
     fd_close(&p->listener);
-    server_cert_fini(&p->face);
+    server_cert_fini(&p->cert);
     mem_free(p);
 }
 
@@ -261,8 +263,8 @@ struct docker_port *docker_port_open(struct sched *s, const char *wish) {
         return NULL;
     }
     list_init(&p->clients);
-    (void) uv_poll_start(&p->coming, UV_READABLE, on_coming);
-    p->coming.data = p;
+    (void) uv_poll_start(&p->accept_poll, UV_READABLE, on_connection);
+    p->accept_poll.data = p;
     return p;
 }
 
@@ -272,9 +274,9 @@ static void on_closed(uv_handle_t *h) {
 
 void docker_port_close(struct docker_port *p) {
     if (!p) return;
-    list_each_safe (it, &p->clients) end_client(list_entry(it, struct client_of_port, link));
-    for (struct seat *t = p->seats; t < p->seats + DOCKER_PORT_MEMBERS; t++)
-        if (t->desk) http_worker_close(t->desk, true);
-    uv_close((uv_handle_t *) &p->coming, on_closed);
-    timer_stop(&p->look);
+    list_each_safe (it, &p->clients) end_client(list_entry(it, struct port_client, link));
+    for (struct slot *t = p->slots; t < p->slots + DOCKER_PORT_MEMBERS; t++)
+        if (t->worker) http_worker_close(t->worker, true);
+    uv_close((uv_handle_t *) &p->accept_poll, on_closed);
+    timer_stop(&p->sweep_timer);
 }

@@ -24,7 +24,7 @@
 
 enum {
     WATCH_MS = 1000,
-    UNHEARD_MS = 10000, /* a token that the leader knows is in our log within this */
+    REPLICATION_GRACE_MS = 10000, /* time for a new token to replicate to this follower */
     PEM_MAX = 64 << 10,
 };
 
@@ -32,7 +32,7 @@ struct http_port {
     struct sched *sched;
     struct sched_waiter waiter;
     struct timer watch;
-    struct err plain_trouble, secure_trouble;
+    struct err plain_error, secure_error;
     struct list leases;
 
     struct http_worker *plain; /* NULL: none */
@@ -43,28 +43,28 @@ struct http_port {
     uint16_t tls_port;
     char tls_name[HOST_MAX];
     int listener;
-    uv_poll_t coming;
-    struct server_cert face;
-    const char *cert_file, *key_file; /* NULL: the cluster signs */
-    struct list shaking, shaken;      /* struct tls_client, the oldest first */
-    size_t n_shaking, n_clients;
+    uv_poll_t accept_poll;
+    struct server_cert certificate;
+    const char *cert_file, *key_file; /* NULL: use a certificate from the cluster's CA */
+    struct list handshaking, shaken;  /* struct tls_client, the oldest first */
+    size_t n_handshaking, n_clients;
 };
 
 static void on_watch(void *ctx);
 
-static void keep_watch(struct http_port *p) {
+static void start_watch_timer(struct http_port *p) {
     if (!timer_active(&p->watch))
         timer_repeat(&p->watch, p->sched->loop, WATCH_MS, WATCH_MS, on_watch, p);
 }
 
-/* --- what workers ask ------------------------------------------------------------------------ */
+/* --- requests from workers -------------------------------------------------------------------- */
 
-/* A stream is over with the token that has opened it. */
+/* Ends a stream when the token that opened it expires or is revoked. */
 struct lease {
     struct list link;
     struct bus_stream *stream;
     uint8_t hash[TOKEN_HASH_LEN];
-    int64_t unheard_until_ms; /* 0: its token was seen here */
+    int64_t grace_until_ms; /* 0 once the token is in the local state */
 };
 
 static void lease_free(void *ctx) {
@@ -79,8 +79,8 @@ static void check_leases(struct http_port *p) {
     list_each (it, &p->leases) {
         struct lease *l = list_entry(it, struct lease, link);
         if (identities_bearer(&s->state, l->hash, now_ms))
-            l->unheard_until_ms = 0;
-        else if (s->ready || clock_mono_ms() > l->unheard_until_ms)
+            l->grace_until_ms = 0;
+        else if (s->ready || clock_mono_ms() > l->grace_until_ms)
             bus_fail(l->stream, -ENOKEY, BEARER_UNKNOWN);
     }
 }
@@ -94,34 +94,34 @@ static int add_lease(struct http_port *p, struct bus_stream *stream, const uint8
     if (!l) return -ENOMEM;
     arena_init(&a, 2 * BUS_FRAME_MAX);
     if (bearer_unwrap(p->sched, &a, &who, &q, NULL) < 0)
-        l->unheard_until_ms = clock_mono_ms() + UNHEARD_MS;
+        l->grace_until_ms = clock_mono_ms() + REPLICATION_GRACE_MS;
     arena_fini(&a);
     memcpy(l->hash, who.key, sizeof l->hash);
     l->stream = stream;
     list_add_tail(&p->leases, &l->link);
     bus_stream_on_free(stream, lease_free, l);
-    keep_watch(p);
+    start_watch_timer(p);
     return 0;
 }
 
-static void on_worker_asks(void *ctx, struct bus_conn *c, struct bus_stream *stream,
-                           uint32_t method, const uint8_t *body, size_t len) {
+static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
+                              uint32_t method, const uint8_t *body, size_t len) {
     struct http_port *p = ctx;
-    bool borne = method == ORLOP__METHOD__FOR_BEARER;
-    if (!borne && method != ORLOP__METHOD__TOKEN_SHOW && method != ORLOP__METHOD__TOKEN_EXCHANGE &&
-        method != ORLOP__METHOD__TOKEN_END)
+    bool has_token = method == ORLOP__METHOD__FOR_BEARER;
+    if (!has_token && method != ORLOP__METHOD__TOKEN_SHOW &&
+        method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END)
         bus_fail(stream, -ENOKEY, "an API token is required");
-    else if (borne && add_lease(p, stream, body, len) < 0)
+    else if (has_token && add_lease(p, stream, body, len) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         api_conn_ops.request(p->sched, c, stream, method, body, len);
 }
 
-/* LISTENER is taken; NULL: clients come by http_worker_connect. */
-static int open_desk(struct http_port *p, const char *dir, const int *listener,
-                     struct http_worker **ret, struct err *err) {
-    static const struct bus_conn_ops ops = {.request = on_worker_asks};
-    static const struct bus_peer nobody = {.uid = (uid_t) -1, .bears = true};
+/* Takes ownership of LISTENER. If it is NULL, connections arrive through http_worker_connect. */
+static int open_worker(struct http_port *p, const char *dir, const int *listener,
+                       struct http_worker **ret, struct err *err) {
+    static const struct bus_conn_ops ops = {.request = on_worker_request};
+    static const struct bus_peer anonymous = {.uid = (uid_t) -1, .bears = true};
     const struct desk_config c = {.loop = p->sched->loop,
                                   .bus = p->sched->bus,
                                   .dir = dir,
@@ -130,18 +130,18 @@ static int open_desk(struct http_port *p, const char *dir, const int *listener,
                                   .own_api = true,
                                   .ops = &ops,
                                   .ctx = p,
-                                  .as = &nobody};
+                                  .as = &anonymous};
     return http_worker_open(&c, ret, err);
 }
 
-static void log_trouble(const struct err *err) {
+static void log_port_error(const struct err *err) {
     log_error("http.port", "err=\"%s\" next=\"continue without this port\"", err->text);
 }
 
-/* --- plain, on this machine ------------------------------------------------------------------ */
+/* --- plain HTTP on loopback ------------------------------------------------------------------- */
 
-/* Pages that are open look for it where it was. */
-static int listen_as_before(const char *dir, uint16_t *ret_port) {
+/* Prefers the previous port, so that open dashboard pages can reconnect. */
+static int listen_on_saved_port(const char *dir, uint16_t *ret_port) {
     char file[PATHS_FULL_MAX + 8], number[8];
     auto_free char *text = NULL;
     size_t len;
@@ -153,27 +153,26 @@ static int listen_as_before(const char *dir, uint16_t *ret_port) {
     for (uint16_t next = HTTP_PORT_DEFAULT; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
         fd = listen_on_loopback(*ret_port = next);
     len = (size_t) snprintf(number, sizeof number, "%u", *ret_port);
-    if (fd >= 0)
-        (void) !fd_replace_file(AT_FDCWD, file, number, len, 0600); /* else another next time */
+    if (fd >= 0) (void) !fd_replace_file(AT_FDCWD, file, number, len, 0600); /* best effort */
     return fd;
 }
 
 static int listen_plain(struct http_port *p, struct err *err) {
-    const char *wish = getenv("ORLOP_HTTP"), *rest = "";
+    const char *setting = getenv("ORLOP_HTTP"), *rest = "";
     char dir[PATHS_FULL_MAX];
     uint16_t port = 0;
-    if (!str_empty(wish) && str_eq(wish, "off")) return 0;
-    if (!str_empty(wish)) rest = listen_parse(wish, &port);
+    if (!str_empty(setting) && str_eq(setting, "off")) return 0;
+    if (!str_empty(setting)) rest = listen_parse(setting, &port);
     if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
-    int fd = port ? listen_on_loopback(port) : listen_as_before(dir, &port);
-    if (fd == -EADDRINUSE && str_empty(wish))
+    int fd = port ? listen_on_loopback(port) : listen_on_saved_port(dir, &port);
+    if (fd == -EADDRINUSE && str_empty(setting))
         return err_say(err, fd,
                        "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
                        HTTP_PORT_LOWEST, HTTP_PORT_DEFAULT);
     if (fd < 0) return err_set(err, fd, "cannot listen on 127.0.0.1:%u", port);
-    r = open_desk(p, dir, &fd, &p->plain, err);
+    r = open_worker(p, dir, &fd, &p->plain, err);
     if (r < 0) return r;
     p->port = port;
     log_info("http.port", "address=127.0.0.1:%u", port);
@@ -182,11 +181,11 @@ static int listen_plain(struct http_port *p, struct err *err) {
 
 static void open_plain(struct http_port *p) {
     p->tried = true;
-    p->plain_trouble = (struct err){0};
-    if (!p->plain && listen_plain(p, &p->plain_trouble) < 0) log_trouble(&p->plain_trouble);
+    p->plain_error = (struct err){0};
+    if (!p->plain && listen_plain(p, &p->plain_error) < 0) log_port_error(&p->plain_error);
 }
 
-static bool has_bearers(const struct state *s) {
+static bool has_api_tokens(const struct state *s) {
     const Orlop__StoredToken *t;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
         if (t->kind) return true;
@@ -195,17 +194,17 @@ static bool has_bearers(const struct state *s) {
 
 static void on_entries(struct sched_waiter *w) {
     struct http_port *p = container_of(w, struct http_port, waiter);
-    if (!p->tried && has_bearers(&p->sched->state)) open_plain(p);
+    if (!p->tried && has_api_tokens(&p->sched->state)) open_plain(p);
     if (!list_empty(&p->leases)) check_leases(p);
 }
 
-/* --- with TLS -------------------------------------------------------------------------------- */
+/* --- HTTPS ------------------------------------------------------------------------------------ */
 
 struct tls_client {
     struct list link;
     struct http_port *port;
     struct tls_pipe *pipe;
-    int64_t came_ms;
+    int64_t accepted_ms;
     bool shaken;
 };
 
@@ -213,7 +212,7 @@ static int on_handshake(void *ctx, const struct bus_peer *who) {
     struct tls_client *k = ctx;
     (void) who;
     k->shaken = true;
-    k->port->n_shaking--;
+    k->port->n_handshaking--;
     list_del(&k->link);
     list_add_tail(&k->port->shaken, &k->link);
     return http_worker_connect(k->port->secure);
@@ -221,22 +220,22 @@ static int on_handshake(void *ctx, const struct bus_peer *who) {
 
 static void end_tls_client(void *ctx) {
     struct tls_client *k = ctx;
-    k->port->n_shaking -= !k->shaken;
+    k->port->n_handshaking -= !k->shaken;
     k->port->n_clients--;
     tls_pipe_close(k->pipe);
     list_del(&k->link);
     mem_free(k);
 }
 
-static uint64_t mark_of_file(const char *path) {
+static uint64_t file_stamp(const char *path) {
     struct stat st = {0};
-    (void) stat(path, &st); /* who reads it says why */
+    (void) stat(path, &st); /* reading the file reports the error */
     const int64_t parts[] = {(int64_t) st.st_ino, st.st_size, st.st_ctim.tv_sec,
                              st.st_ctim.tv_nsec};
     return str_hash(parts, sizeof parts);
 }
 
-static int read_given(const struct http_port *p, struct tls_contexts *ret, struct err *err) {
+static int load_cert_files(const struct http_port *p, struct tls_contexts *ret, struct err *err) {
     auto_free char *chain = NULL;
     char *key = NULL;
     size_t len;
@@ -249,35 +248,37 @@ static int read_given(const struct http_port *p, struct tls_contexts *ret, struc
     return r < 0 ? err_wrap(err, r, "cannot use %s", p->cert_file) : 0;
 }
 
-/* Files that were renewed are read again. While they do not fit each other, the pair of before serves. */
-static int update_given(struct http_port *p, struct err *err) {
+/* Reloads the files when they change. The previous pair stays in use while they are invalid or
+ * mismatched. */
+static int reload_cert_files(struct http_port *p, struct err *err) {
     struct tls_contexts next;
-    uint64_t mark = mark_of_file(p->cert_file) * 3 + mark_of_file(p->key_file);
-    if (p->face.tls.listen && mark == p->face.mark) return 0;
-    p->face.mark = mark;
-    int r = read_given(p, &next, err);
-    if (r < 0 && !p->face.tls.listen) return r;
+    uint64_t mark = file_stamp(p->cert_file) * 3 + file_stamp(p->key_file);
+    if (p->certificate.tls.listen && mark == p->certificate.mark) return 0;
+    p->certificate.mark = mark;
+    int r = load_cert_files(p, &next, err);
+    if (r < 0 && !p->certificate.tls.listen) return r;
     if (r < 0) {
         log_warn("http.port", "err=\"%s\" next=\"keep the previous certificate\"", err->text);
         return 0;
     }
-    tls_contexts_fini(&p->face.tls);
-    p->face.tls = next;
+    tls_contexts_fini(&p->certificate.tls);
+    p->certificate.tls = next;
     return 0;
 }
 
-/* Who does not read would keep its place for ever, though the worker has sent it away. */
-static void end_left_clients(struct http_port *p) {
+/* A client that stops reading would keep its slot forever, even after the worker has closed its
+ * side. */
+static void close_draining_clients(struct http_port *p) {
     list_each_safe (it, &p->shaken) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
         if (tls_pipe_is_draining(k->pipe)) end_tls_client(k);
     }
 }
 
-static void end_a_handshake(struct http_port *p) {
+static void evict_handshake(struct http_port *p) {
     struct tls_pipe *pipes[HTTP_PORT_HANDSHAKES];
     size_t n = 0;
-    list_each (it, &p->shaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
+    list_each (it, &p->handshaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
     end_tls_client(tls_pipe_victim(pipes, n));
 }
 
@@ -285,33 +286,32 @@ static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
     static const struct tls_pipe_ops ops = {.shaken = on_handshake, .over = end_tls_client};
     static const int on = 1;
     auto_fd int fd = accepted;
-    if (p->n_shaking >= HTTP_PORT_HANDSHAKES) end_a_handshake(p);
-    if (p->n_clients >= HTTP_PORT_CLIENTS) end_left_clients(p);
+    if (p->n_handshaking >= HTTP_PORT_HANDSHAKES) evict_handshake(p);
+    if (p->n_clients >= HTTP_PORT_CLIENTS) close_draining_clients(p);
     if (p->n_clients >= HTTP_PORT_CLIENTS) return 0;
-    int r = p->cert_file ? update_given(p, err)
-                         : server_cert_update(&p->face, &p->sched->state, fd, err);
+    int r = p->cert_file ? reload_cert_files(p, err)
+                         : server_cert_update(&p->certificate, &p->sched->state, fd, err);
     if (r < 0) return r;
-    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* else it is slower */
-    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
-                      sizeof on); /* who is gone leaves its place */
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on); /* best effort */
+    (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on); /* detects dead clients */
     auto_free struct tls_client *k = mem_zalloc(sizeof *k);
-    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->face.tls, steal_fd(&fd), &ops, k);
+    if (k) k->pipe = tls_pipe_new(p->sched->loop, &p->certificate.tls, steal_fd(&fd), &ops, k);
     if (!k || !k->pipe) return err_set(err, -ENOMEM, "cannot accept a connection");
     k->port = p;
-    k->came_ms = clock_mono_ms();
-    list_add_tail(&p->shaking, &steal_ptr(&k)->link);
-    p->n_shaking++;
+    k->accepted_ms = clock_mono_ms();
+    list_add_tail(&p->handshaking, &steal_ptr(&k)->link);
+    p->n_handshaking++;
     p->n_clients++;
     return 0;
 }
 
-static void on_tls_coming(uv_poll_t *h, int status, int events) {
+static void on_tls_connection(uv_poll_t *h, int status, int events) {
     struct http_port *p = h->data;
     struct err err = {0};
     (void) status, (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
-    keep_watch(p);
+    start_watch_timer(p);
     if ((fd < 0 ? err_set(&err, -errno, "cannot accept a connection")
                 : add_tls_client(p, fd, &err)) == 0)
         return;
@@ -321,8 +321,8 @@ static void on_tls_coming(uv_poll_t *h, int status, int events) {
 
 static int choose_certificate(struct http_port *p, const char *names, struct err *err) {
     const char *cert = getenv("ORLOP_HTTPS_CERT"), *key = getenv("ORLOP_HTTPS_KEY");
-    int r = server_cert_init(&p->face, "ORLOP_HTTPS", names, err);
-    p->face.public = true;
+    int r = server_cert_init(&p->certificate, "ORLOP_HTTPS", names, err);
+    p->certificate.public = true;
     if (*names)
         snprintf(p->tls_name, sizeof p->tls_name, "%.*s", (int) strcspn(names + 1, ","), names + 1);
     if (r < 0 || (str_empty(cert) && str_empty(key))) return r;
@@ -330,13 +330,13 @@ static int choose_certificate(struct http_port *p, const char *names, struct err
         return err_say(err, -EINVAL, "ORLOP_HTTPS_CERT and ORLOP_HTTPS_KEY must be set together");
     p->cert_file = cert;
     p->key_file = key;
-    return update_given(p, err);
+    return reload_cert_files(p, err);
 }
 
-static int listen_secure(struct http_port *p, const char *wish, struct err *err) {
+static int listen_secure(struct http_port *p, const char *setting, struct err *err) {
     char dir[PATHS_FULL_MAX];
     uint16_t port;
-    const char *names = listen_parse(wish, &port);
+    const char *names = listen_parse(setting, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_HTTPS must be PORT[,NAME...], for example 7443");
     int r = choose_certificate(p, names, err);
@@ -345,27 +345,28 @@ static int listen_secure(struct http_port *p, const char *wish, struct err *err)
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     auto_fd int fd = listen_everywhere(port);
     if (fd < 0) return err_set(err, fd, "cannot listen on port %u", port);
-    r = open_desk(p, dir, NULL, &p->secure, err);
+    r = open_worker(p, dir, NULL, &p->secure, err);
     if (r < 0) return r;
     p->listener = steal_fd(&fd);
     p->tls_port = port;
-    ensure(uv_poll_init(p->sched->loop, &p->coming, p->listener) == 0); /* a socket that is new */
-    (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
+    /* Cannot fail on a new socket. */
+    ensure(uv_poll_init(p->sched->loop, &p->accept_poll, p->listener) == 0);
+    (void) uv_poll_start(&p->accept_poll, UV_READABLE, on_tls_connection);
     return 0;
 }
 
-/* --- both ------------------------------------------------------------------------------------ */
+/* --- both ports ------------------------------------------------------------------------------- */
 
-/* Tokens that have run out, handshakes that are late, and a listener that was out of descriptors. */
+/* Ends streams of expired tokens and timed-out handshakes. Resumes accepting after an error. */
 static void on_watch(void *ctx) {
     struct http_port *p = ctx;
     check_leases(p);
-    list_each_safe (it, &p->shaking) {
+    list_each_safe (it, &p->handshaking) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
-        if (clock_mono_ms() - k->came_ms > HTTP_PORT_HANDSHAKE_MS) end_tls_client(k);
+        if (clock_mono_ms() - k->accepted_ms > HTTP_PORT_HANDSHAKE_MS) end_tls_client(k);
     }
-    if (p->secure) (void) uv_poll_start(&p->coming, UV_READABLE, on_tls_coming);
-    if (list_empty(&p->leases) && list_empty(&p->shaking)) timer_stop(&p->watch);
+    if (p->secure) (void) uv_poll_start(&p->accept_poll, UV_READABLE, on_tls_connection);
+    if (list_empty(&p->leases) && list_empty(&p->handshaking)) timer_stop(&p->watch);
 }
 
 struct http_port *http_port_new(struct sched *s) {
@@ -374,13 +375,13 @@ struct http_port *http_port_new(struct sched *s) {
     if (!p) return NULL;
     *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1};
     list_init(&p->leases);
-    list_init(&p->shaking);
+    list_init(&p->handshaking);
     list_init(&p->shaken);
-    p->coming.data = p;
+    p->accept_poll.data = p;
     sched_add_waiter(s, &p->waiter);
-    if (!str_empty(getenv("ORLOP_HTTP")) || has_bearers(&s->state)) open_plain(p);
-    if (!str_empty(secure) && listen_secure(p, secure, &p->secure_trouble) < 0)
-        log_trouble(&p->secure_trouble);
+    if (!str_empty(getenv("ORLOP_HTTP")) || has_api_tokens(&s->state)) open_plain(p);
+    if (!str_empty(secure) && listen_secure(p, secure, &p->secure_error) < 0)
+        log_port_error(&p->secure_error);
     return p;
 }
 
@@ -393,20 +394,20 @@ void http_port_answer(struct sched *s, struct bus_stream *stream, const Protobuf
         return;
     }
     open_plain(p);
-    bool signs = p->cert_file || identities_ca(&s->state);
+    bool has_certificate = p->cert_file || identities_ca(&s->state);
     m.port = p->port;
-    m.tls_port = signs ? p->tls_port : 0;
+    m.tls_port = has_certificate ? p->tls_port : 0;
     m.tls_name = p->tls_name;
-    m.trouble = p->secure_trouble.text;
-    if (p->secure && !signs)
+    m.trouble = p->secure_error.text;
+    if (p->secure && !has_certificate)
         m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
-    if (p->plain_trouble.code) m.trouble = p->plain_trouble.text;
+    if (p->plain_error.code) m.trouble = p->plain_error.text;
     bus_respond_pb(stream, &m.base);
 }
 
 static void port_free(struct http_port *p) {
     fd_close(&p->listener);
-    server_cert_fini(&p->face);
+    server_cert_fini(&p->certificate);
     mem_free(p);
 }
 
@@ -417,14 +418,14 @@ static void on_port_closed(uv_handle_t *h) {
 void http_port_close(struct http_port *p) {
     if (!p) return;
     sched_drop_waiter(&p->waiter);
-    list_each_safe (it, &p->leases) list_del(it); /* each goes with its stream */
-    list_move_all(&p->shaken, &p->shaking);
+    list_each_safe (it, &p->leases) list_del(it); /* each is freed with its stream */
+    list_move_all(&p->shaken, &p->handshaking);
     list_each_safe (it, &p->shaken) end_tls_client(list_entry(it, struct tls_client, link));
     if (p->plain) http_worker_close(p->plain, true);
     if (p->secure) http_worker_close(p->secure, true);
     timer_stop(&p->watch);
     if (p->secure)
-        uv_close((uv_handle_t *) &p->coming, on_port_closed);
+        uv_close((uv_handle_t *) &p->accept_poll, on_port_closed);
     else
         port_free(p);
 }

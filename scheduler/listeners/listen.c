@@ -28,11 +28,11 @@ int listen_everywhere(uint16_t port) {
     const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
     const int type = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
     auto_fd int fd = socket(AF_INET6, type, 0);
-    bool both = fd >= 0 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0;
+    bool dual_stack = fd >= 0 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0;
     if (fd < 0) fd = socket(AF_INET, type, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0) return -errno;
-    int r = both ? bind(fd, (const struct sockaddr *) &six, sizeof six)
-                 : bind(fd, (const struct sockaddr *) &four, sizeof four);
+    int r = dual_stack ? bind(fd, (const struct sockaddr *) &six, sizeof six)
+                       : bind(fd, (const struct sockaddr *) &four, sizeof four);
     return r < 0 || listen(fd, BACKLOG) < 0 ? -errno : steal_fd(&fd);
 }
 

@@ -17,8 +17,8 @@ enum { NAMES_MAX = 4096, DAY_S = 86400 };
 
 /* False: HOST is neither a name nor an address. */
 static bool add_name(struct buf *b, const char *host) {
-    struct in6_addr room;
-    bool ip = inet_pton(AF_INET, host, &room) == 1 || inet_pton(AF_INET6, host, &room) == 1;
+    struct in6_addr parsed;
+    bool ip = inet_pton(AF_INET, host, &parsed) == 1 || inet_pton(AF_INET6, host, &parsed) == 1;
     size_t n = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-");
     if (!ip && (!n || host[n])) return false;
     buf_printf(b, ",%s:%s", ip ? "IP" : "DNS", host);
@@ -41,13 +41,13 @@ int server_cert_init(struct server_cert *f, const char *setting, const char *nam
     return f->more ? 0 : err_say(err, -E2BIG, "%s has too many names", setting);
 }
 
-/* IPv4 that has come to a socket for both is what it is. */
+/* A dual-stack socket reports IPv4 addresses as ::ffff:a.b.c.d, so that prefix is removed. */
 static void add_own_address(struct buf *b, int fd) {
     struct sockaddr_storage a = {0};
     socklen_t len = sizeof a;
     char text[INET6_ADDRSTRLEN] = "";
     if (getsockname(fd, (struct sockaddr *) &a, &len) == 0)
-        (void) uv_ip_name((const struct sockaddr *) &a, text, sizeof text); /* "" then */
+        (void) uv_ip_name((const struct sockaddr *) &a, text, sizeof text); /* "" on failure */
     (void) add_name(b, str_starts(text, "::ffff:") ? text + strlen("::ffff:") : text);
 }
 
@@ -63,8 +63,8 @@ static char *names_for(const struct server_cert *f, const struct state *s, int f
     return buf_take(&b);
 }
 
-static int make(const Orlop__StoredCa *ca, const char *trusted, const char *names, bool public,
-                struct tls_contexts *ret, struct err *err) {
+static int issue_certificate(const Orlop__StoredCa *ca, const char *trusted, const char *names,
+                             bool public, struct tls_contexts *ret, struct err *err) {
     auto_free char *cert = NULL, *chain = NULL;
     struct identity *id = NULL;
     char *key = NULL;
@@ -92,7 +92,7 @@ int server_cert_update(struct server_cert *f, const struct state *s, int fd, str
                               (uint64_t) (clock_unix_ms() / 1000 / DAY_S)};
     uint64_t mark = str_hash(parts, sizeof parts);
     if (f->tls.listen && mark == f->mark) return 0;
-    int r = make(ca, trusted, names, f->public, &next, err);
+    int r = issue_certificate(ca, trusted, names, f->public, &next, err);
     if (r < 0) return r;
     tls_contexts_fini(&f->tls);
     f->tls = next;

@@ -11,23 +11,25 @@
 
 /* --- troubles -------------------------------------------------------------------------------- */
 
-enum trouble { WELL, PENDING, NODE_DOWN, CANNOT_LEAVE, UPDATE_FAILS, TROUBLES };
+enum trouble { HEALTHY, PENDING, NODE_DOWN, CANNOT_LEAVE, UPDATE_FAILS, TROUBLES };
 
 struct troubles {
     uint32_t replicas[TROUBLES];
     const struct task *first[TROUBLES];
 };
 
-/* Of the newest task of a slot. One of a global service is its node's, and goes with it. */
+/* T is the newest task of a slot. A global service's task is expected to disappear with its
+ * node. */
 static enum trouble trouble_of(const struct task *t) {
-    if (!t || !rule_lives(t)) return WELL;
+    if (!t || !rule_lives(t)) return HEALTHY;
     if (!t->node) return PENDING;
-    if (spec_is_global(t->def)) return WELL;
-    return !t->node->up ? NODE_DOWN : rule_displaced(t) ? CANNOT_LEAVE : WELL;
+    if (spec_is_global(t->def)) return HEALTHY;
+    return !t->node->up ? NODE_DOWN : rule_displaced(t) ? CANNOT_LEAVE : HEALTHY;
 }
 
-/* False: SVC has none. */
-static bool look(const struct simulation *m, const struct service *svc, struct troubles *ret) {
+/* Returns false if SVC has no problem. */
+static bool find_troubles(const struct simulation *m, const struct service *svc,
+                          struct troubles *ret) {
     struct wish w = rule_desired(svc);
     bool any = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK &&
                svc->update.since_ms >= m->step_ms;
@@ -35,8 +37,8 @@ static bool look(const struct simulation *m, const struct service *svc, struct t
     for (uint32_t slot = 1, last = rule_replicas(svc); slot <= last; slot++) {
         const struct task *t = rule_desires(&w, slot) ? rule_newest(&m->state, svc, slot) : NULL;
         enum trouble kind = trouble_of(t);
-        if (kind != WELL && !ret->replicas[kind]++) ret->first[kind] = t;
-        any |= kind != WELL;
+        if (kind != HEALTHY && !ret->replicas[kind]++) ret->first[kind] = t;
+        any |= kind != HEALTHY;
     }
     return any;
 }
@@ -45,11 +47,11 @@ bool sim__has_trouble(const struct simulation *m, const struct app *app) {
     struct troubles seen;
     void *svc;
     for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);)
-        if (look(m, svc, &seen)) return true;
+        if (find_troubles(m, svc, &seen)) return true;
     return false;
 }
 
-/* T: NULL for the update. */
+/* T is NULL for a failed update. */
 static void explain(const struct service *svc, const struct task *t, struct err *why) {
     const struct state *s = svc->app->state;
     if (!t) {
@@ -66,7 +68,7 @@ static void explain(const struct service *svc, const struct task *t, struct err 
 
 static int add_service(struct simulation *m, const struct service *svc, struct arena *a) {
     struct troubles seen;
-    if (!look(m, svc, &seen)) return 0;
+    if (!find_troubles(m, svc, &seen)) return 0;
     for (size_t kind = PENDING; kind < TROUBLES; kind++) {
         struct err why = {0};
         if (!seen.replicas[kind]) continue;
@@ -118,7 +120,7 @@ int sim__sum_up(struct simulation *m, struct arena *a) {
     return add_troubles(m, a);
 }
 
-/* --- who is where ---------------------------------------------------------------------------- */
+/* --- placement -------------------------------------------------------------------------------- */
 
 static const char *state_of(const struct node *n) {
     if (!n->up) return "down";
@@ -138,7 +140,7 @@ static Orlop__SimNode *describe_node(const struct node *n, struct arena *a) {
     return d->services && state_encode_labels(a, n, &d->labels, &d->n_labels) == 0 ? d : NULL;
 }
 
-/* The tasks of a service come one behind the other, so its share is the node's last one. */
+/* Tasks are visited service by service, so only the node's last entry can match. */
 static int add_task(Orlop__SimNode *d, const struct task *t, struct arena *a) {
     Orlop__SimShare *s = d->n_services ? d->services[d->n_services - 1] : NULL;
     if (!s || s->service != t->service->name) {

@@ -11,10 +11,10 @@
 
 enum {
     FIRST_PAUSE_MS = 1000,
-    LAST_PAUSE_MS = 24 * 3600 * 1000, /* what has not got further after it never will */
+    LAST_PAUSE_MS = 24 * 3600 * 1000, /* give up after this long without progress */
 };
 
-static const int64_t begin_unix_ms = 1700000000000; /* any time, so that each run says the same */
+static const int64_t begin_unix_ms = 1700000000000; /* fixed, for reproducible results */
 
 static void open_app(struct simulation *m, const char *name) {
     if (map_set(&m->open, name, m) < 0) m->error = -ENOMEM;
@@ -25,7 +25,8 @@ void sim__open_all(struct simulation *m) {
     for (size_t i = 0; map_next(&m->state.apps, &i, &name, NULL);) open_app(m, name);
 }
 
-/* One-offs do not count: those of a schedule would never end. */
+/* One-off tasks do not count as progress, or a scheduled job would keep the simulation running
+ * forever. */
 static void observe(void *ctx, const struct change *c) {
     struct simulation *m = ctx;
     if (c->app) open_app(m, c->app->name);
@@ -82,9 +83,9 @@ void sim__end(struct simulation *m) {
     map_fini(&m->open);
 }
 
-/* NAME's plans and what its nodes say to them, for as long as there are any at this moment. *WAKE_MS falls to when it
- * is to be planned again. */
-static int go_on(struct simulation *m, const char *name, int64_t *wake_ms) {
+/* Alternates planning and simulated node reports for app NAME until nothing changes at the current
+ * time. Lowers *WAKE_MS to its next planning time. */
+static int settle_app(struct simulation *m, const char *name, int64_t *wake_ms) {
     int64_t at = INT64_MAX;
     int r = 1;
     while (r > 0) {
@@ -97,13 +98,13 @@ static int go_on(struct simulation *m, const char *name, int64_t *wake_ms) {
     return r < 0 ? r : m->error;
 }
 
-static int one_round(struct simulation *m, int64_t *ret_wake_ms) {
-    struct strv names = {0}; /* plans open other apps */
+static int run_round(struct simulation *m, int64_t *ret_wake_ms) {
+    struct strv names = {0}; /* a copy, because planning modifies m->open */
     const char *name;
     int r = 0;
     for (size_t i = 0; !r && map_next(&m->open, &i, &name, NULL);) r = strv_add(&names, name);
     *ret_wake_ms = INT64_MAX;
-    for (size_t i = 0; !r && i < names.n; i++) r = go_on(m, names.v[i], ret_wake_ms);
+    for (size_t i = 0; !r && i < names.n; i++) r = settle_app(m, names.v[i], ret_wake_ms);
     strv_fini(&names);
     return r;
 }
@@ -111,7 +112,7 @@ static int one_round(struct simulation *m, int64_t *ret_wake_ms) {
 int sim__settle(struct simulation *m) {
     for (int64_t pause = FIRST_PAUSE_MS, wake; pause <= LAST_PAUSE_MS;) {
         m->moved = false;
-        int r = one_round(m, &wake);
+        int r = run_round(m, &wake);
         if (r < 0) return r;
         if (m->moved) {
             pause = FIRST_PAUSE_MS;

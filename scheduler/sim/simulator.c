@@ -25,12 +25,11 @@ static int open_simulation(const uint8_t *backup, size_t len, struct simulation 
     return r == -ENOMEM ? err_set(why, r, "cannot start the simulation") : r;
 }
 
-static int step(struct simulation *m, Orlop__SimStep *what, struct arena *a, Orlop__SimOutcome *ret,
-                struct err *why) {
+static int run_step(struct simulation *m, Orlop__SimStep *what, struct arena *a,
+                    Orlop__SimOutcome *ret, struct err *why) {
     orlop__sim_outcome__init(ret);
     m->out = ret;
-    m->now_ms +=
-        STATE_COOLDOWN_MS + 1; /* the addresses that the step before has freed can be had */
+    m->now_ms += STATE_COOLDOWN_MS + 1; /* makes addresses freed by the last step reusable */
     m->step_ms = m->now_ms;
     int r = sim__step(m, what, a, why);
     if (!r) r = sim__settle(m);
@@ -38,5 +37,5 @@ static int step(struct simulation *m, Orlop__SimStep *what, struct arena *a, Orl
     return r == -ENOMEM ? err_set(why, r, "simulate") : r;
 }
 
-const struct simulator scheduler_simulator = {open_simulation, step, sim__cluster,
+const struct simulator scheduler_simulator = {open_simulation, run_step, sim__cluster,
                                               close_simulation};

@@ -13,9 +13,9 @@ enum { NAME_MAX_BYTES = 24, LABEL_BYTES = 512 };
 
 /* --- nodes ----------------------------------------------------------------------------------- */
 
-/* Of the node that is the Ith of N. */
-static int label(struct simulation *m, char *node, const Orlop__SimNodes *n, uint32_t i,
-                 struct err *why) {
+/* Labels the Ith node of the group N. */
+static int label_node(struct simulation *m, char *node, const Orlop__SimNodes *n, uint32_t i,
+                      struct err *why) {
     int r = 0;
     for (size_t k = 0; !r && k < n->n_labels; k++) {
         const Orlop__SimLabel *l = n->labels[k];
@@ -34,8 +34,8 @@ static int label(struct simulation *m, char *node, const Orlop__SimNodes *n, uin
 }
 
 static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, struct err *why) {
-    Orlop__Inventory has = ORLOP__INVENTORY__INIT;
-    Orlop__EntryNodeRegister known = ORLOP__ENTRY_NODE_REGISTER__INIT;
+    Orlop__Inventory node_inventory = ORLOP__INVENTORY__INIT;
+    Orlop__EntryNodeRegister registration = ORLOP__ENTRY_NODE_REGISTER__INIT;
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     uint8_t store[16] = {1};
@@ -46,31 +46,31 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
         return err_say(why, -EINVAL, "a node has at most %d GPUs", DEVICES_PER_NODE_MAX);
     do snprintf(name, sizeof name, "node%u", m->next_node++);
     while (state_node(&m->state, name));
-    has.hostname = known.node = sync.node = up.node = name;
-    has.cpu_millis = n->cpu_millis;
-    has.memory_bytes = n->memory_bytes;
-    has.arch = arch;
-    has.microvms = kvm;
-    has.limits_disk = has.user_namespaces = true;
-    has.rules = RULES_NEWEST;
-    has.reports_devices = true;
-    has.devices = gpus;
-    has.device_aliases = &alias;
-    has.n_device_aliases = n->gpus > 0;
+    node_inventory.hostname = registration.node = sync.node = up.node = name;
+    node_inventory.cpu_millis = n->cpu_millis;
+    node_inventory.memory_bytes = n->memory_bytes;
+    node_inventory.arch = arch;
+    node_inventory.microvms = kvm;
+    node_inventory.limits_disk = node_inventory.user_namespaces = true;
+    node_inventory.rules = RULES_NEWEST;
+    node_inventory.reports_devices = true;
+    node_inventory.devices = gpus;
+    node_inventory.device_aliases = &alias;
+    node_inventory.n_device_aliases = n->gpus > 0;
     for (uint32_t k = 0; k < n->gpus; k++) {
         snprintf(gpu_names[k], sizeof gpu_names[k], DEVICE_KIND_NVIDIA "=%u", k);
-        gpus[has.n_devices++] = gpu_names[k];
+        gpus[node_inventory.n_devices++] = gpu_names[k];
     }
-    known.boot = 1;
-    known.store = (ProtobufCBinaryData){sizeof store, store};
-    known.inventory = &has;
+    registration.boot = 1;
+    registration.store = (ProtobufCBinaryData){sizeof store, store};
+    registration.inventory = &node_inventory;
     up.acked_idx = UINT64_MAX;
-    int r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_REGISTER, &known, why);
+    int r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_REGISTER, &registration, why);
     if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync, why);
     if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
     up.leased = true;
     if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
-    return r ? r : label(m, name, n, i, why);
+    return r ? r : label_node(m, name, n, i, why);
 }
 
 static int add_nodes(struct simulation *m, const Orlop__SimNodes *n, struct err *why) {
@@ -81,7 +81,7 @@ static int add_nodes(struct simulation *m, const Orlop__SimNodes *n, struct err 
     return r;
 }
 
-static int lose(struct simulation *m, const struct node *n, struct err *why) {
+static int lose_node(struct simulation *m, const struct node *n, struct err *why) {
     Orlop__EntryNodeDown down = ORLOP__ENTRY_NODE_DOWN__INIT;
     if (!n->up) return 0;
     list_each (it, &n->tasks) m->out->lost += rule_lives(list_entry(it, struct task, node_link));
@@ -89,7 +89,7 @@ static int lose(struct simulation *m, const struct node *n, struct err *why) {
     return sim__apply(m, ORLOP__ENTRY__WHAT_NODE_DOWN, &down, why);
 }
 
-static int drain(struct simulation *m, const struct node *n, struct err *why) {
+static int drain_node(struct simulation *m, const struct node *n, struct err *why) {
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
     q.node = n->name;
     q.mode = ORLOP__NODE_MODE__NODE_DRAINING;
@@ -116,11 +116,11 @@ static int each_node(struct simulation *m, const Orlop__SimWhich *w,
 
 /* --- apps ------------------------------------------------------------------------------------ */
 
-/* No registry is asked: an image's name means what it has meant to the service. */
-static void keep_digests(const struct app *was, Orlop__App *app) {
-    for (size_t i = 0; was && i < app->n_services; i++) {
+/* No registry is contacted: an unchanged image name keeps its previous digest. */
+static void keep_digests(const struct app *previous, Orlop__App *app) {
+    for (size_t i = 0; previous && i < app->n_services; i++) {
         Orlop__Service *d = app->services[i];
-        const struct spec_service *before = spec_find(was->spec, d->name);
+        const struct spec_service *before = spec_find(previous->spec, d->name);
         if (before && str_eq(before->def->image, d->image))
             d->image_digest = before->def->image_digest;
     }
@@ -128,11 +128,12 @@ static void keep_digests(const struct app *was, Orlop__App *app) {
 
 static int up(struct simulation *m, Orlop__App *app, struct arena *a, struct err *why) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    const struct app *was = state_app(&m->state, app->name);
-    const char *origin = was ? was->origin : NULL; /* whose folders its bind mounts mean */
+    const struct app *previous = state_app(&m->state, app->name);
+    const char *origin =
+        previous ? previous->origin : NULL; /* the node that bind mounts refer to */
     size_t first = 0;
     if (!origin && !map_next(&m->state.nodes, &first, &origin, NULL)) origin = "";
-    keep_digests(was, app);
+    keep_digests(previous, app);
     q.app = app;
     q.origin = arena_strdup(a, origin);
     q.remove_orphans = q.start = true;
@@ -147,11 +148,12 @@ static int down(struct simulation *m, char *app, struct err *why) {
     return sim__write(m, ORLOP__ENTRY__WHAT_APP_REMOVE, &q.base, &q.request, why);
 }
 
-static int scale(struct simulation *m, Orlop__AppScaleRequest *q, struct err *why) {
+static int scale_app(struct simulation *m, Orlop__AppScaleRequest *q, struct err *why) {
     return sim__write(m, ORLOP__ENTRY__WHAT_APP_SCALE, &q->base, &q->request, why);
 }
 
-static int times(struct simulation *m, const Orlop__SimTimes *t, struct arena *a, struct err *why) {
+static int scale_by_factor(struct simulation *m, const Orlop__SimTimes *t, struct arena *a,
+                           struct err *why) {
     Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
     const struct app *app = state_app(&m->state, t->app);
     if (!app) return err_say(why, -ENOENT, "no such app: %s", t->app);
@@ -170,10 +172,10 @@ static int times(struct simulation *m, const Orlop__SimTimes *t, struct arena *a
         if (!to[i].service) return -ENOMEM;
         q.services[q.n_services++] = &to[i];
     }
-    return scale(m, &q, why);
+    return scale_app(m, &q, why);
 }
 
-static int place(struct simulation *m, Orlop__Placing *how, struct err *why) {
+static int set_placement(struct simulation *m, Orlop__Placing *how, struct err *why) {
     Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
     q.placing = how;
     return sim__write(m, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &q.base, &q.request, why);
@@ -186,21 +188,21 @@ int sim__step(struct simulation *m, Orlop__SimStep *step, struct arena *a, struc
     case ORLOP__SIM_STEP__WHAT_DOWN:
         return down(m, step->down, why);
     case ORLOP__SIM_STEP__WHAT_SCALE:
-        return scale(m, step->scale, why);
+        return scale_app(m, step->scale, why);
     case ORLOP__SIM_STEP__WHAT_TIMES:
-        return times(m, step->times, a, why);
+        return scale_by_factor(m, step->times, a, why);
     case ORLOP__SIM_STEP__WHAT_NODES:
         sim__open_all(m);
         return add_nodes(m, step->nodes, why);
     case ORLOP__SIM_STEP__WHAT_LOSE:
         sim__open_all(m);
-        return each_node(m, step->lose, lose, why);
+        return each_node(m, step->lose, lose_node, why);
     case ORLOP__SIM_STEP__WHAT_DRAIN:
         sim__open_all(m);
-        return each_node(m, step->drain, drain, why);
+        return each_node(m, step->drain, drain_node, why);
     case ORLOP__SIM_STEP__WHAT_PLACING:
         sim__open_all(m);
-        return place(m, step->placing, why);
+        return set_placement(m, step->placing, why);
     case ORLOP__SIM_STEP__WHAT__NOT_SET:
     case _ORLOP__SIM_STEP__WHAT__CASE_IS_INT_SIZE:
         break;

@@ -26,22 +26,22 @@ enum copy_state { WANTED, ASKED, KEPT };
 struct copy {
     struct image_copies *owner;
     char digest[DIGEST_MAX];
-    const struct node *on, *also;    /* where it runs, of this look */
-    char holder[CHECK_NAME_MAX + 1]; /* the same, to be told */
-    char had[CHECK_NAME_MAX + 1]; /* another one that it came to, or ran on: that is asked first */
-    int64_t ran_ms;               /* when it was last seen to run */
+    const struct node *on, *also;    /* up to two nodes that run the image, as of this scan */
+    char holder[CHECK_NAME_MAX + 1]; /* name of ON, for messages */
+    char had[CHECK_NAME_MAX + 1];    /* the node that imported or previously ran it; tried first */
+    int64_t ran_ms;                  /* when it was last seen to run */
     enum copy_state state;
     char to[CHECK_NAME_MAX + 1]; /* the node that was asked last; "": there is none */
     struct node_call *call;      /* while ASKED */
-    int64_t asked_ms;            /* of CALL */
-    int64_t since_ms;            /* of STATE; WANTED: not before */
+    int64_t asked_ms;            /* when CALL started */
+    int64_t since_ms;            /* when STATE was entered; for WANTED, the earliest retry */
     unsigned refused;
-    char why[ERR_TEXT_MAX]; /* it was refused */
+    char why[ERR_TEXT_MAX]; /* the error of the last attempt */
 };
 
-/* ---- which node ---- */
+/* ---- choosing a node ---- */
 
-/* Each image has its own order of nodes: the next leader finds the same one, and no node gets them all. */
+/* Rendezvous hashing: a new leader picks the same node, and copies spread across the nodes. */
 static uint64_t rank(const char *digest, const char *node, unsigned refused) {
     char text[DIGEST_MAX + CHECK_NAME_MAX + 16];
     int n = snprintf(text, sizeof text, "%u %s %s", refused, digest, node);
@@ -73,9 +73,9 @@ static bool is_connected(void *ctx, const char *node) {
     return agents_conn(((const struct sched *) ctx)->agents, node) != NULL;
 }
 
-/* ---- asking it ---- */
+/* ---- requesting a copy ---- */
 
-static void become(struct copy *c, enum copy_state state, int64_t since_ms) {
+static void set_state(struct copy *c, enum copy_state state, int64_t since_ms) {
     c->state = state;
     c->since_ms = since_ms;
 }
@@ -83,7 +83,7 @@ static void become(struct copy *c, enum copy_state state, int64_t since_ms) {
 static void on_kept(void *ctx, struct node_call *call, const void *message) {
     struct copy *c = ctx;
     (void) call, (void) message;
-    become(c, KEPT, clock_mono_ms());
+    set_state(c, KEPT, clock_mono_ms());
     c->refused = 0;
     *c->why = 0;
 }
@@ -97,7 +97,7 @@ static void on_closed(void *ctx, const struct node_call *call, const struct err 
         return;
     }
     bool busy = err->code == -EBUSY || err->code == -EAGAIN;
-    become(c, WANTED, clock_mono_ms() + (busy ? 0 : IMAGE_COPIES_RETRY_MS));
+    set_state(c, WANTED, clock_mono_ms() + (busy ? 0 : IMAGE_COPIES_RETRY_MS));
     if (busy) return;
     c->refused++;
     if (str_eq(c->to, c->had)) *c->had = 0;
@@ -108,14 +108,15 @@ static void on_closed(void *ctx, const struct node_call *call, const struct err 
     log_warn("image.copy", "image=%s to=%s err=\"%s\"", c->digest, c->to, err->text);
 }
 
-/* It need not take anything new to keep what it has. */
-static const struct node *who_had_it(const struct copy *c, struct sched *s) {
+/* This node need not be active: it should already have the image. */
+static const struct node *previous_holder(const struct copy *c, struct sched *s) {
     const struct node *n = state_node(&s->state, c->had);
     return n && n != c->on && n->up && is_connected(s, n->name) ? n : NULL;
 }
 
-/* A node that has all places, and may never answer, leaves one more to the others. */
-static bool has_place(const struct image_copies *c, const char *node) {
+/* If one node occupies every slot, one extra request may go to another node, so that an
+ * unresponsive node cannot block all copies. */
+static bool has_free_slot(const struct image_copies *c, const char *node) {
     const char *all_to = NULL;
     void *value;
     if (c->open != IMAGE_COPIES_AT_ONCE) return c->open < IMAGE_COPIES_AT_ONCE;
@@ -128,13 +129,13 @@ static bool has_place(const struct image_copies *c, const char *node) {
     return true;
 }
 
-static void ask(struct copy *c, struct sched *s) {
+static void request_copy(struct copy *c, struct sched *s) {
     static const struct node_call_ops ops = {.response = on_kept, .done = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    const struct node *n = who_had_it(c, s);
+    const struct node *n = previous_holder(c, s);
     if (!n) n = image_copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
-    if (!n || !has_place(c->owner, n->name)) return;
+    if (!n || !has_free_slot(c->owner, n->name)) return;
     ref.name = c->digest;
     if (node_call_start(s, n->name, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, c,
                         &c->call) < 0)
@@ -142,12 +143,12 @@ static void ask(struct copy *c, struct sched *s) {
     bus_end(c->call->stream);
     c->owner->open++;
     c->asked_ms = clock_mono_ms();
-    become(c, ASKED, c->asked_ms);
+    set_state(c, ASKED, c->asked_ms);
 }
 
-/* ---- a look at all ---- */
+/* ---- periodic scan ---- */
 
-static void drop(struct copy *c) {
+static void remove_copy(struct copy *c) {
     if (c->call) c->owner->open--;
     node_call_cancel(c->call);
     (void) map_del(&c->owner->rows, c->digest);
@@ -156,7 +157,7 @@ static void drop(struct copy *c) {
 
 void image_copies_clear(struct image_copies *c) {
     void *row;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) drop(row);
+    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) remove_copy(row);
     map_fini(&c->rows);
 }
 
@@ -175,9 +176,9 @@ static struct copy *row_of(struct image_copies *c, const Orlop__ImageName *file)
     return row;
 }
 
-/* Without memory the next look finds it. */
-static void note(struct image_copies *c, const struct map *files, const char *digest,
-                 const struct node *on) {
+/* After an allocation failure, the next scan tries again. */
+static void record_image_use(struct image_copies *c, const struct map *files, const char *digest,
+                             const struct node *on) {
     const Orlop__ImageName *file = map_get(files, digest);
     struct copy *row = file ? row_of(c, file) : NULL;
     if (!row) return;
@@ -185,24 +186,24 @@ static void note(struct image_copies *c, const struct map *files, const char *di
     if (row->on != on) row->also = on;
 }
 
-static bool runs_there(const struct task *t) {
+static bool is_running_on_live_node(const struct task *t) {
     return t->node && t->node->up && t->status.state == ORLOP__TASK_STATE__RUNNING;
 }
 
-static void find_runs(struct image_copies *c, const struct map *files) {
+static void find_image_uses(struct image_copies *c, const struct map *files) {
     void *value;
     for (size_t i = 0; map_next(&c->sched->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!runs_there(t)) continue;
+        if (!is_running_on_live_node(t)) continue;
         const Orlop__Service *def = t->def->def;
-        note(c, files, def->image_digest, t->node);
+        record_image_use(c, files, def->image_digest, t->node);
         for (size_t k = 0; k < def->n_mounts; k++)
-            note(c, files, def->mounts[k]->image_digest, t->node);
+            record_image_use(c, files, def->mounts[k]->image_digest, t->node);
     }
 }
 
-/* Of each image that people gave us as a file. */
-static int list_files(const struct state *s, struct map *ret) {
+/* Maps the digest of each image that was imported from a file to its record. */
+static int list_imported_images(const struct state *s, struct map *ret) {
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(s, &i));)
@@ -211,36 +212,36 @@ static int list_files(const struct state *s, struct map *ret) {
     return r;
 }
 
-static void look_at(struct copy *c, struct sched *s, int64_t now_ms) {
+static void update_copy(struct copy *c, struct sched *s, int64_t now_ms) {
     if (c->on) c->ran_ms = now_ms;
-    if (c->also || now_ms - c->ran_ms >
-                       IMAGE_COPIES_VERIFY_MS) { /* on several machines, or on none for long */
-        drop(c);
+    if (c->also ||
+        now_ms - c->ran_ms > IMAGE_COPIES_VERIFY_MS) { /* runs on several nodes, or long unused */
+        remove_copy(c);
         return;
     }
-    if (c->call && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* others wait for its place */
+    if (c->call && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* free its slot */
         bus_fail(c->call->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
-    if (!c->on && c->state == KEPT) become(c, WANTED, now_ms); /* nothing keeps a prune from it */
-    if (!c->on) return;                                        /* it may be on its way to another */
+    if (!c->on && c->state == KEPT) set_state(c, WANTED, now_ms); /* an unused copy may be pruned */
+    if (!c->on) return; /* its task may be moving to another node */
     if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);
     snprintf(c->holder, sizeof c->holder, "%s", c->on->name);
     const struct node *to = state_node(&s->state, c->to);
     bool lost = !to || !to->up || to == c->on;
     if (c->state == KEPT && (lost || now_ms - c->since_ms > IMAGE_COPIES_VERIFY_MS))
-        become(c, WANTED, now_ms);
-    if (c->state == WANTED && !c->call && now_ms >= c->since_ms) ask(c, s);
+        set_state(c, WANTED, now_ms);
+    if (c->state == WANTED && !c->call && now_ms >= c->since_ms) request_copy(c, s);
 }
 
-static void look(struct image_copies *c, int64_t now_ms) {
+static void scan_images(struct image_copies *c, int64_t now_ms) {
     struct sched *s = c->sched;
     struct map files = {0};
     void *row;
     c->looked_ms = now_ms;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);)
         ((struct copy *) row)->on = ((struct copy *) row)->also = NULL;
-    if (list_files(&s->state, &files) == 0) {
-        if (map_len(&files)) find_runs(c, &files);
-        for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) look_at(row, s, now_ms);
+    if (list_imported_images(&s->state, &files) == 0) {
+        if (map_len(&files)) find_image_uses(c, &files);
+        for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) update_copy(row, s, now_ms);
     }
     map_fini(&files);
 }
@@ -250,20 +251,20 @@ static void scan_if_due(struct image_copies *c, int64_t interval_ms) {
     if (!c->sched->ready || map_len(&c->sched->state.nodes) <= 1)
         image_copies_clear(c);
     else if (now_ms - c->looked_ms >= interval_ms)
-        look(c, now_ms);
+        scan_images(c, now_ms);
 }
 
 void image_copies_scan(struct image_copies *c) {
     scan_if_due(c, IMAGE_COPIES_SCAN_MS);
 }
 
-/* ---- */
+/* ---- status ---- */
 
-/* The last look may be older than its start. */
-static bool runs_beside(const struct service *svc, const char *digest, const char *holder) {
+/* Checks the tasks directly, because one may have started since the last scan. */
+static bool runs_on_other_node(const struct service *svc, const char *digest, const char *holder) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (runs_there(t) && !str_eq(t->node->name, holder) &&
+        if (is_running_on_live_node(t) && !str_eq(t->node->name, holder) &&
             str_eq(t->def->def->image_digest, digest))
             return true;
     }
@@ -274,8 +275,8 @@ bool image_copies_lack(struct image_copies *c, const struct service *svc, const 
                        char text[static ERR_TEXT_MAX]) {
     scan_if_due(c, IMAGE_COPIES_STATUS_MS);
     const struct copy *row = map_get(&c->rows, digest);
-    if (!row || !row->on || row->state == KEPT || who_had_it(row, c->sched) ||
-        runs_beside(svc, digest, row->holder))
+    if (!row || !row->on || row->state == KEPT || previous_holder(row, c->sched) ||
+        runs_on_other_node(svc, digest, row->holder))
         return false;
     int n = snprintf(text, ERR_TEXT_MAX,
                      "its image is only on %s, and no registry has it: ", row->holder);

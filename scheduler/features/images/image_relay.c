@@ -19,19 +19,19 @@
 struct search {
     struct list link; /* images_leader.searches */
     struct sched *sched;
-    struct bus_stream *stream; /* who asked */
+    struct bus_stream *stream; /* the requester's stream */
     struct image_search *find;
-    char node[CERT_NAME_MAX + 1]; /* who asked; "": on this machine */
+    char node[CERT_NAME_MAX + 1]; /* the requesting node; "" if local */
     char digest[IMAGE_SEARCH_DIGEST_MAX];
 };
 
-static const struct bus_stream_ops nobody = {0};
+static const struct bus_stream_ops no_callbacks = {0};
 
 /* Removes CLIENT's callbacks also on failure, because the search is freed before CLIENT closes. */
 static void relay_from(struct sched *s, const char *node, struct bus_stream *client, char *digest) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     ref.name = digest;
-    bus_stream_accept(client, &nobody, NULL);
+    bus_stream_accept(client, &no_callbacks, NULL);
     if (node_call_splice(s, node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, client, NULL) < 0)
         bus_fail(client, -EAGAIN, "too many open requests to the node that has the image; retry");
 }
@@ -71,18 +71,18 @@ static bool on_found(void *ctx, const char *node) {
     return true;
 }
 
-static void fail(struct bus_stream *stream, const char *digest) {
-    bus_stream_accept(stream, &nobody, NULL);
+static void fail_not_found(struct bus_stream *stream, const char *digest) {
+    bus_stream_accept(stream, &no_callbacks, NULL);
     bus_fail(stream, -ENOENT, "no available node has image %s", digest);
 }
 
-static void on_over(void *ctx) {
+static void on_not_found(void *ctx) {
     struct search *q = ctx;
-    fail(q->stream, q->digest);
+    fail_not_found(q->stream, q->digest);
     search_free(q);
 }
 
-static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct search *q = ctx;
     (void) stream;
     (void) err;
@@ -91,8 +91,8 @@ static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err)
 }
 
 void image_relay_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct bus_stream_ops ops = {.closed = on_gone};
-    static const struct image_search_ops find_ops = {on_found, on_over};
+    static const struct bus_stream_ops ops = {.closed = on_client_closed};
+    static const struct image_search_ops find_ops = {on_found, on_not_found};
     const Orlop__ImageRef *ref = (const void *) req;
     if (!image_authz_peer(s, bus_stream_conn(stream), ref->name)) {
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
@@ -120,7 +120,7 @@ void image_relay_request(struct sched *s, struct bus_stream *stream, const Proto
     list_add_tail(&images_leader(s)->searches, &q->link);
     snprintf(q->digest, sizeof q->digest, "%s", ref->name);
     if (image_search_begin(s, q->digest, bus_stream_conn(stream), &find_ops, q, &q->find) < 0) {
-        fail(stream, q->digest);
+        fail_not_found(stream, q->digest);
         search_free(q);
         return;
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* For each name: IMAGE_RESOLVE to all, then IMAGE_KEEP and IMAGE_NAME to the trusted node. At last IMAGE_SAVE to that one. */
+/* For each name, sends IMAGE_RESOLVE to all nodes, then IMAGE_KEEP and IMAGE_NAME to a trusted
+ * node. Finally forwards IMAGE_SAVE to that node. */
 #include "image_save.h"
 
 #include <errno.h>
@@ -14,20 +15,21 @@ struct saving {
     struct sched *sched;
     struct arena arena;
     const Orlop__ImageSaveRequest *request;
-    const char *node; /* the trusted one */
+    const char *node; /* the trusted node */
     size_t next;
-    char *name; /* that is under way */
+    char *name; /* the image being processed */
 };
 
-static const struct fanout_ops done = {.answer = &orlop__empty__descriptor};
+static const struct fanout_ops empty_response_ops = {.answer = &orlop__empty__descriptor};
 
 static void saving_free(struct saving *x) {
     if (x) arena_fini(&x->arena);
     mem_free(x);
 }
 
-/* True: it is over, and X is freed. */
-static bool has_failed(struct saving *x, struct bus_stream *stream, const struct fanout_result *r) {
+/* If the step failed or the client is gone, frees X and returns true. */
+static bool abort_on_failure(struct saving *x, struct bus_stream *stream,
+                             const struct fanout_result *r) {
     if (stream && r->node) return false;
     if (stream)
         bus_fail(stream, r->err.code && r->err.code != -EBUSY ? r->err.code : -EAGAIN,
@@ -37,27 +39,27 @@ static bool has_failed(struct saving *x, struct bus_stream *stream, const struct
     return true;
 }
 
-static void go_on(struct saving *x, struct bus_stream *stream);
+static void save_next_image(struct saving *x, struct bus_stream *stream);
 
 static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
-    if (!has_failed(ctx, stream, r)) go_on(ctx, stream);
+    if (!abort_on_failure(ctx, stream, r)) save_next_image(ctx, stream);
 }
 
 static void on_fetched(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     struct saving *x = ctx;
     Orlop__ImageName name;
-    if (has_failed(x, stream, r)) return;
+    if (abort_on_failure(x, stream, r)) return;
     if (image_names_entry(x->sched, x->name, &x->arena, &name))
-        fanout_then(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base, &done,
-                    on_named, x);
+        fanout_then(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base,
+                    &empty_response_ops, on_named, x);
     else
-        go_on(x, stream);
+        save_next_image(x, stream);
 }
 
 static void on_resolved(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     struct saving *x = ctx;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    if (has_failed(x, stream, r)) return;
+    if (abort_on_failure(x, stream, r)) return;
     const Orlop__ImageInfo *m = (const void *) r->answer;
     Orlop__ImageName name;
     if (m->all_platforms && !forward_is_trusted(x->sched, r->node) &&
@@ -69,21 +71,21 @@ static void on_resolved(void *ctx, struct bus_stream *stream, const struct fanou
         return;
     }
     ref.name = m->digest;
-    fanout_then(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &done,
-                on_fetched, x);
+    fanout_then(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base,
+                &empty_response_ops, on_fetched, x);
 }
 
-/* X->next becomes the next name that the cluster knows. False: there is none. */
+/* Advances X->next to a name that the cluster knows. Returns false if none is left. */
 static bool find_known(struct saving *x) {
     const Orlop__ImageSaveRequest *q = x->request;
     while (x->next < q->n_names && !image_names_is_known(x->sched, q->names[x->next])) x->next++;
     return x->next < q->n_names;
 }
 
-static void go_on(struct saving *x, struct bus_stream *stream) {
-    static const struct fanout_ops has_it = {.answer = &orlop__image_info__descriptor,
-                                             .first = true,
-                                             .counts = image_names_is_not_denied};
+static void save_next_image(struct saving *x, struct bus_stream *stream) {
+    static const struct fanout_ops resolve_ops = {.answer = &orlop__image_info__descriptor,
+                                                  .first = true,
+                                                  .counts = image_names_is_not_denied};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     if (!find_known(x)) {
         forward_to_node(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_SAVE, &x->request->base);
@@ -91,7 +93,7 @@ static void go_on(struct saving *x, struct bus_stream *stream) {
         return;
     }
     ref.name = x->name = x->request->names[x->next++];
-    fanout_then(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &has_it,
+    fanout_then(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &resolve_ops,
                 on_resolved, x);
 }
 
@@ -118,7 +120,7 @@ void image_save_checked(struct sched *s, struct bus_stream *stream, const char *
         x->node = arena_strdup(&x->arena, trusted);
     }
     if (x && x->request && x->node) {
-        go_on(x, stream);
+        save_next_image(x, stream);
         return;
     }
     bus_fail(stream, -ENOMEM, "out of memory");

@@ -43,7 +43,7 @@ static void on_node_searched(void *ctx, const struct node_call *call, const stru
     mem_free(f);
 }
 
-/* The next one that is connected; NULL: that was all. */
+/* Returns the next connected node in name order, or NULL. */
 static const struct node *next_node(const struct image_search *f) {
     const struct node *next = NULL;
     void *value;

@@ -54,23 +54,24 @@ void holder_unref(struct holder *h) {
     free_if_gone(h);
 }
 
-/* Nodes between H and one that has all of it; IMAGE_SOURCES_CHAIN_MAX: too many, or NODE is among them. */
-static unsigned distance(const struct holder *h, const char *node) {
+/* Length of the transfer chain from H to a node with the complete image. Returns
+ * IMAGE_SOURCES_CHAIN_MAX if the chain is too long or contains NODE. */
+static unsigned chain_length(const struct holder *h, const char *node) {
     unsigned n = 0;
     for (; h && n < IMAGE_SOURCES_CHAIN_MAX; h = h->from, n++)
         if (str_eq(h->node, node)) return IMAGE_SOURCES_CHAIN_MAX;
     return n;
 }
 
-/* Who is reached by the scheduler alone comes last: its bytes pass through there. Before it who has failed, be it that
- * what he gives is something else. */
-static unsigned cost(const struct holder *h, const char *not_from, unsigned away) {
+/* Lower is better. Penalties, most significant first: being NOT_FROM, needing a relay through the
+ * scheduler, failed transfers, active uploads, chain length. */
+static unsigned cost(const struct holder *h, const char *not_from, unsigned hops) {
     unsigned failed =
         h->failed < IMAGE_SOURCES_FAILED_MAX ? h->failed : IMAGE_SOURCES_FAILED_MAX - 1;
     unsigned c = str_eq(h->node, not_from) * 2u + h->by_scheduler;
     c = c * IMAGE_SOURCES_FAILED_MAX + failed;
     c = c * IMAGE_SOURCES_UPLOADS_MAX + h->gives;
-    return c * IMAGE_SOURCES_CHAIN_MAX + away;
+    return c * IMAGE_SOURCES_CHAIN_MAX + hops;
 }
 
 struct holder *image_sources_choose(const struct image_sources *h, const char *node,
@@ -80,11 +81,11 @@ struct holder *image_sources_choose(const struct image_sources *h, const char *n
     *ret_busy = false;
     list_each (it, &h->all) {
         struct holder *v = list_entry(it, struct holder, link);
-        unsigned away = distance(v, node);
-        if (v->gone || away == IMAGE_SOURCES_CHAIN_MAX) continue;
+        unsigned hops = chain_length(v, node);
+        if (v->gone || hops == IMAGE_SOURCES_CHAIN_MAX) continue;
         *ret_busy = true;
         if (v->gives >= IMAGE_SOURCES_UPLOADS_MAX || now_ms < v->not_before_ms) continue;
-        unsigned c = cost(v, not_from, away);
+        unsigned c = cost(v, not_from, hops);
         if (best && c >= least) continue;
         best = v;
         least = c;

@@ -21,12 +21,12 @@ struct text {
     size_t n;
 };
 
-static bool is(struct text t, const char *word) {
+static bool text_equals(struct text t, const char *word) {
     return t.n == strlen(word) && memcmp(t.p, word, t.n) == 0;
 }
 
-/* Is .config.digest of JSON written as DIGEST? */
-static bool names_config(struct text json, const char *digest) {
+/* Whether .config.digest in JSON is literally DIGEST. Escapes are not decoded. */
+static bool has_config_digest(struct text json, const char *digest) {
     struct text last = {0}, keys[2] = {0};
     size_t depth = 0;
     for (size_t i = 0; i < json.n; i++) {
@@ -40,7 +40,8 @@ static bool names_config(struct text json, const char *digest) {
         while (i < json.n && json.p[i] != '"') i += json.p[i] == '\\' ? 2 : 1;
         if (i >= json.n) return false;
         last = (struct text){json.p + from, i - from};
-        if (depth == 2 && is(keys[0], "config") && is(keys[1], "digest")) return is(last, digest);
+        if (depth == 2 && text_equals(keys[0], "config") && text_equals(keys[1], "digest"))
+            return text_equals(last, digest);
     }
     return false;
 }
@@ -50,5 +51,5 @@ bool image_verify_config(const Orlop__ImageInfo *m) {
     const struct text manifest = {m->manifest.data, m->manifest.len};
     return digest_of(manifest.p, manifest.n, digest) && strcmp(digest, m->digest) == 0 &&
            digest_of(m->config_json, strlen(m->config_json), digest) &&
-           names_config(manifest, digest);
+           has_config_digest(manifest, digest);
 }

@@ -9,7 +9,7 @@
 #include "proto/base/timer.h"
 #include "sender.h"
 
-enum { COURIER_BUDGET = 1 << 20, COURIER_SILENT_MS = 2 * WEBHOOK_ANSWER_MS };
+enum { WEBHOOK_COPY_BUDGET = 1 << 20, SENDER_TIMEOUT_MS = 2 * WEBHOOK_ANSWER_MS };
 
 struct delivery_queue {
     uv_loop_t *loop;
@@ -17,11 +17,11 @@ struct delivery_queue {
     Orlop__StoredWebhook *to;
     struct list queue; /* struct webhook_payload; the first is being tried */
     uint32_t waiting, of_tenants;
-    unsigned tries; /* of the first */
-    bool posted;    /* its result is awaited */
+    unsigned tries; /* failed attempts for the first payload */
+    bool posted;    /* a request is in flight */
     struct sender *sender;
     int64_t sender_since_ms;
-    struct timer timer; /* the next attempt, a sender that is silent, or one that is idle */
+    struct timer timer; /* for the next attempt, the sender's timeout or its idle exit */
 
     uint64_t delivered, dropped;
     int64_t last_ms;
@@ -35,14 +35,14 @@ static void wake_in(struct delivery_queue *c, int64_t ms) {
     timer_start(&c->timer, c->loop, ms, on_due, c);
 }
 
-static void forget_letter(struct delivery_queue *c, struct list *link) {
+static void remove_payload(struct delivery_queue *c, struct list *link) {
     c->of_tenants -= list_entry(link, struct webhook_payload, link)->of_tenant;
     list_del(link);
     mem_free(list_entry(link, struct webhook_payload, link));
     c->waiting--;
 }
 
-static void note_result(struct delivery_queue *c, const struct webhook_result *r, bool given_up) {
+static void record_result(struct delivery_queue *c, const struct webhook_result *r, bool given_up) {
     const char *end = given_up ? "; dropped" : "";
     c->last_ms = clock_unix_ms();
     c->last_ok = payload_is_accepted(r);
@@ -55,29 +55,29 @@ static void note_result(struct delivery_queue *c, const struct webhook_result *r
                  c->last);
 }
 
-static void conclude(struct delivery_queue *c, const struct webhook_result *r) {
-    bool taken = payload_is_accepted(r);
-    int64_t pause_ms = taken ? -1 : payload_pause_ms(++c->tries, r);
+static void finish_attempt(struct delivery_queue *c, const struct webhook_result *r) {
+    bool accepted = payload_is_accepted(r);
+    int64_t pause_ms = accepted ? -1 : payload_pause_ms(++c->tries, r);
     c->posted = false;
-    note_result(c, r, !taken && pause_ms < 0);
-    if (!taken || clock_mono_ms() - c->sender_since_ms > DELIVERY_SENDER_MS)
+    record_result(c, r, !accepted && pause_ms < 0);
+    if (!accepted || clock_mono_ms() - c->sender_since_ms > DELIVERY_SENDER_MS)
         sender_end(steal_ptr(&c->sender));
     if (pause_ms >= 0) {
         wake_in(c, pause_ms);
         return;
     }
-    c->delivered += taken;
-    c->dropped += !taken;
+    c->delivered += accepted;
+    c->dropped += !accepted;
     c->tries = 0;
-    forget_letter(c, c->queue.next);
+    remove_payload(c, c->queue.next);
     wake_in(c, c->waiting ? 0 : DELIVERY_IDLE_MS);
 }
 
-static void on_heard(void *ctx, const struct webhook_result *r) {
+static void on_sender_result(void *ctx, const struct webhook_result *r) {
     static const struct webhook_result ended = {.err.text = "orlop-fetch exited without a result"};
     struct delivery_queue *c = ctx;
     if (c->posted)
-        conclude(c, r ? r : &ended);
+        finish_attempt(c, r ? r : &ended);
     else
         sender_end(steal_ptr(&c->sender));
 }
@@ -88,7 +88,7 @@ static int post_first(struct delivery_queue *c, struct err *err) {
                       clock_unix_ms() / 1000, &post))
         return err_set(err, -ENOMEM, "sign");
     if (!c->sender) c->sender_since_ms = clock_mono_ms();
-    int r = c->sender ? 0 : sender_start(c->loop, on_heard, c, &c->sender, err);
+    int r = c->sender ? 0 : sender_start(c->loop, on_sender_result, c, &c->sender, err);
     return r < 0 ? r : sender_post(c->sender, &post, err);
 }
 
@@ -98,15 +98,16 @@ static void on_due(void *ctx) {
     if (!c->waiting) {
         sender_end(steal_ptr(&c->sender));
     } else if (c->posted || post_first(c, &failed.err) < 0) {
-        conclude(c, &failed);
+        finish_attempt(c, &failed);
     } else {
         c->posted = true;
-        wake_in(c, COURIER_SILENT_MS);
+        wake_in(c, SENDER_TIMEOUT_MS);
     }
 }
 
-/* Tenants can make events at will, and must not hide by them that a node is down. */
-static struct list *which_goes(const struct delivery_queue *c) {
+/* Tenants' events are evicted first: a tenant can generate any number, and must not displace events
+ * such as a node failure. */
+static struct list *payload_to_evict(const struct delivery_queue *c) {
     struct list *oldest = c->queue.next->next;
     for (struct list *it = oldest; c->of_tenants && it != &c->queue; it = it->next)
         if (list_entry(it, struct webhook_payload, link)->of_tenant) return it;
@@ -119,7 +120,7 @@ void delivery_add(struct delivery_queue *c, struct webhook_payload *l) {
     list_add_tail(&c->queue, &l->link);
     c->of_tenants += l->of_tenant;
     if (!c->waiting++) wake_in(c, 0);
-    if (c->waiting > DELIVERY_QUEUE_MAX) forget_letter(c, which_goes(c));
+    if (c->waiting > DELIVERY_QUEUE_MAX) remove_payload(c, payload_to_evict(c));
 }
 
 void delivery_stats(const struct delivery_queue *c, Orlop__WebhookInfo *ret) {
@@ -144,7 +145,7 @@ static void free_queue(struct delivery_queue *c) {
 struct delivery_queue *delivery_new(uv_loop_t *loop, const Orlop__StoredWebhook *to) {
     struct delivery_queue *c = mem_zalloc(sizeof *c);
     if (!c) return NULL;
-    arena_init(&c->arena, COURIER_BUDGET);
+    arena_init(&c->arena, WEBHOOK_COPY_BUDGET);
     if (!(c->to = arena_copy(&c->arena, &to->base))) {
         free_queue(c);
         return NULL;
@@ -156,7 +157,7 @@ struct delivery_queue *delivery_new(uv_loop_t *loop, const Orlop__StoredWebhook 
 
 void delivery_close(struct delivery_queue *c) {
     if (c->waiting) log_warn("webhook.lost", "name=%s events=%u", c->to->name, c->waiting);
-    list_each_safe (it, &c->queue) forget_letter(c, it);
+    list_each_safe (it, &c->queue) remove_payload(c, it);
     sender_end(c->sender);
     timer_stop(&c->timer);
     free_queue(c);

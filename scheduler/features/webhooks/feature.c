@@ -11,18 +11,19 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/webhooks/notifier.h"
 
-static bool means_a_kind(const char *pattern) {
+static bool matches_any_kind(const char *pattern) {
     const char *kind;
     for (size_t i = 0; (kind = events_kind_at(i)); i++)
         if (*kind && webhooks_kind_matches(pattern, kind)) return true;
     return false;
 }
 
-/* Which kinds there are differs between releases: so it is asked here, and not when the entry is applied. */
+/* The set of event kinds differs between releases. It is checked here because applying the entry
+ * must be deterministic. */
 static void webhook_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__WebhookAddRequest *r = (const void *) req;
     for (size_t i = 0; r->webhook && i < r->webhook->n_kinds; i++) {
-        if (means_a_kind(r->webhook->kinds[i])) continue;
+        if (matches_any_kind(r->webhook->kinds[i])) continue;
         bus_fail(stream, -EINVAL, "unknown event kind '%.64s'; see `orlop help events`",
                  r->webhook->kinds[i]);
         return;

@@ -30,7 +30,7 @@ void sender_end(struct sender *s) {
     uv_close((uv_handle_t *) &s->poll, on_control_closed);
 }
 
-/* It has read what a stranger has sent: its words are bounded, and no more than words. */
+/* The helper has parsed an untrusted response, so its error text is terminated and sanitized. */
 static void on_control(uv_poll_t *poll, int status, int events) {
     struct sender *s = poll->data;
     struct webhook_result r;

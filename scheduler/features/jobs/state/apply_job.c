@@ -13,7 +13,7 @@
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/features/tenants/state/quota_lingering.h"
 
-static int note(struct service *svc, const char *text) {
+static int set_status_text(struct service *svc, const char *text) {
     mem_free(svc->job.text);
     return (svc->job.text = mem_strdup(text)) ? 0 : -ENOMEM;
 }
@@ -31,7 +31,7 @@ static int find_job(const struct state *s, const char *app, const char *service,
 
 /* --- runs ------------------------------------------------------------------------------------ */
 
-/* As `orlop stop` does it. One that has no container yet leaves no trace. */
+/* Stops RUN as `orlop stop` would. A run that has no task yet is removed. */
 static int stop_run(struct state *s, struct service *run, const char *reason) {
     if (rule_oneoff_over(run) || run->n_resting) return 0;
     const struct task *t = jobs_task(run);
@@ -40,11 +40,11 @@ static int stop_run(struct state *s, struct service *run, const char *reason) {
     run->n_resting += slots_add(&run->resting, 1);
     state__bump(&run->mod, &run->mod_before, s->applied_idx);
     state__touch_service(s, run);
-    return note(run, reason);
+    return set_status_text(run, reason);
 }
 
-static int make_way(struct state *s, const Orlop__Schedule *def, const struct runs *runs,
-                    const char *next) {
+static int stop_replaced_runs(struct state *s, const Orlop__Schedule *def, const struct runs *runs,
+                              const char *next) {
     char text[ERR_TEXT_MAX];
     int e = 0;
     for (size_t i = 0; i < runs->n && !e; i++) {
@@ -57,8 +57,8 @@ static int make_way(struct state *s, const Orlop__Schedule *def, const struct ru
     return e;
 }
 
-/* A tenant's oldest runs that have ended go, as far as the new one needs their room. */
-static int make_room(struct state *s, const struct service *job, struct runs *runs) {
+/* Removes finished runs, oldest first, until the tenant is within its disk quota. */
+static int evict_runs_for_quota(struct state *s, const struct service *job, struct runs *runs) {
     uint64_t excess = 0;
     int e = quota_disk_excess(s, job->app->spec->app->tenant, &excess);
     for (size_t i = runs->n; !e && excess && i--;) {
@@ -71,7 +71,7 @@ static int make_room(struct state *s, const struct service *job, struct runs *ru
     return e;
 }
 
-/* RET: the name of its container. */
+/* RET receives the name of the run's container. */
 static int start_run(struct state *s, struct service *job, int64_t for_s,
                      char ret[static STATE_NAME_MAX], struct err *why) {
     const Orlop__Schedule *def = jobs_schedule(job, NULL);
@@ -87,15 +87,16 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     if (!e) {
         job->job.runs = r.app->services[0]->oneoff->run;
         snprintf(ret, STATE_NAME_MAX, "%s", r.app->services[0]->container_name);
-        e = make_room(s, job, &before);
+        e = evict_runs_for_quota(s, job, &before);
     }
-    if (!e) e = make_way(s, def, &before, ret);
+    if (!e) e = stop_replaced_runs(s, def, &before, ret);
     arena_fini(&arena);
     mem_free(all.v);
     return e;
 }
 
-/* A run has a copy of its job and of what that needs: a tenant's is held to its shares as `orlop run` is. */
+/* A run stores a copy of its job and the job's dependencies, so it gets the same tenant quota
+ * checks as `orlop run`. */
 static int admit_copy(const struct state *s, const struct service *job, struct err *why) {
     struct arena arena;
     Orlop__AppRunRequest r;
@@ -139,9 +140,9 @@ int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *w
 
 /* --- the schedule ---------------------------------------------------------------------------- */
 
-/* N moments from FIRST_S on get no run. */
-static int skip(struct state *s, struct service *job, uint32_t n, int64_t first_s,
-                const char *reason) {
+/* Records that N scheduled runs, starting at FIRST_S, were skipped. */
+static int record_skipped(struct state *s, struct service *job, uint32_t n, int64_t first_s,
+                          const char *reason) {
     struct schedule when;
     char text[2 * ERR_TEXT_MAX], at[ZONE_TEXT_MAX];
     ensure(jobs_schedule(job, &when));
@@ -153,16 +154,16 @@ static int skip(struct state *s, struct service *job, uint32_t n, int64_t first_
                  n < JOBS_MISSED_MAX ? "" : "at least ", n, at, reason);
     job->job.skipped += n;
     state__emit(s, CHANGE_JOB_SKIPPED, job->app, job, NULL, text);
-    return note(job, text);
+    return set_status_text(job, text);
 }
 
-static int run_for(struct state *s, struct service *job, const Orlop__EntryJobDue *e) {
+static int start_or_skip_run(struct state *s, struct service *job, const Orlop__EntryJobDue *e) {
     char name[STATE_NAME_MAX];
     struct err why = {0};
     if (e->what == ORLOP__ENTRY_JOB_DUE__WHAT__LATE)
-        return skip(s, job, 1, e->at_unix_s, "its start deadline had passed");
+        return record_skipped(s, job, 1, e->at_unix_s, "its start deadline had passed");
     int r = start_run(s, job, e->at_unix_s, name, &why);
-    return r == 0 || r == -ENOMEM ? r : skip(s, job, 1, e->at_unix_s, why.text);
+    return r == 0 || r == -ENOMEM ? r : record_skipped(s, job, 1, e->at_unix_s, why.text);
 }
 
 int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why) {
@@ -184,15 +185,15 @@ int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why
     }
     ensure(jobs_schedule(job, &when));
     if (e->missed)
-        r = skip(s, job, e->missed, schedule_next(&when, e->after_unix_s),
-                 "the next run was due before it could start");
-    return r < 0 ? r : run_for(s, job, e);
+        r = record_skipped(s, job, e->missed, schedule_next(&when, e->after_unix_s),
+                           "the next run was due before it could start");
+    return r < 0 ? r : start_or_skip_run(s, job, e);
 }
 
 void apply__job_hold(struct state *s, struct service *svc, bool stopped) {
     if (!jobs_schedule(svc, NULL) || svc->job.stopped == stopped) return;
     svc->job.stopped = stopped;
-    svc->job.last_s = 0; /* what falls between is not made up for */
+    svc->job.last_s = 0; /* runs missed while suspended are not caught up */
     state__emit(s, CHANGE_JOB_TOLD, svc->app, svc, NULL,
                 stopped ? "schedule suspended" : "schedule resumed");
 }
@@ -204,12 +205,13 @@ static const Orlop__Schedule *schedule_in(const struct spec *p, const char *serv
     return def ? def->def->schedule : NULL;
 }
 
-static bool same_moments(const Orlop__Schedule *a, const Orlop__Schedule *b) {
+static bool same_schedule(const Orlop__Schedule *a, const Orlop__Schedule *b) {
     return a && str_eq(a->text, b->text) &&
            str_eq(a->zone ? a->zone->name : "", b->zone ? b->zone->name : "");
 }
 
-/* Runs go with their job, and with an app that was being removed: taken back, they would run a second time. */
+/* Removes the runs of jobs that no longer exist, and of an app that was being removed: reviving
+ * those would run them a second time. */
 int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
     void *value;
     int e = 0;
@@ -222,7 +224,7 @@ int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
         } else if (!def) {
             mem_free(svc->job.text);
             svc->job = (struct job){.runs = svc->job.runs};
-        } else if (!same_moments(schedule_in(old, svc->name), def)) {
+        } else if (!same_schedule(schedule_in(old, svc->name), def)) {
             svc->job.last_s = 0;
         }
     }

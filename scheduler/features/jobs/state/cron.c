@@ -19,18 +19,18 @@ static const char failing_outdated[] = "it was failing, and the job has been upd
 static const char unstarted_outdated[] = "it could not start, and the job has been updated";
 static const char retries_exhausted[] = "it kept failing until the next run was due";
 
-struct look {
+struct job_scan {
     struct plan *p;
     int64_t wall_s;
     const struct service *job;
     const Orlop__Schedule *def;
     struct schedule when;
     struct runs runs;
-    size_t left;   /* moments */
+    size_t left;   /* due runs that this pass may still plan */
     bool clearing; /* a stuck run is being stopped: the next run waits instead of being skipped */
 };
 
-static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t at_s) {
+static void add_due(const struct job_scan *l, Orlop__EntryJobDue__What what, int64_t at_s) {
     Orlop__EntryJobDue *e =
         plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_DUE, &orlop__entry_job_due__descriptor);
     if (!e) return;
@@ -43,12 +43,12 @@ static void add_due(const struct look *l, Orlop__EntryJobDue__What what, int64_t
         e->missed = schedule_count(&l->when, e->after_unix_s, at_s, JOBS_MISSED_MAX);
 }
 
-/* By whole seconds, as it is looked at. */
-static bool is_late(const struct look *l, int64_t at_s) {
+/* Compares whole seconds, the resolution of the schedule. */
+static bool is_late(const struct job_scan *l, int64_t at_s) {
     return l->def->deadline_ms && (l->wall_s - at_s) * 1000 > (int64_t) l->def->deadline_ms;
 }
 
-static void next_moment(struct look *l) {
+static void plan_next_run(struct job_scan *l) {
     int64_t last_s = l->job->job.last_s;
     if (!last_s || last_s > l->wall_s + CRON_CORRECTION_S) {
         add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
@@ -58,7 +58,7 @@ static void next_moment(struct look *l) {
     if (!at_s || !l->left) return;
     bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
     if (blocked && (l->def->deadline_ms || l->clearing) && !late)
-        return; /* it may still come to its run */
+        return; /* the run may still start later */
     l->left--;
     add_due(l,
             late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
@@ -66,21 +66,21 @@ static void next_moment(struct look *l) {
 }
 
 /* T is waiting for a restart, or was just restarted. A retry that keeps running may still succeed. */
-static bool is_retrying(const struct look *l, const struct task *t) {
+static bool is_retrying(const struct job_scan *l, const struct task *t) {
     if (t->status.state != ORLOP__TASK_STATE__RUNNING) return t->status.failures > 0;
     int64_t ended_s = t->more->last_ended_unix_ms / 1000;
     return t->status.restarts && ended_s > l->wall_s - RECENT_FAILURE_S &&
            ended_s < l->wall_s + RECENT_FAILURE_S;
 }
 
-static bool is_outdated(const struct look *l, const struct service *run) {
+static bool is_outdated(const struct job_scan *l, const struct service *run) {
     int r = job_app_is_outdated(l->job, run);
     if (r < 0) l->p->error = r;
     return r > 0;
 }
 
 /* A run that makes no progress must not block the schedule. NULL: RUN is not stuck. */
-static const char *why_stuck(const struct look *l, const struct service *run) {
+static const char *why_stuck(const struct job_scan *l, const struct service *run) {
     const struct task *t = jobs_task(run);
     const Orlop__RestartPolicy *policy = t->def->def->restart;
     bool retrying = is_retrying(l, t);
@@ -93,8 +93,8 @@ static const char *why_stuck(const struct look *l, const struct service *run) {
     return exhausted ? retries_exhausted : NULL;
 }
 
-/* NULL: it may go on. */
-static const char *why_to_stop(const struct look *l, const struct service *run) {
+/* Returns NULL if RUN may continue. */
+static const char *why_to_stop(const struct job_scan *l, const struct service *run) {
     const struct task *t = jobs_task(run);
     int64_t for_s = jobs_run_of(run)->for_unix_s;
     if (!t || run->n_resting) return NULL;
@@ -104,7 +104,7 @@ static const char *why_to_stop(const struct look *l, const struct service *run) 
     return too_long ? "it took longer than its timeout" : why_stuck(l, run);
 }
 
-static void add_stop(const struct look *l, const struct service *run, const char *reason) {
+static void add_stop(const struct job_scan *l, const struct service *run, const char *reason) {
     Orlop__EntryJobStop *e =
         plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_STOP, &orlop__entry_job_stop__descriptor);
     if (!e) return;
@@ -121,8 +121,8 @@ static bool is_being_cleared(const struct service *run, const char *reason) {
            str_eq(reason, retries_exhausted);
 }
 
-/* A failure is not pushed out by what goes well after it, nor the last success by failures. */
-static void look_at_runs(struct look *l) {
+/* Successful and failed runs have separate history limits, so neither kind evicts the other. */
+static void plan_run_cleanup(struct job_scan *l) {
     uint32_t completed = 0, others = 0;
     l->clearing = false;
     for (size_t i = 0; i < l->runs.n; i++) {
@@ -137,7 +137,7 @@ static void look_at_runs(struct look *l) {
 }
 
 int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
-    struct look l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
+    struct job_scan l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
     struct runs all;
     if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
     if (jobs_runs(a, &all) < 0) return -ENOMEM;
@@ -146,8 +146,8 @@ int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t 
         l.def = l.job ? jobs_schedule(l.job, &l.when) : NULL;
         if (!l.def) continue;
         l.runs = jobs_runs_of(&all, l.job->name);
-        look_at_runs(&l);
-        if (!l.job->job.stopped) next_moment(&l);
+        plan_run_cleanup(&l);
+        if (!l.job->job.stopped) plan_next_run(&l);
     }
     mem_free(all.v);
     return p->error;

@@ -11,10 +11,11 @@
 
 enum { LAST_STEP = 1 << 14 };
 
-/* Of a run that was removed, or of something else, a name may still be there. A tenant can take thousands, and each is held
- * against all its services: so the steps double, and are few. The last name is left to be refused. */
-static uint64_t free_names(const struct service *job, char service[static STATE_NAME_MAX],
-                           char container[static STATE_NAME_MAX]) {
+/* Returns the run number. Its names may be taken by a removed run or another service. A tenant can
+ * occupy thousands of names and each lookup scans its services, so the step doubles to bound the
+ * work. The last candidate is returned unchecked; applying the run rejects a conflict. */
+static uint64_t pick_unused_names(const struct service *job, char service[static STATE_NAME_MAX],
+                                  char container[static STATE_NAME_MAX]) {
     const struct app *a = job->app;
     char full[TENANT_FULL_MAX];
     for (uint64_t step = 1;; step *= 2) {
@@ -37,7 +38,7 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
     if (!s || !of) return NULL;
     orlop__one_off__init(of);
     of->service = job->name;
-    of->run = free_names(job, service, container);
+    of->run = pick_unused_names(job, service, container);
     of->for_unix_s = for_s;
     s->name = arena_strdup(a, service);
     s->container_name = arena_strdup(a, container);
@@ -46,7 +47,7 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
     s->replicas = 1;
     s->mode = ORLOP__SERVICE__MODE__REPLICATED;
     s->update = s->rollback = NULL;
-    s->no_vip = true; /* one that is kept for its log would keep the address */
+    s->no_vip = true; /* a finished run that is kept for its log would hold the address */
     for (size_t i = 0; i < s->n_networks; i++) s->networks[i]->no_service_name = true;
     return s->name && s->container_name ? s : NULL;
 }
@@ -67,7 +68,7 @@ int job_app_is_outdated(const struct service *job, const struct service *run) {
     return r < 0 ? r : !spec_is_alike(&then, now);
 }
 
-/* V has room for all that there are. */
+/* Appends ITEM unless it is NULL or present. V must have enough capacity. */
 #define ADD_ONCE(v, n, item)                                                                       \
     do {                                                                                           \
         void *item_ = (void *) (uintptr_t) (item);                                                 \
@@ -76,21 +77,22 @@ int job_app_is_outdated(const struct service *job, const struct service *run) {
         if (item_ && at_ == (n)) (v)[(n)++] = item_;                                               \
     } while (0)
 
-/* HAS: by the place in P. Each of a thousand services may depend on all before it. */
-static void add_service(const struct spec *p, const struct spec_service *d, bool *has,
+/* ADDED is indexed like P's services. It avoids a linear search, since each of a thousand services
+ * may depend on all earlier ones. */
+static void add_service(const struct spec *p, const struct spec_service *d, bool *added,
                         Orlop__App *to) {
-    if (!d || has[d - p->services]) return;
-    has[d - p->services] = true;
+    if (!d || added[d - p->services]) return;
+    added[d - p->services] = true;
     to->services[to->n_services++] = (Orlop__Service *) (uintptr_t) d->def;
 }
 
-static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool *has,
+static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool *added,
                              Orlop__App *to) {
     for (size_t i = 0; i < s->n_depends_on; i++)
-        add_service(p, spec_find(p, s->depends_on[i]->service), has, to);
+        add_service(p, spec_find(p, s->depends_on[i]->service), added, to);
     for (size_t i = 0; i < s->n_mounts; i++) {
         const struct spec_service *d = spec_find(p, s->mounts[i]->of_service);
-        if (d && !d->def->schedule) add_service(p, d, has, to);
+        if (d && !d->def->schedule) add_service(p, d, added, to);
     }
 }
 
@@ -122,7 +124,7 @@ static Orlop__Service *without_stale_addresses(const struct app *app, const stru
     return s;
 }
 
-static void *room(struct arena *a, size_t n) {
+static void *alloc_pointers(struct arena *a, size_t n) {
     return arena_alloc(a, (n + 1) * sizeof(void *));
 }
 
@@ -135,21 +137,21 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
     char full[TENANT_FULL_MAX];
     Orlop__App *app = arena_alloc(a, sizeof *app);
     Orlop__Service *run = make_run(job, for_s, a);
-    auto_free bool *has = mem_zalloc(p->app->n_services * sizeof *has);
-    if (!app || !run || !has) return -ENOMEM;
+    auto_free bool *added = mem_zalloc(p->app->n_services * sizeof *added);
+    if (!app || !run || !added) return -ENOMEM;
     orlop__app__init(app);
     app->name = p->app->name;
     app->tenant = p->app->tenant;
-    app->services = room(a, p->app->n_services);
-    app->networks = room(a, p->app->n_networks);
-    app->volumes = room(a, p->app->n_volumes);
-    app->secrets = room(a, p->app->n_secrets);
-    app->configs = room(a, p->app->n_configs);
+    app->services = alloc_pointers(a, p->app->n_services);
+    app->networks = alloc_pointers(a, p->app->n_networks);
+    app->volumes = alloc_pointers(a, p->app->n_volumes);
+    app->secrets = alloc_pointers(a, p->app->n_secrets);
+    app->configs = alloc_pointers(a, p->app->n_configs);
     if (!app->services || !app->networks || !app->volumes || !app->secrets || !app->configs)
         return -ENOMEM;
     app->services[app->n_services++] = run;
-    for (size_t i = 0; i < app->n_services; i++) { /* it grows */
-        add_dependencies(p, app->services[i], has, app);
+    for (size_t i = 0; i < app->n_services; i++) { /* the loop appends dependencies */
+        add_dependencies(p, app->services[i], added, app);
         add_definitions(job->app, p, app->services[i], app);
         if (i) app->services[i] = without_stale_addresses(job->app, p, app->services[i], a);
         if (!app->services[i]) return -ENOMEM;

@@ -64,9 +64,9 @@ struct runs jobs_runs_of(const struct runs *all, const char *job) {
     return (struct runs){all->v + first, n};
 }
 
-/* --- beside each other ----------------------------------------------------------------------- */
+/* --- overlapping runs ------------------------------------------------------------------------- */
 
-static bool is_in_the_way(const struct service *run, int64_t now_ms) {
+static bool blocks_next_run(const struct service *run, int64_t now_ms) {
     return !rule_oneoff_over(run) && !jobs_is_lost(run, now_ms);
 }
 
@@ -74,7 +74,7 @@ int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t no
                  struct err *why) {
     size_t active = 0;
     for (size_t i = 0; i < runs->n; i++) {
-        if (def->overlap == ORLOP__SCHEDULE__OVERLAP__FORBID && is_in_the_way(runs->v[i], now_ms))
+        if (def->overlap == ORLOP__SCHEDULE__OVERLAP__FORBID && blocks_next_run(runs->v[i], now_ms))
             return err_say(why, -EBUSY,
                            "%s is still running, and `overlap` forbids concurrent runs",
                            jobs_container_name(runs->v[i]));
@@ -95,7 +95,7 @@ bool jobs_waits(const struct service *svc, struct err *why) {
     for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
         const struct service *o = value;
         if (o->id >= svc->id || !o->oneoff || !str_eq(jobs_service_name(o), of->service) ||
-            !is_in_the_way(o, svc->app->state->now_ms))
+            !blocks_next_run(o, svc->app->state->now_ms))
             continue;
         err_say(why, -EAGAIN, "waits for the previous run %s to stop", jobs_container_name(o));
         return true;

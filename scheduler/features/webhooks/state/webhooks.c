@@ -27,8 +27,8 @@ bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char 
     return !m->n_kinds;
 }
 
-/* No sentence repeats it: many have a password in their path. */
-static int check_address(const char *url, struct err *why) {
+/* Errors never quote the URL, because its path often contains a secret. */
+static int check_url(const char *url, struct err *why) {
     size_t scheme = str_starts(url, "https://") ? 8 : str_starts(url, "http://") ? 7 : 0;
     if (!scheme || !strcspn(url + scheme, "/?#:"))
         return err_say(why, -EINVAL, "a webhook URL must begin with https://HOST or http://HOST");
@@ -61,7 +61,7 @@ static int check_webhook(const struct state *s, const Orlop__StoredWebhook *m, s
                        m->name);
     if (map_len(&s->webhooks) >= WEBHOOKS_MAX)
         return err_say(why, -ENOSPC, "a cluster has at most %d webhooks", WEBHOOKS_MAX);
-    return check_address(m->url, why);
+    return check_url(m->url, why);
 }
 
 static void free_webhook(void *row) {
