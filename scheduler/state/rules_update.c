@@ -153,6 +153,7 @@ bool rule_is_left(const struct task *t) {
     if (update_is_blocked(svc))
         return rule_lives(t) && t->node && !rule_displaced(t) && rule_is_as(t, update_target(svc));
     if (update_reverts_crashed(t)) return false;
+    if (t->renew && state_version_at_least(svc, RULES_ACCEPTED)) return false; /* `restart` */
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
            !rule_displaced(t) && (!svc->update.good || t->generation >= svc->current_from);
 }

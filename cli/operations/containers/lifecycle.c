@@ -136,5 +136,19 @@ const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *
         return "";
     /* Once it is stopping or starting, other replicas no longer matter. */
     bool queued = str_eq(t->task, before) && (has_ended(t) || t->want == ORLOP__WANT__WANT_RUN);
+    /* Up to state version 8, the planner ignores a restart after a failed update. */
+    if (queued && s->settled && !t->current)
+        return "the scheduler is not going to replace it. Deploy a working release with `orlop up`";
     return queued || state_of(t) == ORLOP__TASK_STATE__PENDING ? s->blocker : "";
+}
+
+const char *lifecycle_waits_for(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                                const Orlop__TaskInfo *t, const char *before) {
+    const char *blocker = lifecycle_blocker(verb, s, t, before);
+    if (*blocker || !t || !t->status) return blocker;
+    if (!str_empty(t->waiting)) return t->waiting;
+    if (!has_ended(t) && t->want != ORLOP__WANT__WANT_RUN) return "waiting for it to exit";
+    if (verb == ORLOP__LIFE_VERB__LIFE_STOP) return "waiting for its dependents to stop";
+    if (s && !str_empty(s->detail)) return s->detail;
+    return str_empty(t->status->reason) ? "waiting for its node" : t->status->reason;
 }

@@ -37,5 +37,8 @@ bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo
 /* What blocks VERB for T, which is not done (cli/client/wait.h); "": nothing. S and T may be NULL. */
 const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
                               const Orlop__TaskInfo *t, const char *before);
+/* Like lifecycle_blocker(), but also describes work that is only slow. */
+const char *lifecycle_waits_for(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                                const Orlop__TaskInfo *t, const char *before);
 
 #endif

@@ -18,7 +18,8 @@
 enum {
     POLL_FIRST_MS = 10,
     POLL_MAX_MS = 200,
-    HELD_MS = 2000, /* the planner may not have come to it yet */
+    HELD_MS = 2000,           /* the planner may not have come to it yet */
+    EXPLAIN_AFTER_MS = 15000, /* longer than the default grace period */
     KEY_MAX = 512,
 };
 
@@ -56,6 +57,7 @@ struct run {
     bool by_service;   /* somebody has named more than single containers */
     uint64_t timeout_ms;
     struct wait wait;
+    int64_t explain_at_ms;
     bool dry_run;
     int code;
 };
@@ -371,7 +373,12 @@ static void show(struct run *x, struct progress *p, Orlop__LifeVerb verb) {
         const char *word = c->mark == PROGRESS_DONE     ? words->done
                            : c->mark == PROGRESS_FAILED ? "Error"
                                                         : words->doing;
-        if (word && !c->hidden) progress_line(p, c->mark, c->name, "%s", word);
+        bool slow = c->mark == PROGRESS_BUSY && clock_mono_ms() >= x->explain_at_ms;
+        const char *reason = slow ? lifecycle_waits_for(verb, c->of, c->now, c->before) : "";
+        if (!word && *reason) word = "Waiting";
+        if (!word || c->hidden) continue;
+        auto_free char *text = need(mem_printf("%s%s%s", word, *reason ? ": " : "", reason));
+        progress_state(p, c->mark, c->name, word, text);
     }
     progress_show(p);
 }
@@ -496,6 +503,8 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
 static int follow(struct run *x, Orlop__LifeVerb verb) {
     struct progress p;
     x->wait = wait_start(x->life->wait_timeout_s, clock_mono_ms());
+    x->explain_at_ms = clock_mono_ms() + EXPLAIN_AFTER_MS;
+    for (size_t i = 0; i < x->n; i++) x->list[i].now = NULL;
     int r = -1;
     progress_begin(&p);
     p.kind = "Container";

@@ -183,6 +183,25 @@ static void test_life_is_blocked_by_other_replicas_only_while_queued(void **stat
     assert_string_equal(lifecycle_blocker(VERB(STOP), &s, &t, old), down);
 }
 
+static void test_life_says_what_it_waits_for(void **state) {
+    (void) state;
+    static char pace[] = "replacing 2 replicas";
+    Orlop__ServiceStatus s = ORLOP__SERVICE_STATUS__INIT;
+    Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;
+    Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
+    s.detail = pace;
+    status.state = STATE(RUNNING);
+    t.status = &status;
+    t.want = ORLOP__WANT__WANT_RUN;
+    t.task = old;
+    assert_string_equal(lifecycle_waits_for(VERB(RESTART), &s, &t, old), pace);
+    assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
+    s.settled = true; /* the planner has nothing left to do */
+    assert_string_not_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
+    t.want = ORLOP__WANT__WANT_STOP;
+    assert_string_equal(lifecycle_waits_for(VERB(STOP), &s, &t, old), "waiting for it to exit");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unpause_cancels_a_pending_pause),
@@ -190,6 +209,7 @@ int main(void) {
         cmocka_unit_test(test_life_is_followed_until_it_is_done),
         cmocka_unit_test(test_life_that_others_have_stopped_is_no_restart),
         cmocka_unit_test(test_life_is_blocked_by_other_replicas_only_while_queued),
+        cmocka_unit_test(test_life_says_what_it_waits_for),
         cmocka_unit_test(test_wait_ends_only_when_a_blocker_persists),
         cmocka_unit_test(test_wait_with_a_timeout_outlasts_blockers),
     };
