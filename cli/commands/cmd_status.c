@@ -23,16 +23,24 @@ static void print_summary(const Orlop__ClusterStatus *st) {
                *st->leader ? ", leader " : "", render_printable(st->leader));
         if (st->has_leader)
             printf("Nodes:       %u of %u up\n", st->nodes_up, st->nodes);
+        else if (st->state_unknown)
+            puts("Nodes:       unknown");
         else
             printf("Nodes:       %u, state unknown\n", st->nodes);
     }
-    printf("Apps:        %u\n", st->apps);
+    if (st->state_unknown)
+        puts("Apps:        unknown");
+    else
+        printf("Apps:        %u\n", st->apps);
     if (st->critical || st->warnings)
         printf("Problems:    %u critical, %u warning%s\n", st->critical, st->warnings,
                st->warnings == 1 ? "" : "s");
     else
         printf("Problems:    %s\n", st->has_leader ? "none" : "unknown");
-    if (!st->has_leader)
+    if (st->state_unknown)
+        puts("\nThis scheduler has had no leader since it started, so problems of nodes and apps "
+             "are unknown.");
+    else if (!st->has_leader)
         puts("\nThe cluster has no leader, so problems of nodes and apps may be out of date.");
 }
 

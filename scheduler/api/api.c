@@ -8,6 +8,7 @@
 #include "audit.h"
 #include "bearer.h"
 #include "caller.h"
+#include "problems.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -236,8 +237,11 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
 
 /* People want to see who is there most when too few are. */
 static bool is_answered_here(const struct sched *s, const struct method *m) {
-    return m->by == BY_THIS || (m->by == BY_LEADER_OR_THIS && !s->ready &&
-                                map_len(&s->state.nodes) && cluster_lacks_leader(s->cluster));
+    if (m->by != BY_LEADER_OR_THIS || s->ready) return m->by == BY_THIS;
+    /* After a restart, the state is empty until a leader says which entries are committed. Only
+     * the status can report that as unknown. */
+    return (map_len(&s->state.nodes) || m->number == ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS) &&
+           cluster_lacks_leader(s->cluster);
 }
 
 /* Requests that diagnose the cluster also work while the link to the leader is down. */

@@ -84,6 +84,11 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     return r < 0 ? r : expect_key(c, err);
 }
 
+const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
+    *ret_n = c->n_book;
+    return c->book;
+}
+
 void cluster_close(struct cluster *c) {
     if (c->closing) return;
     c->closing = true;

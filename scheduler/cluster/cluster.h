@@ -26,6 +26,8 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
  * origin, so the request must not depend on it. */
 void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
                               const uint8_t *body, size_t len);
+/* The schedulers: from the state, or from the member file while that is newer. */
+const struct member *cluster_members(const struct cluster *c, size_t *ret_n);
 /* There is no leader, and no quorum to elect one. */
 bool cluster_lacks_leader(const struct cluster *c);
 /* Whether the leader's release supports FOR_MEMBER. */

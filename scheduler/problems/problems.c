@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/cluster/cluster.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/path_faults.h"
@@ -99,9 +100,12 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     struct store_view view = {0};
     if (s->store) store_get_view(s->store, &view);
     *ret = (struct scheduler_facts){.has_leader = s->ready, .leader = ""};
-    ret->n = s->state.n_members ? (uint32_t) s->state.n_members : 1;
-    for (size_t i = 0; i < s->state.n_members; i++) {
-        const struct member *m = &s->state.members[i];
+    size_t n = s->state.n_members;
+    const struct member *members =
+        !s->ready && s->cluster ? cluster_members(s->cluster, &n) : s->state.members;
+    ret->n = n ? (uint32_t) n : 1;
+    for (size_t i = 0; i < n; i++) {
+        const struct member *m = &members[i];
         bool reachable = m->id == view.self;
         if (reachable && s->ready) ret->leader = m->node;
         for (size_t k = 0; k < view.n; k++)
