@@ -12,16 +12,21 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/microvm.h"
 #include "runtime/net/listeners.h"
 
 struct listen_check {
     struct core *core;
     struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
+    bool dual_stack;
+    Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
     int64_t pause_ms;
     struct timer timer;
     bool looking; /* the pool has PORTS, and what follows */
     int pid;
+    bool had_closed_ports;
+    uint32_t found_ipv4_only;
     struct err err;
 };
 
@@ -50,8 +55,21 @@ void listen_check__found(struct task_ports *p, uint32_t port, bool loopback) {
     p->silent[p->n_silent] = 0;
 }
 
+struct scan {
+    struct task_ports ports;
+    uint32_t ipv4_only[LIMIT_STATUS_PORTS], n_ipv4_only;
+};
+
+/* IPv4 sockets are listed first. */
 static void on_listener(const struct listener *l, void *arg) {
-    listen_check__found(arg, l->port, l->loopback);
+    struct scan *s = arg;
+    listen_check__found(&s->ports, l->port, l->loopback);
+    if (l->loopback) return;
+    size_t at = find(s->ipv4_only, s->n_ipv4_only, l->port);
+    if (l->ipv6 && at < s->n_ipv4_only)
+        s->ipv4_only[at] = s->ipv4_only[--s->n_ipv4_only];
+    else if (!l->ipv6 && at == s->n_ipv4_only && at < LIMIT_STATUS_PORTS)
+        s->ipv4_only[s->n_ipv4_only++] = l->port;
 }
 
 /* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
@@ -59,13 +77,14 @@ static void on_listener(const struct listener *l, void *arg) {
 static void look(void *ctx) {
     struct listen_check *w = ctx;
     char path[64];
-    struct task_ports now = w->ports;
-    memset(now.heard, 0, sizeof now.heard);
-    now.n_heard = 0;
+    struct scan now = {.ports = w->ports};
+    memset(now.ports.heard, 0, sizeof now.ports.heard);
+    now.ports.n_heard = 0;
     snprintf(path, sizeof path, "/proc/%d/ns/net", w->pid);
     auto_fd int netns = open(path, O_RDONLY | O_CLOEXEC);
     if (netns < 0 || listeners_list(netns, on_listener, &now, &w->err) < 0) return;
-    w->ports = now.n_silent ? now : (struct task_ports){0};
+    w->ports = now.ports.n_silent ? now.ports : (struct task_ports){0};
+    w->found_ipv4_only = now.n_ipv4_only ? now.ipv4_only[0] : 0;
 }
 
 static void on_timer(void *ctx);
@@ -86,16 +105,20 @@ static void looked(void *ctx) {
         log_warn("task.ports", "task=%s err=\"%s\" next=\"skip the listening port check\"", t->id,
                  w->err.text);
         w->ports = (struct task_ports){0};
+        w->dual_stack = false;
     }
     struct rec_event ev = {
         .kind = REC_EV_PORTS, .task = t->id, .attempt = t->attempt, .ports = w->ports};
-    if (w->ports.n_silent) {
+    const bool report_ports = w->had_closed_ports,
+               starting = w->pause_ms < LISTEN_CHECK_PAUSE_MAX_MS;
+    w->ipv4_only.port = w->dual_stack ? w->found_ipv4_only : 0;
+    if (w->ports.n_silent || w->ipv4_only.port || (w->dual_stack && starting)) {
         w->pause_ms = backoff_next(w->pause_ms, LISTEN_CHECK_FIRST_MS, LISTEN_CHECK_PAUSE_MAX_MS);
         timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
     } else {
         listen_check_unwatch(t);
     }
-    core_event(core, &ev);
+    if (report_ports) core_event(core, &ev);
 }
 
 static void on_timer(void *ctx) {
@@ -103,17 +126,42 @@ static void on_timer(void *ctx) {
     ensure(w->task->state == TASK_RUNNING); /* else it is not watched */
     w->pid = w->task->run.pid;
     w->err = (struct err){0};
+    w->had_closed_ports = w->ports.n_silent > 0;
     w->looking = true;
     core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, look, looked, w);
+}
+
+/* The sockets of a micro-VM are not visible from the host. */
+static bool is_dual_stack(const struct task *t) {
+    const Orlop__TaskSpec *spec = t->st ? t->st->spec : NULL;
+    for (size_t i = 0; spec && i < spec->n_addresses; i++)
+        if (*spec->addresses[i]->address6) return !microvm_wanted(spec->spec);
+    return false;
+}
+
+void listen_check_report(const struct core *core, struct listen_report *storage,
+                         Orlop__Heartbeat *h) {
+    void *value;
+    h->ipv4_only = storage->ports;
+    for (size_t i = 0; h->n_ipv4_only < array_len(storage->ports) &&
+                       map_next(&core->rec.tasks, &i, NULL, &value);) {
+        struct listen_check *w = ((struct task *) value)->parts.silent;
+        if (w && w->ipv4_only.port) h->ipv4_only[h->n_ipv4_only++] = &w->ipv4_only;
+    }
 }
 
 void listen_check_watch(struct core *core, struct task *t) {
     struct task_ports ports;
     task_published_ports(t, &ports);
-    if (!ports.n_silent) return;
+    if (!ports.n_silent && !is_dual_stack(t)) return;
     struct listen_check *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
-    *w = (struct listen_check){
-        .core = core, .task = t, .ports = ports, .pause_ms = LISTEN_CHECK_FIRST_MS};
+    *w = (struct listen_check){.core = core,
+                               .task = t,
+                               .ports = ports,
+                               .dual_stack = is_dual_stack(t),
+                               .ipv4_only = ORLOP__IPV4_ONLY_PORT__INIT,
+                               .pause_ms = LISTEN_CHECK_FIRST_MS};
+    w->ipv4_only.task = t->id;
     timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
 }
 

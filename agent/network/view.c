@@ -12,6 +12,7 @@
 #include "agent/network/dns_client.h"
 #include "agent/network/egress.h"
 #include "agent/network/faults.h"
+#include "agent/network/listen_check.h"
 #include "agent/network/ports.h"
 #include "agent/network/probes.h"
 #include "agent/store/changes.h"
@@ -33,6 +34,7 @@ struct aview {
     void *ctx;
     struct agent_dns *dns;
     struct aegress *egress;
+    struct listen_report listeners;
     struct aprobes *probes;
     struct timer retry;
     struct timer names; /* the names alone, again */
@@ -342,6 +344,7 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
 void aview_report(struct aview *v, Orlop__Heartbeat *h) {
     aegress_report(v->egress, h);
     aprobes_report(v->probes, h);
+    listen_check_report(v->core, &v->listeners, h);
 }
 
 uint64_t aview_applied_idx(const struct aview *v) {

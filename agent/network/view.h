@@ -26,7 +26,7 @@ uint64_t aview_applied_idx(const struct aview *v); /* 0 = none in this process y
 size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]);
 /* Lists tenants that recently hit their connection limit, once a minute. Valid until the view changes. */
 size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]);
-/* Sets H->egress_denials and H->path_faults, which are valid until the next event. */
+/* Sets H->egress_denials, H->path_faults and H->ipv4_only, which are valid until the next event. */
 void aview_report(struct aview *v, Orlop__Heartbeat *h);
 /* True if any network interface of the container SANDBOX still exists. */
 bool aview_links_exist(const Orlop__TaskSpec *task, const char *sandbox);

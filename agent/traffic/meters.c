@@ -16,12 +16,21 @@ struct step_counts {
     uint64_t latency_ms;
 };
 
+/* Only requests that went to a container. */
+struct error_step {
+    int64_t step; /* the time in units of ERROR_RATE_STEP_MS */
+    uint32_t requests, errors;
+    uint64_t revision; /* has most of the errors, if any revision has: Boyer-Moore majority vote */
+    uint32_t votes;
+};
+
 struct route_meter {
     struct service_meter *service;
     uint64_t round;
     struct request_counts total;
     struct revision_counts revisions[REQUEST_REVISIONS];
     struct step_counts steps[REQUEST_STEPS];
+    struct error_step error_steps[ERROR_RATE_STEPS];
 };
 
 struct task_revision {
@@ -137,6 +146,19 @@ static void count_step(struct route_meter *r, const struct request_line *line) {
     c->latency_ms += line->latency_ms;
 }
 
+static void count_error_rate(struct route_meter *r, uint64_t revision,
+                             const struct request_line *line) {
+    if (!revision || !line->status) return;
+    int64_t step = line->time_ms / ERROR_RATE_STEP_MS;
+    struct error_step *c = &r->error_steps[step % ERROR_RATE_STEPS];
+    if (c->step != step) *c = (struct error_step){.step = step};
+    c->requests++;
+    if (!is_server_error(line)) return;
+    c->errors++;
+    if (!c->votes) c->revision = revision;
+    c->votes = c->revision == revision ? c->votes + 1 : c->votes - 1;
+}
+
 static void count_canary(struct service_meter *s, uint64_t revision,
                          const struct request_line *line) {
     if (!s->canary_from || !revision || !line->status) return;
@@ -161,6 +183,7 @@ bool meters_count(struct meters *m, const char *id, const struct request_line *l
         ret->revision = revision_at(r->service, address);
     request_counts_add(&r->total, line->status, line->latency_ms, line->bytes);
     count_step(r, line);
+    count_error_rate(r, ret->revision, line);
     count_canary(r->service, ret->revision, line);
     struct revision_counts *c = revision_counts_get(r->revisions, ret->revision);
     if (c) {
@@ -215,6 +238,50 @@ Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int6
         if (app && !(*tenant_bare(app) ? str_eq(app, s->app) : tenant_same(app, s->app))) continue;
         for (size_t k = 0; list.n_routes < ROUTES_MAX && map_next(&s->routes, &k, &name, &route);)
             list.routes[list.n_routes++] = encode_route(route, name, until_ms, a);
+    }
+    return list;
+}
+
+/* NULL: the route is idle, or out of memory. */
+static Orlop__RouteErrorRate *encode_error_rate(const struct route_meter *r, const char *name,
+                                                int64_t now_ms, struct arena *a) {
+    struct {
+        Orlop__RouteErrorRate m;
+        uint32_t requests[ERROR_RATE_STEPS], errors[ERROR_RATE_STEPS];
+        uint64_t revisions[ERROR_RATE_STEPS];
+    } *out = NULL;
+    for (const struct error_step *c = r->error_steps; c < r->error_steps + ERROR_RATE_STEPS; c++) {
+        int64_t age = now_ms / ERROR_RATE_STEP_MS - c->step;
+        if (!c->requests || age < 0 || age >= ERROR_RATE_STEPS) continue;
+        if (!out && !(out = arena_alloc(a, sizeof *out))) return NULL;
+        out->requests[age] = c->requests;
+        out->errors[age] = c->errors;
+        out->revisions[age] = c->revision;
+    }
+    if (!out) return NULL;
+    Orlop__RouteErrorRate *m = &out->m;
+    orlop__route_error_rate__init(m);
+    m->app = r->service->app;
+    m->service = r->service->name;
+    m->route = arena_strdup(a, name);
+    m->requests = out->requests;
+    m->errors = out->errors;
+    m->revisions = out->revisions;
+    m->n_requests = m->n_errors = m->n_revisions = ERROR_RATE_STEPS;
+    return m;
+}
+
+Orlop__NodeErrorRates meters_error_rates(const struct meters *m, int64_t now_ms, struct arena *a) {
+    Orlop__NodeErrorRates list = ORLOP__NODE_ERROR_RATES__INIT;
+    const char *name;
+    void *value, *route;
+    list.routes = arena_alloc(a, ROUTES_MAX * sizeof *list.routes);
+    for (size_t i = 0; list.routes && map_next(&m->services, &i, NULL, &value);) {
+        const struct service_meter *s = value;
+        for (size_t k = 0; list.n_routes < ROUTES_MAX && map_next(&s->routes, &k, &name, &route);) {
+            Orlop__RouteErrorRate *rate = encode_error_rate(route, name, now_ms, a);
+            if (rate) list.routes[list.n_routes++] = rate;
+        }
     }
     return list;
 }

@@ -31,10 +31,11 @@ struct request_owner {
 bool meters_count(struct meters *m, const char *id, const struct request_line *line,
                   struct request_owner *ret);
 
-/* Both results borrow from M, and a failure marks A exhausted. APP is a full name, or "TENANT@" or "" for all apps of
+/* These results borrow from M, and a failure marks A exhausted. APP is a full name, or "TENANT@" or "" for all apps of
  * that owner, or NULL for all. The history ends at UNTIL_MS; 0: no history. */
 Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int64_t until_ms,
                                    struct arena *a);
+Orlop__NodeErrorRates meters_error_rates(const struct meters *m, int64_t now_ms, struct arena *a);
 Orlop__NodeCanaries meters_canaries(const struct meters *m, struct arena *a);
 
 #endif

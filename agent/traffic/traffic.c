@@ -8,6 +8,7 @@
 #include "agent/traffic/log_writer.h"
 #include "agent/traffic/request_log.h"
 #include "agent/traffic/request_pipe.h"
+#include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -135,6 +136,12 @@ static void serve_canaries(struct traffic *t, struct bus_stream *s) {
     respond_from(s, &a, &m.base);
 }
 
+static void serve_error_rates(struct traffic *t, struct bus_stream *s) {
+    SCOPED_ARENA(a, RESPONSE_BYTES);
+    const Orlop__NodeErrorRates m = meters_error_rates(&t->meters, clock_unix_ms(), &a);
+    respond_from(s, &a, &m.base);
+}
+
 struct search_call {
     struct pending_call call;
     const char *path;
@@ -189,6 +196,8 @@ bool traffic_request(struct traffic *t, struct bus_stream *s, uint32_t method, c
         serve_logs(t, s, body, len);
     else if (method == ORLOP__TRAFFIC_METHOD__NODE_CANARIES)
         serve_canaries(t, s);
+    else if (method == ORLOP__TRAFFIC_METHOD__NODE_ERROR_RATES)
+        serve_error_rates(t, s);
     else
         return false;
     return true;

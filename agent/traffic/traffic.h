@@ -13,7 +13,7 @@ must_use int traffic_new(struct core *core, struct traffic **ret);
 /* Call with each view, before the proxy gets it. */
 void traffic_view(struct traffic *t);
 const struct meters *traffic_meters(const struct traffic *t);
-/* ROUTE_STATS, ROUTE_LOGS and NODE_CANARIES. False: METHOD is another one. */
+/* ROUTE_STATS, ROUTE_LOGS, NODE_CANARIES and NODE_ERROR_RATES. False: METHOD is another one. */
 bool traffic_request(struct traffic *t, struct bus_stream *s, uint32_t method, const uint8_t *body,
                      size_t len);
 /* Call with no jobs running. T may be NULL. */

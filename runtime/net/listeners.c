@@ -27,7 +27,8 @@ int listeners__parse(const struct nlmsghdr *h, struct listener *ret) {
         (m->idiag_family != AF_INET && m->idiag_family != AF_INET6))
         return -EBADMSG;
     *ret = (struct listener){.port = ntohs(m->id.idiag_sport),
-                             .loopback = is_loopback(m->idiag_family, m->id.idiag_src)};
+                             .loopback = is_loopback(m->idiag_family, m->id.idiag_src),
+                             .ipv6 = m->idiag_family == AF_INET6};
     return 0;
 }
 

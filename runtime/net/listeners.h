@@ -9,6 +9,7 @@
 struct listener {
     uint16_t port;
     bool loopback; /* bound to a loopback address */
+    bool ipv6;
 };
 typedef void (*listeners_each_cb)(const struct listener *l, void *arg);
 
