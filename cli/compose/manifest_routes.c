@@ -37,6 +37,17 @@ static Orlop__Route *short_route(struct cf_manifest *m, const char *text) {
     return r;
 }
 
+static uint32_t load_error_threshold(struct cf_manifest *m, const struct cf_node *n) {
+    uint32_t percent = 0;
+    if (!n) return 0;
+    if (!str_ends(n->s, "%") ||
+        str_to_u32(cf_strndup(m->c, n->s, strlen(n->s) - 1), 100, &percent) < 0 || !percent)
+        cf_issue(m->c, n, "value",
+                 "invalid error_threshold \"%.40s\": use a whole percentage from 1%% to 100%%",
+                 n->s);
+    return percent;
+}
+
 static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) {
     const char *protocol = cf_get_str(n, "protocol");
     Orlop__Route *r = cf_m_route(m, cf_get_str(n, "host"), cf_get_str(n, "path"));
@@ -48,6 +59,7 @@ static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) 
     r->https_backend = protocol && str_eq(protocol, "https");
     if (!r->plain && cf_get(n, "https_redirect") && !cf_get_bool(n, "https_redirect"))
         r->http = ORLOP__ROUTE__HTTP__SERVE;
+    r->error_threshold = load_error_threshold(m, cf_get(n, "error_threshold"));
     r->options = cf_m_route_options(m, r, n);
     return r;
 }

@@ -101,6 +101,8 @@ static const struct cf_key route_keys[] = {
     {"request_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
     {"response_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
     {"sticky", FLAG, DOES, .why = "a cookie keeps each client on one container"},
+    {"error_threshold", .type = &t_text_number, .flags = CF_KEEP, DOES,
+     .why = "a higher share of 5xx responses is a problem (default `10%`)"},
 };
 static const struct cf_table route_table = {KEYS(route_keys), .closed = true};
 static const struct cf_key i_route = {"", .type = &t_text_object, .table = &route_table};

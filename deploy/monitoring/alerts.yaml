@@ -49,19 +49,25 @@ groups:
         expr: orlop_problem_start_time_seconds{code="service.unavailable"}
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "No replica of {{ $labels.service }} is ready: orlop -p {{ $labels.app }} why"}
+        annotations: {summary: "No replica of {{ $labels.service }} is ready: orlop {{ with $labels.tenant }}--tenant {{ . }} {{ end }}-p {{ $labels.app }} why"}
       - alert: OrlopServiceDegraded
         expr: orlop_problem_start_time_seconds{code="service.degraded"}
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.service }} lacks replicas: orlop -p {{ $labels.app }} why"}
+        annotations: {summary: "{{ $labels.service }} lacks replicas: orlop {{ with $labels.tenant }}--tenant {{ . }} {{ end }}-p {{ $labels.app }} why"}
       - alert: OrlopUpdateFailed
         expr: orlop_problem_start_time_seconds{code="rollout.failed"}
         labels: {severity: warning}
-        annotations: {summary: "The update of {{ $labels.service }} has failed: orlop -p {{ $labels.app }} why"}
+        annotations: {summary: "The update of {{ $labels.service }} has failed: orlop {{ with $labels.tenant }}--tenant {{ . }} {{ end }}-p {{ $labels.app }} why"}
+      - alert: OrlopRouteErrors
+        # A route's `error_threshold` sets the share.
+        expr: orlop_problem_start_time_seconds{code="route.errors"}
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.service }} responds with 5xx: orlop {{ with $labels.tenant }}--tenant {{ . }} {{ end }}-p {{ $labels.app }} why"}
       # Every other problem, including those that later releases add, with the problem's own severity.
       - alert: OrlopProblem
-        expr: orlop_problem_start_time_seconds{code!~"cluster.no_leader|(scheduler|node).down|node.(disk|inodes)_low|service.(unavailable|degraded)|rollout.failed"}
+        expr: orlop_problem_start_time_seconds{code!~"cluster.no_leader|(scheduler|node).down|node.(disk|inodes)_low|service.(unavailable|degraded)|rollout.failed|route.errors"}
         for: 2m
         annotations: {summary: "{{ $labels.code }} of {{ $labels.node }}{{ $labels.service }}: orlop status"}
       - alert: OrlopContainerRestarts

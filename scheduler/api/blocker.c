@@ -12,6 +12,7 @@
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/members.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
@@ -233,6 +234,9 @@ char *blocker_of_task(struct blockers *b, const struct task *t) {
     char *text = blocker_of_node(b, t);
     if (*text || !rule_lives(t)) return text;
     if (!t->node) return pending_blocker(b, t);
+    if (reach_lost_by(t, &why))
+        return or_no_blocker(describe_printf(
+            b->d, "the old container keeps serving, because %s. See `orlop status`", why.text));
     if (!rule_paused(t) || !rule_current(t)) return no_blocker;
     state_task_name(t, name);
     return or_no_blocker(describe_printf(b->d, "%s is paused on node %s. Run `orlop unpause %s`",

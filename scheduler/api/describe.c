@@ -20,6 +20,7 @@
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_ipv6.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
@@ -240,6 +241,7 @@ struct census {
     uint32_t running, ready, ended, outdated, older_ready, restarts, under_way;
     const struct task *troubled; /* the one whose trouble says most */
     const struct task *silent;   /* one that does not listen yet on what is published */
+    const struct task *isolated; /* a replacement behind a blocked link */
     bool hopeless, blocked, unplaced;
     struct slots served;
 };
@@ -283,6 +285,7 @@ static void count(struct census *c, const struct describe *d, const struct task 
     if (counts && rule_serving(t) && st->n_silent_ports &&
         !(c->silent && update_never_listened(c->silent, d->now_ms)))
         c->silent = t;
+    if (counts && ready && reach_lost_by(t, NULL)) c->isolated = t;
     if (wanted && newest) c->restarts += st->restarts;
     if (!wanted && !rule_out(t)) {
         c->outdated++;
@@ -352,6 +355,8 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
     }
     if (!why.code && svc->update.phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return describe_update(d, svc);
+    if (!why.code && c->isolated && task_report_unreachable(c->isolated, d->now_ms, deaf))
+        err_say(&why, -EAGAIN, "keeping the old container, because the new %s", deaf);
     if (!why.code && c->silent && update_never_listened(c->silent, d->now_ms))
         err_say(&why, -ETIMEDOUT, "the new container did not listen on port %u within %d s",
                 c->silent->more->silent_ports[0], UPDATE_SILENT_MS / 1000);
@@ -373,7 +378,7 @@ static bool fill_notes(struct describe *d, const struct service *svc, Orlop__Ser
     if (!out->notes) return false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_current(t) || !task_report_closed_ports(t, d->now_ms, silent)) continue;
+        if (!rule_current(t) || !task_report_unreachable(t, d->now_ms, silent)) continue;
         out->notes[out->n_notes] = arena_strdup(&d->arena, silent);
         if (!out->notes[out->n_notes++]) return false;
         break;

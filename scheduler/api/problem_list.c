@@ -10,6 +10,7 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/task_report.h"
+#include "scheduler/state/rules.h"
 
 enum {
     SCAN_SLICE_NS = 15 * 1000 * 1000,
@@ -19,14 +20,27 @@ enum {
 };
 
 static const Orlop__ServiceStatus *service_fact(struct describe *d, const struct service *svc) {
-    const struct agents *agents = steal_ptr(&d->agents); /* notes on ports visit every node */
+    const struct agents *agents = steal_ptr(&d->agents); /* leaves ports to blocked_port_fact */
     const Orlop__ServiceStatus *st = describe_service(d, svc, false);
     d->agents = agents;
     return st;
 }
 
+static const char *blocked_port_fact(struct describe *d, const struct service *svc) {
+    const size_t n_ports = rule_wanted(svc)->def->n_ports;
+    char **notes = n_ports ? arena_alloc(&d->arena, n_ports * sizeof *notes) : NULL;
+    size_t n = 0;
+    if (notes && describe_closed_ports(d, svc, notes, &n) && !n)
+        (void) !describe_taken_ports(d, svc, notes, &n);
+    return n ? notes[0] : NULL;
+}
+
 struct app_facts problem_list_facts(struct describe *d) {
-    return (struct app_facts){service_fact, describe_trouble, task_report_crash_loop, d, NULL};
+    return (struct app_facts){.service = service_fact,
+                              .trouble = describe_trouble,
+                              .crash_loops = task_report_crash_loop,
+                              .blocked_port = blocked_port_fact,
+                              .ctx = d};
 }
 
 static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
@@ -134,6 +148,7 @@ static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatu
     struct scheduler_facts schedulers;
     void *value;
     out->has_leader = s->ready;
+    out->state_unknown = !s->ready && !map_len(&s->state.nodes);
     for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);)
         out->apps += is_visible(tenant, ((const struct app *) value)->spec->app->tenant);
     if (*tenant) return;

@@ -17,6 +17,7 @@
 #include "scheduler/core/events.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
+#include "scheduler/core/tenant_hint.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/session/agents.h"
@@ -296,6 +297,21 @@ static void explain_own(struct why *w, const struct service *svc) {
     for (size_t i = 0; i < st->n_notes; i++) why_printf(w, "%s: %s", svc->name, st->notes[i]);
 }
 
+/* This is not a problem, because most clients fall back to IPv4. */
+static void explain_ipv4_only(struct why *w, const struct service *svc) {
+    char name[STATE_NAME_MAX];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        uint32_t port = rule_serving(t) ? agents_ipv4_only_port(w->sched->agents, t) : 0;
+        if (!port) continue;
+        why_printf(w,
+                   "%s has an IPv6 address, but listens on %u only with IPv4: clients that do not "
+                   "fall back to IPv4 are refused; make it listen on [::]",
+                   state_task_name(t, name), port);
+        return;
+    }
+}
+
 static void explain_scale(struct why *w, const struct service *svc) {
     char text[AUTOSCALER_TEXT_MAX];
     if (svc->scale.text)
@@ -309,9 +325,11 @@ static void explain_scale(struct why *w, const struct service *svc) {
 /* The preceding lines have given the details. */
 static void explain_problems(struct why *w, const struct service *svc) {
     struct problem_cursor at = {.only = svc->app->name};
-    for (const Orlop__Problem *m; w->n < WHY_LINES_MAX && (m = problems_next(w->sched, &at));)
-        if (str_eq(m->service, svc->name))
-            why_printf(w, "%s: %s [%s]; %s", svc->name, m->severity, m->code, m->remedy);
+    for (const Orlop__Problem *m; w->n < WHY_LINES_MAX && (m = problems_next(w->sched, &at));) {
+        if (!str_eq(m->service, svc->name)) continue;
+        why_printf(w, "%s: %s [%s]; %s", svc->name, m->severity, m->code, m->remedy);
+        w->healthy = false;
+    }
 }
 
 static void explain_service(struct why *w, const struct service *svc, unsigned depth) {
@@ -333,6 +351,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     }
     why_egress(w, svc, NULL);
     if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
+    explain_ipv4_only(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
     feature_each (f, why_service) f->why_service(w, svc);
     explain_problems(w, svc);
@@ -411,6 +430,15 @@ static void explain_node_problems(struct why *w, const struct app *a, const stru
     }
 }
 
+static void add_tenant_to_hints(struct why *w, const char *tenant) {
+    char text[2048];
+    for (size_t i = 0; i < w->n; i++) {
+        tenant_hint_add(w->lines[i], tenant, text, sizeof text);
+        char *line = arena_strdup(&w->d.arena, text);
+        if (line) w->lines[i] = line;
+    }
+}
+
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct state *s = w->d.s;
     const struct service *svc = *r->app ? state_service(s, r->app, r->subject) : NULL;
@@ -437,6 +465,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     }
     feature_each (f, why_app) f->why_app(w, a);
     explain_surroundings(w, a);
+    if (a->owner.set) add_tenant_to_hints(w, a->owner.name);
     return true;
 }
 

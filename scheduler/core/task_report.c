@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "task_report.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "proto/base/str.h"
 #include "proto/model/task_role.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 
@@ -56,56 +58,25 @@ bool task_report_ended(const struct task *t) {
     return t->status.state == ORLOP__TASK_STATE__COMPLETE && !rule_is_oneshot(t->service);
 }
 
-static bool has(const uint32_t *v, size_t n, uint32_t port) {
-    for (size_t i = 0; i < n; i++)
-        if (v[i] == port) return true;
-    return false;
-}
-
-/* Where it can be reached. */
-static size_t list_heard(const struct task *t, char *ret, size_t size) {
-    size_t n = 0, found = 0;
-    *ret = 0;
-    for (size_t i = 0; i < t->more->n_heard_ports; i++) {
-        if (has(t->more->silent_ports, t->status.n_silent_ports, t->more->heard_ports[i])) continue;
-        int r = snprintf(ret + n, size - n, "%s%u", found++ ? ", " : "", t->more->heard_ports[i]);
-        n += r > 0 && (size_t) r < size - n ? (size_t) r : 0;
-    }
-    return found;
-}
-
-bool task_report_closed_port(const struct task *t, uint32_t port, int64_t now_ms,
+bool task_report_unreachable(const struct task *t, int64_t now_ms,
                              char ret[static TASK_REPORT_TEXT_MAX]) {
-    const struct task_status *st = &t->status;
-    char name[STATE_NAME_MAX], heard[LIMIT_STATUS_PORTS * 8];
+    const struct reach_query q = {.port = t->status.n_silent_ports ? t->more->silent_ports[0] : 0,
+                                  .now_ms = now_ms};
+    char name[STATE_NAME_MAX];
+    struct err why;
     *ret = 0;
-    if (!has(t->more->silent_ports, st->n_silent_ports, port) || !t->ready_ms || !rule_serving(t))
-        return false;
-    size_t n = list_heard(t, heard, sizeof heard);
-    bool loopback = has(t->more->heard_ports, t->more->n_heard_ports, port);
-    if (now_ms - t->ready_ms < (n || loopback ? TASK_REPORT_ELSEWHERE_MS : TASK_REPORT_NOWHERE_MS))
-        return false;
-    state_task_name(t, name);
-    if (loopback)
-        snprintf(ret, TASK_REPORT_TEXT_MAX,
-                 "%s listens on %u only on its loopback interface, which is unreachable from "
-                 "outside; make it listen on 0.0.0.0",
-                 name, port);
+    if (!rule_serving(t) || reach_of(t, q, &why) != REACH_NO) return false;
+    if (why.code == -ENETUNREACH)
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is unreachable: %s", state_task_name(t, name),
+                 why.text);
     else
-        snprintf(ret, TASK_REPORT_TEXT_MAX, "nothing listens on %u in %s%s%s", port, name,
-                 n ? "; it listens on " : "", heard);
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s", why.text);
     return true;
 }
 
-bool task_report_closed_ports(const struct task *t, int64_t now_ms,
-                              char ret[static TASK_REPORT_TEXT_MAX]) {
-    return task_report_closed_port(t, t->status.n_silent_ports ? t->more->silent_ports[0] : 0,
-                                   now_ms, ret);
-}
-
 const char *task_report_port_wait(const struct task *t, char ret[static TASK_REPORT_TEXT_MAX]) {
-    char heard[LIMIT_STATUS_PORTS * 8];
-    size_t n = list_heard(t, heard, sizeof heard);
+    char heard[REACH_PORTS_TEXT_MAX];
+    size_t n = reach_other_ports(t, heard);
     int len =
         snprintf(ret, TASK_REPORT_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
                  t->more->silent_ports[0], n ? "; it listens on " : "", heard);

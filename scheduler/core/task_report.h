@@ -9,9 +9,7 @@
 enum {
     TASK_REPORT_TEXT_MAX = ERR_TEXT_MAX + 200,
     TASK_REPORT_FAILURES = 3,
-    TASK_REPORT_STABLE_MS = 10000,   /* uptime that ends a crash loop (REC_WINDOW_MS) */
-    TASK_REPORT_ELSEWHERE_MS = 2500, /* delay before reporting that it listens elsewhere */
-    TASK_REPORT_NOWHERE_MS = 10000,  /* delay before reporting that it does not listen */
+    TASK_REPORT_STABLE_MS = 10000, /* uptime that ends a crash loop (REC_WINDOW_MS) */
 };
 
 /* "node2 has been down for 8 s" */
@@ -25,14 +23,11 @@ bool task_report_unknown(const struct task *t, int64_t now_ms,
 /* T exited with code 0 without being stopped, which is not a failure. */
 bool task_report_ended(const struct task *t);
 
-/* Reports a published port without a listener, after a delay: "nothing listens on 8080 in shop-web-1; it listens on
- * 80". */
-bool task_report_closed_ports(const struct task *t, int64_t now_ms,
-                              char ret[static TASK_REPORT_TEXT_MAX]);
-bool task_report_closed_port(const struct task *t, uint32_t port, int64_t now_ms,
+/* Reports that T is ready but unreachable (state/reach.h): "nothing listens on 8080 in shop-web-1; it listens on 80". */
+bool task_report_unreachable(const struct task *t, int64_t now_ms,
                              char ret[static TASK_REPORT_TEXT_MAX]);
 
-/* Describes how an update waits for such a port of the new task T. */
+/* Describes how an update waits for a closed port of the new task T. */
 const char *task_report_port_wait(const struct task *t, char ret[static TASK_REPORT_TEXT_MAX]);
 
 /* Whether T is in a crash loop, even if it is running now. */

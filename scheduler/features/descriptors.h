@@ -12,6 +12,7 @@ extern const struct feature data_feature;
 extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;
+extern const struct feature links_feature;
 extern const struct feature metrics_feature;
 extern const struct feature recovery_feature;
 extern const struct feature snapshots_feature;

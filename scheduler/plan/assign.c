@@ -18,6 +18,7 @@
 #include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
@@ -118,6 +119,24 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     return r;
 }
 
+/* place_pick() for the replacement of OLD. While clients reach OLD, an isolated node does not count. */
+static int pick_replacement(const struct place *x, const struct task *old, const struct node **ret,
+                            struct err *why) {
+    int r = place_pick(x, ret, why);
+    if (r < 0 || !x->s->links) return r;
+    struct err link;
+    if (!reach_lost_on(*ret, old, &link)) return 0;
+    return err_say(why, -ENOSPC, "clients could not reach it on node %s: %s; see `orlop status`",
+                   (*ret)->name, link.text);
+}
+
+/* preempt_would(), with the same condition. */
+static int preempt_for_replacement(struct plan *p, const struct place *x, const struct task *old,
+                                   const struct node **ret) {
+    int r = preempt_would(p, x, ret);
+    return r == 0 && reach_lost_on(*ret, old, NULL) ? -ENOSPC : r;
+}
+
 /* The node for what is to follow T, which cannot stay where it is. */
 static int next_node(struct plan *p, const struct task *t, const struct node **ret,
                      struct err *why) {
@@ -126,8 +145,8 @@ static int next_node(struct plan *p, const struct task *t, const struct node **r
     x.spec = state_spec_of(t->service);
     x.def = rule_wanted(t->service);
     x.but = t->node;
-    r = r < 0 || !x.def ? -EAGAIN : place_pick(&x, ret, why);
-    return r == -ENOSPC && !t->move ? preempt_would(p, &x, ret) : r;
+    r = r < 0 || !x.def ? -EAGAIN : pick_replacement(&x, t, ret, why);
+    return r == -ENOSPC && !t->move ? preempt_for_replacement(p, &x, t, ret) : r;
 }
 
 int plan_moves_to(const struct state *s, const struct task *t, struct err *why) {
@@ -156,8 +175,8 @@ static int next_place(struct plan *p, const struct task *t, const struct node *o
     int r = x.def ? rule_joined_node(t, &x.only, why) : -EAGAIN;
     if (spec_is_global(t->def)) x.only = t->node;
     if (!x.only) x.only = only;
-    if (!r) r = place_pick(&x, ret, why);
-    return r == -ENOSPC && push ? preempt_would(p, &x, ret) : r;
+    if (!r) r = pick_replacement(&x, t, ret, why);
+    return r == -ENOSPC && push ? preempt_for_replacement(p, &x, t, ret) : r;
 }
 
 enum room plan__room(struct plan *p, const struct task *t, struct err *why) {

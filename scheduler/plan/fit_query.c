@@ -46,6 +46,7 @@ static void write_question(const struct place *p, const struct affinities *l, si
     } else if (which == FIT_TIER) {
         if (def->resources && def->resources->root_bytes && !microvm_wanted(def)) buf_putc(b, 'd');
         if (def->n_device_requests) buf_putc(b, 'g');
+        if (p->s->links && def->n_networks) buf_putc(b, p->svc->app->spec->has_routes ? 'r' : 'l');
         for (size_t i = 0; i < l->n_nodes; i++)
             add_text(b, l->nodes[i].avoid ? 'a' : 'p', l->nodes[i].constraint);
     } else if (how && which - FIT_ZONE < how->n_spread) {
@@ -74,9 +75,9 @@ static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t 
 
 static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struct affinities *l,
                          size_t which, const char *question) {
-    enum { LACKS = 2 * LIMIT_AFFINITIES + 1 };
+    enum { MISSES = 2 * LIMIT_AFFINITIES + 1 };
     auto_free uint16_t *values = mem_array(x->n_rows, sizeof *values);
-    uint32_t n_values = 2 * LACKS;
+    uint32_t n_values = (uint32_t) PLACE_HANDICAPS * MISSES;
     if (!values) return -ENOMEM;
     if (which >= FIT_ZONE &&
         number_zones(x, p->def->def->placement->spread[which - FIT_ZONE], values, &n_values) < 0)
@@ -86,8 +87,7 @@ static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struc
         if (which == FIT_ALLOWS)
             values[i] = rule_allows(n, p->def, NULL) == 0;
         else
-            values[i] =
-                (uint16_t) (place__misses(l, n) + (place__lacks_limits(n, p->def) ? LACKS : 0));
+            values[i] = (uint16_t) (place__misses(l, n) + place__handicap(p, n) * MISSES);
     }
     return fit_nodes_add_query(x, question, values, n_values);
 }

@@ -9,7 +9,7 @@
 
 enum fit_query_kind {
     FIT_ALLOWS, /* 1: its constraints hold */
-    FIT_TIER,   /* lower is better: disk limit support, then node affinity */
+    FIT_TIER,   /* lower is better: place__handicap(), then node affinity */
     FIT_ZONE,   /* one per spread; nodes without the label form a zone too */
     FIT_QUERIES = FIT_ZONE + SPREADS_MAX,
 };

@@ -42,7 +42,7 @@ static uint32_t mates_alike(const struct place *p, const struct node *n, const c
     return mates;
 }
 
-enum { LACKS, MISSES, SPREAD, NEAR = SPREAD + SPREADS_MAX, MATES, RANK, SCORES };
+enum { HANDICAP, MISSES, SPREAD, NEAR = SPREAD + SPREADS_MAX, MATES, RANK, SCORES };
 enum { ZONES_MAX = 16 };
 
 /* What was counted for a node counts for all that are like it. */
@@ -84,7 +84,7 @@ static void score(const struct place *p, const struct affinities *l, const struc
     const Orlop__Placement *how = p->def->def->placement;
     const struct utilization f = filling_of(p, n);
     uint32_t gpus = devices_gpu_load(p->def->def);
-    ret[LACKS] = place__lacks_limits(n, p->def);
+    ret[HANDICAP] = place__handicap(p, n);
     ret[MISSES] = place__misses(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         ret[SPREAD + i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
@@ -127,6 +127,7 @@ bool place_is_better(const struct place *p, const struct node *to, const struct 
     for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
         a[SPREAD + i] += !is_alike(to, from, how->spread[i]);
     a[MATES] += l.apart;
+    if (a[HANDICAP] > b[HANDICAP]) return false;
     for (size_t i = MISSES; i < RANK; i++)
         if (a[i] != b[i]) return a[i] < b[i];
     return is_better_filled(p, to, from);
@@ -152,7 +153,7 @@ bool place_keeps_spread(const struct place *p, const struct task *old, const str
     struct affinities l;
     if (!n->up || rule_replicas(p->svc) < 2 || loads_sum_up(p->loads) < 0) return false;
     place__affinities(p, &l);
-    if (place__lacks_limits(n, p->def) != place__lacks_limits(other, p->def) ||
+    if (place__handicap(p, n) != place__handicap(p, other) ||
         place__misses(&l, n) != place__misses(&l, other))
         return false;
     for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)

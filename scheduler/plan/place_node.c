@@ -10,6 +10,7 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/reach.h"
 
 /* --- how full -------------------------------------------------------------------------------- */
 
@@ -182,9 +183,16 @@ int place__takes(const struct place *p, const struct node *n, bool joined, struc
     return r ? r : suits(p, n, joined, why);
 }
 
-bool place__lacks_limits(const struct node *n, const struct spec_service *def) {
+/* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. Also true if DEF
+ * needs devices, and those of N are unknown. */
+static bool lacks_limits(const struct node *n, const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
     if (def->def->n_device_requests && !devices_are_known(n)) return true;
     return r && r->root_bytes && !microvm_wanted(def->def) && !n->inventory->limits_disk &&
            n->inventory->rules >= RULES_SHARES;
+}
+
+uint32_t place__handicap(const struct place *p, const struct node *n) {
+    bool isolated = p->s->links && reach_isolates(n, p->svc, p->def, NULL);
+    return (isolated ? 2u : 0u) + lacks_limits(n, p->def);
 }

@@ -60,6 +60,8 @@ struct app_facts {
     const Orlop__ServiceStatus *(*service)(struct describe *d, const struct service *svc);
     void (*trouble)(struct describe *d, const struct task *t, struct err *ret);
     bool (*crash_loops)(const struct task *t, int64_t now_ms);
+    /* A published port that a firewall or a host process blocks, or NULL. */
+    const char *(*blocked_port)(struct describe *d, const struct service *svc);
     struct describe *ctx;
     const struct sched *sched; /* for the in-memory data of features; may be NULL */
 };

@@ -7,6 +7,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/job_state.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/update.h"
@@ -20,12 +21,16 @@ struct subject {
 
 /* One example of each condition among a service's replicas. */
 struct replicas {
-    const struct task *looping, *oom, *pending, *stranded;
+    const struct task *looping, *oom, *pending, *stranded, *impaired;
     uint32_t paused;
 };
 
 static struct finding finding_of(const struct subject *x, enum problem_kind kind) {
     return (struct finding){.kind = kind, .service = x->svc};
+}
+
+static struct finding after_startup(const struct subject *x, enum problem_kind kind) {
+    return (struct finding){.kind = kind, .service = x->svc, .delay_ms = PROBLEM_STARTUP_MS};
 }
 
 /* After a restart, agents report the cause of the previous exit only as text. A start that
@@ -51,6 +56,7 @@ static struct replicas scan_replicas(const struct subject *x) {
         if (x->facts->crash_loops(t, x->to->now_ms)) r.looping = t;
         if (was_oom_killed(t, x->to->now_ms)) r.oom = t;
         if (t->status.state == ORLOP__TASK_STATE__PENDING) r.pending = t;
+        if (rule_serving(t) && *t->status.reason && !t->status.oom) r.impaired = t;
         r.paused += rule_paused(t);
     }
     return r;
@@ -68,7 +74,7 @@ bool problems_check_placement(const struct problem_sink *to, const struct app_fa
     return true;
 }
 
-static void check_crashes(const struct subject *x, const struct replicas *r) {
+static void check_containers(const struct subject *x, const struct replicas *r) {
     char name[STATE_NAME_MAX];
     const struct task *t = r->looping;
     if (t)
@@ -79,6 +85,9 @@ static void check_crashes(const struct subject *x, const struct replicas *r) {
         problem_report(x->to, finding_of(x, PROBLEM_OOM_KILLED),
                        "%s ran out of memory, and the kernel killed one of its processes",
                        state_task_name(r->oom, name));
+    if (r->impaired)
+        problem_report(x->to, after_startup(x, PROBLEM_IMPAIRED), "%s: %s",
+                       state_task_name(r->impaired, name), r->impaired->status.reason);
 }
 
 static void check_availability(const struct subject *x, const Orlop__ServiceStatus *st,
@@ -93,6 +102,36 @@ static void check_availability(const struct subject *x, const Orlop__ServiceStat
     if (!certain) f.delay_ms = PROBLEM_STARTUP_MS;
     problem_report(x->to, f, "%u of %lld replicas are ready%s%s", ready, (long long) wanted,
                    *st->detail ? ": " : "", st->detail);
+}
+
+static bool has_closed_port(const struct task *t, int64_t now_ms, struct err *why) {
+    const Orlop__Service *def = t->def->def;
+    for (size_t i = 0; t->status.n_silent_ports && i < def->n_ports; i++) {
+        const struct reach_query q = {t->node, def->ports[i]->target, now_ms};
+        if (reach_of(t, q, why) == REACH_NO) return true;
+    }
+    return false;
+}
+
+/* Replicas that are ready, but that clients cannot reach. The ingress feature checks the ports of routes. */
+static void check_reachability(const struct subject *x) {
+    char name[STATE_NAME_MAX];
+    const struct task *isolated = NULL;
+    const char *closed = NULL;
+    struct err link, port;
+    bool serves = false;
+    list_each (it, &x->svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!rule_serving(t)) continue;
+        serves = true;
+        if (!isolated && reach_of(t, (struct reach_query){0}, &link) == REACH_NO) isolated = t;
+        if (!closed && has_closed_port(t, x->to->now_ms, &port)) closed = port.text;
+    }
+    if (isolated)
+        problem_report(x->to, finding_of(x, PROBLEM_UNREACHABLE), "%s is unreachable: %s",
+                       state_task_name(isolated, name), link.text);
+    if (serves && !closed) closed = x->facts->blocked_port(x->facts->ctx, x->svc);
+    if (closed) problem_report(x->to, after_startup(x, PROBLEM_PORT_CLOSED), "%s", closed);
 }
 
 /* STUCK: a replica cannot be placed, or cannot leave a node that is down. */
@@ -122,7 +161,8 @@ static int check_service(const struct subject *x) {
     if (!st) return -ENOMEM;
     const struct replicas r = scan_replicas(x);
     bool unplaced = problems_check_placement(x->to, x->facts, x->svc, r.pending);
-    check_crashes(x, &r);
+    check_containers(x, &r);
+    check_reachability(x);
     check_rollout(x, st, unplaced || (r.stranded && !rule_abandoned(r.stranded)));
     if (!rule_is_oneshot(x->svc))
         check_availability(x, st, &r);

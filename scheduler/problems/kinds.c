@@ -34,6 +34,12 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_PATH_MTU] = {"node.path_mtu", PROBLEM_CRITICAL, check_network},
     [PROBLEM_UNAVAILABLE] = {"service.unavailable", PROBLEM_CRITICAL, check_replicas},
     [PROBLEM_DEGRADED] = {"service.degraded", PROBLEM_WARNING, check_replicas},
+    [PROBLEM_UNREACHABLE] = {"service.unreachable", PROBLEM_WARNING, check_network},
+    [PROBLEM_PORT_CLOSED] = {"service.port_closed", PROBLEM_WARNING,
+                             "open the port, or correct `ports` and run `orlop up`; publish a port "
+                             "that is only for local clients on 127.0.0.1"},
+    [PROBLEM_IMPAIRED] = {"service.impaired", PROBLEM_WARNING,
+                          "fix the cause; `orlop -p APP why SERVICE` lists the affected replicas"},
     [PROBLEM_UNSCHEDULABLE] = {"service.unschedulable", PROBLEM_WARNING,
                                "add or free a suitable node, or reduce the service's replicas, "
                                "reservations or constraints"},
@@ -58,6 +64,12 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_PROXY_DEGRADED] = {"route.proxy_degraded", PROBLEM_WARNING, fix_proxy},
     [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,
                                    "check the proxies and certificates with `orlop route ls`"},
+    [PROBLEM_ROUTE_ERRORS] = {"route.errors", PROBLEM_CRITICAL,
+                              "find the cause in `orlop -p APP logs SERVICE`, or revert with "
+                              "`orlop app rollback APP`"},
+    [PROBLEM_ROUTE_LABELS] = {"route.labels_unsupported", PROBLEM_WARNING,
+                              "correct the labels, or set `x-orlop.route` to a route or to `none`; "
+                              "then run `orlop up`"},
     [PROBLEM_ROUTE_CERTIFICATE] = {"route.certificate_expiring", PROBLEM_WARNING,
                                    "replace the certificate's secret and run `orlop up`; with "
                                    "ACME, fix the cause and run `orlop route retry`"},

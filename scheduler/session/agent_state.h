@@ -87,8 +87,9 @@ struct agent {
     struct ratelimit shares[AGENTS_SHARE__COUNT]; /* its rate limits */
     struct map crowded; /* tenants reported at their connection limit since crowded_ms */
     int64_t crowded_ms;
-    struct map images;  /* tenant -> image usage in KiB, cast to a pointer */
-    struct map denials; /* task -> struct denials */
+    struct map images;    /* tenant -> image usage in KiB, cast to a pointer */
+    struct map denials;   /* task -> struct denials */
+    struct map ipv4_only; /* task -> Ipv4OnlyPort.port, cast to a pointer */
     bool down_proposed;
     unsigned raised_after; /* sched.restores when it last raised the incarnation */
 };

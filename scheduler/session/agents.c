@@ -184,6 +184,7 @@ void agents_free(struct agents *a) {
         map_fini(&((struct agent *) value)->crowded);
         map_fini(&((struct agent *) value)->images);
         denials_fini(value);
+        map_fini(&((struct agent *) value)->ipv4_only);
         mem_free(value);
     }
     map_fini(&a->by_node);
@@ -271,6 +272,11 @@ uint64_t agents_image_bytes(const struct agents *a, const char *tenant) {
 const struct agents_firewall *agents_firewall_of(const struct agents *a, const char *node) {
     const struct agent *g = map_get(&a->by_node, node);
     return g && *g->firewall.name ? &g->firewall : NULL;
+}
+
+uint32_t agents_ipv4_only_port(const struct agents *a, const struct task *t) {
+    const struct agent *g = a && t->node ? map_get(&a->by_node, t->node->name) : NULL;
+    return g ? (uint32_t) (uintptr_t) map_get(&g->ipv4_only, t->id) : 0;
 }
 
 const struct agents_proxy *agents_proxy_of(const struct agents *a, const char *node) {

@@ -53,5 +53,7 @@ const char *agents_own_node(const struct agents *a);
 
 /* Connection of a node in sync, for streams to it; NULL: it has none. */
 struct bus_conn *agents_conn(const struct agents *a, const char *node);
+/* A port on which T listens only with IPv4, although it has an IPv6 address; 0: none is known. */
+uint32_t agents_ipv4_only_port(const struct agents *a, const struct task *t);
 
 #endif

@@ -92,6 +92,16 @@ static void note_images(const struct state *s, struct agent *g, const Orlop__Ima
     }
 }
 
+static void note_ipv4_only(const struct state *s, struct agent *g, const Orlop__Heartbeat *h) {
+    enum { REPORTS_MAX = 64 };
+    map_fini(&g->ipv4_only);
+    for (size_t i = 0; i < h->n_ipv4_only && i < REPORTS_MAX; i++) {
+        const Orlop__Ipv4OnlyPort *m = h->ipv4_only[i];
+        if (m->port && state_task(s, m->task)) /* the next heartbeat repeats it */
+            (void) !map_set(&g->ipv4_only, m->task, (void *) (uintptr_t) m->port);
+    }
+}
+
 static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
     struct sched *sched = s->agents->sched;
     char text[EVENTS_TEXT_MAX];
@@ -183,6 +193,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     path_faults_note(g, h);
     note_dates(g, h);
     note_proxy(&g->proxy, h->proxy);
+    note_ipv4_only(&s->agents->sched->state, g, h);
     tell_crowded(s, h);
     denials_note(g, &s->agents->sched->state, h);
     if (h->images) note_images(&s->agents->sched->state, g, h->images);

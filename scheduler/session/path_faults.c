@@ -60,15 +60,3 @@ size_t path_faults_of(const struct agents *a, const struct node *n,
     }
     return count;
 }
-
-static bool cannot_reach(const struct agents *a, const struct node *from, const struct node *to) {
-    Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
-    size_t n = path_faults_of(a, from, faults);
-    for (size_t i = 0; i < n; i++)
-        if (faults[i].number == to->number) return faults[i].kind != ORLOP__PATH_FAULT__KIND__MTU;
-    return false;
-}
-
-bool path_faults_separate(const struct agents *a, const struct node *x, const struct node *y) {
-    return cannot_reach(a, x, y) || cannot_reach(a, y, x);
-}

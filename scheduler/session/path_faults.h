@@ -11,7 +11,5 @@ void path_faults_note(struct agent *g, const Orlop__Heartbeat *h);
  * is down, stalled or behind with its network view. */
 size_t path_faults_of(const struct agents *a, const struct node *n,
                       Orlop__PathFault ret[static NODE_PATH_FAULTS_MAX]);
-/* Whether probes show that no connection between X and Y can be opened. False also if that is unknown. */
-bool path_faults_separate(const struct agents *a, const struct node *x, const struct node *y);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "proto/model/microvm.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 
@@ -39,6 +40,7 @@ static bool has_watched_ports(const struct task *t) {
 /* That it runs says little: a program may take a while until it answers. */
 static bool is_known_to_answer(const struct task *t) {
     return !t->status.failures && !t->status.n_silent_ports && !canary_is_unproven(t) &&
+           !reach_lost_by(t, NULL) &&
            (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY || has_watched_ports(t));
 }
 

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/shared_ns.h"
+#include "reach.h"
 #include "rules.h"
 #include "rules_move.h"
 #include "slots.h"
@@ -131,6 +132,7 @@ bool update_reverts_crashed(const struct task *t) {
 /* --- what the new tasks do ------------------------------------------------------------------- */
 
 bool update_is_silent(const struct task *t) {
+    if (reach_lost_by(t, NULL)) return true;
     if (!t->status.n_silent_ports || !state_version_at_least(t->service, RULES_SERVING_STAYS))
         return false;
     const struct task *old = rule_beside(t->service, t->slot, t);
@@ -273,12 +275,15 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
 static void describe_failure(const struct task *t, char ret[static UPDATE_REASON_MAX]) {
     const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX];
+    struct err link;
     state_task_name(t, name);
     const char *next = strstr(st->reason, "; starts again"); /* not when it is told any more */
     int len = next ? (int) (next - st->reason) : 200;
     if (!rule_final(t) && crashes(t) >= UPDATE_FAILURES)
         snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, crashes(t),
                  *st->reason ? ": " : "", len < 200 ? len : 200, st->reason);
+    else if (rule_ready(t) && reach_lost_by(t, &link))
+        snprintf(ret, UPDATE_REASON_MAX, "clients cannot reach %s: %.200s", name, link.text);
     else if (update_is_silent(t) && rule_ready(t))
         snprintf(ret, UPDATE_REASON_MAX, "nothing listens on port %u of %s",
                  t->more->silent_ports[0], name);

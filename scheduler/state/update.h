@@ -69,7 +69,8 @@ bool update_is_last_good(const struct task *t);
  * Lowers *WAKE_MS (may be NULL) to when they will. */
 bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms);
 
-/* Whether T listens on fewer ports than the task that it replaces. It fails after UPDATE_SILENT_MS. */
+/* Whether T is less reachable than the task that it replaces: it listens on fewer ports, or its node is isolated
+ * (reach.h). It fails after UPDATE_SILENT_MS. */
 bool update_is_silent(const struct task *t);
 /* T has been silent for UPDATE_SILENT_MS, so it has failed. */
 bool update_never_listened(const struct task *t, int64_t now_ms);

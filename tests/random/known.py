@@ -17,14 +17,8 @@ KNOWN = [
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
     Known("canary-alone", "an accepted replica that is lost beside its canary is not replaced, so the canary serves the published port",
           ["canary-exposed port staged failure"]),
-    Known("restart-no-quorum", "a scheduler that restarts while it is cut off gives an error for `status`, instead of its last known state",
-          ["no-status status scheduler-killed full-partition|inbound-partition|outbound-partition"]),
-    Known("restart-waits", "`restart` waits without end or explanation while the node of a dependency is down",
-          ["command-hangs restart failure"]),
     Known("move-rejected", "a canary that was rejected seconds ago can serve the published port while its service moves",
           ["rejected-release port after-rejection canary move"]),
-    Known("update-blocked-link", "a working replica is replaced by one on a node that is known to be unreachable",
-          ["outage route|port data-partition deploy|decide|rollback|drain"]),
 ]
 
 

@@ -4,10 +4,12 @@
 #include "scheduler/api/describe.h"
 #include "scheduler/api/why.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/update.h"
 #include "verdict.h"
@@ -68,6 +70,34 @@ static bool is_routable(const struct service *svc) {
     return !network;
 }
 
+/* Without traffic, the counts cannot show that a canary is unreachable. One replica for each route is enough. */
+static enum reach reach_on_port(const struct service *svc, uint32_t port, int64_t now_ms,
+                                struct err *why) {
+    enum reach best = REACH_NO;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!canary_serves(t)) continue;
+        enum reach reach = reach_of(t, (struct reach_query){.port = port, .now_ms = now_ms}, why);
+        if (reach == REACH_YES) return reach;
+        if (reach == REACH_UNKNOWN) best = reach;
+    }
+    return best;
+}
+
+static enum verdict decide_without_requests(const struct service *svc, int64_t now_ms,
+                                            char reason[static VERDICT_REASON_MAX]) {
+    const Orlop__Service *def = rule_wanted(svc)->def;
+    for (size_t i = 0; i < def->n_routes; i++) {
+        struct err why = {0};
+        if (!route_needs_containers(def->routes[i])) continue;
+        enum reach reach = reach_on_port(svc, def->routes[i]->port, now_ms, &why);
+        if (reach == REACH_YES) continue;
+        snprintf(reason, VERDICT_REASON_MAX, "clients cannot reach the canary: %.160s", why.text);
+        return reach == REACH_NO ? VERDICT_REVERT : VERDICT_WAIT;
+    }
+    return VERDICT_PROMOTE;
+}
+
 static bool has_sticky_route(const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_routes; i++)
         if (def->routes[i]->options && def->routes[i]->options->sticky) return true;
@@ -103,6 +133,8 @@ static void judge(struct sched *s, const struct service *svc) {
     enum verdict verdict = ingress_settings(&s->state)->routing->n_nodes
                                ? decide(svc, &tally, sched_now_ms(s), reason)
                                : VERDICT_PROMOTE;
+    if (verdict == VERDICT_PROMOTE && tally.known && !tally.counts.new_requests)
+        verdict = decide_without_requests(svc, sched_now_ms(s), reason);
     if (verdict == VERDICT_WAIT) return;
     Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
     e.app = svc->app->name;
@@ -115,7 +147,7 @@ static void judge(struct sched *s, const struct service *svc) {
 }
 
 static void stop_canaries(struct sched *s) {
-    canary_reports_clear(feature_data(s, &canary_feature));
+    proxy_reports_clear(feature_data(s, &canary_feature));
 }
 
 static void tick_canaries(struct sched *s, bool may_plan) {
@@ -124,7 +156,8 @@ static void tick_canaries(struct sched *s, bool may_plan) {
     for (const struct service *svc; s->ready && (svc = next_canary(&s->state, &at)); any = true)
         if (may_plan) judge(s, svc);
     if (any)
-        canary_reports_poll(feature_data(s, &canary_feature), s);
+        proxy_reports_poll(feature_data(s, &canary_feature), s,
+                           ORLOP__TRAFFIC_METHOD__NODE_CANARIES, &orlop__node_canaries__descriptor);
     else
         stop_canaries(s);
 }
@@ -242,7 +275,7 @@ static const struct method_binding methods[] = {
 
 const struct feature canary_feature = {
     .methods = methods,
-    .data_size = sizeof(struct canary_reports),
+    .data_size = sizeof(struct proxy_reports),
     .stop = stop_canaries,
     .tick = tick_canaries,
     .service_status = add_canary_status,

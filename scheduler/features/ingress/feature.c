@@ -62,34 +62,46 @@ static bool is_misconfigured(const struct state *s, const Orlop__Route *r,
            (!*settings->acme_server || !acme_settings_can_order(settings, r->host));
 }
 
-static int check_routes(const struct problem_sink *to, const struct app_facts *facts,
-                        const struct service *svc) {
-    const struct spec_service *now = routes_def(svc);
-    bool has_proxies = ingress_settings(svc->app->state)->routing->n_nodes > 0;
-    for (size_t i = 0; now && i < now->def->n_routes; i++) {
-        const Orlop__Route *route = now->def->routes[i];
+/* A service has one problem of each kind, so that problem names all affected routes. */
+static int check_routes(const struct problem_sink *to, struct describe *d,
+                        const struct service *svc, const Orlop__Service *def) {
+    struct finding f = {
+        .kind = PROBLEM_ROUTE_UNAVAILABLE, .service = svc, .delay_ms = PROBLEM_STARTUP_MS};
+    bool has_proxies = ingress_settings(d->s)->routing->n_nodes > 0;
+    char *broken = NULL, *expiring = NULL;
+    for (size_t i = 0; i < def->n_routes; i++) {
+        const Orlop__Route *route = def->routes[i];
         if (route->of_labels && !has_proxies) continue; /* Traefik may be serving it */
         /* As if a replica were serving: a lack of replicas is a problem of the service. */
-        const Orlop__RouteInfo *m = describe_route(facts->ctx, svc, route, 1);
+        const Orlop__RouteInfo *m = describe_route(d, svc, route, 1);
         if (!m) return -ENOMEM;
-        if (!*m->trouble) continue;
-        bool expiring = str_starts(m->trouble, "its certificate expires");
-        struct finding f = {.kind =
-                                expiring ? PROBLEM_ROUTE_CERTIFICATE : PROBLEM_ROUTE_UNAVAILABLE,
-                            .service = svc};
-        if (!expiring && !is_misconfigured(svc->app->state, route, m))
-            f.delay_ms = PROBLEM_STARTUP_MS;
-        problem_report(to, f, "%s: %s", m->url, m->trouble);
+        const char *expiry = strstr(m->trouble, ROUTE_EXPIRY_TEXT);
+        if (expiry)
+            expiring = route_join_faults(d, expiring, describe_printf(d, "%s: %s", m->url, expiry));
+        if (!*m->trouble || expiry == m->trouble) continue;
+        broken = route_join_faults(d, broken, describe_printf(d, "%s: %s", m->url, m->trouble));
+        if (is_misconfigured(d->s, route, m)) f.delay_ms = 0;
     }
-    return 0;
+    if (broken) problem_report(to, f, "%s", broken);
+    f = (struct finding){.kind = PROBLEM_ROUTE_CERTIFICATE, .service = svc};
+    if (expiring) problem_report(to, f, "%s", expiring);
+    f.kind = PROBLEM_ROUTE_LABELS;
+    if (has_proxies && *def->unread_labels)
+        problem_report(to, f, "cannot convert its Traefik labels to a route: %s",
+                       def->unread_labels);
+    return d->arena.exhausted ? -ENOMEM : 0;
 }
 
 static int derive_problems(const struct problem_sink *to, const struct app *a,
                            const struct app_facts *facts) {
     void *svc;
     int r = 0;
-    for (size_t i = 0; !r && a->spec->has_routes && map_next(&a->services, &i, NULL, &svc);)
-        if (problems_is_monitored(svc) && rule_active(svc)) r = check_routes(to, facts, svc);
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
+        const struct spec_service *now = routes_def(svc);
+        if (!now || (!now->def->n_routes && !*now->def->unread_labels)) continue;
+        if (problems_is_monitored(svc) && rule_active(svc))
+            r = check_routes(to, facts->ctx, svc, now->def);
+    }
     return r;
 }
 

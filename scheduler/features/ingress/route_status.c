@@ -6,17 +6,17 @@
 
 #include "certificate_status.h"
 #include "forward_auth.h"
+#include "proto/base/mem.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/state_version.h"
 #include "scheduler/api/write.h"
-#include "scheduler/core/task_report.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/session/path_faults.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 
 /* --- proxies --------------------------------------------------------------------------------- */
@@ -60,27 +60,31 @@ static uint32_t count_serving(const struct service *svc) {
     return n;
 }
 
-/* NULL: all that get requests listen on PORT, or may still come to. */
+char *route_join_faults(struct describe *d, char *first, char *second) {
+    return first && second ? describe_printf(d, "%s; %s", first, second) : first ? first : second;
+}
+
+/* NULL: no replica that gets requests is known to refuse them on PORT. */
 static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
     const struct serving v = serving_of(svc, NULL);
-    char text[TASK_REPORT_TEXT_MAX];
+    struct err why;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (task_report_closed_port(t, port, d->now_ms, text) && gets_requests(&v, t))
-            return describe_printf(d, "%s", text);
+        const struct reach_query q = {.from = t->node, .port = port, .now_ms = d->now_ms};
+        if (rule_serving(t) && reach_of(t, q, &why) == REACH_NO && gets_requests(&v, t))
+            return describe_printf(d, "%s", why.text);
     }
     return NULL;
 }
 
 /* Whether SVC has serving replicas, and the network separates all of them from PROXY. */
-static bool is_cut_off(const struct describe *d, const struct service *svc,
-                       const struct node *proxy) {
+static bool is_cut_off(const struct service *svc, const struct node *proxy) {
     const struct serving v = serving_of(svc, NULL);
     bool any = false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!gets_requests(&v, t)) continue;
-        if (!path_faults_separate(d->agents, proxy, t->node)) return false;
+        if (!rule_serving(t) || !gets_requests(&v, t)) continue;
+        if (reach_of(t, (struct reach_query){.from = proxy}, NULL) != REACH_NO) return false;
         any = true;
     }
     return any;
@@ -89,13 +93,14 @@ static bool is_cut_off(const struct describe *d, const struct service *svc,
 /* Why requests do not reach the replicas that are ready; NULL: no obstacle is known. */
 static char *backend_trouble(struct describe *d, const struct service *svc, uint32_t port) {
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
-    for (size_t i = 0; d->agents && i < r->n_nodes; i++) {
+    char *link = NULL;
+    for (size_t i = 0; d->s->links && !link && i < r->n_nodes; i++) {
         const struct node *n = state_node(d->s, r->nodes[i]);
-        if (n && is_cut_off(d, svc, n))
-            return describe_printf(d, "the proxy on node %s cannot reach the node of any replica",
+        if (n && is_cut_off(svc, n))
+            link = describe_printf(d, "the proxy on node %s cannot reach the node of any replica",
                                    n->name);
     }
-    return port_trouble(d, svc, port);
+    return route_join_faults(d, link, port_trouble(d, svc, port));
 }
 
 /* A network of another app may be internal without this one's file saying so. */
@@ -157,8 +162,8 @@ static char *route_trouble(struct describe *d, const struct service *svc, const 
         return describe_printf(d,
                                "no node serves routes: `orlop route set --node NAME` selects one");
     if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
-    return some_proxy_serves(d) ? options_trouble(d, svc, r)
-                                : describe_printf(d, "no proxy serves it");
+    char *proxy = some_proxy_serves(d) ? NULL : describe_printf(d, "no proxy serves it");
+    return route_join_faults(d, proxy, options_trouble(d, svc, r));
 }
 
 static char *url_of(struct describe *d, const Orlop__Route *r) {
@@ -168,10 +173,6 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
     if (port != (r->plain ? ROUTE_HTTP_PORT : ROUTE_HTTPS_PORT))
         snprintf(own, sizeof own, ":%u", port);
     return describe_printf(d, "%s://%s%s%s", r->plain ? "http" : "https", r->host, own, r->path);
-}
-
-static bool needs_containers(const Orlop__Route *r) {
-    return !r->options || (!r->options->redirect && !r->options->maintenance);
 }
 
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
@@ -187,9 +188,14 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
     m->url = url_of(d, r);
     char *tls = certificate_status(d, svc, m);
     char *trouble = route_trouble(d, svc, r);
-    if (!trouble) trouble = tls;
-    if (!trouble && needs_containers(r))
-        trouble = serving ? backend_trouble(d, svc, r->port) : nobody;
+    if (!ingress_settings(d->s)->routing->n_nodes) tls = NULL; /* no certificate is needed yet */
+    /* An expiry comes last, because it is the only fault with which the route works. */
+    if (tls && !str_starts(tls, ROUTE_EXPIRY_TEXT))
+        trouble = route_join_faults(d, trouble, steal_ptr(&tls));
+    if (route_needs_containers(r))
+        trouble =
+            route_join_faults(d, trouble, serving ? backend_trouble(d, svc, r->port) : nobody);
+    trouble = route_join_faults(d, trouble, tls);
     if (trouble) m->trouble = trouble;
     return d->arena.exhausted ? NULL : m;
 }

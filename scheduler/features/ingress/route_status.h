@@ -12,6 +12,15 @@ struct route_lines {
     bool trouble; /* at least one line reports a problem */
 };
 
+#define ROUTE_EXPIRY_TEXT "its certificate expires"
+
+/* False if the proxy responds by itself. */
+static inline bool route_needs_containers(const Orlop__Route *r) {
+    return !r->options || (!r->options->redirect && !r->options->maintenance);
+}
+
+/* Joins two messages, either of which may be NULL. */
+char *route_join_faults(struct describe *d, char *first, char *second);
 /* What is wrong with the proxy of a route node, or NULL. */
 const char *describe_proxy_trouble(struct describe *d, const char *node);
 /* SERVING is the number of replicas that receive requests. NULL: out of memory. */

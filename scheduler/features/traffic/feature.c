@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "api.h"
+#include "route_errors.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -58,5 +59,10 @@ static const struct method_binding methods[] = {
 
 const struct feature traffic_feature = {
     .methods = methods,
+    .data_size = sizeof(struct route_errors),
+    .stop = route_errors_stop,
+    .tick = route_errors_tick,
+    .app_problems = route_errors_problems,
+    .why_service = route_errors_explain,
     .view_service = view_revisions,
 };

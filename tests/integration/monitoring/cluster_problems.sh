@@ -58,6 +58,8 @@ wait_until 60 get "$acme" api/v1/whoami || fail "the tenant's token"
 for path in api/v1/cluster-status api/v1/overview api/v1/events metrics; do
     expect "$path" '"service.unschedulable"' "$(get "$acme" $path | grep -Eo '"service.(unschedulable|crash_loop|oom_killed)"' | sort -u)"
 done
+expect_code 0 ask --tenant acme -f acme.yaml stop big
+expect_output 0 "orlop --tenant acme start big" ask --tenant acme -f acme.yaml why big
 
 echo "== a change of leader"
 "$test_root/tests/integration/monitoring/webhooks.py" "$(address 254)" 8000 "$PWD" >receiver &

@@ -125,3 +125,9 @@ for m in 1 2 3; do [ $m = "$at" ] || machine_kill $m; done
 await viewer "" "orlop_cluster_has_leader 0" "orlop_scheduler_up\{scheduler=\"m$other\"\} 0"
 await viewer "" "orlop_problem_start_time_seconds\{code=\"cluster.no_leader\",severity=\"critical\".*"
 expect_empty "what is not known" grep '^orlop_\(node\|service\)' scraped
+
+echo "== a scheduler restarts without a quorum"
+machine_kill "$at"
+machine_boot "$at"
+eventually "scheduler.down  m$other" on "$at" orlop status
+expect_output 9 "^Apps: +unknown" on "$at" orlop status

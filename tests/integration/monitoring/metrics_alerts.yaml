@@ -42,7 +42,13 @@ tests:
       - {series: 'orlop_problem_start_time_seconds{code="service.degraded",severity="warning",app="shop",service="bad"}', values: 1x20}
       - {series: 'orlop_problem_start_time_seconds{code="rollout.failed",severity="warning",app="shop",service="bad"}', values: 1x20}
       - {series: 'orlop_problem_start_time_seconds{code="job.failed",severity="warning",app="shop",service="bad"}', values: 1x20}
+      - {series: 'orlop_problem_start_time_seconds{code="route.errors",severity="critical",tenant="acme",app="shop",service="bad"}', values: 1x20}
     alert_rule_test:
+      - alertname: OrlopRouteErrors
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {code: route.errors, severity: critical, tenant: acme, app: shop, service: bad}
+            exp_annotations: {summary: "bad responds with 5xx: orlop --tenant acme -p shop why"}
       - alertname: OrlopProblem
         eval_time: 20m
         exp_alerts:

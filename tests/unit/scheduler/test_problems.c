@@ -13,6 +13,7 @@
 #include "scenario_int.h"
 #include "scheduler/api/audit_target.h"
 #include "scheduler/api/problem_list.h"
+#include "scheduler/core/tenant_hint.h"
 
 static struct scenario sc;
 static struct buf trace, found;
@@ -118,6 +119,29 @@ static void test_nodes(void **state) {
                         "n1:node.certificate_expiring?");
     scenario__lines(&sc, "$ down n1");
     assert_string_equal(of_node((struct node_facts){0}), "n1:node.down");
+}
+
+static void test_ready_replica_with_a_fault(void **state) {
+    (void) state;
+    assert_string_equal(after("$ network default\n$ service web net=default port=80:80\n" START),
+                        "");
+    assert_string_equal(after("$ say a-web-1 running attempt=2 silent=80"), "");
+    assert_string_equal(after("$ time +11000"), "web:service.port_closed?");
+    assert_string_equal(after("$ say a-web-1 running attempt=3 reason=logs"),
+                        "web:service.impaired?");
+    assert_string_equal(after("$ say a-web-1 running attempt=4"), "");
+}
+
+static void test_tenant_hints(void **state) {
+    static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
+    char text[100];
+    (void) state;
+    tenant_hint_add(hint, "", text, sizeof text);
+    assert_string_equal(text, hint);
+    tenant_hint_add(hint, "t", text, sizeof text);
+    assert_string_equal(text, "`orlop --tenant t up`, `orlop node ls`, `orlop --tenant t ps`");
+    tenant_hint_add(hint, "t", text, 10);
+    assert_string_equal(text, "`orlop --");
 }
 
 static void test_availability(void **state) {
@@ -388,6 +412,8 @@ int main(void) {
         TEST(test_an_audit_target_is_bounded_and_cannot_be_forged),
         TEST(test_nodes),
         TEST(test_availability),
+        TEST(test_ready_replica_with_a_fault),
+        TEST(test_tenant_hints),
         TEST(test_late_snapshots_and_copies),
         TEST(test_no_capacity),
         TEST(test_route_without_proxy),

@@ -116,6 +116,7 @@ services:
         request_headers: {X-A: a}
         response_headers: {X-B: b}
         sticky: true
+        error_threshold: 25%
 secrets: {s: {file: htpasswd}}
 ---
 services:

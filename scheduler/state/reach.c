@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "reach.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "rules.h"
+
+static bool contains(const uint32_t *v, size_t n, uint32_t value) {
+    for (size_t i = 0; i < n; i++)
+        if (v[i] == value) return true;
+    return false;
+}
+
+/* --- links ----------------------------------------------------------------------------------- */
+
+static int compare_number(const void *key, const void *element) {
+    uint32_t a = *(const uint32_t *) key, b = (*(Orlop__NodeLinks *const *) element)->number;
+    return (a > b) - (a < b);
+}
+
+/* NULL: N has no blocked link. */
+static const Orlop__NodeLinks *links_of(const struct node *n) {
+    if (!n->state->links) return NULL;
+    const Orlop__BlockedLinks *all = n->state->links->blocked;
+    Orlop__NodeLinks **found =
+        bsearch(&n->number, all->nodes, all->n_nodes, sizeof *all->nodes, compare_number);
+    return found ? *found : NULL;
+}
+
+static void describe_link(const struct node *n, const struct node *peer, struct err *why) {
+    err_say(why, -ENETUNREACH, "container traffic between node %s and %s%s is blocked", n->name,
+            peer ? "node " : "another node", peer ? peer->name : "");
+}
+
+static bool is_link_blocked(const struct node *n, const struct node *peer, struct err *why) {
+    const Orlop__NodeLinks *a = links_of(n), *b = links_of(peer);
+    bool blocked = a && b &&
+                   (contains(a->blocked, a->n_blocked, b->number) ||
+                    contains(b->blocked, b->n_blocked, a->number));
+    if (blocked) describe_link(n, peer, why);
+    return blocked;
+}
+
+/* All services of an app use the same flag, so that they gather on one side of a partition. */
+bool reach_isolates(const struct node *n, const struct service *svc, const struct spec_service *def,
+                    struct err *why) {
+    const Orlop__NodeLinks *m = links_of(n);
+    if (!m || !def->def->n_networks) return false;
+    if (!(svc->app->spec->has_routes ? m->isolated_for_routes : m->isolated)) return false;
+    describe_link(n, m->n_blocked ? state_node_numbered(n->state, m->blocked[0]) : NULL, why);
+    return true;
+}
+
+/* --- listeners ------------------------------------------------------------------------------- */
+
+static bool is_port_closed(const struct task *t, uint32_t port) {
+    return contains(t->more->silent_ports, t->status.n_silent_ports, port);
+}
+
+size_t reach_other_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_MAX]) {
+    size_t len = 0, found = 0;
+    *ret = 0;
+    for (size_t i = 0; i < t->more->n_heard_ports; i++) {
+        const size_t room = REACH_PORTS_TEXT_MAX - len;
+        if (is_port_closed(t, t->more->heard_ports[i])) continue;
+        int r = snprintf(ret + len, room, "%s%u", found++ ? ", " : "", t->more->heard_ports[i]);
+        len += r > 0 && (size_t) r < room ? (size_t) r : 0;
+    }
+    return found;
+}
+
+static enum reach reach_of_closed_port(const struct task *t, struct reach_query q,
+                                       struct err *why) {
+    char name[STATE_NAME_MAX], others[REACH_PORTS_TEXT_MAX];
+    size_t n = reach_other_ports(t, others);
+    bool loopback = contains(t->more->heard_ports, t->more->n_heard_ports, q.port);
+    state_task_name(t, name);
+    if (loopback)
+        err_say(why, -ECONNREFUSED,
+                "%s listens on %u only on its loopback interface, which is unreachable from "
+                "outside; make it listen on 0.0.0.0",
+                name, q.port);
+    else
+        err_say(why, -ECONNREFUSED, "nothing listens on %u in %s%s%s", q.port, name,
+                n ? "; it listens on " : "", others);
+    int64_t startup_ms = n || loopback ? REACH_OTHER_PORT_MS : REACH_NO_PORT_MS;
+    return t->ready_ms && q.now_ms - t->ready_ms >= startup_ms ? REACH_NO : REACH_UNKNOWN;
+}
+
+/* --- replicas -------------------------------------------------------------------------------- */
+
+enum reach reach_of(const struct task *t, struct reach_query q, struct err *why) {
+    const struct node *n = t->node;
+    if (!n || !rule_healthy(t)) {
+        err_say(why, -EAGAIN, "it is not ready");
+        return REACH_NO;
+    }
+    /* A node that the leader cannot hear may still serve clients. */
+    if (!n->up || (n->state->restored && n->synced_inc != n->state->inc)) {
+        err_say(why, -EHOSTDOWN, "node %s does not report", n->name);
+        return REACH_UNKNOWN;
+    }
+    if (q.from ? is_link_blocked(n, q.from, why) : reach_isolates(n, t->service, t->def, why))
+        return REACH_NO;
+    return q.port && is_port_closed(t, q.port) ? reach_of_closed_port(t, q, why) : REACH_YES;
+}
+
+bool reach_lost_on(const struct node *n, const struct task *old, struct err *why) {
+    return n->state->links && old && reach_of(old, (struct reach_query){0}, NULL) == REACH_YES &&
+           reach_isolates(n, old->service, old->def, why);
+}
+
+bool reach_lost_by(const struct task *t, struct err *why) {
+    return t->service->app->state->links && t->node && !t->newer &&
+           reach_lost_on(t->node, rule_beside(t->service, t->slot, t), why);
+}
