@@ -240,7 +240,7 @@ static struct pull_blob *find_loading_blob(struct pull *p, const char *hex) {
 }
 
 static int handle_fetcher_reply(struct pull *p, struct err *err) {
-    struct fetch_reply a;
+    struct fetch_reply a = {0};
     int r = image__fetcher_recv(&p->fetcher, &a, err);
     struct pull_blob *b = find_loading_blob(p, a.hex);
     p->heard_ms = clock_mono_ms();
