@@ -118,7 +118,7 @@ static int put_runtime(struct build *b, struct err *err) {
     if (r < 0) return r;
     buf_init(&script, 4 * PROGRAM_PATH_MAX);
     buf_puts(&script,
-             "#!/bin/sh\nexport ORLOP_BUILD_STEPS=\"${0%/*}/" DOCKERFILE_STEPS_DIR "\"\nexec '");
+             "#!/bin/sh\nexport BUILD_STEPS_DIR=\"${0%/*}/" DOCKERFILE_STEPS_DIR "\"\nexec '");
     for (const char *p = self; *p; p++)
         if (*p == '\'')
             buf_puts(&script, "'\\''");

@@ -136,9 +136,6 @@ static void show(struct hearing *h, const char *s) {
 static void hear_line(struct hearing *h) {
     auto_free char *line = need(mem_strdup(buf_str(&h->line)));
     dockerfile_clean_output(line);
-    char *dump =
-        strstr(line, " &imagebuilder.Step{"); /* of an unknown word, in its log and its error */
-    if (dump) *(str_starts(line, "Error: ") ? dump : line) = '\0';
     if (*h->error) {
         show(h, h->error);
         show(h, "\n");

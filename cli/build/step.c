@@ -161,7 +161,7 @@ static int leave_network(json_t *config, struct err *err) {
 }
 
 static int apply_step_file(json_t *config, const char *name, struct err *err) {
-    const char *dir = getenv("ORLOP_BUILD_STEPS");
+    const char *dir = getenv("BUILD_STEPS_DIR");
     auto_free char *path = need(mem_printf("%s/%s", dir ? dir : "", name));
     json_auto_t *step = dir && !strchr(name, '/') ? json_load_file(path, 0, NULL) : NULL;
     json_t *process = json_object_get(config, "process"), *env = json_object_get(step, "env");

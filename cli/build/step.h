@@ -14,7 +14,7 @@
 #define STEP_MODE "m"         /* plus octal digits, as DIGEST: a cache's mode */
 #define STEP_CHOWN "o"        /* before a DIGEST: root owns the files (step_source.h) */
 #define STEP_DISCARD "w"      /* likewise: writes are discarded */
-/* As a target, plus a name: the file in $ORLOP_BUILD_STEPS with the step's "args", "env" and "no_network". */
+/* As a target, plus a name: the file in $BUILD_STEPS_DIR with the step's "args", "env" and "no_network". */
 #define STEP_FILE STEP_MOUNT "step/"
 #define STEP_FLAG "--as-runtime"
 

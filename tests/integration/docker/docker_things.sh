@@ -69,7 +69,7 @@ if command -v buildah >/dev/null; then
     expect_match "a step that fails" "RUN exit 3.*exit status 3" "$(tail -1 <<<"$out")"
     printf 'FROM busybox\nRUNN x\n' >Dockerfile
     expect_code 1 docker build --network none .
-    expect "a misspelt word, in words alone" 'Unknown instruction: "RUNN"' "$(grep -o 'Unknown instruction.*\|imagebuilder' <<<"$out")"
+    expect_match "a misspelt word" ':2:1: unknown instruction RUNN$' "$out"
     expect_code 1 docker build --memory 1g .
     expect_match "what has no place" "memory is not supported by Orlop" "$out"
     quiet docker builder prune -af
