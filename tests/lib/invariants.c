@@ -210,6 +210,18 @@ static bool lacks_room(const struct state *s, const struct task *t) {
     return true;
 }
 
+/* The services of one release are accepted together (scheduler/plan/release.h). */
+static bool has_paused_peer(const struct service *svc) {
+    void *each;
+    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &each);) {
+        const struct service *peer = each;
+        if (peer->restarted_idx != svc->restarted_idx || !update_is_under_way(peer)) continue;
+        list_each (it, &peer->tasks)
+            if (rule_paused(list_entry(it, struct task, service_link))) return true;
+    }
+    return false;
+}
+
 /* Each slot has a current task that is ready, unless one has failed for good. */
 static int settled(const struct state *s, const struct service *svc, struct err *why) {
     if (svc->removed)
@@ -230,7 +242,7 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
-    if (update_is_under_way(svc) && !paused) /* I23 */
+    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc)) /* I23 */
         return err_say(why, -EAGAIN, "the update of %s in %s goes on", svc->name, svc->app->name);
     if (failed || paused || ready == rule_active(svc)) return 0;
     return err_say(why, -EAGAIN, "%s of %s has %u of %u replicas", svc->name, svc->app->name, ready,
