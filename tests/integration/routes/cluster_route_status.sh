@@ -22,6 +22,7 @@ services:
   failing: {<<: *failing, x-orlop: {route: "http://failing.test"}}
   tolerant: {<<: *failing, x-orlop: {route: {host: tolerant.test, tls: false, error_threshold: 80%}}}
   anywhere: {<<: *web, deploy: {update_config: {monitor: 100ms}}, environment: [V], x-orlop: {route: "http://anywhere.test"}}
+  staged: {<<: *web, environment: [V], x-orlop: {route: {host: staged.test, tls: false, port: 81}, canary: {duration: 1s}}}
   four: {<<: *web, command: [httpd, -f, -p, "0.0.0.0:80"], networks: [six]}
   both: {<<: *web, networks: [six]}
   idle: {<<: *web, x-orlop: {route: "http://idle.test"}}
@@ -51,7 +52,7 @@ case_proxy_cannot_reach_the_replicas() {
     eventually "idle.test .*the proxy on node m1 cannot reach" on 1 orlop route ls
     eventually "idle.test: the proxy on node m1 cannot reach" on 1 orlop why idle
     eventually "service.unreachable:idle" problems
-    # Without the fault, the replacement would go to the node that does not run the old replica.
+    # A replacement normally avoids the node of the old replica.
     for release in 1 2; do
         expect_code 0 on 1 env V=$release orlop up anywhere
         expect_output 0 "^m1$" node_of anywhere
@@ -92,5 +93,10 @@ case_only_the_closed_port_is_a_problem() {
     expect_match "why" "wrong.test: nothing listens on 81" "$(on 1 orlop why wrong)"
     expect_code 0 on 1 orlop stop wrong
     eventually "^Health: +healthy" on 1 orlop status
+}
+
+case_unreachable_canary_without_traffic() {
+    expect_code 0 on 1 env V=1 orlop up staged
+    expect_output 6 "clients cannot reach the canary: nothing listens on 81" on 1 env V=2 orlop up staged
 }
 run_cases "$@"
