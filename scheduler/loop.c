@@ -129,12 +129,20 @@ static void count_plan(struct sched_plans *plans, int64_t us) {
     for (size_t i = 0; i < SCHED_PLAN_BUCKETS; i++, most *= 10) plans->within[i] += us <= most;
 }
 
+static int check_images(void *ctx, const struct task *old, const struct node *n, struct err *why) {
+    int r = 0;
+    feature_each (f, check_images) r = r ? r : f->check_images(ctx, old, n, why);
+    return r;
+}
+
 static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("out of memory for a plan");
     int64_t now = sched_now_ms(s), began_ns = cpu_budget_now_ns();
     plan_init(p, &s->state, now, s->acked_idx);
+    p->check_images = check_images;
+    p->ctx = s;
     plan_state_version(p);
     fairness_plan(s, p);
     if (p->n) {

@@ -3,6 +3,7 @@
 #include "agent/images/images.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "agent/images/internal.h"
 #include "agent/images/redact.h"
@@ -257,6 +258,8 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
         agent_images__send(a, s, AGENT_IMAGES_BY_SCHEDULER, ref->name, 0);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
         agent_images__offer(a, s, m);
+    else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP && strchr(ref->name, '@'))
+        agent_images__prefetch(a, s, ref);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
         agent_images__replicate(a, s, ref);
     else if (method == ORLOP__METHOD__IMAGE_RESOLVE && ref->ask != ORLOP__IMAGE_REF__ASK__NEVER)

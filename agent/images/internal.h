@@ -114,6 +114,9 @@ void agent_images__resolve(struct agent_images *a, struct bus_stream *s, const O
 void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
                              const Orlop__ImageRef *m);
 
+/* prefetch.c: IMAGE_KEEP for a name that contains '@'. */
+void agent_images__prefetch(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
+
 /* offer.c: IMAGE_OFFER. */
 void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
 

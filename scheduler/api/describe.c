@@ -312,7 +312,7 @@ char *describe_update(struct describe *d, const struct service *svc) {
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK)
         return describe_printf(d, "its update failed and was rolled back to%s: %s", to, reason);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
-        return describe_printf(d, "its update is paused: %s%s%s%s", reason,
+        return describe_printf(d, "its update failed: %s%s%s%s", reason,
                                u->good ? "; failed replicas reverted to" : "", to,
                                u->good ? "" : "; there is no working revision to revert to");
     return arena_strdup(&d->arena, "");
@@ -350,6 +350,12 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         enum gate g = asked ? gate_check_with(&d->gates, d->s, svc, wanted, &why) : GATE_OPEN;
         if (g == GATE_NEVER) c->hopeless = c->blocked = true;
         if (g == GATE_OPEN && c->troubled) describe_trouble(d, c->troubled, &why);
+        /* Between two attempts, the task's state does not show that it is in a crash loop. */
+        if (g == GATE_OPEN && c->troubled &&
+            c->troubled->status.state < ORLOP__TASK_STATE__RUNNING &&
+            *c->troubled->more->last_end && task_report_crash_loop(c->troubled, d->now_ms) &&
+            task_report_restarts(c->troubled, d->now_ms, deaf))
+            err_say(&why, -EAGAIN, "%s", deaf);
         if (why.code == -ENOSPC && !gated && !update_is_under_way(svc))
             c->hopeless = true; /* until somebody makes room */
     }

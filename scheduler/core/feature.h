@@ -29,6 +29,9 @@ struct feature {
     /* Once a second while MAY_PLAN: adds to P the entries that are due for A, which has jobs
      * or autoscaling. 0 or -ENOMEM. */
     int (*plan_due)(struct sched *s, struct plan *p, const struct app *a, int64_t wall_ms);
+    /* As plan.check_images. */
+    int (*check_images)(struct sched *s, const struct task *old, const struct node *n,
+                        struct err *why);
     /* NODE's disk is nearly full. Repeated at a limited rate while that lasts. */
     void (*disk_pressure)(struct sched *s, const char *node);
 

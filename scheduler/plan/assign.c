@@ -197,6 +197,15 @@ enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
     return r == 0 ? ROOM_INSTEAD : r == -ENOSPC ? ROOM_NOWHERE : ROOM_UNKNOWN;
 }
 
+int plan__check_images(struct plan *p, const struct task *t, struct err *why) {
+    const struct node *n = NULL;
+    if (!p->check_images || rule_current(t)) return 0;
+    if (loads_take(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
+    int r = next_place(p, t, rule_continues(t) ? t->node : NULL, true, &n, NULL);
+    if (loads_add(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
+    return p->check_images(p->ctx, t, r == 0 && n ? n : t->node, why);
+}
+
 int plan_successor(const struct state *s, const struct task *t, struct err *why) {
     struct plan p;
     plan_init(&p, s, s->now_ms, 0);

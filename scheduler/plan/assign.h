@@ -14,6 +14,8 @@ enum room {
 };
 /* Finds capacity for T's replacement and reserves it in P. */
 enum room plan__room(struct plan *p, const struct task *t, struct err *why);
+/* After ROOM_INSTEAD: calls plan.check_images for the node that T's replacement would get. */
+must_use int plan__check_images(struct plan *p, const struct task *t, struct err *why);
 
 /* Whether another node can run T's replacement. */
 bool plan__has_room(struct plan *p, const struct task *t);

@@ -48,6 +48,10 @@ struct plan {
     size_t n_many;   /* tasks created by bulk entries */
     bool full;       /* plan again at once after these are applied */
     int64_t wake_ms; /* when to plan again even without a change; INT64_MAX: never */
+    /* Whether N has the images of OLD's replacement: 0, -EINPROGRESS, or why they cannot be fetched.
+     * NULL, as in a dry run: every node has them. */
+    int (*check_images)(void *ctx, const struct task *old, const struct node *n, struct err *why);
+    void *ctx;
     struct loads loads;
     struct gate_memo gates;
     struct preempting preempting;

@@ -211,6 +211,14 @@ static int64_t settled_ms(const struct service *svc) {
     return last;
 }
 
+static void fail_update(struct work *w, const char *why) {
+    struct update_count c;
+    update_count(w->p->s, w->svc, w->p->now_ms, false, &c);
+    update_has_no_place(w->svc, why, &c);
+    Orlop__UpdatePhase next = update_next(w->svc, &c);
+    if (next != w->svc->update.phase) plan__update(w->p, w->svc, next, why);
+}
+
 /* What runs stays as it is, and the update has failed, if that lasts. */
 static void no_place(struct work *w, const char *why) {
     int64_t settled = update_is_under_way(w->svc) ? settled_ms(w->svc) : INT64_MAX;
@@ -219,11 +227,19 @@ static void no_place(struct work *w, const char *why) {
         plan__wake(w->p, settled + PLAN_PLACE_MS);
         return;
     }
-    struct update_count c;
-    update_count(w->p->s, w->svc, w->p->now_ms, false, &c);
-    update_has_no_place(w->svc, why, &c);
-    Orlop__UpdatePhase next = update_next(w->svc, &c);
-    if (next != w->svc->update.phase) plan__update(w->p, w->svc, next, why);
+    fail_update(w, why);
+}
+
+/* T keeps running until the node of its replacement has the new images. */
+static bool has_images(struct work *w, const struct task *t) {
+    struct err why = {0};
+    int r = plan__check_images(w->p, t, &why);
+    if (r == 0) return true;
+    plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
+    if (r == -EINPROGRESS) return false;
+    if (!w->nowhere) fail_update(w, why.text);
+    w->nowhere = true;
+    return false;
 }
 
 /* To tell WHY, all nodes are searched: so only where there is no room without that. */
@@ -252,7 +268,7 @@ static void replace(struct work *w, const struct task *t, const struct task *new
         plan__create(w->p, w->svc, t->slot, newest);
         return;
     case ROOM_INSTEAD:
-        if ((*away_of(w))++ >= most_away) return;
+        if ((*away_of(w))++ >= most_away || !has_images(w, t)) return;
         if (both)
             plan__drain_alone(w->p, t);
         else

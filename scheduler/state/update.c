@@ -366,7 +366,9 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
 
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c) {
     c->failed = rule_active(svc);
-    snprintf(c->reason, sizeof c->reason, "it fits on no node, so nothing was stopped: %.300s",
+    snprintf(c->reason, sizeof c->reason, "%s, so nothing was stopped: %.300s",
+             state_version_at_least(svc, RULES_ACCEPTED) ? "its replacement cannot run"
+                                                         : "it fits on no node",
              why);
 }
 

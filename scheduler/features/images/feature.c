@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The images feature: image methods, distribution and garbage collection. */
 
+#include <errno.h>
+
 #include "distribute.h"
 #include "handlers.h"
 #include "image_access.h"
+#include "image_prefetch.h"
 #include "leader.h"
 #include "node_gc.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
 #include "state/images.h"
 
 /* A replica is still to get its image, or could not. */
@@ -36,11 +40,24 @@ static bool is_image_away(const struct describe *d, const Orlop__Service *def,
     return true;
 }
 
+/* Otherwise no paused or reverted update reports the failure, and `up` would wait indefinitely. */
+static bool update_stops_on_failure(const struct service *svc) {
+    return update_next(svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
+           svc->update.phase;
+}
+
 static int note_image(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
     char text[ERR_TEXT_MAX];
     const struct spec_service *wanted = rule_wanted(svc);
     if (!d->sched || !wanted) return 0;
-    if (!image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
+    const struct err *fetch = out->outdated ? image_prefetch_status(d->sched, svc) : NULL;
+    if (fetch) {
+        out->detail = arena_strdup(&d->arena, fetch->text);
+        out->failed |= fetch->code != -EINPROGRESS && !update_stops_on_failure(svc);
+        snprintf(text, sizeof text, "%s", fetch->text);
+    }
+    if (!fetch &&
+        !image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
                            text) &&
         !(lacks_image(svc) && is_image_away(d, wanted->def, text)))
         return 0;
@@ -66,6 +83,7 @@ static void tick(struct sched *s, bool may_plan) {
 static void stop(struct sched *s) {
     image_copies_clear(&images_leader(s)->copies);
     image_access_clear_tags(s);
+    image_prefetch_clear(s);
     distribute_close(s);
 }
 
@@ -76,6 +94,7 @@ const struct feature images_feature = {
     .tick = tick,
     .stop = stop,
     .fini = image_access_fini,
+    .check_images = image_prefetch_check,
     .disk_pressure = node_gc_start,
     .admit_images = image_access_check,
     .service_status = note_image,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "image_authz.h"
 
+#include "image_prefetch.h"
 #include "leader.h"
 #include "proto/base/str.h"
 #include "scheduler/state/members.h"
@@ -37,7 +38,8 @@ bool image_authz_node(const struct sched *s, const char *node, const char *diges
     const Orlop__Swap *w;
     for (size_t i = 0; (w = snaps_next_swap(&s->state, &i));)
         if (is_moving_there(&s->state, w, node, digest)) return true;
-    return image_copies_pending(&images_leader(s)->copies, digest, node);
+    return image_copies_pending(&images_leader(s)->copies, digest, node) ||
+           image_prefetch_pending(s, digest, node);
 }
 
 bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Authorizes image transfers. A node may fetch only the images of tasks that run on it or are moving to it, and
- * those it was asked to replicate. This limits a compromised node. Loop thread only. */
+ * those it was asked to replicate or prefetch. This limits a compromised node. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_AUTHZ_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_AUTHZ_H
 

@@ -193,7 +193,7 @@ mend() { docker-compose -f "$@" 2>errors </dev/null; }
 mend mend.yaml up -d || fail "up: $(cat errors)"
 id=$(mend mend.yaml ps -q)
 mend bad.yaml up -d
-paused() { orlop -p mend why api | grep -q "its update is paused"; }
+paused() { orlop -p mend why api | grep -q "its update failed"; }
 wait_until 60 paused || fail "a program that ends passes for a good one: $(orlop -p mend why api)"
 expect_code 1 docker-compose -f bad.yaml up -d --wait
 mend mend.yaml up -d || fail "up of the mended file: $(cat errors)"

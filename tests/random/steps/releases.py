@@ -84,7 +84,7 @@ async def deploy_bad_migration(world: World, change: str) -> None:
 async def deploy_crash(world: World, change: str) -> None:
     release = next_release(world, change, "crash")
     world.span("after-crash", "rollout")
-    if re.search("update is paused|rolled back|reverted", (await send(world, release)).output):
+    if re.search("update failed|rolled back|reverted", (await send(world, release)).output):
         reject(world, release)
 
 
