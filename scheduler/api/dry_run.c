@@ -22,10 +22,12 @@
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/update.h"
 
 struct dry {
     struct describe d; /* of the copy */
     const struct app *before, *after;
+    const Orlop__AppApplyRequest *apply; /* NULL: another kind of write */
     Orlop__DryRunAnswer m;
     size_t room;
     const struct spec_service *compared[2]; /* the definitions that `difference` describes */
@@ -59,6 +61,17 @@ static char *describe_difference(struct dry *y, const struct task *was, const st
     return y->difference;
 }
 
+/* Whether the real command would wait for SVC, and fail with it. */
+static bool is_deployed(const struct dry *y, const struct service *svc) {
+    const Orlop__AppApplyRequest *q = y->apply;
+    if (!q || q->create) return false;
+    for (size_t i = 0; i < q->n_only; i++)
+        if (str_eq(q->only[i], svc->name)) return true;
+    for (size_t i = 0; i < q->n_keep; i++)
+        if (str_eq(q->keep[i], svc->name)) return false;
+    return !q->n_only;
+}
+
 static int add(struct dry *y, const struct task *was, const struct task *is) {
     const struct task *t = is ? is : was;
     char name[STATE_NAME_MAX];
@@ -74,10 +87,17 @@ static int add(struct dry *y, const struct task *was, const struct task *is) {
         struct err why;
         describe_trouble(&y->d, is, &why);
         c->text = arena_strdup(&y->d.arena, why.text);
+        bool unschedulable = why.code == -ENOSPC || why.code == -EHOSTDOWN || why.code == -ENODATA;
+        if (unschedulable && is_deployed(y, is->service))
+            c->error = arena_strdup(&y->d.arena, "no node can run it");
     }
+    /* An update that fits on no node leaves the container as it is. */
+    if (is && update_has_failed(is->service) && is->service->update.reason &&
+        is_deployed(y, is->service))
+        c->error = arena_strdup(&y->d.arena, is->service->update.reason);
     if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED)
         c->text = describe_difference(y, was, is);
-    if (!c->name || !c->service || !c->node || !c->text) return -ENOMEM;
+    if (!c->name || !c->service || !c->node || !c->text || !c->error) return -ENOMEM;
     y->m.changes[y->m.n_changes++] = c;
     return 0;
 }
@@ -237,6 +257,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     }
     r = foresee(&s->state, sched_now_ms(s), &e, app, &copy, &why);
     struct dry y = {.d = {.s = &copy, .acked_idx = UINT64_MAX},
+                    .apply = applies ? &apply : NULL,
                     .before = state_app(&s->state, app),
                     .m = ORLOP__DRY_RUN_ANSWER__INIT};
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);

@@ -8,6 +8,7 @@
 #include "cli/client/hint.h"
 #include "cli/output/progress.h"
 #include "cli/output/render.h"
+#include "failure.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -113,8 +114,8 @@ static bool is_awaited(const Orlop__ServiceStatus *s) {
 }
 
 static const char *word_of(const Orlop__ServiceStatus *s) {
-    if (s->failed) return "failed";
-    if (s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED) return "update paused";
+    if (s->failed) return s->blocked ? "blocked" : "failed";
+    if (s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED) return "update failed";
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) return "rolling back";
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK) return "rolled back";
     if (is_awaited(s)) return "running";
@@ -134,18 +135,19 @@ static const char *without_word(const char *detail) {
     return str_starts(detail, word) ? detail + strlen(word) : detail;
 }
 
-static void show_service(struct progress *p, const struct deploy *d,
-                         const Orlop__ServiceStatus *s) {
+/* FAILING: the diagnosis will follow, so the line does not repeat it. */
+static void show_service(struct progress *p, const struct deploy *d, const Orlop__ServiceStatus *s,
+                         bool failing) {
     enum progress_mark mark = has_failed(d, s) ? PROGRESS_FAILED
                               : s->settled     ? PROGRESS_DONE
                                                : PROGRESS_BUSY;
-    const char *detail = str_empty(s->detail) || s->settled ? "" : s->detail;
+    const char *detail =
+        failing || s->settled || str_eq(s->detail, s->update_text) ? "" : s->detail;
     char older[48] = "";
     if (!str_empty(s->schedule) && !s->running) {
         progress_line(p, mark, s->service, "scheduled, %s", s->schedule);
         return;
     }
-    if (s->failed) detail = without_word(detail);
     if (s->older_ready)
         snprintf(older, sizeof older, ", %u old replica%s still serving", s->older_ready,
                  s->older_ready == 1 ? "" : "s");
@@ -187,7 +189,7 @@ static struct tally show(struct progress *p, const struct deploy *d,
     for (size_t i = 0; i < a->n_services; i++) {
         Orlop__ServiceStatus shown = *a->services[i];
         shown.settled |= shown.publishing; /* too brief for a line of its own */
-        if (concerns(d, shown.service)) show_service(p, d, &shown);
+        if (concerns(d, shown.service)) show_service(p, d, &shown, t.failed > 0);
     }
     progress_show(p);
     return t;
@@ -213,16 +215,20 @@ static const char *failure_reason(const Orlop__ServiceStatus *s) {
 }
 
 static int say_failed(struct client *c, const struct deploy *d, const Orlop__AppStatusAnswer *a) {
+    bool has_cause = false;
+    for (size_t i = 0; d->updates && i < a->n_services; i++)
+        has_cause |= failure_is_cause(a->services[i]) && concerns(d, a->services[i]->service);
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
-        if (!has_failed(d, s) || !concerns(d, s->service)) continue;
+        if (!(has_cause ? failure_is_cause(s) : has_failed(d, s)) || !concerns(d, s->service))
+            continue;
         if (s->failed)
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s failed: %s", s->service, d->app,
                             failure_reason(s));
         else
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s: %s", s->service, d->app,
                             is_stopped(s) ? "another command has stopped it" : s->update_text);
-        deploy_print_why(c, d->app, s->service);
+        if (!d->brief) deploy_print_why(c, d->app, s->service);
     }
     return EXIT_DEPLOYMENT;
 }

@@ -14,6 +14,7 @@ struct deploy {
     uint32_t timeout_s;       /* 0: until it is ready or blocked */
     bool updates;             /* treat a paused or rolled-back update as failure */
     bool starts;              /* treat a stopped service as failure */
+    bool brief;               /* after a failure, omit the output of `why` */
     uint64_t revision;        /* fail if this revision is superseded; 0: none */
 };
 

@@ -10,6 +10,7 @@
 #include "cli/core/mode.h"
 #include "cli/output/logview.h"
 #include "deploy.h"
+#include "failure.h"
 #include "proto/base/mem.h"
 #include "wait_started.h"
 
@@ -61,6 +62,7 @@ static int follow(struct client *c, const struct up *up, const Orlop__App *app,
                        .n_only = judged.n,
                        .timeout_s = up->timeout_s,
                        .updates = true,
+                       .brief = true,
                        .starts = true,
                        .revision = up->revision};
     return deploy_follow(c, &d);
@@ -137,57 +139,6 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
     return r;
 }
 
-/* It has failed, or its update has, though what served before serves on. */
-static bool has_failed(const Orlop__ServiceStatus *s) {
-    return s->failed || s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED ||
-           s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK ||
-           s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
-}
-
-/* Where an update has failed, its own containers: what the old ones print while they serve is no cause. Nor those of
- * updates that failed before, the oldest of which is being deleted just now. */
-static void name_failed(const Orlop__ServiceStatus *s, struct strv *ret) {
-    enum { TASKS_MAX = 8 };
-    if (s->failed || !s->good_revision) {
-        ensure(strv_add(ret, s->service) == 0);
-        return;
-    }
-    uint64_t newest = s->good_revision + 1;
-    for (size_t i = 0; i < s->n_tasks; i++)
-        if (s->tasks[i]->revision > newest) newest = s->tasks[i]->revision;
-    for (size_t i = s->n_tasks, n = 0; i-- && n < TASKS_MAX;) { /* the newest are last */
-        if (s->tasks[i]->revision != newest) continue;
-        ensure(strv_add(ret, s->tasks[i]->task) == 0);
-        n++;
-    }
-}
-
-/* Of services that have failed: why often stands in what they have printed since BEGIN. */
-static void show_last_lines(struct cli *cli, struct client *c, const Orlop__App *app,
-                            const struct strv *started, int64_t begin) {
-    enum { LINES = 10 };
-    Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
-    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    auto_strv struct strv failed = {0};
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    status.app = app->name;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &status.base,
-                   &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
-        const Orlop__AppStatusAnswer *now = answer;
-        for (size_t i = 0; i < now->n_services; i++)
-            if (has_failed(now->services[i]) && now->services[i]->n_tasks &&
-                strv_has(started, now->services[i]->service))
-                name_failed(now->services[i], &failed);
-    }
-    q.app = app->name;
-    q.services = failed.v;
-    q.n_services = failed.n;
-    q.tail = LINES;
-    q.since_unix_ns = begin;
-    if (failed.n) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
-}
-
 static int follow_start(struct client *c, const struct up *up, const Orlop__App *app,
                         const struct strv *services) {
     auto_strv struct strv jobs = {0};
@@ -228,7 +179,8 @@ int up_follow(struct cli *cli, struct client *c, struct up *up, const struct com
         r = follow_start(c, up, app, &started);
     else if (!up->detach)
         r = follow(c, up, app, only);
-    if (r == EXIT_DEPLOYMENT && !up->attaches && !up->starts)
-        show_last_lines(cli, c, app, &started, begin);
+    if (r == EXIT_DEPLOYMENT && !up->attaches)
+        failure_print_summary(cli, c,
+                              &(struct failed_up){app->name, &started, up->revision, begin});
     return r;
 }

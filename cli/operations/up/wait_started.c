@@ -49,12 +49,11 @@ static void show(struct follow *f, enum progress_mark mark, const Orlop__TaskInf
                                           : "Started");
 }
 
-static int say_failed(struct follow *f, const Orlop__TaskInfo *t) {
+static int say_failed(const Orlop__TaskInfo *t) {
     const char *why = !str_empty(t->waiting) ? t->waiting : t->status ? t->status->reason : "";
     bool ran = t->status && t->status->started_unix_ms;
     (void) cli_fail(EXIT_DEPLOYMENT, "container %s %s: %s", t->name,
                     ran ? "failed" : "cannot start", str_empty(why) ? "unknown reason" : why);
-    deploy_print_why(f->client, f->what->app, t->service);
     return EXIT_DEPLOYMENT;
 }
 
@@ -90,7 +89,7 @@ static int look(struct follow *f, struct arena *a) {
         busy += seen < s->replicas || (job && s->running);
     }
     progress_show(&f->progress);
-    if (failed) return say_failed(f, failed);
+    if (failed) return say_failed(failed);
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (strv_has(what->services, s->service) && deploy_update_failed(s))

@@ -44,7 +44,7 @@ service "mac_address: '00:00:00:00:00:00', command: ['true']"
 expect_code 0 orlop -p mac up
 for visible in null "'0, 1'" GPU-abc; do
     service "runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: $visible}"
-    expect_code 0 orlop -p gpu up --dry-run
+    expect_code 1 orlop -p gpu up --dry-run
     expect_match "GPUs $visible" "Waiting.*nvidia.com/gpu" "$out"
 done
 service "runtime: nvidia, environment: {NVIDIA_VISIBLE_DEVICES: void}, command: ['true']"

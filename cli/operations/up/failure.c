@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "failure.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/hint.h"
+#include "cli/output/logview.h"
+#include "cli/output/render.h"
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+
+enum { LOG_LINES = 10, LOGS_MAX = 3, LISTED_MAX = 12, LIST_BYTES = 8192 };
+
+bool failure_is_cause(const Orlop__ServiceStatus *s) {
+    if (s->blocked) return false;
+    return s->failed || (*s->update_text && !strstr(s->update_text, ", in the same release, "));
+}
+
+static bool has_failed(const Orlop__TaskInfo *t) {
+    return t->status->state == ORLOP__TASK_STATE__FAILED || t->status->failures ||
+           t->status->health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
+}
+
+/* One container, because replicas usually fail alike. It is never one of the revision that still serves. */
+static const Orlop__TaskInfo *find_failing(const Orlop__ServiceStatus *s, uint64_t revision) {
+    const Orlop__TaskInfo *found = NULL;
+    for (size_t i = 0; i < s->n_tasks; i++) { /* oldest first */
+        const Orlop__TaskInfo *t = s->tasks[i];
+        if (!t->status || !*t->node || t->revision <= s->good_revision) continue;
+        if (!failure_is_cause(s) && (t->revision != revision || !has_failed(t))) continue;
+        if (!found || has_failed(t) || !has_failed(found) || t->revision > found->revision)
+            found = t;
+    }
+    return found;
+}
+
+static void print_logs(struct cli *cli, const struct failed_up *up,
+                       const Orlop__AppStatusAnswer *now) {
+    Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
+    char *tasks[LOGS_MAX];
+    for (size_t i = 0; i < now->n_services && q.n_services < LOGS_MAX; i++) {
+        const Orlop__TaskInfo *t = find_failing(now->services[i], up->revision);
+        if (t && strv_has(up->services, t->service)) tasks[q.n_services++] = t->task;
+    }
+    q.app = up->app;
+    q.services = tasks;
+    q.tail = LOG_LINES;
+    q.since_unix_ns = up->since_unix_ns;
+    if (q.n_services) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
+}
+
+static bool is_serving(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
+    const Orlop__TaskStatus *st = t->status;
+    if (!st || st->state != ORLOP__TASK_STATE__RUNNING || t->want != ORLOP__WANT__WANT_RUN ||
+        t->paused || *t->unknown || s->awaited)
+        return false;
+    if (failure_is_cause(s) && t->revision > s->good_revision &&
+        (st->failures || st->n_silent_ports))
+        return false;
+    return st->health != ORLOP__HEALTH__HEALTH_UNHEALTHY &&
+           st->health != ORLOP__HEALTH__HEALTH_STARTING;
+}
+
+/* Appends ", NAME (2 of 3, revision 7)". */
+static void describe_service(struct buf *b, const Orlop__ServiceStatus *s) {
+    unsigned long long oldest = 0, newest = 0;
+    unsigned n = 0;
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        const Orlop__TaskInfo *t = s->tasks[i];
+        if (!is_serving(s, t)) continue;
+        if (!n++ || t->revision < oldest) oldest = t->revision;
+        if (t->revision > newest) newest = t->revision;
+    }
+    buf_printf(b, "%s%s (%u of %u", b->len ? ", " : "", s->service, n, s->replicas);
+    if (oldest != newest)
+        buf_printf(b, ", revisions %llu to %llu", oldest, newest);
+    else if (n)
+        buf_printf(b, ", revision %llu", newest);
+    buf_putc(b, ')');
+}
+
+static void print_serving(const Orlop__AppStatusAnswer *now) {
+    struct buf list;
+    unsigned n = 0;
+    buf_init(&list, LIST_BYTES);
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        if (!s->replicas || s->awaited || *s->schedule || (s->ended && !s->running)) continue;
+        if (n++ < LISTED_MAX) describe_service(&list, s);
+    }
+    if (n > LISTED_MAX) buf_printf(&list, "; %u more services are not shown", n - LISTED_MAX);
+    render_message("Serving now: %s", n ? buf_str(&list) : "nothing");
+    buf_fini(&list);
+}
+
+static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAnswer *now) {
+    const char *cause = NULL;
+    bool can_roll_back = false;
+    for (size_t i = 0; i < now->n_services; i++) {
+        const Orlop__ServiceStatus *s = now->services[i];
+        if (!strv_has(up->services, s->service)) continue;
+        if (!cause && failure_is_cause(s)) cause = s->service;
+        can_roll_back |= s->good_revision != 0;
+    }
+    auto_free char *rollback =
+        need(mem_printf(", or run '%s app rollback %s'", hint_command(), up->app));
+    render_message("Next: '%s -p %s why %s' has the details%s%s", hint_command(), up->app,
+                   cause ? cause : up->app, cause ? ". Fix the cause and deploy again" : "",
+                   cause && can_roll_back ? rollback : "");
+}
+
+void failure_print_summary(struct cli *cli, struct client *c, const struct failed_up *up) {
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    q.app = up->app;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, &a,
+                   &response, NULL) < 0)
+        return;
+    const Orlop__AppStatusAnswer *now = response;
+    if (!now->exists || now->removing) return;
+    print_logs(cli, up, now);
+    print_serving(now);
+    print_next_step(up, now);
+}

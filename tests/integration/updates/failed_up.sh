@@ -1,0 +1,68 @@
+#!/bin/bash
+# A failed `up` prints one diagnosis, the failing container's log, what is serving, and the next command. A dry run predicts a lack of capacity.
+. "$(dirname "$0")/../../lib/node.sh"
+node_start
+import busybox
+cd "$test_dir" || exit 1
+base='image: busybox, stop_signal: SIGKILL'
+count() { grep -c -- "$1" <<<"$out"; }
+
+release() { # VERSION MIGRATION_CODE WEB_COMMAND
+    cat >compose.yaml <<YAML
+x-app: &app {$base, environment: [V=$1], depends_on: {migrate: {condition: service_completed_successfully}}}
+services:
+  db: {$base, command: [sleep, 1d]}
+  migrate: {$base, command: [sh, -c, "echo migration $1; exit $2"]}
+  web: {<<: *app, command: [sh, -c, "$3"], deploy: {replicas: 2}}
+  worker: {<<: *app, command: [sleep, 1d]}
+YAML
+}
+chatty='while echo old log; do sleep 0.2; done'
+
+expect_report() { # APP SERVICE LOG
+    expect "diagnoses in: $out" 1 "$(count '^orlop: ')"
+    out=$(sed -n '/^orlop: /,$p' <<<"$out")
+    expect "lines in: $out" 4 "$(wc -l <<<"$out")"
+    expect_match "the diagnosis" "^orlop: service $2 of $1.* code 3" "$out"
+    expect_match "the log" "$2-.*$3$" "$out"
+    expect_match "what serves" "^Serving now: .*web \(2 of 2, revision 1\)" "$out"
+    expect_match "the next command" "^Next: 'orlop -p $1 why $2'.*'orlop app rollback $1'" "$out"
+    expect_code 0 orlop -p "$1" down
+}
+
+case_failed_migration() {
+    release 1 0 "$chatty"
+    expect_code 0 orlop -p schema up
+    release 2 3 "$chatty"
+    expect_code 6 orlop -p schema up
+    expect "mentions of the cause in: $out" 1 "$(count 'code 3')"
+    report=$out
+    eventually "^exited with code 3" eval "orlop status --format json | jq -r '.problems[] | select(.code == \"job.failed\").text'"
+    out=$report
+    expect_report schema migrate "migration 2"
+}
+
+case_crashing_release() {
+    release 1 0 "$chatty"
+    expect_code 0 orlop -p crash up
+    release 2 0 "echo bad setting; exit 3"
+    expect_code 6 orlop -p crash up
+    expect_report crash web "bad setting"
+}
+
+case_dry_run_of_an_unschedulable_service() {
+    write() { echo "services: {web: {$base, command: [sleep, 1d], deploy: {placement: {constraints: [$1]}}}, other: {$base}}" >compose.yaml; }
+    write "node.labels.zone == moon"
+    expect_output 1 "Waiting: .*moon" orlop -p dry up --dry-run
+    expect_code 0 orlop -p dry up -d web
+    expect_code 0 orlop -p dry up --dry-run other
+    write ""
+    expect_code 0 orlop -p dry up web
+    write "node.labels.zone == moon"
+    expect_output 1 "Error: .*moon" orlop -p dry up --dry-run
+    expect_code 6 orlop -p dry up web
+    write ""
+    expect_code 0 orlop -p dry up --dry-run
+}
+
+run_cases "$@"
