@@ -95,7 +95,10 @@ static int check_volume_is_new(const struct asnapshots *p, const char *volume, c
     if (!dir || access(dir, F_OK) < 0) return 0;
     if (strv_has(astore_volumes_gone(p->core->store), volume) || map_get(p->volumes_going, volume))
         return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
-    return err_say(err, -EEXIST, "volume %s already exists on the node", tenant_bare(volume));
+    return err_say(err, -EEXIST,
+                   "volume %s already exists on the node; save what you need from that copy, "
+                   "remove it with `orlop volume rm --node %s %s`, and try again",
+                   tenant_bare(volume), p->core->node, tenant_bare(volume));
 }
 
 static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place, struct err *err) {

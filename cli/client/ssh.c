@@ -65,7 +65,8 @@ int ssh_start(struct ssh *s, const char *url, const char *command, int in, int o
     if (program_in_path("ssh", program) < 0) return err_say(err, -ENOENT, "ssh is not installed");
     add(&argv, "sh", "-c");
     add(&argv, "trap '' INT; exec \"$0\" -T \"$@\"", program);
-    add(&argv, "-oConnectTimeout=15", "-oServerAliveInterval=15");
+    /* Three lost keepalives end a shared connection about as soon as a new one would time out. */
+    add(&argv, "-oConnectTimeout=15", "-oServerAliveInterval=5");
     /* As scp does: these settings are meant for logins. */
     add(&argv, "-oClearAllForwardings=yes", "-oRemoteCommand=none");
     if (*t.user) add(&argv, "-l", t.user);

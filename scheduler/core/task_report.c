@@ -86,6 +86,11 @@ const char *task_report_port_wait(const struct task *t, char ret[static TASK_REP
     return ret;
 }
 
+const char *task_report_cause(const char *text) {
+    static const char prefix[] = "failed: ";
+    return str_starts(text, prefix) ? text + strlen(prefix) : text;
+}
+
 bool task_report_crash_loop(const struct task *t, int64_t now_ms) {
     if (rule_final(t) || t->status.failures < TASK_REPORT_FAILURES) return false;
     return t->status.state != ORLOP__TASK_STATE__RUNNING || !t->ready_ms ||

@@ -43,4 +43,7 @@ const struct task *task_report_container(const struct service *svc, uint32_t slo
 /* T's role in a replacement; "" if there is none. */
 const char *task_report_role(const struct task *t);
 
+/* TEXT without a leading "failed: ", for a message that already says so. */
+const char *task_report_cause(const char *text);
+
 #endif

@@ -5,6 +5,7 @@
 #include "derive.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/reach.h"
@@ -167,7 +168,8 @@ static int check_service(const struct subject *x) {
     if (!rule_is_oneshot(x->svc))
         check_availability(x, st, &r);
     else if (st->failed && !st->blocked && !unplaced)
-        problem_report(x->to, finding_of(x, PROBLEM_JOB_FAILED), "%s", st->detail);
+        problem_report(x->to, finding_of(x, PROBLEM_JOB_FAILED), "%s",
+                       task_report_cause(st->detail));
     return 0;
 }
 

@@ -127,8 +127,9 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)
         r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
-                     m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
-                                                         : "keeps its previous files",
+                     m->kind == ORLOP__SWAP__KIND__CLONE  ? "was not created"
+                     : m->kind == ORLOP__SWAP__KIND__MOVE ? "was not moved"
+                                                          : "keeps its previous files",
                      m->text);
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);

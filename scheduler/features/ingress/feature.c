@@ -24,10 +24,15 @@ static void stop(struct sched *s) {
     certificates_close(feature_data(s, &ingress_feature));
 }
 
+static bool has_routes_in(const struct spec *spec, const struct service *svc) {
+    const struct spec_service *def = spec_find(spec, svc->name);
+    return def && def->def->n_routes;
+}
+
 /* A route change replaces no container, so `up` waits for the proxies separately. */
 static bool proxies_lag(const struct describe *d, const struct service *svc) {
     const struct app *a = svc->app;
-    bool any = a->spec->has_routes || (a->n_history && a->history[0]->has_routes);
+    bool any = has_routes_in(a->spec, svc) || (a->n_history && has_routes_in(a->history[0], svc));
     return any && ingress_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
 }
 

@@ -208,8 +208,10 @@ static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_t
         const char *trouble = describe_proxy_trouble(d, r->nodes[i]);
         if (!trouble) continue;
         l->trouble = true;
-        l->v[l->n++] = describe_printf(d, "the proxy on node %s: %s", r->nodes[i],
-                                       of_tenant ? "it is unhealthy" : trouble);
+        const struct node *n = state_node(d->s, r->nodes[i]);
+        /* The error of a running proxy can name other tenants' routes. */
+        if (of_tenant && n && n->up) trouble = "it is unhealthy; ask an administrator";
+        l->v[l->n++] = describe_printf(d, "the proxy on node %s: %s", r->nodes[i], trouble);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/api/why.h"
 #include "scheduler/core/cpu_budget.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/core/tenant_limit.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
@@ -102,7 +103,7 @@ static bool check_run(const struct problem_sink *to, const struct app_facts *fac
     }
     if (run->n_resting || !(rule_final(t) || facts->crash_loops(t, to->now_ms))) return false;
     facts->trouble(facts->ctx, t, &why);
-    problem_report(to, f, "%s: %s", name, why.text);
+    problem_report(to, f, "%s: %s", name, task_report_cause(why.text));
     return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/core/task_report.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 #include "state/jobs.h"
@@ -50,8 +51,7 @@ static char *detail_of(struct describe *d, const struct service *run) {
                                        : t->more->orders.kill ? "by `orlop kill`"
                                                               : "by `orlop stop`");
     if (t) describe_trouble(d, t, &why);
-    return arena_strdup(&d->arena,
-                        why.text + (str_starts(why.text, "failed: ") ? strlen("failed: ") : 0));
+    return arena_strdup(&d->arena, task_report_cause(why.text));
 }
 
 Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {

@@ -44,6 +44,22 @@ static void begin_to_lead(struct notifier *c) {
     while (events_get(s->events, &c->next, &e) && e.idx < s->started_idx) c->next++;
 }
 
+/* A program can look up the release that an event is about; the reader of a chat needs it in the text. */
+static struct webhook_payload *chat_payload(const struct state *s, Orlop__Event e, const char *id,
+                                            const char *format) {
+    const struct service *svc =
+        str_eq(e.kind, "service.update") ? state_service(s, e.app, e.service) : NULL;
+    const struct spec *spec = svc ? state_newest_spec(svc) : NULL;
+    const struct spec_service *def = spec ? spec_find(spec, svc->name) : NULL;
+    auto_free char *text =
+        def ? mem_printf("revision %" PRIu64 " (image %.200s%s%s): %s", spec->revision,
+                         def->def->image, *spec->author ? ", deployed by " : "", spec->author,
+                         e.text)
+            : NULL;
+    if (text) e.text = text;
+    return payload_new(&e, id, format);
+}
+
 /* GAP: E stands for events that nobody has seen, so it is for all. */
 static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
     char id[64];
@@ -53,7 +69,8 @@ static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number,
         const Orlop__StoredWebhook *to = delivery_webhook(one);
         bool is_older = e->idx && e->idx < to->created_idx;
         if (gap || (!is_older && webhooks_wants(to, e->kind, e->app)))
-            delivery_add(one, payload_new(e, id, to->format));
+            delivery_add(one, *to->format ? chat_payload(&c->sched->state, *e, id, to->format)
+                                          : payload_new(e, id, ""));
     }
 }
 

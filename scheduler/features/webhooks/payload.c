@@ -58,12 +58,14 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
  * 2000 characters and, once it is escaped, below WEBHOOK_BODY_MAX. */
 static void describe_event(struct buf *b, const Orlop__Event *e) {
     bool opened = str_eq(e->kind, "problem.opened");
+    bool resolved = str_eq(e->kind, "problem.resolved");
+    if (resolved) buf_puts(b, "[ok] ");
     if (opened) buf_printf(b, "[%.16s] ", e->severity);
     buf_printf(b, "%.32s", e->kind);
     if (*e->app) buf_printf(b, " %.130s", e->app);
     if (*e->service) buf_printf(b, "/%.64s", e->service);
     if (*e->name && !str_eq(e->name, tenant_bare(e->app))) buf_printf(b, " %.130s", e->name);
-    if (*e->text) buf_printf(b, ": %.600s", e->text);
+    if (*e->text) buf_printf(b, resolved ? ": this has ended (was %.600s)" : ": %.600s", e->text);
     if (opened && *e->remedy) buf_printf(b, "\n%.300s", e->remedy);
 }
 

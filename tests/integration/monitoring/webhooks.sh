@@ -80,7 +80,15 @@ expect_match "Slack's text" "^app.applied chat" "$(jq -r .text slack.chat)"
 expect_match "Discord's content" "^app.applied chat" "$(jq -r .content discord.chat)"
 add quiet --payload slack --app none
 expect "the default kinds" "slack problem.* service.update" "$(ask webhook ls --filter name=quiet --format json | jq -r '.[0] | .format, .kinds[]' | xargs)"
-expect_code 0 ask webhook rm slack discord bom quiet
+add releases --payload slack --app chat --kind service.update
+for version in 1 2; do
+    echo "services: {web: {image: busybox, command: [sleep, ${version}d], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}}" >chat.yaml
+    expect_code 0 ask -p chat -f chat.yaml up
+done
+await releases "1 0 0 HTTP 204"
+expect_match "a release" "^service.update chat/web: revision 3 \(image busybox, deployed by .+\): done$" "$(jq -r .text releases.chat)"
+expect_code 0 ask -p chat down
+expect_code 0 ask webhook rm slack discord bom quiet releases
 
 echo "== TLS"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=receiver -addext "subjectAltName=IP:$(address 254)" \

@@ -113,6 +113,13 @@ static void test_chat_messages_contain_no_markup(void **state) {
                         "{\"content\":\"```\\u000a[critical] problem.opened shop/web: <!channel> & "
                         "'''\\u000aorlop why\\u000a```\",\"allowed_mentions\":{\"parse\":[]}}");
 
+    Orlop__Event over = e;
+    over.kind = "problem.resolved";
+    over.text = "node.down";
+    auto_free struct webhook_payload *resolved = payload_new(&over, "msg_1", "slack");
+    assert_non_null(
+        strstr(resolved->body, "[ok] problem.resolved shop/web: this has ended (was node.down)"));
+
     memset(longest, '&', sizeof longest - 1);
     e.app = e.service = e.text = e.remedy = longest;
     e.name = longest + 1;
