@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app_changes.h"
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "app_changes.h"
 #include "app_revisions.h"
 #include "cli/client/hint.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/swap_follow.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"

@@ -497,8 +497,7 @@ static const struct cf_key service_keys[] = {
     {"uts", TEXT, ONLY("containers cannot share a UTS namespace", "host")},
     {"volumes", .type = &t_volumes, .flags = CF_UNIQUE, .item = &i_volume, .identity = cf_id_volume,
      DOES},
-    {"volumes_from", LIST, .flags = CF_UNIQUE,
-     PARTLY("only from services in the file; the HTTP API omits volumes declared by the image")},
+    {"volumes_from", LIST, .flags = CF_UNIQUE, PARTLY("only from services in the file")},
     {"working_dir", TEXT, DOES, .fine = value_path},
     {"x-orlop", OBJECT(cf_orlop_table), DOES},
 };

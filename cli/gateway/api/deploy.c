@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `orlop up --detach` for uploaded files. The Compose loader can read no other files.
  * authorize -> load -> pin image digests -> read the current app -> dry run or write
- * Nothing is built or pulled here: a registry resolves each tag, and the nodes pull. */
+ * Nothing is built here. A registry resolves each tag, and the nodes pull later, unless the manifest needs the
+ * volumes or ports of the image. */
 #include <errno.h>
 
 #include "bus.pb-c.h"
 #include "cli/compose/compose.h"
+#include "cli/operations/up/apply_request.h"
 #include "cli/operations/up/pipeline.h"
-#include "cli/operations/up/up.h"
 #include "cli/output/render.h"
 #include "handlers.h"
 #include "proto/base/image_name.h"
@@ -96,17 +97,13 @@ static bool refuse_if_wrong(struct call *c) {
 }
 
 static void refuse_write(struct call *c) {
-    static const char lead[] = "service ";
     const struct deploying *d = c->data;
-    char path[256] = "";
+    char path[APPLY_PATH_MAX];
     if (d->why.code != -EINVAL) {
         call_fail(c, &d->why);
         return;
     }
-    const char *name = d->why.text + strlen(lead);
-    if (str_starts(d->why.text, lead))
-        snprintf(path, sizeof path, "services.%.*s", (int) strcspn(name, ": "), name);
-    add_issue_at(c, path, d->why.text, false);
+    add_issue_at(c, apply_request_error_path(d->why.text, path), d->why.text, false);
     (void) refuse_if_wrong(c);
 }
 
@@ -115,9 +112,9 @@ static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
     if ((!*change->error && !*change->unchecked) || json_array_size(d->issues) >= DEPLOY_ISSUES_MAX)
         return;
     auto_free char *path = need(mem_printf("services.%s", change->service));
-    auto_free char *text = need(mem_printf("%s %s on %s: %s%s", change->name,
-                                           *change->error ? "would not start" : "was not checked",
-                                           change->node, change->error, change->unchecked));
+    auto_free char *text = need(mem_printf(
+        "%s %s%s%s: %s%s", change->name, *change->error ? "would not start" : "was not checked",
+        *change->node ? " on " : "", change->node, change->error, change->unchecked));
     add_issue_at(c, path, text, true);
 }
 
@@ -166,34 +163,30 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
 
 static void write_app(struct call *c) {
     const struct deploying *d = c->data;
-    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    struct strv only = {0}, keep = {0}, ranked = {0}, failed = {0}, orphans = {0};
+    auto_strv struct strv keep = {0};
+    struct apply_request request;
     if (d->before->removing_volumes) { /* taken back, the app would go on with its old data */
         reply_status(c, 409, -EBUSY,
                      "%s is being removed with its volumes; retry when the removal is complete",
                      d->app->name);
         return;
     }
-    ensure(compose_inactive(d->project, &keep) == 0 && compose_ranked(d->project, &ranked) == 0);
-    up_find_failed(d->before, d->app, &only, &failed);
-    if (!d->wish->remove_orphans) up_leave_orphans(d->before, d->app, &keep, &only, &orphans);
-    q.request = call_request_id(c);
-    q.app = d->app;
-    q.files = lent("-");
-    q.remove_orphans = d->wish->remove_orphans;
-    q.only = only.v, q.n_only = only.n;
-    q.keep = keep.v, q.n_keep = keep.n;
-    q.ranked = ranked.v, q.n_ranked = ranked.n;
-    q.force_recreate = failed.v, q.n_force_recreate = failed.n;
-    q.only_failed = q.start = true;
-    if (orphans.n)
+    ensure(compose_inactive(d->project, &keep) == 0);
+    const struct apply_options options = {.project = d->project,
+                                          .app = d->app,
+                                          .before = d->before,
+                                          .keep = &keep,
+                                          .remove_orphans = d->wish->remove_orphans};
+    apply_request_init(&request, &options);
+    request.message.request = call_request_id(c);
+    request.message.files = lent("-");
+    if (request.orphans.n)
         add_issue_at(
             c, "",
             "the app has services that are not in the file; set `remove_orphans` to remove them",
             true);
-    send_write(c, &q);
-    struct strv *const all[] = {&only, &keep, &ranked, &failed, &orphans};
-    for (size_t i = 0; i < array_len(all); i++) strv_fini(all[i]);
+    send_write(c, &request.message);
+    apply_request_fini(&request);
 }
 
 static void look_at_app(struct call *c) {
@@ -234,11 +227,34 @@ static void note_missing(struct call *c) {
     if (p->pull_failed) add_issue_at(c, p->path, d->why.text, false);
 }
 
+static void ignore_progress(struct call *c, const uint8_t *body, size_t len) {
+    (void) c, (void) body, (void) len;
+}
+
+static void on_pulled(struct call *c, const struct err *err) {
+    struct deploying *d = c->data;
+    d->why = *err;
+    if (err->code) d->pipeline.response = NULL;
+    pin_images(c);
+}
+
+static void pull_now(struct call *c) {
+    const struct deploying *d = c->data;
+    Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
+    q.name = d->pipeline.image;
+    q.platform = lent(d->pipeline.policy.platform);
+    q.login = login_for(d);
+    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
+}
+
 static void on_registry_response(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__ImageInfo *m = d->pipeline.response;
     if (m && m->remote) note_pull(d);
-    pin_images(c);
+    if (m && m->remote && pipeline_needs_config(&d->pipeline))
+        pull_now(c);
+    else
+        pin_images(c);
 }
 
 static void query_registry(struct call *c) {
@@ -278,8 +294,10 @@ static void pin_images(struct call *c) {
         case PIPELINE_MISSING:
             note_missing(c);
             break;
-        case PIPELINE_WARNING:
         case PIPELINE_VOLUMES_UNKNOWN:
+            add_issue_at(c, p->path, p->error.text, false);
+            break;
+        case PIPELINE_WARNING:
             if (!full) add_issue_at(c, p->path, p->error.text, true);
             break;
         case PIPELINE_FAILED:

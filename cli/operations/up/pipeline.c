@@ -63,13 +63,32 @@ static bool request_failed(const struct pipeline *p) {
 
 /* ---- ports and volumes ---- */
 
+bool pipeline_needs_config(const struct pipeline *p) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *s = p->app->services[i];
+        if (str_eq(s->image, p->image) && (p->lenders[i].lends || route_ports_need_image(s)))
+            return true;
+    }
+    return false;
+}
+
 static bool on_inspected(struct pipeline *p) {
     const Orlop__ImageInfo *image = p->response;
+    /* A tenant cannot inspect images. It gets a redacted config by resolving the digest. */
+    if (p->method == ORLOP__METHOD__IMAGE_INSPECT && p->error.code == -EPERM)
+        return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->ref.name, on_inspected);
+    if (image && !*image->config_json && p->method == ORLOP__METHOD__IMAGE_RESOLVE) {
+        if (p->ref.name == p->service->image)
+            return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, image->digest, on_inspected);
+        (void) err_say(&p->error, -EPERM,
+                       "the cluster's Orlop version is too old to show them to a tenant");
+        image = NULL;
+    }
     const struct err why = p->error;
     Orlop__Service *s = p->service;
     if (image) {
         p->lenders[p->inspected - 1].config_json = image->config_json;
-        if (route_ports_need_image(s)) route_ports_set(s, image);
+        if (*s->image_digest) route_ports_set(s, image);
     }
     /* A dry run or --no-deps leaves images that are not pulled. */
     if (image || (why.code == -ENOENT && !*s->image_digest)) return go_to(p, inspect_next_service);
@@ -87,7 +106,8 @@ static bool on_inspected(struct pipeline *p) {
 static bool inspect_next_service(struct pipeline *p) {
     while (p->inspected < p->app->n_services) {
         Orlop__Service *s = p->service = p->app->services[p->inspected++];
-        if (!route_ports_need_image(s) && !p->lenders[p->inspected - 1].lends) continue;
+        bool needs_ports = *s->image_digest && route_ports_need_image(s);
+        if (!needs_ports && !p->lenders[p->inspected - 1].lends) continue;
         snprintf(p->path, sizeof p->path, "services.%s", s->name);
         return request_image(p, ORLOP__METHOD__IMAGE_INSPECT,
                              *s->image_digest ? s->image_digest : s->image, on_inspected);

@@ -57,5 +57,7 @@ struct pipeline {
 };
 
 enum pipeline_step pipeline_next(struct pipeline *p);
+/* Whether a later step reads the volumes or ports of `image`, so that resolving its digest is not enough. */
+bool pipeline_needs_config(const struct pipeline *p);
 
 #endif

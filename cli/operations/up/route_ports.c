@@ -22,7 +22,7 @@ static uint32_t choose_exposed_port(json_t *exposed) {
 
 bool route_ports_need_image(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_routes; i++)
-        if (s->routes[i]->default_port) return !str_empty(s->image_digest);
+        if (s->routes[i]->default_port) return true;
     return false;
 }
 

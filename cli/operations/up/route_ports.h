@@ -9,7 +9,7 @@
     "no node can report the image's EXPOSE, so the route uses port 80: set the label "             \
     "traefik.http.services.NAME.loadbalancer.server.port"
 
-/* Whether the image of S is pinned, and a route has `default_port`. */
+/* Whether a route of S has `default_port`. */
 bool route_ports_need_image(const Orlop__Service *s);
 /* Sets the port of those routes. IMAGE is the response to IMAGE_INSPECT. */
 void route_ports_set(Orlop__Service *s, const Orlop__ImageInfo *image);

@@ -67,11 +67,5 @@ must_use int up_watch_begin(struct cli *cli, const struct args *args, struct up_
 /* Tells the watcher that the containers are running. */
 void up_watch_go(struct up_watcher *w);
 void up_watch_end(struct up_watcher *w);
-/* Lists the services that have failed permanently, which an unchanged deployment would not restart. */
-void up_find_failed(const Orlop__AppStatusAnswer *status, const Orlop__App *app,
-                    const struct strv *only, struct strv *ret);
-/* Lists the orphans in RET, and restricts ONLY to the file's services so that orphans stay untouched. */
-void up_leave_orphans(const Orlop__AppStatusAnswer *before, const Orlop__App *app,
-                      const struct strv *keep, struct strv *only, struct strv *ret);
 
 #endif

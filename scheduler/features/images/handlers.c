@@ -215,12 +215,38 @@ static void handle_image_pull(struct sched *s, struct bus_stream *stream,
     image_names_pull(s, stream, (const void *) req);
 }
 
+/* A redacted config cannot be verified against the digest. */
+static bool is_from_trusted_node(const struct sched *s, const ProtobufCMessage *req,
+                                 const ProtobufCMessage *one, const char *node) {
+    (void) req, (void) one;
+    return forward_is_trusted(s, node);
+}
+
+/* A tenant's deployment needs the volumes and ports of the images that it may run. */
+static void inspect_for_tenant(struct sched *s, struct bus_stream *stream,
+                               const Orlop__ImageRef *r) {
+    static const struct fanout_ops kind = {
+        .answer = &orlop__image_info__descriptor, .first = true, .counts = is_from_trusted_node};
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = r->name;
+    q.tenant = r->tenant;
+    q.without_values = true;
+    fanout_all(s, stream, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &kind);
+}
+
 static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
+    if (*r.tenant && r.known && image_name_is_digest(r.name) &&
+        image_access_has(s, r.tenant, r.name)) {
+        inspect_for_tenant(s, stream, &r);
+        return;
+    }
     const char *pulled = image_names_pulled_by_tenant(s, &r);
-    if (pulled && r.known && r.ask == ORLOP__IMAGE_REF__ASK__NEVER)
+    if (pulled && r.known && r.ask != ORLOP__IMAGE_REF__ASK__ALWAYS) {
         r.name = (char *) (uintptr_t) pulled;
+        r.ask = ORLOP__IMAGE_REF__ASK__NEVER;
+    }
     const char *at = strchr(r.name, '@');
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
     r.imported = *r.tenant && !(at && image_access_has(s, r.tenant, at + 1));

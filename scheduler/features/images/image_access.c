@@ -2,25 +2,38 @@
 #include "image_access.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "leader.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/tenants/state/tenants.h"
 
+struct tag {
+    int64_t resolved_ms;
+    char pinned[]; /* "NAME:TAG@DIGEST" */
+};
+
 struct given {
     int64_t since_ms; /* the tenant is of then: another one had its name before */
-    struct strv tags; /* "NAME:TAG@DIGEST" */
+    struct map tags;  /* "NAME:TAG" -> struct tag */
     struct strv digests;
     size_t next; /* once there are IMAGE_ACCESS_MAX: whose place is taken */
 };
 
+static void clear_tags(struct given *g) {
+    void *tag;
+    for (size_t i = 0; map_next(&g->tags, &i, NULL, &tag);) mem_free(tag);
+    map_fini(&g->tags);
+}
+
 static void forget(struct given *g) {
     strv_fini(&g->digests);
-    strv_fini(&g->tags);
+    clear_tags(g);
     g->next = 0;
 }
 
@@ -75,39 +88,33 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
 }
 
-static char **find_tag(const struct given *g, const char *full) {
-    for (size_t i = 0; g && i < g->tags.n; i++)
-        if (str_starts(g->tags.v[i], full) && g->tags.v[i][strlen(full)] == '@')
-            return &g->tags.v[i];
-    return NULL;
-}
-
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t ? find(s, t) : NULL;
     if (!g || !strv_has(&g->digests, digest)) return;
-    auto_free char *pinned = mem_printf("%s@%s", full, digest);
-    if (!pinned || g->tags.n == IMAGE_ACCESS_MAX) strv_fini(&g->tags);
-    char **old = find_tag(g, full);
-    if (old) {
-        mem_free(*old);
-        *old = steal_ptr(&pinned);
-    } else if (pinned) {
-        (void) !strv_add(&g->tags, pinned); /* without the tag, an app keeps its image */
-    }
+    mem_free(map_del(&g->tags, full));
+    if (map_len(&g->tags) == IMAGE_ACCESS_MAX) clear_tags(g);
+    size_t size = strlen(full) + strlen(digest) + sizeof "@";
+    struct tag *tag = mem_alloc(sizeof *tag + size);
+    if (!tag) return; /* without the tag, an app keeps its image */
+    tag->resolved_ms = clock_mono_ms();
+    snprintf(tag->pinned, size, "%s@%s", full, digest);
+    if (map_set(&g->tags, full, tag) < 0) mem_free(tag);
 }
 
-const char *image_access_tag(const struct sched *s, const char *tenant, const char *full) {
+const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
+                             uint64_t max_age_ms) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
-    char **tag = t ? find_tag(find(s, t), full) : NULL;
-    return tag ? *tag : NULL;
+    const struct given *g = t ? find(s, t) : NULL;
+    const struct tag *tag = g ? map_get(&g->tags, full) : NULL;
+    return tag && (uint64_t) (clock_mono_ms() - tag->resolved_ms) <= max_age_ms ? tag->pinned
+                                                                                : NULL;
 }
 
 void image_access_clear_tags(struct sched *s) {
     void *value;
-    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);)
-        strv_fini(&((struct given *) value)->tags);
+    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);) clear_tags(value);
 }
 
 /* --- what it may run ------------------------------------------------------------------------- */

@@ -17,8 +17,9 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
  * FULL is a fully qualified tag. Call after image_access_grant. */
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest);
-/* "FULL@DIGEST", or NULL. */
-const char *image_access_tag(const struct sched *s, const char *tenant, const char *full);
+/* "FULL@DIGEST", or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
+const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
+                             uint64_t max_age_ms);
 /* Call when leadership ends, because the tenant may pull a newer image through the next leader. */
 void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */

@@ -422,7 +422,8 @@ static const Orlop__ImageName *known_to(const struct sched *s, const Orlop__Imag
 
 const char *image_names_pulled_by_tenant(const struct sched *s, const Orlop__ImageRef *r) {
     auto_free char *full = *r->tenant ? full_name(r->name) : NULL;
-    return full && !known_to(s, r, full) ? image_access_tag(s, r->tenant, full) : NULL;
+    uint64_t max_age_ms = r->ask == ORLOP__IMAGE_REF__ASK__STALE ? r->stale_ms : UINT64_MAX;
+    return full && !known_to(s, r, full) ? image_access_tag(s, r->tenant, full, max_age_ms) : NULL;
 }
 
 static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,

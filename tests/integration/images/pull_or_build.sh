@@ -28,10 +28,11 @@ up_runs() { # VERSION APP [OPTION...]
     expect_code 0 orlop -p "$2" up "${@:3}"
     expect_output 0 "^VERSION=$1\$" orlop -p "$2" exec -T web env </dev/null
 }
-http_changes_nothing() { # APP
-    expect_output 0 '"changed":false' curl -sS --retry 5 --retry-connrefused -H "Authorization: Bearer $token" \
+http_deploy() { # APP
+    curl -sS --retry 5 --retry-connrefused -H "Authorization: Bearer $token" \
         http://127.0.0.1:738/api/v1/deploy -d "$(jq -Rs --arg app "$1" '{name: $app, files: {"compose.yaml": .}}' compose.yaml)"
 }
+http_changes_nothing() { expect_output 0 '"changed":false' http_deploy "$1"; }
 
 case_build_does_not_shadow_the_registry() {
     publish shop:9 released
@@ -77,6 +78,28 @@ case_http_shares_the_volumes_of_an_image() {
     expect_code 0 orlop -p store exec -T db touch /data/table </dev/null
     http_changes_nothing store
     expect_code 0 orlop -p store exec -T sidecar ls /data/table </dev/null
+}
+
+case_tenant_pulls_once_per_interval() {
+    publish daily:1 monday
+    write_web "image: '$registry/daily:1', pull_policy: daily"
+    ORLOP_TENANT=shop up_runs monday daily
+    publish daily:1 tuesday
+    ORLOP_TENANT=shop up_runs monday daily
+    write_web "image: '$registry/daily:1', pull_policy: every_1s"
+    ORLOP_TENANT=shop eventually "web: image changed" orlop -p daily up -d
+}
+
+case_tenant_shares_the_volumes_of_a_registry_image() {
+    publish lender:1 lender
+    export ORLOP_TENANT=shop
+    echo "services: {db: {$idle, image: '$registry/lender:1'}, sidecar: {$idle, image: busybox, volumes_from: [db]}}" >compose.yaml
+    token=$(ORLOP_TENANT='' orlop token create --api --role admin --tenant shop 2>/dev/null) || fail "no token"
+    expect_output 0 '"changed":true' http_deploy lent
+    expect_output 0 "nothing changed" orlop -p lent up
+    expect_code 0 orlop -p lent exec -T db touch /data/table </dev/null
+    expect_code 0 orlop -p lent exec -T sidecar ls /data/table </dev/null
+    expect_code 7 orlop image inspect busybox
 }
 
 case_up_names_the_change() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Warns about secrets and configs that a rollback changes. Prints names, never values. */
-#ifndef ORLOP_CLI_COMMANDS_APP_CHANGES_H
-#define ORLOP_CLI_COMMANDS_APP_CHANGES_H
+#ifndef ORLOP_CLI_OPERATIONS_UP_APP_CHANGES_H
+#define ORLOP_CLI_OPERATIONS_UP_APP_CHANGES_H
 
 #include "cli/client/client.h"
 
