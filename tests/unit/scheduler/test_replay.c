@@ -15,12 +15,14 @@
 #include "proto/base/str.h"
 #include "replay/record.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/state_codec.h"
 
 struct release {
     const char *version;
     size_t min_refused, min_over_quota; /* a truncated recording must not pass */
     const char *added; /* a field that a later release added and that apply fills, or "" */
+    bool has_rollouts; /* its states include canary stages and failed rollouts */
 };
 
 struct replay {
@@ -28,6 +30,7 @@ struct replay {
     struct state state;
     struct err *results; /* of the last batch */
     size_t records, entries, refused, over_quota;
+    size_t canaries, promoted, paused, rolled_back; /* services in the compared states */
 };
 
 /* Messages for users, whose wording may change. */
@@ -102,12 +105,25 @@ static void *unpack(struct arena *a, const ProtobufCMessageDescriptor *d, const 
     return m;
 }
 
+static void count_rollouts(struct replay *p, const struct app *app) {
+    void *value;
+    for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        p->canaries += canary_is_active(svc);
+        p->promoted += svc->update.promoted;
+        p->paused += svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+        p->rolled_back += svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+    }
+}
+
 static void check_state(struct replay *p, struct arena *a, const void *want, size_t want_len) {
     auto_free uint8_t *got = NULL;
     size_t len;
     assert_int_equal(state_encode(&p->state, &got, &len), 0);
     compare(p, unpack(a, &orlop__snapshot__descriptor, want, want_len),
             unpack(a, &orlop__snapshot__descriptor, got, len));
+    void *app;
+    for (size_t i = 0; map_next(&p->state.apps, &i, NULL, &app);) count_rollouts(p, app);
 }
 
 static void check_results(struct replay *p, const int32_t *codes, size_t n) {
@@ -167,26 +183,30 @@ static void replay(const struct release *release) {
     mem_free(p.results);
     print_message("%zu entries, %zu refused, %zu over quota\n", p.entries, p.refused, p.over_quota);
     assert_true(p.refused >= release->min_refused && p.over_quota >= release->min_over_quota);
+    if (!release->has_rollouts) return;
+    print_message("%zu canary stages, %zu promoted, %zu paused, %zu rolled back\n", p.canaries,
+                  p.promoted, p.paused, p.rolled_back);
+    assert_true(p.canaries && p.promoted && p.paused && p.rolled_back);
 }
 
 static void test_0_1_0(void **state) {
     (void) state;
-    replay(&(struct release){"0.1.0", 24, 0, ""});
+    replay(&(struct release){"0.1.0", 24, 0, "", false});
 }
 
 static void test_0_2_0(void **state) {
     (void) state;
-    replay(&(struct release){"0.2.0", 55, 8, "SnapshotNode.down_unix_ms"});
+    replay(&(struct release){"0.2.0", 55, 8, "SnapshotNode.down_unix_ms", false});
 }
 
 static void test_0_3_0(void **state) {
     (void) state;
-    replay(&(struct release){"0.3.0", 757, 114, ""});
+    replay(&(struct release){"0.3.0", 757, 114, "", false});
 }
 
 static void test_0_4_0(void **state) {
     (void) state;
-    replay(&(struct release){"0.4.0", 849, 159, ""});
+    replay(&(struct release){"0.4.0", 849, 159, "", true});
 }
 
 int main(void) {
