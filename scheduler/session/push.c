@@ -41,6 +41,15 @@ static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t
     return false;
 }
 
+/* An entry often causes a plan, as when a started task lets its dependents start. One update for both saves each node a disk
+ * sync and an nftables transaction, behind which the second update would queue. */
+static bool waits_for_plan(struct agents *a, int64_t now_ms) {
+    if (a->round_ms) return a->sched->planning && now_ms < a->round_ms;
+    a->round_ms = now_ms + PUSH_COMMIT_MS;
+    sched__soon(a->sched); /* the plan may be empty */
+    return true;
+}
+
 bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
     struct turn t = {.now_ms = now_ms};
     enum view_news most = VIEW_NEWS_NONE;
@@ -53,6 +62,7 @@ bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
         if (most != VIEW_NEWS_OWN && is_due(s, most + 1)) most = session_news(s);
         n++;
     }
+    if (plans && n <= PUSH_SETS && most != VIEW_NEWS_NONE && waits_for_plan(a, now_ms)) return true;
     if (!a->round_ms) a->round_ms = now_ms + PUSH_PLANS_MS;
     if (!plans || n <= PUSH_SETS) a->round_ms = now_ms;
     /* The other half is for all: nobody waits for ever. */

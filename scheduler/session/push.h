@@ -14,6 +14,8 @@ enum {
     PUSH_SHORT_SETS = 1024,
     PUSH_SHORT_BYTES = 2048,
     PUSH_AHEAD = 4,
+    /* In a cluster of up to PUSH_SETS nodes, updates wait at most this long for one plan to be committed. */
+    PUSH_COMMIT_MS = 5,
     /* A round of several iterations waits this long for the planner to settle, since one write causes several
      * entries. */
     PUSH_PLANS_MS = 50,

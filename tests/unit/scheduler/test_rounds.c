@@ -148,6 +148,33 @@ static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
     end_sessions(MANY);
 }
 
+static void test_an_entry_and_its_plan_share_one_update(void **state) {
+    (void) state;
+    begin_sessions(1);
+    f.own = state_node(&f.sched.state, "n0");
+    f.sched.state.applied_idx++;
+    assert_true(push_serve(f.agents, 1, true));
+    f.sched.planning = true;
+    assert_true(push_serve(f.agents, 2, true));
+    assert_int_equal(many[0].sets, 0);
+    f.sched.planning = false;
+    f.sched.state.applied_idx++;
+    assert_false(push_serve(f.agents, 2, true)); /* a second plan does not delay it */
+    assert_int_equal(many[0].sets, 1);
+    end_sessions(1);
+}
+
+static void test_a_slow_commit_does_not_block_updates(void **state) {
+    (void) state;
+    begin_sessions(1);
+    f.sched.planning = true;
+    f.sched.state.applied_idx++;
+    assert_true(push_serve(f.agents, 1, true));
+    assert_false(push_serve(f.agents, 1 + PUSH_COMMIT_MS, true));
+    assert_int_equal(many[0].sets, 1);
+    end_sessions(1);
+}
+
 static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
     struct bus_stream *s = &many[0];
     (void) state;
@@ -190,6 +217,8 @@ int main(void) {
         TEST(test_short_sets_go_in_one_turn),
         TEST(test_sets_wait_until_those_before_have_left),
         TEST(test_a_long_round_waits_a_moment_for_the_planner),
+        TEST(test_an_entry_and_its_plan_share_one_update),
+        TEST(test_a_slow_commit_does_not_block_updates),
         TEST(test_the_answer_to_a_heartbeat_overtakes_sets),
         TEST(test_a_lease_is_proposed_once_at_a_time),
     };
