@@ -363,7 +363,8 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
 static void on_node_event(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (ev->kind == REC_EV_SET && t->state == TASK_NEW && t->st && r->keeper_up)
         rec__admit(r, t, NULL);
-    if (ev->kind == REC_EV_VIEW) t->run.drain_check_ms = 0; /* it may be what it waits for */
+    /* A drain waits for the network view, and then for the proxy. */
+    if (ev->kind == REC_EV_VIEW || ev->kind == REC_EV_RESUME) t->run.drain_check_ms = 0;
     if (ev->kind == REC_EV_LISTED) on_listed(r, t, newest_entry(ev, t));
     if (ev->kind == REC_EV_RESUME && t->run.made == MADE_DEFERRED) t->run.made = MADE_NOTHING;
 }

@@ -125,6 +125,8 @@ static void test_task_stop_drains_signals_closes_and_is_gone(void **state) {
                      "1.1.0 ! unwatch\n"
                      "1.1.0 = 1.1 STOPPING\n"
                      "1.1.0 ! drain? 1\n");
+    world_simple(&w, REC_EV_RESUME, NULL); /* the proxy has responded */
+    world_expect(&w, "1.1.0 ! drain? 1\n");
     world_simple(&w, REC_EV_DRAINED, "1.1.0");
     world_expect(&w, "1.1.0 draining>stopping drained\n"
                      "1.1.0 ! signal\n");
