@@ -25,6 +25,12 @@ void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint
     cluster_forward(c, stream, method, body, len);
 }
 
+const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
+    (void) c;
+    *ret_n = 0;
+    return NULL;
+}
+
 bool cluster_lacks_leader(const struct cluster *c) {
     (void) c;
     return false;

@@ -645,6 +645,11 @@ void listen_check_watch(struct core *core, struct task *t) {
     (void) t;
 }
 
+void listen_check_report(const struct core *core, struct listen_report *storage,
+                         Orlop__Heartbeat *h) {
+    (void) core, (void) storage, (void) h;
+}
+
 void listen_check_unwatch(struct task *t) {
     (void) t;
 }
