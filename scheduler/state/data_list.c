@@ -7,6 +7,7 @@
 
 #include "bind_mounts.h"
 #include "data_inventory.h"
+#include "data_mounts.h"
 #include "proto/base/subpath.h"
 #include "rows.h"
 #include "rules.h"
@@ -105,10 +106,6 @@ static void collect(struct collector *c, Orlop__DataEntry e) {
     if (copy && map_set(&c->entries, key, copy) < 0) c->arena->exhausted = true;
 }
 
-static bool has_backups_off(const Orlop__Service *def) {
-    return def->snapshot && def->snapshot->no_backup;
-}
-
 /* --- volumes --- */
 
 static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
@@ -121,9 +118,9 @@ static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
             if (!v || !volname_is(a->spec, v, e->name)) continue;
             e->service = def->name;
             e->per_node |= spec_is_global(&a->spec->services[i]);
-            e->excluded = v->n_options           ? stored_elsewhere
-                          : has_backups_off(def) ? opted_out
-                                                 : no_text;
+            e->excluded = v->n_options                ? stored_elsewhere
+                          : data_has_backups_off(def) ? opted_out
+                                                      : no_text;
         }
     }
 }
@@ -165,13 +162,11 @@ static void collect_homes(struct collector *c) {
 
 /* Before RULES_DATA_RECORDS, these had no record. */
 static void collect_global_volumes(struct collector *c, const struct task *t, Orlop__DataEntry e) {
-    char name[TEMPLATE_VOLUME_MAX];
     e.kind = DATA_KIND(VOLUME);
-    for (size_t i = 0; t->holds && i < t->def->def->n_mounts; i++) {
-        const Orlop__Volume *v = volname_mounted(t->spec, t->def->def->mounts[i]);
-        if (!v || locality_is_remote(v)) continue;
-        e.name = (char *) (uintptr_t) volname_of(v, t->def->def, t->slot, name);
-        collect_volume(c, e);
+    for (struct data_mount d = data_mounts(t->service, t->spec, t->def, t->slot);
+         t->holds && data_mounts_next(&d);) {
+        e.name = d.name;
+        if (d.volume && d.node_local) collect_volume(c, e);
     }
 }
 
@@ -184,22 +179,22 @@ static Orlop__DataEntry entry_of_service(const struct service *svc, const struct
     e.app = svc->app->name;
     e.service = svc->name;
     e.per_node = spec_is_global(def);
-    if (has_backups_off(def->def)) e.excluded = opted_out;
+    if (data_has_backups_off(def->def)) e.excluded = opted_out;
     if (svc->oneoff) e.excluded = temporary_container;
     return e;
 }
 
 static void collect_binds(struct collector *c, const struct service *svc,
                           const struct spec_service *def, const struct node *n) {
-    for (size_t i = 0; n && i < def->def->n_mounts; i++) {
-        const Orlop__Mount *m = def->def->mounts[i];
-        if (!binds_is_host_path(def->def, m)) continue;
+    const struct app *other;
+    for (struct data_mount d = data_mounts(svc, state_spec_of(svc), def, 1);
+         n && data_mounts_next(&d);) {
+        if (d.volume) continue;
         Orlop__DataEntry e = entry_of_service(svc, def, n);
-        const bool is_data = binds_is_data(def->def, m);
-        e.kind = is_data ? DATA_KIND(BIND) : DATA_KIND(PROJECT_FILE);
-        e.name = m->source;
-        if (!binds_is_backed_up(svc->app, def->def, m)) e.excluded = outside_project;
-        if (!*e.excluded || (is_data && !locality_is_everywhere(m))) collect(c, e);
+        e.kind = d.kind;
+        e.name = d.name;
+        if (data_mount_omission(&d, &other)) e.excluded = outside_project;
+        if (!*e.excluded || (d.kind == DATA_KIND(BIND) && d.node_local)) collect(c, e);
     }
 }
 

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 
+#include "locality.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "rows.h"
+#include "rules.h"
 
 const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
     return map_len(&s->swaps) ? map_get(&s->swaps, app) : NULL;
@@ -82,6 +84,20 @@ const struct node *snaps_swap_node(const struct state *s, const struct service *
             return state_node(s, f->node);
     }
     return NULL;
+}
+
+const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
+    const struct task *t = rule_container(svc->app->state, svc, slot);
+    while (t && !t->node) t = t->older;
+    return t && !t->forget ? t : NULL;
+}
+
+const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
+    char what[LOCALITY_TEXT_MAX];
+    const struct task *t = swaps_placed(svc, slot);
+    const struct spec_service *def = rule_wanted(svc);
+    if (t) return t->node;
+    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 bool swaps_has_anonymous(const struct task *t) {

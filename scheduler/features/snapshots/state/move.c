@@ -9,9 +9,9 @@
 #include "proto/model/shared_ns.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_mounts.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/volname.h"
 #include "target_fit.h"
 
 enum { MOVE_NOTES_MAX = 16 };
@@ -49,9 +49,8 @@ static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place
     return f;
 }
 
-/* So many replicas of SVC have a V of their own. A job has no replicas, and the volumes of a first one. */
-static uint32_t slots_with(const struct service *svc, const Orlop__Volume *v) {
-    return rule_replicas(svc) && template_has(v->name, TEMPLATE_TASK_SLOT) ? rule_replicas(svc) : 1;
+static struct data_mount mounts_of(const struct service *svc) {
+    return data_mounts(svc, state_spec_of(svc), rule_wanted(svc), 0);
 }
 
 /* --- who goes along -------------------------------------------------------------------------- */
@@ -74,18 +73,14 @@ static int tie_services(struct moving *m, const struct service *svc, const char 
 }
 
 static int note_ties_of(struct moving *m, const struct service *svc, const Orlop__Service *def) {
-    char name[TEMPLATE_VOLUME_MAX];
     const char *joined[SHARED_NS_MAX];
     int r = 0;
     for (size_t n = shared_ns_services(def, joined); !r && n > 0; n--)
         r = tie_services(m, svc, joined[n - 1]);
-    for (size_t i = 0; !r && i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
+    for (size_t i = 0; !r && i < def->n_mounts; i++)
         r = tie_services(m, svc, def->mounts[i]->of_service);
-        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
-            if (locality_node(m->s, volname_of(v, def, slot, name)))
-                r = tie(m, &m->mounted, name, svc);
-    }
+    for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);)
+        if (d.volume && locality_node(m->s, d.name)) r = tie(m, &m->mounted, d.name, svc);
     return r;
 }
 
@@ -111,17 +106,18 @@ static int take_along(struct moving *m, const struct tie *t) {
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
-static int move_volume(struct moving *m, const Orlop__Volume *v, const char *name,
-                       struct err *why) {
+static int move_volume(struct moving *m, const struct data_mount *d, struct err *why) {
+    const char *name = d->name;
     const struct home *home = map_get(&m->s->homes, name);
-    const struct node *from = home ? state_node(m->s, home->node) : NULL;
+    const struct node *from = home ? data_mount_node(d) : NULL;
+    const struct app *other;
     if (home && home->lost) return locality_check_volume(m->s, name, why);
-    if (!from || from == m->to || locality_is_remote(v) || map_get(&m->volumes, name)) return 0;
-    const struct app *other = volname_user(m->s, name, m->app);
-    if (v->n_options)
+    if (!from || from == m->to || map_get(&m->volumes, name)) return 0;
+    const enum data_omission omission = data_mount_omission(d, &other);
+    if (omission == DATA_STORED_ELSEWHERE)
         return err_say(why, -EINVAL, "volume %s cannot move: driver_opts stores it elsewhere",
                        tenant_bare(name));
-    if (other)
+    if (omission == DATA_SHARED)
         return err_say(why, -EBUSY, "volume %s cannot move: app %s also uses it", tenant_bare(name),
                        tenant_bare(other->name));
     if (!from->up)
@@ -133,35 +129,29 @@ static int move_volume(struct moving *m, const Orlop__Volume *v, const char *nam
                        m->to->name);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
-    place.volume = (char *) (uintptr_t) name;
+    place.volume = d->name;
     Orlop__SwapFill *f = add_pair(m, &place, from);
     if (!f) return -ENOMEM;
-    f->limit_bytes = home->size_bytes > v->size_bytes ? home->size_bytes : v->size_bytes;
+    f->limit_bytes =
+        home->size_bytes > d->volume->size_bytes ? home->size_bytes : d->volume->size_bytes;
     m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for the way back */
     return map_set(&m->volumes, name, m) < 0 ? -ENOMEM : take_along(m, map_get(&m->mounted, name));
 }
 
-static int move_volumes(struct moving *m, const struct service *svc, const Orlop__Service *def,
-                        struct err *why) {
-    char name[TEMPLATE_VOLUME_MAX];
+static int move_volumes(struct moving *m, const struct service *svc, struct err *why) {
     int r = 0;
-    for (size_t i = 0; !r && i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->mounts[i]);
-        for (uint32_t slot = 1, last = v ? slots_with(svc, v) : 0; !r && slot <= last; slot++)
-            r = move_volume(m, v, volname_of(v, def, slot, name), why);
-    }
+    for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);)
+        if (d.volume && d.node_local) r = move_volume(m, &d, why);
     return r;
 }
 
 /* --- bind mounts ----------------------------------------------------------------------------- */
 
-static bool writes_below(const Orlop__Service *def, const char *path) {
-    for (size_t i = 0; i < def->n_mounts; i++) {
-        const Orlop__Mount *mount = def->mounts[i];
-        if (binds_is_host_path(def, mount) && !mount->read_only &&
-            (subpath_of(mount->source, path) || subpath_of(path, mount->source)))
+static bool writes_below(const struct service *svc, const char *path) {
+    for (struct data_mount d = mounts_of(svc); data_mounts_next(&d);)
+        if (!d.volume && !d.mount->read_only &&
+            (subpath_of(d.name, path) || subpath_of(path, d.name)))
             return true;
-    }
     return false;
 }
 
@@ -170,8 +160,9 @@ static int take_bind_users(struct moving *m, const Orlop__Mount *mount) {
     int r = 0;
     for (size_t i = 0; !r && i < m->app->spec->app->n_services; i++) {
         const Orlop__Service *def = m->app->spec->app->services[i];
-        if (mount->read_only ? writes_below(def, mount->source) : binds_reaches(def, mount->source))
-            r = take_along(m, &(struct tie){.svc = map_get(&m->app->services, def->name)});
+        const struct service *svc = map_get(&m->app->services, def->name);
+        if (mount->read_only ? writes_below(svc, mount->source) : binds_reaches(def, mount->source))
+            r = take_along(m, &(struct tie){.svc = svc});
     }
     return r;
 }
@@ -197,15 +188,13 @@ static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct n
     return add_pair(m, &place, from) ? 0 : -ENOMEM;
 }
 
-static int move_binds(struct moving *m, const struct service *svc, const Orlop__Service *def,
-                      struct err *why) {
-    const struct node *from = swaps_bind_node(svc, 1);
+static int move_binds(struct moving *m, const struct service *svc, struct err *why) {
     bool any = false;
     int r = 0;
-    for (size_t i = 0; !r && from && from != m->to && i < def->n_mounts; i++) {
-        const Orlop__Mount *mount = def->mounts[i];
-        if (!binds_is_host_path(def, mount) || locality_is_everywhere(mount)) continue;
-        r = move_bind(m, mount, from, why);
+    for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);) {
+        const struct node *from = !d.volume && d.node_local ? data_mount_node(&d) : NULL;
+        if (!from || from == m->to) continue;
+        r = move_bind(m, d.mount, from, why);
         any = true;
     }
     if (!r && any) binds_plan_home(m->arena, m->swap, svc->name, m->to);
@@ -286,8 +275,8 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     const char *asked = m->swap->services[0];
     bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
     int r = check_may_leave(m, def, why);
-    if (!r) r = move_volumes(m, svc, def->def, why);
-    if (!r && m->binds) r = move_binds(m, svc, def->def, why);
+    if (!r) r = move_volumes(m, svc, why);
+    if (!r && m->binds) r = move_binds(m, svc, why);
     if (!r && starts) r = move_containers(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
         return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
@@ -298,6 +287,23 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
              svc->name);
     if (!is_asked && m->swap->n_notes < MOVE_NOTES_MAX)
         PB_LIST_ADD_WORD(m->arena, m->swap, notes, note);
+    return r;
+}
+
+/* Such as the volume of a replica that was scaled away. */
+static int note_volumes_left(struct moving *m) {
+    char note[ERR_TEXT_MAX];
+    auto_data_list struct data_list data = {0};
+    int r = data_list(m->s, (struct data_filter){.app = m->app->name}, &data);
+    for (size_t i = 0; i < data.n && m->swap->n_notes < 2 * MOVE_NOTES_MAX; i++) {
+        const Orlop__DataEntry *e = data.v[i];
+        if (e->kind != DATA_KIND(VOLUME) || e->lost || !map_get(&m->going, e->service) ||
+            map_get(&m->volumes, e->name) || str_eq(e->node, m->to->name))
+            continue;
+        snprintf(note, sizeof note, "volume %.120s stays on node %.64s: no replica uses it",
+                 tenant_bare(e->name), e->node);
+        PB_LIST_ADD_WORD(m->arena, m->swap, notes, note);
+    }
     return r;
 }
 
@@ -316,6 +322,7 @@ static int plan_move(struct moving *m, const struct service *svc, struct err *wh
             why, -E2BIG,
             "a move has at most %d parts, two for each container and one for each volume",
             SNAPS_PARTS_MAX);
+    if (!r) r = note_volumes_left(m);
     return r < 0 ? r : data_check_swap(m->s, m->swap, why);
 }
 

@@ -12,6 +12,7 @@
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_mounts.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
@@ -29,7 +30,7 @@ void selection_note(struct choice *c, const char *fmt, ...) {
 
 static bool opts_out(const struct choice *c, const char *service) {
     const struct spec_service *def = c->flags & SELECT_BACKUP ? spec_find(c->spec, service) : NULL;
-    return def && def->def->snapshot && def->def->snapshot->no_backup;
+    return def && data_has_backups_off(def->def);
 }
 
 static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
@@ -88,29 +89,23 @@ static int add_volume_place(struct choice *c, const struct node *n, const char *
     return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
 }
 
-static int add_volume(struct choice *c, const struct service *svc, const struct spec_service *def,
-                      const Orlop__Volume *v, uint32_t slot, struct err *why) {
-    const struct state *s = svc->app->state;
-    char buf[TEMPLATE_VOLUME_MAX], key[LOCALITY_COPY_MAX];
-    const char *name = volname_of(v, def->def, slot, buf),
-               *home = spec_is_global(def) ? NULL : locality_node(s, name);
-    const struct task *t = swaps_placed(svc, slot);
-    const struct node *n = home ? state_node(s, home) : t ? t->node : NULL;
-    if (v->n_options)
-        selection_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(name));
-    if (v->n_options || !n || map_get(&c->volumes, locality_copy_key(name, n->name, key))) return 0;
-    if (map_set(&c->volumes, key, c) < 0) return -ENOMEM;
-    const struct app *other = volname_user(s, name, svc->app);
-    if (other)
-        selection_note(c, "volume %s, which app %s also uses", tenant_bare(name),
+static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
+                      struct err *why) {
+    const struct app *other;
+    const enum data_omission omission = data_mount_omission(d, &other);
+    if (omission == DATA_STORED_ELSEWHERE)
+        selection_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(d->name));
+    if (omission == DATA_SHARED && n)
+        selection_note(c, "volume %s, which app %s also uses", tenant_bare(d->name),
                        tenant_bare(other->name));
-    return other ? 0 : add_volume_place(c, n, name, why);
+    return omission || !n ? 0 : add_volume_place(c, n, d->name, why);
 }
 
-static bool wants_bind(const struct choice *c, const struct service *svc, const Orlop__Service *def,
-                       const Orlop__Mount *m) {
-    if (!binds_is_backed_up(svc->app, def, m)) return false;
-    return binds_is_listed(def, m) || c->flags & (m->read_only ? SELECT_BACKUP : SELECT_BINDS);
+static bool wants_bind(const struct choice *c, const struct data_mount *d) {
+    const struct app *other;
+    if (data_mount_omission(d, &other)) return false;
+    return binds_is_listed(d->def->def, d->mount) ||
+           c->flags & (d->kind == DATA_KIND(BIND) ? SELECT_BINDS : SELECT_BACKUP);
 }
 
 static int add_bind_place(struct choice *c, const struct node *n, char *path, bool is_data,
@@ -132,35 +127,33 @@ static int add_bind_place(struct choice *c, const struct node *n, char *path, bo
     return r;
 }
 
-static int add_bind(struct choice *c, const struct service *svc, const Orlop__Service *def,
-                    const Orlop__Mount *m, uint32_t slot, struct err *why) {
-    const struct node *n = wants_bind(c, svc, def, m) ? swaps_bind_node(svc, slot) : NULL;
-    const bool is_data = binds_is_data(def, m);
-    if (!n || (!is_data && !binds_can_restore_missing(n))) {
-        if (!(c->flags & SELECT_BACKUP && locality_is_everywhere(m) && m->read_only))
-            selection_note(c, "%s: the bind mount at %s (host path %s)", svc->name, m->target,
-                           m->source);
-        return 0;
-    }
-    return add_bind_place(c, n, m->source, is_data, why);
+static int add_bind(struct choice *c, const struct data_mount *d, const struct node *n,
+                    struct err *why) {
+    const bool is_data = d->kind == DATA_KIND(BIND);
+    if (n && wants_bind(c, d) && (is_data || binds_can_restore_missing(n)))
+        return add_bind_place(c, n, d->name, is_data, why);
+    if (!(c->flags & SELECT_BACKUP) || d->node_local || !d->mount->read_only)
+        selection_note(c, "%s: the bind mount at %s (host path %s)", d->svc->name, d->mount->target,
+                       d->name);
+    return 0;
+}
+
+/* The key in choice.visited. */
+static const char *visit_key(const char *name, const char *node, char buf[static DATA_KEY_MAX]) {
+    snprintf(buf, DATA_KEY_MAX, "%s %s", node, name);
+    return buf;
 }
 
 static int add_mounts(struct choice *c, const struct service *svc, const struct spec_service *def,
                       uint32_t slot, struct err *why) {
+    char key[DATA_KEY_MAX];
     int r = 0;
-    for (size_t i = 0; !r && i < def->def->n_mounts; i++) {
-        const Orlop__Mount *m = def->def->mounts[i];
-        const Orlop__Volume *v =
-            m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(c->spec, m->source) : NULL;
-        if (v)
-            r = add_volume(c, svc, def, v, slot, why);
-        else if (m->kind == ORLOP__MOUNT__KIND__TMPFS &&
-                 !(c->flags & (SELECT_MEMORY | SELECT_BACKUP)))
-            selection_note(c, "%s: the tmpfs at %s", svc->name, m->target);
-        else if (binds_is_host_path(def->def, m))
-            r = add_bind(c, svc, def->def, m, slot, why);
-        else if (*m->of_service && !is_chosen(c, m->of_service, 1))
-            selection_note(c, "%s: the volume of %s at %s", svc->name, m->of_service, m->target);
+    for (struct data_mount d = data_mounts(svc, c->spec, def, slot); !r && data_mounts_next(&d);) {
+        const struct node *n = data_mount_node(&d);
+        visit_key(d.name, n ? n->name : "", key);
+        if (d.volume && map_get(&c->visited, key)) continue;
+        r = map_set(&c->visited, key, c);
+        if (!r) r = d.volume ? add_volume(c, &d, n, why) : add_bind(c, &d, n, why);
     }
     return r;
 }
@@ -274,6 +267,48 @@ static int add_stills(struct choice *c, const struct service *svc) {
     return 0;
 }
 
+/* --- omissions ------------------------------------------------------------------------------- */
+
+static bool has_visited(const struct choice *c, const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    if (e->diverged) return false;
+    if (!*e->task) return map_get(&c->visited, visit_key(e->name, e->node, key));
+    const Orlop__CaptureRequest *q = map_get(&c->nodes, e->node);
+    for (size_t i = 0; q && i < q->n_places; i++)
+        if (data_is_in_part(e, &c->snap,
+                            &(Orlop__SnapPart){.place = q->places[i]->place, .node = e->node}))
+            return true;
+    return false;
+}
+
+/* Such as the volume of a replica that was scaled away. A backup saves these (backups/state/contents.h). */
+static int note_other_entries(struct choice *c, const struct app *a) {
+    char what[DATA_TEXT_MAX];
+    auto_data_list struct data_list data = {0};
+    int r = data_list(a->state, (struct data_filter){.app = a->name}, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        Orlop__DataEntry e = *data.v[i];
+        if (e.lost || !is_chosen(c, e.service, e.slot) || has_visited(c, &e)) continue;
+        if (e.kind != DATA_KIND(BIND)) e.name = (char *) (uintptr_t) tenant_bare(e.name);
+        selection_note(c, "%s on node %s, which %s", data_describe(&e, what), e.node,
+                       e.diverged ? "is a diverged copy" : "no saved replica uses");
+    }
+    return r;
+}
+
+/* The mounts of DEF that are not its data. */
+static void note_other_mounts(struct choice *c, const Orlop__Service *def) {
+    for (size_t i = 0; is_chosen(c, def->name, c->snap.slot) && i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !(c->flags & (SELECT_MEMORY | SELECT_BACKUP)))
+            selection_note(c, "%s: the tmpfs at %s", def->name, m->target);
+        else if (*m->of_service && !*m->source && !is_chosen(c, m->of_service, 1))
+            selection_note(c, "%s: the volume of %s at %s", def->name, m->of_service, m->target);
+    }
+}
+
+/* --- selections ------------------------------------------------------------------------------ */
+
 static int check_app_is_quiet(const struct state *s, const char *app, struct err *why) {
     const struct app *a = state_app(s, app);
     const Orlop__Swap *w = snaps_swap(s, app);
@@ -302,6 +337,10 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
         r = add_service(c, map_get(&a->services, c->spec->services[i].def->name),
                         &c->spec->services[i], why);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
+    if (!r && !(flags & SELECT_BACKUP)) r = note_other_entries(c, a);
+    /* Last, because the number of notes is limited. */
+    for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
+        note_other_mounts(c, c->spec->app->services[i]);
     if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
     return r;
 }
@@ -348,12 +387,12 @@ static bool has_unfrozen_user(const struct choice *c, const struct node *n, cons
 
 int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
                         struct err *why) {
-    char key[LOCALITY_COPY_MAX];
+    char key[DATA_KEY_MAX];
     const struct node *n = state_node(s, e->node);
     int r = 0;
     if (!n || c->n_places >= SNAPS_PARTS_MAX) return 0;
     if (e->kind == DATA_KIND(VOLUME)) {
-        if (!e->lost && !map_get(&c->volumes, locality_copy_key(e->name, e->node, key)) &&
+        if (!e->lost && !map_get(&c->visited, visit_key(e->name, e->node, key)) &&
             !has_unfrozen_user(c, n, e->name))
             r = add_volume_place(c, n, e->name, why);
     } else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n)) {
@@ -367,6 +406,7 @@ void selection_fini(struct choice *c) {
     map_fini(&c->services);
     map_fini(&c->nodes);
     map_fini(&c->volumes);
+    map_fini(&c->visited);
     map_fini(&c->tasks);
     spec_unpin(c->spec);
     arena_fini(&c->arena);

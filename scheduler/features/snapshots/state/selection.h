@@ -29,6 +29,7 @@ struct choice {
     struct map nodes;    /* name -> Orlop__CaptureRequest */
     size_t n_places;     /* volumes, root file systems and memory images to capture */
     struct map volumes;  /* full names */
+    struct map visited;  /* the volumes and host paths that are selected, or named in a note */
     struct map tasks;    /* IDs of the tasks to freeze */
     bool unfrozen;       /* capture without freezing */
     struct strv binds;   /* host paths */

@@ -6,7 +6,6 @@
 #include "binds.h"
 #include "data_only.h"
 #include "proto/base/str.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/volname.h"
 
@@ -25,20 +24,6 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
     for (size_t i = 0; !found && i < def->n_mounts; i++)
         found = map_get(volumes, mounted_name(p, def, slot, i, buf));
     return found;
-}
-
-const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
-    const struct task *t = rule_container(svc->app->state, svc, slot);
-    while (t && !t->node) t = t->older;
-    return t && !t->forget ? t : NULL;
-}
-
-const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
-    char what[LOCALITY_TEXT_MAX];
-    const struct task *t = swaps_placed(svc, slot);
-    const struct spec_service *def = rule_wanted(svc);
-    if (t) return t->node;
-    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 /* Every other rollback applies a revision, or names the services of its --path. */

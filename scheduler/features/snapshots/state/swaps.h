@@ -14,10 +14,6 @@ must_use int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int6
 /* Returns the value in VOLUMES for a volume that DEF mounts in SLOT, or NULL. */
 void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slot,
                    const struct map *volumes);
-/* The task of SLOT whose node has the container's files; NULL: none has had a node. */
-const struct task *swaps_placed(const struct service *svc, uint32_t slot);
-/* The node that has the bind mounts of SLOT; NULL: unknown. */
-const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
 /* No container of SLOT has started on the files that W has prepared, and one still may. */
 bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot);
 /* W has put the data of a cluster restore in place. An undo would leave the app without any. */
