@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "data_apps.h"
 #include "proto/base/subpath.h"
 #include "proto/model/state_version.h"
 #include "rows.h"
@@ -21,6 +22,15 @@ bool data_records_has_volume(const struct state *s, const char *volume, const ch
     char key[DATA_KEY_MAX];
     const Orlop__DataEntry e = volume_entry(volume, node);
     return map_get(&s->data_records, data_key(&e, key)) || map_get(&s->data_diverged, key);
+}
+
+const struct node *data_records_bind_node(const struct state *s, const char *app,
+                                          const char *path) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (e->kind != DATA_KIND(VOLUME) && str_eq(e->app, app) && subpath_of(e->name, path))
+            return state_node(s, e->node);
+    return NULL;
 }
 
 /* --- adding and removing --- */
@@ -76,6 +86,7 @@ void data_records_remove(struct state *s,
         if (matches(e, ctx)) remove_record(s, e);
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
         if (matches(e, ctx)) remove_record(s, e);
+    data_apps_prune(s);
 }
 
 static bool is_volume_named(const Orlop__DataEntry *e, const void *name) {
@@ -84,10 +95,12 @@ static bool is_volume_named(const Orlop__DataEntry *e, const void *name) {
 
 void data_records_forget_volume(struct state *s, const char *volume, const char *node) {
     const Orlop__DataEntry e = volume_entry(volume, node);
-    if (node)
+    if (node) {
         remove_record(s, &e);
-    else
+        data_apps_prune(s);
+    } else {
         data_records_remove(s, is_volume_named, volume);
+    }
 }
 
 /* --- removed apps --- */
@@ -110,7 +123,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
     for (size_t i = 0; !r && i < list.n; i++)
         if (outlives_app(list.v[i], a)) r = add_record(s, list.v[i]);
     remove_unneeded_project_files(s, a->name);
-    return r;
+    return r < 0 ? r : data_apps_removing(s, a);
 }
 
 /* --- swaps --- */

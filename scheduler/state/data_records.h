@@ -11,6 +11,8 @@
 #include "data_list.h"
 
 bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
+/* The node on which the removed APP has a host path at or below PATH, or NULL. */
+const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
 /* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */
 must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 

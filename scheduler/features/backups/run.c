@@ -40,6 +40,7 @@ struct backup_run {
     size_t n_known_notes, n_uploaded;
     struct snap_capture *capture;
     char *digest, *image;
+    bool image_optional; /* no deployed app uses it, so nodes may have deleted it */
     unsigned tries, changed_tries;
 
     /* The removal of stale locks */
@@ -328,8 +329,10 @@ static int capture_app(struct operation *op) {
 
 static int image_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
-    if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, collect_image);
-    note_failure(x, x->image);
+    if (!x->image_optional) {
+        if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, collect_image);
+        note_failure(x, x->image);
+    }
     PB_LIST_ADD(&op->arena, &x->found, notes, x->image);
     return op_delay(op, 0, save_next);
 }
@@ -386,6 +389,12 @@ static bool select_next_image(struct backup_run *x) {
         x->op.base.arena.exhausted |=
             coverage_has_app(app) && coverage_add_images(app, &images) < 0;
     x->digest = visit_next(x, &images);
+    x->image_optional = !x->digest;
+    if (x->image_optional) {
+        x->op.base.arena.exhausted |=
+            coverage_add_images_of_removed(&x->op.base.sched->state, &images) < 0;
+        x->digest = visit_next(x, &images);
+    }
     if (x->digest)
         x->image = backup_text(&x->op.base.arena, "image %s", (char *) map_get(&images, x->digest));
     map_fini(&images);

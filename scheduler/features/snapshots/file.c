@@ -185,6 +185,7 @@ static int fit_services(struct arrival_row *w, struct err *why) {
                            tenant_bare(w->app->name));
         PB_LIST_ADD_WORD(w->arena, w->row, services, def->def->name);
     }
+    w->row->data_only = from->data_only && w->app->state->rules >= RULES_DATA_RECORDS;
     for (size_t i = 0; i < from->n_left_out; i++) note_left_out(w, from->left_out[i], "");
     return 0;
 }

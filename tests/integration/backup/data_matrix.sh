@@ -24,6 +24,8 @@ prune            intact    intact    intact    intact    intact
 update           intact    intact    intact    intact    empty
 down             listed    unlisted  listed    listed    unlisted
 backup_down      saved     unlisted  saved     named     unlisted
+path_down        listed    unlisted  listed    listed    unlisted
+clone_down       cloned    unlisted  cloned    listed    unlisted
 restore_down     intact    empty     intact    intact    empty
 restore_cluster  intact    empty     intact    intact    empty
 down_volumes     unlisted  unlisted  unlisted  unlisted  unlisted'
@@ -35,6 +37,7 @@ check_empty() { expect "the word of $1" nothing "$(read_word "$1")"; }
 check_moved() { check_intact "$1" && eventually '^m2$' entry "$1" .node; }
 check_snapshot() { expect "snapshots of $1" 1 "$(entry "$1" .snapshots)"; }
 check_saved() { expect "the backup of $1" "$backups" "$(entry "$1" .backup)"; }
+check_cloned() { expect "the clone's word of $1" precious "$(on 1 orlop -p copy exec -T "$1" cat /data/word)"; }
 check_named() { expect_match "the omission of $1" 'file system mounted at disk' "$report"; }
 
 mapfile -t saved_kinds < <(printf '%s\n' "${kinds[@]}" | grep -vx mount)
@@ -77,6 +80,13 @@ do_down() {
     o restore shop --accept >/dev/null 2>&1 # the last move may be over already
     expect_code 0 o down
 }
+# restore_path DIRECTORY ARGS...: restores only the word in DIRECTORY, and keeps the replaced one
+restore_path() {
+    echo changed | tee "$1/word" >"$1/other"
+    expect_code 0 o restore "${@:2}" --from latest
+    expect "the files in $1" "precious changed" "$(cat "$1/word" "$1/other" | xargs)"
+    expect_code 0 o restore "${@:2}" --from "$(sed -n 's/.*will be kept as snapshot //p' <<<"$out")" --dry-run
+}
 do_backup_down() {
     expect_code 0 o volume create spare
     echo precious >"$test_dir/1/state/volumes/spare/_data/word"
@@ -84,13 +94,26 @@ do_backup_down() {
     expect_code 0 o volume rm spare
     expect_code 0 o restore orlop-volumes spare --from latest
     expect "a volume of no app" precious "$(cat "$test_dir/1/state/volumes/spare/_data/word")"
+    restore_path "$test_dir/1/state/volumes/spare/_data" orlop-volumes spare --path /word
     expect_code 0 o volume rm spare
+}
+do_path_down() {
+    restore_path "$test_dir/2/state/volumes/shop_data/_data" shop volume --path /data/word
+    restore_path "$test_dir/home2/shop/files" shop bind --path /data/word
+    expect_code 0 o restore shop bind --from latest
+    expect "only that service" "word, other word" "$(cd "$test_dir/home2/shop/files" && echo *), $(cd "$test_dir/2/state/volumes/shop_data/_data" && echo *)"
+    expect_empty "apps" o app ls -q
+}
+do_clone_down() {
+    expect_output 0 '^volume: started' o backup verify shop
+    expect_code 0 o clone shop copy volume bind --backup latest
 }
 lose_files() {
     expect_code 0 o volume rm shop_data
     expect_code 0 rm -r "$test_dir/home2/shop/files" "$test_dir/home1/shop/"{compose.yaml,.env}
 }
 do_restore_down() {
+    expect_code 0 on 1 orlop -p copy down -v
     lose_files
     expect_code 0 o restore shop --from latest --no-binds
     expect ".env" UNUSED=1 "$(cat "$test_dir/home1/shop/.env")"

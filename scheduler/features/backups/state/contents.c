@@ -8,7 +8,6 @@
 #include "coverage.h"
 #include "proto/model/state_version.h"
 #include "proto/model/zone.h"
-#include "scheduler/features/snapshots/state/data_only.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 
 enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
@@ -188,7 +187,7 @@ static void add_entry_record(struct contents *c, const Orlop__DataEntry *e) {
     m->app = saved.app->status->app;
     m->backup = c->catalog->info->number;
     m->time_unix_ms = saved_time_ms(saved);
-    m->data_only = is_data_only(saved.app->manifest);
+    m->data_only = saved.app->snap->data_only;
     PB_LIST_ADD(c->arena, all, entries, m);
 }
 
@@ -208,7 +207,7 @@ static void settle_removed_apps(struct contents *c) {
         Orlop__BackupApp *app = m->apps[i];
         if (!data_deployed_app(c->state, app->status->app)) {
             if (c->state->rules < RULES_DATA_RECORDS || !has_entry_of(c, app)) continue;
-            app->manifest = data_only_manifest(c->arena, app->status->app);
+            app->snap->data_only = true;
         }
         m->apps[kept++] = app;
     }

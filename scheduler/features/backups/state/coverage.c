@@ -11,6 +11,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
 
@@ -113,6 +114,25 @@ static int add_images_of(const struct service *svc, const struct spec *spec, str
     for (size_t i = 0; !r && i < def->n_mounts; i++)
         r = add_if_local(svc->app->state, def->mounts[i]->source, def->mounts[i]->image_digest,
                          images);
+    return r;
+}
+
+static int add_if_still_named(const struct state *s, char *image, const char *digest,
+                              struct map *images) {
+    return *digest && images_given(s, image, digest) ? map_set(images, digest, image) : 0;
+}
+
+int coverage_add_images_of_removed(const struct state *s, struct map *images) {
+    const Orlop__App *app;
+    int r = 0;
+    for (size_t i = 0; (app = rows_next(&s->data_apps, &i));)
+        for (size_t k = 0; !r && k < app->n_services; k++) {
+            const Orlop__Service *def = app->services[k];
+            r = add_if_still_named(s, def->image, def->image_digest, images);
+            for (size_t m = 0; !r && m < def->n_mounts; m++)
+                r = add_if_still_named(s, def->mounts[m]->source, def->mounts[m]->image_digest,
+                                       images);
+        }
     return r;
 }
 

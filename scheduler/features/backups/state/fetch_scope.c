@@ -6,6 +6,7 @@
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/locality.h"
 
 static char *path_in_place(struct arena *a, const struct spec *spec, const struct spec_service *def,
@@ -26,8 +27,11 @@ char *fetch_scope_path(struct arena *a, const struct spec *spec, const Orlop__Ba
                        const Orlop__SnapPlace *place) {
     for (size_t i = 0; i < q->n_services; i++) {
         const struct spec_service *def = spec_find(spec, q->services[i]);
-        if (!spec->app->n_services && str_eq(tenant_bare(place->volume), q->services[i]))
-            return arena_strdup(a, ""); /* the app was down, so volumes are selected by name */
+        if (*place->volume && str_eq(tenant_bare(place->volume), q->services[i])) {
+            if (!*q->path) return arena_strdup(a, "");
+            if (!def)
+                return subpath_is_clean_absolute(q->path) ? arena_strdup(a, q->path + 1) : NULL;
+        }
         if (def && subset_has_place(spec, def, place))
             return *q->path ? path_in_place(a, spec, def, q->path, place) : arena_strdup(a, "");
     }
@@ -41,5 +45,5 @@ const struct node *fetch_scope_node(const struct state *s, const Orlop__BackupFe
         return name ? state_node(s, name) : NULL;
     }
     const struct service *svc = state_service(s, q->app, q->services[0]);
-    return svc ? swaps_bind_node(svc, 1) : NULL;
+    return svc ? swaps_bind_node(svc, 1) : data_records_bind_node(s, q->app, place->path);
 }

@@ -294,6 +294,7 @@ static void rewrite_apps(struct restore_plan *p) {
                      "file too",
                      app->spec->name);
     }
+    for (size_t i = 0; i < m->n_data_apps; i++) rewrite_revision(p, m->data_apps[i]);
     for (size_t i = 0; i < m->n_services; i++)
         if (!m->services[i]->oneoff && !m->services[i]->removed)
             m->services[kept++] = m->services[i];

@@ -2,7 +2,9 @@
 /* Stores the records of the inventory, and applies `orlop data rm`. */
 #include <stdlib.h>
 
+#include "proto/validate/check.h"
 #include "scheduler/state/apply/apply_internal.h"
+#include "scheduler/state/data_apps.h"
 #include "scheduler/state/data_records.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
@@ -87,7 +89,8 @@ static int save_data(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     Orlop__DataEntry *e;
     out->data = arena_alloc(a, (map_len(&s->data_records) + map_len(&s->data_diverged) + 1) *
                                    sizeof *out->data);
-    if (!out->data) return -ENOMEM;
+    out->data_apps = rows_list(a, &s->data_apps, &out->n_data_apps);
+    if (!out->data || !out->data_apps) return -ENOMEM;
     for (size_t i = 0; (e = rows_next(&s->data_records, &i));) out->data[out->n_data++] = e;
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));) out->data[out->n_data++] = e;
     qsort(out->data, out->n_data, sizeof(Orlop__DataEntry *), data_compare);
@@ -104,12 +107,17 @@ static int load_data(struct state *s, const Orlop__Snapshot *m, struct err *why)
     int r = 0;
     for (size_t i = 0; !r && i < m->n_data; i++)
         r = is_valid_record(m->data[i]) ? data_records_put(s, m->data[i]) : -EINVAL;
+    for (size_t i = 0; !r && i < m->n_data_apps; i++) {
+        r = check_app_stored(m->data_apps[i], why);
+        if (!r) r = data_apps_put(s, m->data_apps[i]);
+    }
     return state_load_result(r, "a data record", why);
 }
 
 static void free_data(struct state *s) {
     rows_fini(&s->data_records, row_free);
     rows_fini(&s->data_diverged, row_free);
+    rows_fini(&s->data_apps, row_free);
 }
 
 static bool is_on_node(const Orlop__DataEntry *e, const void *node) {

@@ -49,7 +49,7 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     const Orlop__Snap *old;
     int r = snaps_check(e->snap, why);
     if (!r) r = check_takers(s, e->snap, why);
-    if (!r && !(s->rules >= RULES_DATA_RECORDS && is_data_only(e->manifest)))
+    if (!r && !(s->rules >= RULES_DATA_RECORDS && lacks_definition(e->manifest)))
         r = apply__check_manifest(e->manifest, e->snap->app, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
         r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);

@@ -360,7 +360,8 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.back = false;
     next.revision = 0;
     next.aside_bytes = snaps_quota_aside(s, &next);
-    return enter(s, next, ORLOP__SWAP__PHASE__STAGING);
+    e = data_only_keep_definition(s, &next);
+    return e < 0 ? e : enter(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
 
 /* --- what others do meanwhile ---------------------------------------------------------------- */

@@ -284,10 +284,10 @@ static int check_selection(const struct cloning *c, struct err *why) {
 static int plan_clone_of(struct cloning *c, const Orlop__App *original,
                          Orlop__SwapBeginRequest *ret, struct err *why) {
     char key[TENANT_FULL_MAX];
-    if (is_data_only(original))
+    if (lacks_definition(original))
         return err_say(why, -EINVAL,
-                       "app %s was down when this was saved, so there are no services to start; "
-                       "use an earlier backup",
+                       "only the data of %s was saved, without services to start; deploy an app "
+                       "that uses it, and run `orlop backup run`",
                        tenant_bare(c->snap->app));
     c->swap = ret->swap = pb_list_new(c->arena, &orlop__swap__descriptor);
     ret->manifest = arena_copy(c->arena, &original->base);

@@ -8,10 +8,13 @@
 #include "pb_list.h"
 #include "proto/model/state_version.h"
 #include "rollback_internal.h"
+#include "scheduler/state/data_apps.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/data_list.h"
 
-Orlop__App *data_only_manifest(struct arena *a, const char *app) {
+Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const char *app) {
+    const Orlop__App *last = data_apps_find(s, app);
+    if (last) return arena_copy(a, &last->base);
     Orlop__App *m = pb_list_new(a, &orlop__app__descriptor);
     if (!m) return NULL;
     m->name = arena_strdup(a, tenant_bare(app));
@@ -24,6 +27,15 @@ bool data_only_swap(const struct state *s, const Orlop__Swap *w) {
            !w->n_services && !*w->manifest;
 }
 
+int data_only_keep_definition(struct state *s, const Orlop__Swap *w) {
+    char key[TENANT_FULL_MAX];
+    if (!data_only_swap(s, w) || data_deployed_app(s, w->app) || data_apps_find(s, w->app))
+        return 0;
+    const Orlop__Snap *m = snaps_find(s, tenant_beside(w->app, w->snapshot, key));
+    const Orlop__App *saved = m ? snaps_manifest(s, m->manifest) : NULL;
+    return saved && !lacks_definition(saved) ? data_apps_put(s, saved) : 0;
+}
+
 static bool is_mounted_by_any(const Orlop__App *app, const char *path) {
     for (size_t i = 0; i < app->n_services; i++)
         if (binds_uses(app->services[i], path)) return true;
@@ -34,7 +46,8 @@ int data_only_fill_project_files(struct rollback *b) {
     for (size_t i = 0; !b->options->n_services && i < b->snap->n_parts; i++) {
         const Orlop__SnapPart *p = b->snap->parts[i];
         const struct node *n = state_node(b->s, p->node);
-        if (!p->place->project_file || is_mounted_by_any(b->spec->app, p->place->path) ||
+        if (!p->place->project_file ||
+            (!b->snap->data_only && is_mounted_by_any(b->spec->app, p->place->path)) ||
             !binds_can_restore_missing(n) || !snap_holder(b->s, p, NULL))
             continue;
         Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
@@ -72,39 +85,48 @@ static int fill_unmounted_path(struct rollback *b, const struct data_list *prese
     return strv_add(&b->host_paths, p->place->path);
 }
 
-static int check_selection(const struct rollback *b, struct err *why) {
-    if (!str_empty(b->options->path))
-        return err_say(
-            why, -EINVAL,
-            "the app was down when this was saved, so it has no container paths; omit --path");
-    for (size_t i = 0; i < b->options->n_services; i++) {
-        bool found = false;
-        for (size_t k = 0; k < b->snap->n_parts; k++)
-            found |= str_eq(tenant_bare(b->snap->parts[k]->place->volume), b->options->services[i]);
-        if (!found)
-            return err_say(why, -ENOENT,
-                           "no volume %.100s was saved; the app was down, so name a volume instead "
-                           "of a service",
-                           b->options->services[i]);
-    }
+static bool has_volume(const Orlop__Snap *m, const char *name) {
+    for (size_t i = 0; *name && i < m->n_parts; i++)
+        if (str_eq(tenant_bare(m->parts[i]->place->volume), name)) return true;
+    return false;
+}
+
+/* If a service and a volume have the same name, a path is one in the service's containers. */
+bool data_only_names_volumes(const struct rollback *b) {
+    const struct rollback_options *o = b->options;
+    if (!o->n_services) return false;
+    if (lacks_definition(b->spec->app)) return true;
+    return has_volume(b->snap, o->services[0]) &&
+           (str_empty(o->path) ? b->snap->data_only : !spec_find(b->spec, o->services[0]));
+}
+
+int data_only_check_volumes(const struct rollback *b, struct err *why) {
+    for (size_t i = 0; i < b->options->n_services; i++)
+        if (!has_volume(b->snap, b->options->services[i]))
+            return err_say(why, -ENOENT, "no volume %.100s was saved%s", b->options->services[i],
+                           lacks_definition(b->spec->app)
+                               ? "; this copy has no services, so name a volume"
+                               : "");
     return 0;
 }
 
 int data_only_fill(struct rollback *b, struct err *why) {
     const struct rollback_options *o = b->options;
     auto_data_list struct data_list present = {0};
-    int r = check_selection(b, why);
-    if (!r) r = data_list(b->s, (struct data_filter){.app = b->snap->app}, &present);
+    int r = data_list(b->s, (struct data_filter){.app = b->snap->app}, &present);
     for (size_t i = 0; !r && i < b->snap->n_parts; i++) {
         const Orlop__SnapPart *p = b->snap->parts[i];
-        if (o->n_services &&
-            !pb_list_has(o->services, o->n_services, tenant_bare(p->place->volume)))
+        if (b->by_volume && !pb_list_has(o->services, o->n_services, tenant_bare(p->place->volume)))
             continue;
         if (*p->place->volume)
             r = rollback__fill_volume(b, p, why);
-        else if (snap_is_bind(p->place) && !p->place->project_file)
+        else if (snap_is_bind(p->place) && !p->place->project_file && !o->n_services)
             r = fill_unmounted_path(b, &present, p, why);
     }
+    if (!r && o->n_services && !b->by_volume) r = rollback__fill_binds(b, why);
+    if (!r && o->n_services && !b->swap->n_fills)
+        r = err_say(why, -ENOENT, "the app was down, and no data of %.64s was saved",
+                    o->services[0]);
     if (!b->app && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
         rollback__note(b,
                        "only its data is restored, because the app was down; `orlop up` starts it");

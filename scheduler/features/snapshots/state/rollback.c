@@ -263,7 +263,7 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
 /* --- services -------------------------------------------------------------------------------- */
 
 static bool restores_only_files(const struct rollback *b) {
-    return !str_empty(b->options->path) || is_data_only(b->spec->app);
+    return !str_empty(b->options->path) || b->snap->data_only;
 }
 
 /* SERVICE gets the snapshot's revision and container files. */
@@ -396,7 +396,7 @@ static int plan_services(struct rollback *b, struct err *why) {
 
 static int plan_files(struct rollback *b, struct err *why) {
     void *svc;
-    int r = is_data_only(b->spec->app) ? data_only_fill(b, why) : rollback__fill_path(b, why);
+    int r = str_empty(b->options->path) ? data_only_fill(b, why) : rollback__fill_path(b, why);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
         r = hold_service(b, svc, why);
     b->swap->only = b->swap->services;
@@ -427,7 +427,10 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     int r = tenants_isolate(s, ret->manifest, why);
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
-    if (!r && o->n_services && !is_data_only(b.spec->app))
+    selected.data_only |= lacks_definition(ret->manifest);
+    b.by_volume = !r && data_only_names_volumes(&b);
+    if (b.by_volume) r = data_only_check_volumes(&b, why);
+    if (!r && o->n_services && !b.by_volume)
         r = subset_make(a, b.spec, m, o->services, o->n_services, &selected, why);
     if (!r) r = restores_only_files(&b) ? plan_files(&b, why) : plan_services(&b, why);
     if (!r && restores_only_files(&b)) ret->manifest = NULL;

@@ -16,6 +16,7 @@ struct rollback {
     struct map volumes;      /* name -> a fill of it */
     struct map bind_nodes;   /* service -> the node that gets its bind mounts */
     struct strv host_paths;  /* that are replaced */
+    bool by_volume;          /* the options name volumes instead of services */
     uint32_t last_node;      /* the position of next_accepting_node() */
     Orlop__Swap *swap;
 };

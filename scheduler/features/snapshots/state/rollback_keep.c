@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
 #include "scheduler/state/accepted.h"
@@ -82,18 +83,15 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
                 Orlop__EntrySnapAdd *ret) {
     const struct app *a = deployed_app(s, w);
     char name[TENANT_FULL_MAX];
-    Orlop__App bare = ORLOP__APP__INIT;
-    struct tenant_id owner = tenant_of(w->app);
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
     ret->snap = &c->snap;
     if (a && !(c->spec = release_to_keep(a, w))) return -ENOMEM;
     const Orlop__App *manifest = a ? c->spec->app : snaps_manifest(s, w->manifest);
-    bare.name = (char *) (uintptr_t) tenant_bare(w->app);
-    bare.tenant = owner.name;
-    if (!manifest) manifest = &bare; /* only the volumes of an app that is down are restored */
-    ret->manifest = arena_copy(&c->arena, &manifest->base);
+    c->snap.data_only = !manifest;
+    ret->manifest = manifest ? arena_copy(&c->arena, &manifest->base)
+                             : data_only_manifest(&c->arena, s, w->app);
     c->snap.name = arena_strdup(&c->arena, w->keep_as);
     c->snap.app = arena_strdup(&c->arena, w->app);
     c->snap.id = w->id;
@@ -114,7 +112,7 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
                            snap_place_name(w->app, f->place, name), f->awaited);
         if (keep_is_replaced(f) && !*f->place->service) r = keep_place(c, f->node, *f->place, "");
     }
-    for (size_t i = 0; !r && a && i < manifest->n_services; i++) {
+    for (size_t i = 0; !r && a && i < c->spec->app->n_services; i++) {
         const struct spec_service *def = &c->spec->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && snap_covers(&c->snap, svc->name)) r = keep_containers(c, svc, def);

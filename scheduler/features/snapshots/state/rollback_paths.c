@@ -5,7 +5,9 @@
 #include "binds.h"
 #include "info.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "rollback_internal.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/locality.h"
 #include "subset.h"
 #include "swaps.h"
@@ -40,7 +42,9 @@ static const struct node *node_of_users(const struct rollback *b, const char *pa
         n = svc ? swaps_bind_node(svc, 1) : NULL;
         if (!current && n && n->up) current = n;
     }
-    return current;
+    if (b->app || (!b->snap->data_only && str_empty(b->options->path))) return current;
+    current = data_records_bind_node(b->s, b->snap->app, path);
+    return current && current->up ? current : NULL;
 }
 
 static int pin_users(struct rollback *b, const char *path, const struct node *n) {
@@ -242,7 +246,20 @@ static int fill_bind_path(struct rollback *b, const Orlop__SnapPart *p, const ch
                        "that is host path %.160s, and this restore excludes bind mounts", path);
     const struct node *n =
         is_on_several_nodes(b, p) ? state_node(b->s, p->node) : node_of_users(b, p->place->path);
+    if (!n && !b->app)
+        return err_say(why, -EHOSTDOWN,
+                       "host path %.160s is not available; restore the service without --path",
+                       p->place->path);
     return fill_host_path(b, p, path, n, why);
+}
+
+/* The path is relative to the root of the named volume. */
+static int fill_path_by_volume(struct rollback *b, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < b->snap->n_parts; i++)
+        if (str_eq(tenant_bare(b->snap->parts[i]->place->volume), b->options->services[0]))
+            r = fill_volume_path(b, b->snap->parts[i], b->options->path + 1, why);
+    return r;
 }
 
 int rollback__fill_path(struct rollback *b, struct err *why) {
@@ -254,8 +271,9 @@ int rollback__fill_path(struct rollback *b, struct err *why) {
                        RESTORE_PATH_MAX);
     if (b->options->n_services != 1)
         return err_say(why, -EINVAL, "--path needs exactly one service");
+    if (b->by_volume) return fill_path_by_volume(b, why);
     const struct spec_service *def = spec_find(b->spec, b->options->services[0]);
-    if (!b->app || !spec_find(b->app->spec, def->def->name))
+    if (b->app ? !spec_find(b->app->spec, def->def->name) : b->s->rules < RULES_DATA_RECORDS)
         return err_say(why, -ENOENT, "%s is not deployed; restore it without --path",
                        def->def->name);
     const Orlop__Mount *m = subset_innermost_mount(def->def, path);

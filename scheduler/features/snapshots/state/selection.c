@@ -367,7 +367,8 @@ int selection_make_data_only(struct choice *c, const struct state *s, const char
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_BINDS | SELECT_BACKUP};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, app);
-    const Orlop__App *manifest = data_only_manifest(&c->arena, app);
+    c->snap.data_only = true;
+    const Orlop__App *manifest = data_only_manifest(&c->arena, s, app);
     if (c->arena.exhausted || spec_copy(manifest, 0, &spec) < 0)
         return err_set(why, -ENOMEM, "backup");
     c->spec = spec_pin(spec);
@@ -416,7 +417,7 @@ int selection_check(const struct choice *c, const struct state *s, struct err *w
     if (c->unfrozen) return 0; /* its app need not exist */
     char name[STATE_NAME_MAX];
     void *svc;
-    if (c->spec && is_data_only(c->spec->app)) return check_app_is_down(s, c->snap.app, why);
+    if (c->snap.data_only) return check_app_is_down(s, c->snap.app, why);
     int r = check_app_is_quiet(s, c->snap.app, why);
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {

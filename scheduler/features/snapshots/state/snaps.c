@@ -345,7 +345,7 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
     for (size_t i = 0; !r && i < m->n_manifests; i++) {
         const Orlop__SnapManifest *one = m->manifests[i];
         r = one->app && snaps_is_tree(one->digest) ? 0 : -EINVAL;
-        if (!r && !is_data_only(one->app)) r = check_app_stored(one->app, why);
+        if (!r && !lacks_definition(one->app)) r = check_app_stored(one->app, why);
         if (!r) r = put_manifest(s, one->digest, one->app);
     }
     for (size_t i = 0; !r && i < m->n_snaps; i++) {

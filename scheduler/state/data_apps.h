@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The last definitions of removed apps that still have data (data_records.h). A backup saves them with that data, so
+ * that it can be cloned, verified and restored by service or path. They keep no image on a node. Event loop only. */
+#ifndef ORLOP_SCHEDULER_STATE_DATA_APPS_H
+#define ORLOP_SCHEDULER_STATE_DATA_APPS_H
+
+#include "state.h"
+
+/* NULL: none is kept. */
+const Orlop__App *data_apps_find(const struct state *s, const char *app);
+
+/* For apply. Only -ENOMEM is returned. */
+
+/* Stores APP without the contents of its external secrets and configs, unless the table or its tenant's share is full. */
+must_use int data_apps_put(struct state *s, const Orlop__App *app);
+/* Call after recording the data of A. A definition has secrets, so it is kept only if backups are set up. */
+must_use int data_apps_removing(struct state *s, const struct app *a);
+/* Deletes the definitions of apps that are deployed again, or have no data left. */
+void data_apps_prune(struct state *s);
+
+#endif
