@@ -27,9 +27,22 @@ static void free_swap_job(struct swap_job *j) {
     mem_free(j);
 }
 
+static bool changes_targets(const Orlop__NodeSwapRequest *q) {
+    return q->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ||
+           q->step == ORLOP__NODE_SWAP_REQUEST__STEP__BACK;
+}
+
+static int check_subpath(const Orlop__SwapFill *f, const struct snapstore *store, struct err *err) {
+    struct snapstore_id id;
+    if (snapstore_id_parse(f->tree, &id) < 0)
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
+    return snapstore_check_path(store, &id, f->subpath, err);
+}
+
 static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore_dir *f,
                          const struct snapstore *store, struct err *err) {
     bool is_path = restore_is_path(f->what);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__CHECK) return check_subpath(f->what, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
         return is_path ? restore_path_stage(f, store, err) : restore_dir_stage(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
@@ -136,8 +149,7 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct res
     int r = snapdir_check(what->place, q->app, err);
     if (r == 0 && *what->subpath && (*what->place->service || !subpath_is_clean(what->subpath)))
         r = err_say(err, -EINVAL, "invalid path to restore");
-    if (r == 0 && q->step != ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
-        r = check_is_free(j, what->place, err);
+    if (r == 0 && changes_targets(q)) r = check_is_free(j, what->place, err);
     if (r < 0) return r;
     *ret = (struct restore_dir){
         .what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
@@ -155,7 +167,7 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
     const Orlop__NodeSwapRequest *q = j->request =
         arena_unpack(&j->arena, &orlop__node_swap_request__descriptor, body, len);
     if (!q || q->step < ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
-        q->step > ORLOP__NODE_SWAP_REQUEST__STEP__BACK)
+        q->step > ORLOP__NODE_SWAP_REQUEST__STEP__CHECK)
         return err_say(err, -EBADMSG, "malformed request");
     if (swap_is_running(j->part, q->id))
         return err_say(err, -EBUSY, "the previous restore step is still in progress");
@@ -181,10 +193,8 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
     }
     list_add_tail(&p->swaps, &j->link);
     pending_call_accept(&j->call, s);
-    core_queue(p->core,
-               j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ? CORE_SNAPSHOTS
-                                                                         : CORE_FROZEN,
-               j->request->app, run_swap_job, swap_job_done, j);
+    core_queue(p->core, changes_targets(j->request) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
+               run_swap_job, swap_job_done, j);
 }
 
 bool swap_is_running(const struct asnapshots *p, uint64_t id) {

@@ -151,8 +151,8 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
     for (size_t i = 0; (how->dry_run || how->detach || asks_user(how, plan)) && i < plan->n_notes;
          i++)
         fprintf(out, "%s: %s\n", app, render_printable(plan->notes[i]));
-    if (how->dry_run && how->path && !how->backup)
-        fprintf(out, "%s: a dry run does not check that the source has this path\n", app);
+    if (how->dry_run && how->path && !how->backup && !plan->path_checked)
+        fprintf(out, "%s: warning: could not check that the source has this path\n", app);
     print_keep(out, x, plan);
     for (size_t i = 0; i < plan->n_warnings; i++)
         fprintf(out, "%s: warning: %s\n", app, render_printable(plan->warnings[i]));
@@ -180,7 +180,10 @@ static int agree_on_plan(struct app_restore *x) {
     Orlop__SnapRollbackRequest *q = &x->request;
     const Orlop__SnapRollbackPlan *plan;
     struct err err = {0};
+    /* The download of a backup has checked it. */
+    q->check_path = !x->how->backup && (x->how->dry_run || x->how->confirm);
     int r = request_plan(x, x->arena, &plan, &err);
+    q->check_path = false;
     if (r == -ENOSYS && !q->n_services && !q->binds && !x->how->dry_run && !x->how->confirm)
         return 0;
     if (r == -ENOSYS)

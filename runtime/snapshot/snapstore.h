@@ -60,6 +60,9 @@ struct snapstore_tree {
 /* Returns a tree's sizes. A stored tree is complete, unless it came as loose files (loose.h). */
 must_use int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                             struct snapstore_tree *ret, struct err *err);
+/* -ENOENT unless the tree has the relative PATH. */
+must_use int snapstore_check_path(const struct snapstore *s, const struct snapstore_id *id,
+                                  const char *path, struct err *err);
 
 /* ---- Capture: begin, warm, (freeze), settle, (thaw), seal, free. After a failure only free is left. */
 

@@ -204,6 +204,15 @@ int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, con
     return r < 0 ? err_set(err, r, "cannot write the list of files in the snapshot") : 0;
 }
 
+int snapstore_check_path(const struct snapstore *s, const struct snapstore_id *id, const char *path,
+                         struct err *err) {
+    auto_snapdir struct snapdir dir = SNAPDIR_CLOSED;
+    auto_listing struct listing l = {0};
+    int r = snapdir_open(&dir, s, SNAPDIR_READ, err);
+    if (r == 0) r = snapdir_read_tree(&dir, id, &l, err);
+    return r < 0 ? r : listing_extract(&l, path, SNAPSTORE_ENTRY, err);
+}
+
 int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                    struct snapstore_tree *ret, struct err *err) {
     auto_snapdir struct snapdir shelf = SNAPDIR_CLOSED;

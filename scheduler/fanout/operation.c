@@ -19,7 +19,7 @@ static void end_op(struct operation *op) {
     list_del(&op->link);
     timer_stop(&op->timer);
     node_call_cancel(op->call);
-    op->kind->finish(op);
+    if (op->kind->finish) op->kind->finish(op);
     release_client(op, &op->err);
     arena_fini(&op->arena);
     mem_free(op);

@@ -22,7 +22,7 @@ struct op_kind {
     size_t size; /* of a struct that starts with struct operation */
     size_t arena_bytes;
     int action_hours; /* the timeout of op_await; 0: none */
-    /* Called exactly once, and never while a proposal is pending, so the state shows whether it was applied.
+    /* Optional. Called exactly once, and never while a proposal is pending, so the state shows whether it was applied.
      * It must cancel a pending action of op_await. `err` is the result for the client, and it may change that. */
     void (*finish)(struct operation *op);
 };

@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include "api.h"
+#include "path_check.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "replaced.h"
@@ -133,6 +134,8 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);
+    else if (r->check_path && *r->path)
+        path_check_respond(s, stream, begin.swap, &plan);
     else
         bus_respond_pb(stream, &plan.base);
 }

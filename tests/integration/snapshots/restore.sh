@@ -58,6 +58,14 @@ case_plan() {
     expect "the data" "two two two" "$(words)"
 }
 
+case_dry_run_checks_the_path() {
+    for directory in /data /files; do
+        expect_output 5 'does not have "wrod"' orlop restore db --from one --path $directory/wrod --dry-run
+        expect_output 0 'path word in' orlop restore db --from one --path $directory/word --dry-run
+        expect_absent "an unchecked path" "not check" echo "$out"
+    done
+}
+
 case_wrong_arguments() {
     expect_output 2 "an app needs --from" orlop restore shop
     expect_output 2 "path does not apply" orlop restore --cluster --path /data
