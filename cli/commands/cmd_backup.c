@@ -2,6 +2,7 @@
 /* `orlop backup`: configures, takes and lists the backups of a cluster. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cli/client/open.h"
 #include "cli/commands/backup_commands.h"
@@ -10,6 +11,7 @@
 #include "cli/output/rows.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
+#include "proto/model/tenant.h"
 #include "proto/model/zone.h"
 #include "snapshot_verify.h"
 
@@ -255,13 +257,23 @@ static int backup_prune(struct cli *cli, int argc, char **argv) {
     return r ? args_exit(r) : backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_PRUNE, &q.base, NULL);
 }
 
-static void keep_backups_of(const char *app, Orlop__BackupList *list) {
-    size_t n = 0;
+static void keep_backups_of(const struct cli *cli, const char *name, Orlop__BackupList *list) {
+    char full[TENANT_FULL_MAX];
+    const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
+    const char *app = str_empty(tenant) ? name : tenant_full(tenant, name, full);
+    size_t n = 0, unknown = 0;
     for (size_t i = 0; i < list->n_backups; i++) {
         Orlop__BackupInfo *m = list->backups[i];
         if (strv_has(&(struct strv){.v = m->apps, .n = m->n_apps}, app)) list->backups[n++] = m;
+        unknown += m->bytes && !m->n_apps;
     }
     list->n_backups = n;
+    if (unknown)
+        render_message(
+            "backups that do not list their apps are not shown (%zu); omit the app to see them",
+            unknown);
+    else if (!n)
+        render_message("no backup has data of app %s", app);
 }
 
 static int backup_ls(struct cli *cli, int argc, char **argv) {
@@ -289,11 +301,12 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
     const char *app = url && !strpbrk(url, ":/") ? steal_ptr(&url) : NULL;
     if (!r) r = backup_read_repository(&ls_usage, &repository, url, &a, &q.repository);
     if (!r) r = client_open(cli, &c);
+    if (!r && app) client_act_for(c, ""); /* the list is of the whole cluster */
     if (!r)
         r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q.base,
                         &orlop__backup_list__descriptor, &a, &answer);
     if (r) return args_exit(r);
-    if (app) keep_backups_of(app, answer);
+    if (app) keep_backups_of(cli, app, answer);
     const Orlop__BackupList *list = answer;
     rows.only = quiet ? "Number" : NULL;
     return rows_print(&rows,

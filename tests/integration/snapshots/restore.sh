@@ -184,6 +184,16 @@ case_tenant_at_its_quota() {
     expect_output 1 "quota of tasks" "${acme[@]}" clone notes copy --snapshot good
 }
 
+case_backup_of_a_tenant() {
+    expect_code 0 orlop --tenant acme -p notes exec -T db rm /data/corrupt
+    expect_code 0 orlop --tenant acme -p notes down
+    expect_code 0 orlop backup run
+    expect "with --tenant" 2 "$(orlop --tenant acme backup ls -q notes)"
+    expect "with ORLOP_TENANT" 2 "$(ORLOP_TENANT=acme orlop backup ls -q notes)"
+    expect_output 0 "no backup has data of app acme@shop" orlop --tenant acme backup ls shop
+    expect_output 0 "^db: started" orlop --tenant acme backup verify notes
+}
+
 only_one_is_left() { [ "$(temporary)" = "$in_use" ]; }
 case_temporary_snapshots() {
     wait_until 180 only_one_is_left || fail "temporary snapshots: $(temporary)"
