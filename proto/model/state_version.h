@@ -44,6 +44,7 @@ enum {
     RULES_BACKUP_KEYRINGS = 9,  /* catalogs from before a change of the passphrase stay readable */
     RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */
     RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
+    RULES_TENANT_NETWORKS = 9,  /* a tenant may have 128 networks instead of 64 */
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
     RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
     RULES_NEWEST = 9,

@@ -478,6 +478,20 @@ static void test_routes_times_replicas_are_limited(void **state) {
     assert_int_equal(tenancy_scale(f, "acme@shop", most + 1).code, -EDQUOT);
 }
 
+static void test_each_permitted_app_can_have_a_network(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    char name[16];
+    assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
+    tenancy_shop_init(&s, "acme");
+    s.app.name = s.network.name = name;
+    s.web.n_mounts = s.app.n_volumes = 0;
+    for (int i = 0; i < QUOTA_APPS_MAX; i++) {
+        snprintf(name, sizeof name, "a%d", i);
+        assert_string_equal(tenancy_up(f, &s).text, "");
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_quotas_are_told_by_what_is_exceeded, tenancy_setup,
@@ -513,6 +527,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_no_node_prolongs_the_pause_of_an_update, tenancy_setup,
                                         tenancy_teardown),
         cmocka_unit_test_setup_teardown(test_routes_times_replicas_are_limited, tenancy_setup,
+                                        tenancy_teardown),
+        cmocka_unit_test_setup_teardown(test_each_permitted_app_can_have_a_network, tenancy_setup,
                                         tenancy_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

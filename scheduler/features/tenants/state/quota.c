@@ -227,6 +227,10 @@ static int check_copies(const struct balance *b, struct err *why) {
                    shares_all(STATE_HOMES_MAX));
 }
 
+unsigned quota_networks_max(uint32_t rules) {
+    return rules >= RULES_TENANT_NETWORKS ? QUOTA_NETWORKS_MAX : 64;
+}
+
 static int check_balance(const struct balance *b, struct err *why) {
     const struct quota_use *u = &b->wants, *has = &b->has;
     const Orlop__Tenant *t = b->t;
@@ -243,7 +247,7 @@ static int check_balance(const struct balance *b, struct err *why) {
          has->volumes, 1, "", false},
         {"ports", u->ports, t->ports, has->ports, 1, "", false},
         {"apps", u->apps, QUOTA_APPS_MAX, has->apps, 1, "", false},
-        {"networks", u->networks, QUOTA_NETWORKS_MAX, has->networks, 1, "", false},
+        {"networks", u->networks, quota_networks_max(b->rules), has->networks, 1, "", false},
         {"routes times replicas", zero_if_not_growing(true, u->routed, has->routed),
          QUOTA_ROUTED_MAX, has->routed, 1, "", false},
     };

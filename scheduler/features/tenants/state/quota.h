@@ -7,7 +7,10 @@
 
 #include "scheduler/state/state.h"
 
-enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 64 }; /* fixed limits for every tenant */
+enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 128 }; /* fixed limits for every tenant */
+_Static_assert(QUOTA_NETWORKS_MAX >= QUOTA_APPS_MAX, "each app needs its default network");
+/* The limit of networks under the state version RULES. */
+unsigned quota_networks_max(uint32_t rules);
 /* Limit on routes times replicas. Each costs two proxy commands, which delay all other routes. */
 enum { QUOTA_ROUTED_MAX = 2048 };
 
