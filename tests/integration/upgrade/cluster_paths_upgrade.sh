@@ -1,6 +1,6 @@
 #!/bin/bash
 # Containers reach each other at each step of an upgrade from the previous release (or the build ORLOP_OLDER), and nodes
-# that do not respond to probes are neither reported nor avoided.
+# that do not respond to probes are neither reported nor avoided. `data ls` lists the data of old nodes, without a size.
 previous=97d0d64f
 if [ -z "${ORLOP_OLDER-}" ]; then
     git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
@@ -26,8 +26,12 @@ upgrade() {
     wait_until 60 cluster_is 3 1 || fail "m$1 does not return"
 }
 check_mesh "with an old scheduler"
+expect_code 0 on 1 orlop -p notes -f - up <<<'{volumes: {data: {}}, services: {db: {image: busybox, command: [sleep, 1d],
+    stop_signal: KILL, volumes: ["data:/data"], deploy: {mode: global}}}}'
+volumes() { on 1 orlop data ls notes --format '{{.Node}} {{.State}} {{.Size}},' | xargs; }
 upgrade 1
 check_mesh "with a new scheduler"
+eventually '^m1 in use 0 B, m2 in use unknown, m3 in use 0 B,$' volumes
 
 # A dual-stack service avoids the old node, which still forwards its published port.
 cat >"$test_dir/six.yaml" <<'YAML'
@@ -51,4 +55,5 @@ repair
 await_paths_ok
 upgrade 2
 check_mesh "after the upgrade"
+eventually '^m1 in use 0 B, m2 in use 0 B, m3 in use 0 B,$' volumes
 wait_until 60 six_runs_on "m1 m2 m3" || fail "the upgraded node gets no dual-stack replica: $(six ps)"
