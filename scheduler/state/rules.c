@@ -15,6 +15,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
 #include "slots.h"
+#include "swap_locks.h"
 
 const struct spec_service *rule_wanted(const struct service *svc) {
     if (svc->removed || svc->app->removing) return NULL;
@@ -122,7 +123,8 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
     const struct task *t = n ? rule_newest(s, svc, number) : NULL;
     if (!n || n->mode == ORLOP__NODE_MODE__NODE_DRAINING || rule_allows(n, def, NULL) < 0)
         return false;
-    return (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) || (t && t->node == n);
+    if ((n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) || (t && t->node == n)) return true;
+    return t && n->up && swaps_restarts(svc, number) && swaps_placed(svc, number);
 }
 
 static struct wish wish_of_people(const struct service *svc) {

@@ -184,21 +184,19 @@ static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, 
     return false;
 }
 
-/* A restore has stopped a replica of SVC whose data is on N. A cordon must not keep it from starting again. */
+/* A swap has stopped a replica of SVC that can only start again on N. */
 static bool is_restored_on(const struct node *n, const struct service *svc,
                            const struct spec_service *def) {
     const struct state *s = svc->app->state;
     const Orlop__Swap *w = snaps_swap(s, svc->app->name);
     char what[LOCALITY_TEXT_MAX];
-    if (s->rules < RULES_RESTORE_CORDONED || !w || w->kind != ORLOP__SWAP__KIND__ROLLBACK ||
-        w->phase != ORLOP__SWAP__PHASE__STARTING || spec_is_global(def) ||
-        !snaps_swap_is_of(w, svc->name))
-        return false;
+    if (!w || !snaps_swap_is_of(w, svc->name)) return false;
+    if (spec_is_global(def)) return swaps_restarts(svc, n->number) && rule_wants(svc, n->number);
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
         const struct node *home = restores_anonymous(w, svc, slot)
                                       ? snaps_swap_node(s, svc, slot)
                                       : data_home(s, svc, state_spec_of(svc), def, slot, what);
-        if (home == n) return true;
+        if (home == n && swaps_restarts(svc, slot)) return true;
     }
     return false;
 }

@@ -100,6 +100,16 @@ const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
     return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
+bool swaps_restarts(const struct service *svc, uint32_t slot) {
+    const struct state *s = svc->app->state;
+    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    if (s->rules < RULES_RESTORE_CORDONED || !w || !snaps_swap_is_of(w, svc->name)) return false;
+    if (w->phase == ORLOP__SWAP__PHASE__STARTING)
+        return w->back || w->kind == ORLOP__SWAP__KIND__ROLLBACK;
+    const struct task *t = w->phase == ORLOP__SWAP__PHASE__FAILED ? swaps_placed(svc, slot) : NULL;
+    return t && t->created_ms < w->since_unix_ms;
+}
+
 bool swaps_has_anonymous(const struct task *t) {
     while (t && !t->status.anonymous) t = t->older;
     return t != NULL;

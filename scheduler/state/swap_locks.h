@@ -54,5 +54,7 @@ must_use int swaps__order(const struct state *s, struct task *t);
 const struct task *swaps_placed(const struct service *svc, uint32_t slot);
 /* The node that has the bind mounts of SLOT; NULL: unknown. */
 const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
+/* SLOT is to start again after a restore, or after a swap that was undone or aborted. A cordon must not prevent that. */
+bool swaps_restarts(const struct service *svc, uint32_t slot);
 
 #endif

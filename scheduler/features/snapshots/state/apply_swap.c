@@ -60,6 +60,9 @@ static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     str_make_printable(said,
                        ""); /* no row can be made of a sentence that was cut within a character */
     next.text = said;
+    /* swaps_restarts() needs the services that an aborted swap has stopped. */
+    const bool keeps_services =
+        s->rules >= RULES_RESTORE_CORDONED && next.phase == ORLOP__SWAP__PHASE__STOPPING;
     next.phase = phase;
     next.since_unix_ms = s->now_ms;
     snprintf(app, sizeof app, "%s", next.app);
@@ -69,7 +72,8 @@ static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     if (snaps_swap_is_over(&next)) {
         for (size_t i = 0; i < next.n_fills; i++)
             if (snaps__stale(s, next.fills[i]->node) < 0) return -ENOMEM;
-        next.n_fills = next.n_services = next.n_only = next.n_notes = next.n_bind_homes = 0;
+        if (!keeps_services) next.n_services = 0;
+        next.n_fills = next.n_only = next.n_notes = next.n_bind_homes = 0;
         next.manifest = next.before = none;
     }
     int r = snaps__set_swap(s, &next);
