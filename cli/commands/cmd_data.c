@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <limits.h>
+#include <unistd.h>
+
 #include "cli/client/open.h"
 #include "cli/output/render.h"
 #include "data.pb-c.h"
+#include "proto/base/mem.h"
 #include "subcommand.h"
 
 static const struct usage ls_usage = {
@@ -76,6 +80,7 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
                     &response);
     if (r) return r;
     const Orlop__DataList *list = response;
+    if (args.n && !list->n_entries) render_message("found no data of app %s", q.app);
     rows.only = quiet ? "Name" : NULL;
     r = rows_print(&rows,
                    render_json_list(list->n_entries, (ProtobufCMessage *const *) list->entries));
@@ -84,9 +89,21 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
                     list->omitted);
 }
 
+/* The inventory has host paths as a Compose file resolves them: absolute, and without a trailing slash. */
+static char *entry_name(const char *name) {
+    char cwd[PATH_MAX];
+    const bool is_relative = *name != '/' && strchr(name, '/') && getcwd(cwd, sizeof cwd);
+    char *full = need(is_relative ? mem_printf("%s/%s", cwd[1] ? cwd : "",
+                                               str_starts(name, "./") ? name + 2 : name)
+                                  : mem_strdup(name));
+    for (size_t len = strlen(full); len > 1 && full[len - 1] == '/';) full[--len] = 0;
+    return full;
+}
+
 static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__DataRemoveRequest q = ORLOP__DATA_REMOVE_REQUEST__INIT;
-    q.name = name;
+    auto_free char *full = entry_name(name);
+    q.name = full;
     q.node = need(arena_strdup(a, *(const char **) ctx));
     int r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &q.base);
     if (!r) puts(name);

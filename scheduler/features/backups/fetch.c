@@ -155,6 +155,17 @@ static void report_download(struct fetch_op *x, const char *node) {
                 q->n_subpaths && *q->subpaths[0] ? q->subpaths[0] : backup_size(bytes, size), node);
 }
 
+/* An incomplete backup has parts from earlier ones. The plan of a restore must show the age of the oldest data. */
+static void report_older_parts(struct fetch_op *x, const Orlop__BackupUpload *u) {
+    for (size_t i = 0; u->backup && u->backup != x->app->backup && i < u->n_parts && i < u->n_names;
+         i++) {
+        op_progress(&x->op.base, "%s: %s is older, from backup %" PRIu64, x->snap.app, u->names[i],
+                    u->backup);
+        if (!u->parts[i]->place->project_file && u->time_unix_ms < x->snap.moment_unix_ms)
+            x->snap.moment_unix_ms = u->time_unix_ms;
+    }
+}
+
 static int download_next(struct operation *op) {
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     Orlop__EntrySnapAdd entry;
@@ -178,6 +189,7 @@ static int download_next(struct operation *op) {
     if (!r) r = op_hold(op, n->name, x->snap.app);
     if (r < 0) return r;
     if (!needed->n_parts) return op_delay(op, 0, download_next);
+    report_older_parts(x, needed);
     report_download(x, n->name);
     return op_call(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD), download_next);
 }
@@ -252,12 +264,6 @@ static int fetch_images(struct operation *op) {
         if (r < 0) return err_set(&op->err, r, "cannot read the saved app");
     }
     if (*q->path) return fetch_requested(op); /* the containers keep their images */
-    for (size_t i = 0; i < x->app->n_uploads; i++) {
-        const Orlop__BackupUpload *u = x->app->uploads[i];
-        for (size_t k = 0; u->backup && u->backup != x->app->backup && k < u->n_names; k++)
-            op_progress(op, "%s: %s is older, from backup %" PRIu64, q->app, u->names[k],
-                        u->backup);
-    }
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {
         const Orlop__Service *def = x->app->manifest->services[i];
         request_image(op, def->image_digest);

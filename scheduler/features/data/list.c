@@ -182,6 +182,8 @@ static int start_listing(struct operation *op) {
     if (!q) return err_say(&op->err, -ENOMEM, "out of memory");
     int r = data_list(&op->sched->state, (struct data_filter){.app = q->app, .node = q->node},
                       &x->data);
+    if (!r && *q->node && !x->data.n && !state_node(&op->sched->state, q->node))
+        return err_say(&op->err, -ENOENT, "no such node: %.64s", q->node);
     orlop__data_list__init(&x->response);
     if (x->data.n > LIST_ENTRIES_MAX)
         x->response.omitted = (uint32_t) (x->data.n - LIST_ENTRIES_MAX);

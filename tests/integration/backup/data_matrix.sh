@@ -74,6 +74,9 @@ do_move() {
 do_prune() {
     expect_empty "pruned volumes" o volume prune -af
     expect_output 1 'app shop uses this data' o data rm "$project/files"
+    expect_output 1 'app shop uses this data' on 1 env -C "$project" orlop data rm ./files/
+    expect_output 5 'no such node: m9' o data ls --node m9
+    expect_output 0 'no data of app shpo' o data ls shpo
 }
 do_update() { V=2 expect_code 0 up; }
 do_down() {
@@ -124,7 +127,11 @@ do_restore_cluster() {
     do_down
     [[ ${kinds[*]} != *mount* ]] || expect_code 0 o data rm "$project/media"
     expect_code 0 rm -r "$test_dir/home2/shop/files"
+    saved_at() { o restore shop bind --from latest --dry-run | grep -o 'saved at.*'; }
+    expect_code 0 saved_at
+    local before=${out##*$'\n'}
     expect_output 1 'files is missing on node m2' o backup run
+    expect "the time of the older copy" "$before" "$(saved_at)"
     expect_code 0 o volume rm shop_data
     expect_code 0 on 1 orlop restore --cluster --force --yes --from 3
     expect_code 0 up
