@@ -142,12 +142,15 @@ case_tenant() {
     tenant() { on 1 orlop --tenant acme "$@"; }
     expect_code 0 o tenant create acme --isolation container
     expect_code 0 tenant -p notes -f - up <<<'{volumes: {data: {}},
-        services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["data:/data"]}}}'
+        services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, environment: [KEY=kept-with-data], volumes: ["data:/data"]}}}'
     expect_code 0 tenant -p notes down
     expect "its entries" "notes_data notes unused 0 B" "$(tenant data ls --format '{{.Name}} {{.App}} {{.State}} {{.Size}}')"
     expect_output 0 '^acme@notes_data$' o data ls -q
     expect_output 5 'no such data' tenant data rm "$project/files"
+    expect_code 0 o backup state "$test_dir/with-data"
     expect_code 0 tenant -p notes down -v
+    expect_code 0 o backup state "$test_dir/without-data"
+    expect "states with its definition" "$test_dir/with-data" "$(grep -l kept-with-data "$test_dir"/with*-data)"
 }
 
 # run_row COMMAND CELL...

@@ -130,6 +130,19 @@ case_cordoned_node() {
     expect_code 0 orlop node activate "$node"
 }
 
+case_global_replica_on_a_cordoned_node() {
+    local node
+    node=$(orlop node ls -q)
+    expect_code 0 orlop -p each -f - up <<<'services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, deploy: {mode: global}}}'
+    expect_code 0 orlop -p each exec -T db touch /saved
+    expect_code 0 orlop snapshot create --name each each
+    expect_code 0 orlop node cordon "$node"
+    expect_code 0 orlop restore each --from each --wait-timeout 120
+    expect_code 0 orlop -p each exec -T db ls /saved
+    expect_code 0 orlop node activate "$node"
+    expect_code 0 orlop -p each down -v
+}
+
 case_backup() {
     local snapshot
     backup_local "$test_dir/repository"
