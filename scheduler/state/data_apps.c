@@ -3,8 +3,7 @@
 
 #include <errno.h>
 
-#include "accepted.h"
-#include "data_list.h"
+#include "proto/base/str.h"
 #include "rows.h"
 #include "shares.h"
 #include "swap_locks.h"
@@ -54,20 +53,11 @@ int data_apps_put(struct state *s, const Orlop__App *app) {
     return -ENOMEM;
 }
 
-static bool has_records(const struct state *s, const char *app) {
+bool data_apps_wants(const struct state *s, const char *app) {
     const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    for (size_t i = 0; s->backups && (e = rows_next(&s->data_records, &i));)
         if (str_eq(e->app, app)) return true;
     return false;
-}
-
-int data_apps_removing(struct state *s, const struct app *a) {
-    if (!s->backups || !has_records(s, a->name)) return 0;
-    struct spec *accepted = accepted_release(a);
-    if (!accepted) return -ENOMEM;
-    int r = accepted->app->n_services ? data_apps_put(s, accepted->app) : 0;
-    spec_unpin(accepted);
-    return r;
 }
 
 void data_apps_prune(struct state *s) {
@@ -81,6 +71,7 @@ void data_apps_prune(struct state *s) {
         const bool has_data =
             row_usage(row)->users || (w && w->phase < ORLOP__SWAP__PHASE__STARTING);
         row_usage(row)->users = 0;
-        if (!has_data || data_deployed_app(s, name)) row_free(map_del(&s->data_apps, name));
+        const struct app *a = state_app(s, name);
+        if (!has_data || (a && !a->removing)) row_free(map_del(&s->data_apps, name));
     }
 }

@@ -13,8 +13,8 @@ const Orlop__App *data_apps_find(const struct state *s, const char *app);
 
 /* Stores APP without the contents of its external secrets and configs, unless the table or its tenant's share is full. */
 must_use int data_apps_put(struct state *s, const Orlop__App *app);
-/* Call after recording the data of A. A definition has secrets, so it is kept only if backups are set up. */
-must_use int data_apps_removing(struct state *s, const struct app *a);
+/* Whether APP has recorded data, and backups are set up. Without them, nothing justifies keeping its secrets. */
+bool data_apps_wants(const struct state *s, const char *app);
 /* Deletes the definitions of apps that are deployed again, or have no data left. */
 void data_apps_prune(struct state *s);
 

@@ -7,7 +7,6 @@
 
 #include "bind_mounts.h"
 #include "data_inventory.h"
-#include "data_mounts.h"
 #include "proto/base/subpath.h"
 #include "rows.h"
 #include "rules.h"

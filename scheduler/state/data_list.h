@@ -4,12 +4,12 @@
 #ifndef ORLOP_SCHEDULER_STATE_DATA_LIST_H
 #define ORLOP_SCHEDULER_STATE_DATA_LIST_H
 
+#include "data_mounts.h"
 #include "locality.h"
 #include "proto/base/str.h"
 
 enum { DATA_KEY_MAX = 4608, DATA_TEXT_MAX = 1024 };
 
-#define DATA_KIND(name) ORLOP__DATA_ENTRY__KIND__##name
 /* In backups, the app that has the volumes of no app. */
 #define DATA_NO_APP "orlop-volumes"
 

@@ -2,6 +2,7 @@
 #include "data_mounts.h"
 
 #include "bind_mounts.h"
+#include "locality.h"
 #include "rules.h"
 #include "swap_locks.h"
 
@@ -35,6 +36,18 @@ bool data_mounts_next(struct data_mount *d) {
         d->node_local = !locality_is_everywhere(d->mount);
     }
     return true;
+}
+
+const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
+    return swaps_last_assigned(rule_container(svc->app->state, svc, slot));
+}
+
+const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
+    char what[LOCALITY_TEXT_MAX];
+    const struct task *t = swaps_placed(svc, slot);
+    const struct spec_service *def = rule_wanted(svc);
+    if (t) return t->node;
+    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 const struct node *data_mount_node(const struct data_mount *d) {

@@ -6,8 +6,9 @@
 #ifndef ORLOP_SCHEDULER_STATE_DATA_MOUNTS_H
 #define ORLOP_SCHEDULER_STATE_DATA_MOUNTS_H
 
-#include "data_list.h"
 #include "volname.h"
+
+#define DATA_KIND(name) ORLOP__DATA_ENTRY__KIND__##name
 
 enum data_omission {
     DATA_INCLUDED,
@@ -43,6 +44,10 @@ const struct node *data_mount_node(const struct data_mount *d);
 /* For DATA_SHARED, *RET_OTHER is another app that uses it. */
 enum data_omission data_mount_omission(const struct data_mount *d, const struct app **ret_other);
 
+/* The task of SLOT whose node has the container's files; NULL: none has had a node. */
+const struct task *swaps_placed(const struct service *svc, uint32_t slot);
+/* The node that has the bind mounts of SLOT; NULL: unknown. */
+const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
 static inline bool data_has_backups_off(const Orlop__Service *def) {
     return def->snapshot && def->snapshot->no_backup;
 }

@@ -123,7 +123,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
     for (size_t i = 0; !r && i < list.n; i++)
         if (outlives_app(list.v[i], a)) r = add_record(s, list.v[i]);
     remove_unneeded_project_files(s, a->name);
-    return r < 0 ? r : data_apps_removing(s, a);
+    return r;
 }
 
 /* --- swaps --- */

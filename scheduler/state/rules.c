@@ -124,7 +124,7 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
     if (!n || n->mode == ORLOP__NODE_MODE__NODE_DRAINING || rule_allows(n, def, NULL) < 0)
         return false;
     if ((n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) || (t && t->node == n)) return true;
-    return t && n->up && swaps_restarts(svc, number) && swaps_placed(svc, number);
+    return t && n->up && swaps_restarts(svc, number) && swaps_last_assigned(t);
 }
 
 static struct wish wish_of_people(const struct service *svc) {

@@ -3,11 +3,9 @@
 
 #include <errno.h>
 
-#include "locality.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "rows.h"
-#include "rules.h"
 
 const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
     return map_len(&s->swaps) ? map_get(&s->swaps, app) : NULL;
@@ -86,18 +84,9 @@ const struct node *snaps_swap_node(const struct state *s, const struct service *
     return NULL;
 }
 
-const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
-    const struct task *t = rule_container(svc->app->state, svc, slot);
+const struct task *swaps_last_assigned(const struct task *t) {
     while (t && !t->node) t = t->older;
     return t && !t->forget ? t : NULL;
-}
-
-const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
-    char what[LOCALITY_TEXT_MAX];
-    const struct task *t = swaps_placed(svc, slot);
-    const struct spec_service *def = rule_wanted(svc);
-    if (t) return t->node;
-    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
 }
 
 bool swaps_restarts(const struct service *svc, uint32_t slot) {
@@ -106,8 +95,8 @@ bool swaps_restarts(const struct service *svc, uint32_t slot) {
     if (s->rules < RULES_RESTORE_CORDONED || !w || !snaps_swap_is_of(w, svc->name)) return false;
     if (w->phase == ORLOP__SWAP__PHASE__STARTING)
         return w->back || w->kind == ORLOP__SWAP__KIND__ROLLBACK;
-    const struct task *t = w->phase == ORLOP__SWAP__PHASE__FAILED ? swaps_placed(svc, slot) : NULL;
-    return t && t->created_ms < w->since_unix_ms;
+    const struct task *t = swaps_last_assigned(state_newest(svc, slot));
+    return w->phase == ORLOP__SWAP__PHASE__FAILED && t && t->created_ms < w->since_unix_ms;
 }
 
 bool swaps_has_anonymous(const struct task *t) {

@@ -50,10 +50,8 @@ bool swaps_has_anonymous(const struct task *t); /* T or a predecessor has anonym
 /* For apply: points the new task T at the files that a swap has prepared for it. */
 must_use int swaps__order(const struct state *s, struct task *t);
 
-/* The task of SLOT whose node has the container's files; NULL: none has had a node. */
-const struct task *swaps_placed(const struct service *svc, uint32_t slot);
-/* The node that has the bind mounts of SLOT; NULL: unknown. */
-const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
+/* T or its last predecessor that has had a node; NULL: there is none, or a user has removed it. */
+const struct task *swaps_last_assigned(const struct task *t);
 /* SLOT is to start again after a restore, or after a swap that was undone or aborted. A cordon must not prevent that. */
 bool swaps_restarts(const struct service *svc, uint32_t slot);
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scheduler/state/apply.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/data_apps.h"
 #include "scheduler/state/data_records.h"
 
 #include <errno.h>
@@ -49,9 +51,19 @@ static bool is_client_write(const Orlop__Entry *e, const Orlop__RequestId **ret_
     return true;
 }
 
+static int keep_definition(struct state *s, const struct app *a) {
+    if (a->removing || !data_apps_wants(s, a->name)) return 0;
+    struct spec *accepted = accepted_release(a);
+    if (!accepted) return -ENOMEM;
+    int r = accepted->app->n_services ? data_apps_put(s, accepted->app) : 0;
+    spec_unpin(accepted);
+    return r;
+}
+
 static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
     int e = apply__may_remove(s, r, why);
     if (!e) e = data_records_app_removing(s, state_app(s, r->app), r->volumes);
+    if (!e && !r->volumes) e = keep_definition(s, state_app(s, r->app));
     if (!e) e = apply__app_remove(s, r, why);
     return e < 0 ? e : STATE_FEATURES_CALL(app_removing, s, r->app, r->volumes);
 }

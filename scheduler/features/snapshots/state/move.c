@@ -9,6 +9,7 @@
 #include "proto/model/shared_ns.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_list.h"
 #include "scheduler/state/data_mounts.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"

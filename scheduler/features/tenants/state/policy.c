@@ -122,7 +122,8 @@ static int check_network_count(const struct state *s, const char *tenant, struct
     struct quota_use use = {0};
     if (*tenant) quota_sum(s, tenant, NULL, &use);
     if (*tenant && use.networks >= quota_networks_max(s->rules))
-        return err_say(why, -EDQUOT, "a tenant has at most %u networks", quota_networks_max(s->rules));
+        return err_say(why, -EDQUOT, "a tenant has at most %u networks",
+                       quota_networks_max(s->rules));
     return 0;
 }
 
