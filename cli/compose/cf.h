@@ -248,6 +248,7 @@ bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq)
 must_use int cf_file_exists(struct compose_project *c, const char *path);
 must_use int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
                            size_t *ret_len);
+bool cf_file_is_executable(struct compose_project *c, const char *path);
 /* Reports an error at AT if the mount source PATH is an uploaded file. */
 void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, const char *path);
 

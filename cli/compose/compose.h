@@ -23,6 +23,7 @@
 struct compose_upload {
     const char *path; /* relative */
     const char *text;
+    bool executable;
 };
 
 struct compose_frozen;

@@ -43,6 +43,13 @@ int cf_file_exists(struct compose_project *c, const char *path) {
     return !cf_is_frozen(c, path) && access(path, F_OK) < 0 ? -errno : 0;
 }
 
+bool cf_file_is_executable(struct compose_project *c, const char *path) {
+    struct stat st;
+    if (!c->sent) return stat(path, &st) == 0 && st.st_mode & S_IXUSR;
+    const struct compose_upload *f = find_sent(c, path);
+    return f && f->executable;
+}
+
 int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
                   size_t *ret_len) {
     if (c->held) return cf_frozen_bytes(c, path, max, ret, ret_len);

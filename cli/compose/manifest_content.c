@@ -4,7 +4,6 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "load.h"
 #include "manifest.h"
@@ -96,9 +95,8 @@ static Orlop__Content *make(struct cf_manifest *m, const char *name, const struc
 
 bool cf_m_config_is_executable(struct cf_manifest *m, const char *name) {
     const char *file = cf_get_str(cf_get(cf_get(m->model, "configs"), name), "file");
-    const char *path = str_empty(file) || m->c->sent ? NULL : cf_path_expand(m->c, file);
-    struct stat st;
-    return path && stat(path, &st) == 0 && st.st_mode & S_IXUSR;
+    const char *path = str_empty(file) ? NULL : cf_path_expand(m->c, file);
+    return path && cf_file_is_executable(m->c, path);
 }
 
 void cf_m_contents(struct cf_manifest *m) {

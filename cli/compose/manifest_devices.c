@@ -46,6 +46,7 @@ static void add_device(struct cf_manifest *m, Orlop__Service *s, const struct cf
     const char *source = cf_m_text(m, cf_get_str(n, "source")),
                *target = cf_m_text(m, cf_get_str(n, "target")),
                *access = cf_get_str(n, "permissions");
+    cf_refuse_sent_path(m->c, n, source);
     if (*source == '/' && *target == '/')
         add_file(m, s, n, source, target, access);
     else if (!cf_is_cdi_device(source))

@@ -8,6 +8,7 @@ static void add_rates(struct cf_manifest *m, Orlop__Resources *r, const struct c
     for (uint32_t i = 0; list && i < list->n; i++) {
         const char *path = cf_get_str(list->items[i], "path");
         const struct cf_node *rate = cf_get(list->items[i], key);
+        cf_refuse_sent_path(m->c, list->items[i], path);
         Orlop__DeviceRate *d = cf_m_alloc(m, sizeof *d);
         orlop__device_rate__init(d);
         d->kind = kind;

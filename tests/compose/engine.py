@@ -4,6 +4,7 @@ import http.client
 import json
 import os
 import re
+import shutil
 import socket
 import subprocess
 import time
@@ -26,6 +27,12 @@ def parse(text):
         name, _, value = re.sub(r"\s+", " ", line + " ").partition(": ")
         facts.setdefault(name, []).append(value.strip())
     return {name: " ".join(sorted(set(values))) for name, values in facts.items()}
+
+
+def check_out(source, target):
+    """As Git does: only regular files, with a new modification time."""
+    if os.path.isfile(source):
+        shutil.copy(source, target)
 
 
 class Engine:
@@ -86,19 +93,40 @@ class Run:
             time.sleep(0.05)
         return False
 
-    def check_http_deploy(self):
-        """Adds a fact, which no recording has, if the HTTP API would replace a container that `up` has created."""
-        if self.engine.name != "orlop" or self.case.keys() & {"up", "env", "before"}:
+    def check_redeploy(self):
+        """Adds facts, which no recording has, if deploying the same project again would change a service."""
+        if self.engine.name != "orlop" or self.case.get("up") is False:
             return
-        files = {name: (self.directory / name).read_text() for name in ("compose.yaml", *self.case.get("files", {}))}
+        checkout = self.directory.with_suffix(".checkout") / self.project
+        shutil.copytree(self.directory, checkout, symlinks=True, copy_function=check_out)
+        if not self.check_http_deploy():
+            checkout = self.directory  # the path of a bind mount is part of the definition
+            for name in self.case.get("files", {}):
+                (checkout / name).touch()
+        output = self.command("env", "-C", checkout, "orlop", "up", "--dry-run").stderr
+        if "DRY-RUN MODE -  Container" not in output:
+            self.lines.append(f"new checkout: {output!r}")
+        self.lines += [f"new checkout: {line}" for line in output.splitlines() if line.endswith(" changed")]
+
+    def check_http_deploy(self):
+        """Returns False if the project mounts its own files, which the HTTP API refuses."""
+        files = {str(path.relative_to(self.directory)): path.read_text(errors="replace") for path in self.directory.rglob("*")
+                 if path.is_file() and path.stat().st_size < 65536}  # larger files are a case's data
+        files[".env"] = files.get(".env", "") + "".join(f"\n{name}='{value}'" for name, value in self.case.get("env", {}).items())
+        executable = [name for name in files if os.access(self.directory / name, os.X_OK)]
+        request = self.directory.with_suffix(".request")
+        request.write_text(json.dumps({"name": self.project, "files": files, "executable": executable, "dry_run": True}))
         result = self.command("curl", "-sS", "--noproxy", "*", "--retry", "8", "--retry-connrefused", "-H", f"Authorization: Bearer {self.engine.token}",
                               "-o", f"../{self.project}.json", "http://127.0.0.1:738/api/v1/deploy",
-                              "-d", json.dumps({"name": self.project, "files": files, "dry_run": True}))
+                              "-d", f"@{request}")
         result.check_returncode()
         response = json.loads(self.directory.with_suffix(".json").read_text())
-        if "error" in response and "uploaded files cannot be mounted" not in response["error"]["message"]:
+        if "error" in response:
+            if "uploaded files cannot be mounted" in response["error"]["message"]:
+                return False
             self.lines.append(f"HTTP deploy: {response}")
         self.lines += [f"HTTP deploy: {c}" for c in response.get("changes", []) if c["text"].endswith(" changed")]
+        return True
 
     def await_serving(self, container):
         """A stop signal is lost until serve.sh has set its traps."""
@@ -147,7 +175,7 @@ class Run:
                 probe = self.compose("exec", "-T", "-e", f"PATIENCE={PATIENCE}", "main", "/probe", self.case.get("inside", ""))
                 self.lines += probe.stdout.splitlines()
             if started:
-                self.check_http_deploy()
+                self.check_redeploy()
                 self.script("after")
                 self.describe()
         finally:

@@ -312,9 +312,11 @@ static void pin_images(struct call *c) {
 static int load_sent(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__DeployRequest *wish = d->wish;
+    const struct strv executable = {.v = wish->executable, .n = wish->n_executable};
     struct compose_upload *sent = need(arena_alloc(&c->arena, (wish->n_files + 1) * sizeof *sent));
     for (size_t i = 0; i < wish->n_files; i++)
-        sent[i] = (struct compose_upload){wish->files[i]->key, wish->files[i]->value};
+        sent[i] = (struct compose_upload){wish->files[i]->key, wish->files[i]->value,
+                                          strv_has(&executable, wish->files[i]->key)};
     const struct compose_options o = {.sent = sent,
                                       .n_sent = wish->n_files,
                                       .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,
@@ -384,7 +386,8 @@ static void end_deploying(struct call *c) {
 void deploy_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     const Orlop__DeployRequest *wish = (void *) request;
     (void) what;
-    if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins > DEPLOY_FILES_MAX) {
+    if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins + wish->n_executable >
+        DEPLOY_FILES_MAX) {
         reply_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",
                      DEPLOY_FILES_MAX);
         return;

@@ -182,7 +182,8 @@ static void test_a_file_full_of_nodes_is_refused(void **state) {
 
 /* TEXT is compose.yaml, OTHER the file "o"; both are freed. */
 static void assert_sent_refused(char *text, char *other, unsigned time_ms, const char *kind) {
-    const struct compose_upload sent[] = {{"compose.yaml", text}, {"o", other ? other : ""}};
+    const struct compose_upload sent[] = {{"compose.yaml", text, false},
+                                          {"o", other ? other : "", false}};
     const struct compose_options o = {
         .sent = sent, .n_sent = 2, .project_name = "t", .time_ms = time_ms};
     struct compose_project *p;
@@ -264,7 +265,7 @@ static void test_many_mounts_have_their_time(void **state) {
     enum { N = 200 };
     char *text =
         numbered("services: {s: {image: i, volumes: [", "/run/docker.sock:/", ":ro,", N, "]}}\n");
-    const struct compose_upload sent = {"compose.yaml", text};
+    const struct compose_upload sent = {"compose.yaml", text, false};
     const struct compose_options o = {
         .sent = &sent, .n_sent = 1, .project_name = "t", .time_ms = 10 * 60 * 1000};
     struct compose_project *p;
