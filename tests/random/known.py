@@ -12,14 +12,7 @@ class Known:
     patterns: list[str]
 
 
-KNOWN = [
-    Known("network-split", "a network change cuts the old web replicas off from the database",
-          ["outage|false-health|failed-request route|port network-change web-needs-db"]),
-    Known("canary-alone", "an accepted replica that is lost beside its canary is not replaced, so the canary serves the published port",
-          ["canary-exposed port staged failure"]),
-    Known("move-rejected", "a canary that was rejected seconds ago can serve the published port while its service moves",
-          ["rejected-release port after-rejection canary move"]),
-]
+KNOWN: list[Known] = []
 
 
 def matches(pattern: str, violation: Violation) -> bool:
