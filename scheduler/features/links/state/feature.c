@@ -36,8 +36,9 @@ static void resend_endpoints(struct state *s) {
 static int apply_links(struct state *s, const Orlop__Entry *e, struct buf *response,
                        struct err *why) {
     (void) response;
-    if (e->what_case != ORLOP__ENTRY__WHAT_BLOCKED_LINKS || s->rules < RULES_BLOCKED_LINKS)
-        return ENTRY_NOT_HANDLED;
+    if (e->what_case != ORLOP__ENTRY__WHAT_BLOCKED_LINKS) return ENTRY_NOT_HANDLED;
+    if (s->rules < RULES_BLOCKED_LINKS)
+        return err_say(why, -ENOTSUP, "not every scheduler supports blocked links yet");
     int r = set_links(s, e->blocked_links, why);
     if (!r) resend_endpoints(s);
     return r;
