@@ -128,9 +128,9 @@ laptop sh -ec 'git init -q -b main repo; cd repo; mkdir sub; ln -s / outside
     commit tag; git tag v1; commit head' || fail git
 echo "services: {a: {image: git, build: 'file://$PWD/repo#v1:sub'}}" >git.yaml
 expect_code 0 laptop orlop -f git.yaml build
-expect_match "a tag" "from=tag" "$out"
+expect "a tag" tag "$(laptop orlop image inspect -f '{{.Config.Labels.from}}' git)"
 expect_code 0 laptop orlop build -t git -f sub/Dockerfile "file://$PWD/repo#$(laptop git -C repo rev-parse --short HEAD)"
-expect_match "a commit" "from=head" "$out"
+expect "a commit" head "$(laptop orlop image inspect -f '{{.Config.Labels.from}}' git)"
 for fragment in 'none|cannot fetch none' 'main:outside|has no directory' '--help|invalid Git reference'; do
     expect_code 1 laptop orlop build -t git "file://$PWD/repo#${fragment%|*}"
     expect_match "$fragment" "${fragment#*|}" "$out"

@@ -77,7 +77,7 @@ case_sustained_errors() {
     expect_output 9 "failing.test: revision 1 responds with 5xx" on 1 orlop status
     expect_output 0 "revision 1 responds with 5xx" on 1 orlop why failing
     expect_code 0 on 1 orlop stop failing
-    expect "after the stop" "" "$(problems | grep -o route.errors)"
+    expect_absent "after the stop" route.errors problems
 }
 
 case_server_without_ipv6() {

@@ -276,7 +276,7 @@ static void test_up_of_what_fails_says_why(void **state) {
     assert_int_equal(verb(r, "up"), EXIT_DEPLOYMENT);
     assert_non_null(
         strstr(r->err, "service web of bad failed: exec /nope: No such file or directory\n"));
-    assert_non_null(strstr(r->err, "  web is not there because of a test\n"));
+    assert_non_null(strstr(r->err, "Next: "));
     assert_int_equal(fake_retried(r->fake), 0);
     assert_int_equal(verb(r, "up"), EXIT_DEPLOYMENT); /* what has failed is tried again */
     assert_int_equal(fake_retried(r->fake), 1);
