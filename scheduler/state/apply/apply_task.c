@@ -18,7 +18,6 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
-#include "scheduler/state/release_settings.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
@@ -488,10 +487,7 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
     int may = was_back ? 1 : may_go_back(s, svc, c);
     if (may < 0) return may;
     if (!may) {
-        if (s->rules >= RULES_ACCEPTED)
-            svc->update.unrunnable = svc->update.good;
-        else
-            spec_unref(svc->update.good);
+        spec_unref(svc->update.good);
         svc->update.good = NULL;
         phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
     }
@@ -531,8 +527,7 @@ static int set_blocked(struct state *s, struct service *svc, bool blocked, struc
 static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
                                       struct update_count *c) {
     const struct service *failed = map_get(&svc->app->services, peer);
-    if (failed && (network_change_reverts(svc) ||
-                   (rule_is_oneshot(failed) && release_settings_changed(svc)))) {
+    if (failed && network_change_reverts(svc)) {
         snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
         return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     }
@@ -548,9 +543,8 @@ static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phas
         update_end(svc);
         if (svc->app->spec->has_jobs) accepted__settle(svc->app);
     } else {
-        r = apply__revert_release(svc, c->reason, sizeof c->reason);
+        r = apply__revert_network_change(s, svc, c->reason);
         if (r) return r < 0 ? r : 0;
-        if (phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) svc->update.first_revision = 0;
         r = enter_phase(s, svc, phase, c);
         if (!r && *c->reason) r = update_set_reason(svc, c->reason);
     }
@@ -578,8 +572,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
         rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
         return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
-    r = network_change_check_revert(svc, why);
-    return r < 0 ? r : step_to(s, svc, e->phase, &c);
+    return step_to(s, svc, e->phase, &c);
 }
 
 int apply__update_revert(struct state *s, struct service *svc, const char *reason) {
