@@ -13,6 +13,10 @@ class Known:
 
 
 KNOWN = [
+    Known("canary-blocked-link", "a proxy keeps trying a canary replica behind a blocked link, which delays requests",
+          ["outage route staged data-partition"]),
+    Known("deploy-during-outage", "a service without a healthy replica accepts a release at once, and keeps it when the rest is reverted",
+          ["rejected-release route|port failure after-bad-migration network-revert"]),
     Known("network-split", "a network change cuts the old web replicas off from the database",
           ["outage|false-health|failed-request route|port network-change web-needs-db"]),
     Known("canary-alone", "an accepted replica that is lost beside its canary is not replaced, so the canary serves the published port",
