@@ -193,6 +193,7 @@ struct round {
     struct node_call *calls[FANOUT_CONCURRENCY];
     bool has_timeouts;
     char silent[CHECK_NAME_MAX + 1]; /* a node that timed out */
+    const char *missed;              /* a node that is up, but had no session when its turn came */
     struct err left_out; /* what a plain node has failed with, where that fails nobody else */
     struct part *parts;  /* they come last, when it is known what fits */
     size_t n_parts;
@@ -261,23 +262,21 @@ static void note_error_of(struct round *r, const char *node, const struct err *e
     r->left_out = named;
 }
 
-/* A node that was not asked, and is not known to be lost: after a restart they come one by one. */
-static const struct node *is_awaited(const struct sched *s) {
-    void *value;
-    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
-        if (n->up && !agents_conn(s->agents, n->name)) return n;
-    }
-    return NULL;
+/* Recorded at once, because the node can reconnect before the other nodes have responded. */
+static int note_missed(struct round *r, const char *node) {
+    const struct node *n = state_node(&r->sched->state, node);
+    if (!r->all || r->missed || !n || !n->up) return 0;
+    r->missed = arena_strdup(&r->arena, node);
+    return r->missed ? 0 : err_say(&r->err, -ENOMEM, "out of memory");
 }
 
 /* Who asks for an image would pull it, maybe a newer one, although a node has it. */
-static void wait_for_others(struct round *r) {
-    const struct node *n = r->all && is_absent(r->err.code) ? is_awaited(r->sched) : NULL;
-    if (n)
-        (void) err_say(&r->err, -EAGAIN,
-                       "not found on any connected node, and %s has not reconnected yet; retry",
-                       n->name);
+static bool wait_for_others(struct round *r) {
+    if (!r->missed || r->answers || (r->err.code && !is_absent(r->err.code))) return false;
+    (void) err_say(&r->err, -EAGAIN,
+                   "not found on any connected node, and %s has not reconnected yet; retry",
+                   r->missed);
+    return true;
 }
 
 /* Whether that one has it is not known. */
@@ -342,7 +341,7 @@ static void answer(struct round *r, struct bus_stream *client) {
     tell_silent(r);
     bool failed = r->err.code && (!is_absent(r->err.code) || !r->answers);
     bool absent = failed && is_absent(r->err.code);
-    if (failed) wait_for_others(r);
+    if (wait_for_others(r)) failed = true;
     if (absent && r->kind->nobody && r->kind->nobody(r->sched, client, r->req, &r->err)) return;
     int e = !failed && r->kind->finish ? r->kind->finish(r->sched, &r->arena, r->sum) : 0;
     if (!failed && e >= 0 && r->kind->mark) e = r->kind->mark(r->sched, r->sum);
@@ -358,10 +357,14 @@ static void serve(struct round *r) {
     struct bus_stream *client = r->client;
     r->client = NULL;
     bus_stream_accept(client, &nobody, NULL);
-    if (r->then)
-        r->then(r->ctx, client, &(struct fanout_result){r->by, r->sum, r->err});
-    else
+    if (!r->then) {
         answer(r, client);
+    } else if (r->kind->first && wait_for_others(r)) {
+        bus_fail(client, r->err.code, "%s", r->err.text);
+        r->then(r->ctx, NULL, &(struct fanout_result){0});
+    } else {
+        r->then(r->ctx, client, &(struct fanout_result){r->by, r->sum, r->err});
+    }
 }
 
 /* Tried apart: what it took of the round's memory would be missing for the others. 0: it cannot be read. */
@@ -443,6 +446,10 @@ static bool is_quick(const struct round *r) {
 /* A timeout of a quick method counts as a disconnection. For a slow one, the client must learn that
  * the work may not be done. */
 static void take_error(struct round *r, const struct node_call *call, const struct err *err) {
+    /* A worker node could respond with ECONNRESET for ever, and so block all pulls. */
+    if (!agents_conn(r->sched->agents, call->node) ||
+        (err->code == -ECONNRESET && !is_untrusted(r, call->node)))
+        (void) note_missed(r, call->node);
     if (call->timed_out && is_quick(r)) {
         snprintf(r->silent, sizeof r->silent, "%s", call->node);
     } else if (err->code == -ENOENT && r->kind->lacks &&
@@ -482,7 +489,9 @@ static bool call_next_node(void *ctx, struct node_call **handle) {
     int e = node_call_start(r->sched, node, r->method, r->req, &ops, r, handle);
     if (e == 0 && r->has_timeouts && (is_quick(r) || is_untrusted(r, node)))
         node_call_set_timeout(r->sched, *handle, is_quick(r) ? FANOUT_QUICK_MS : FANOUT_SLOW_MS);
-    if (e < 0 && e != -ENOTCONN)
+    if (e == -ENOTCONN)
+        (void) note_missed(r, node);
+    else if (e < 0)
         note_error_of(r, node,
                       &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
                                     .text = "the request cannot be sent to the node"});
@@ -509,8 +518,11 @@ static int list_nodes(struct round *r, const char *only, const char *here) {
     if (here) r->nodes[r->n++] = arena_strdup(&r->arena, here);
     for (size_t i = 0; !only && map_next(&r->sched->state.nodes, &i, NULL, &value);) {
         const char *name = ((const struct node *) value)->name;
-        if ((here && str_eq(name, here)) || !agents_conn(r->sched->agents, name)) continue;
-        r->nodes[r->n++] = arena_strdup(&r->arena, name);
+        if (here && str_eq(name, here)) continue;
+        if (agents_conn(r->sched->agents, name))
+            r->nodes[r->n++] = arena_strdup(&r->arena, name);
+        else if (note_missed(r, name) < 0)
+            return -ENOMEM;
     }
     for (size_t i = 0; i < r->n; i++)
         if (!r->nodes[i]) return -ENOMEM;

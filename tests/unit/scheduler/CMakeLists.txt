@@ -100,7 +100,7 @@ target_link_libraries(orlop_test_members PUBLIC orlop_options orlop_test_options
 foreach(name test_lockout test_insistent)
   orlop_unit_test(${name} SOURCES ${name}.c lockout_rig.c LIBS orlop_test_members)
 endforeach()
-foreach(name test_taken_node test_taken_images test_taken_lists)
+foreach(name test_taken_node test_taken_images test_taken_lists test_reconnect)
   orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_test_members)
 endforeach()
 foreach(name test_cluster orlop_test_members)
