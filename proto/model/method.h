@@ -14,6 +14,7 @@
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
 #include "problems.pb-c.h"
+#include "programs.pb-c.h"
 #include "rpc.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
