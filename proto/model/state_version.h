@@ -47,6 +47,7 @@ enum {
     RULES_TENANT_NETWORKS = 9,  /* a tenant may have 128 networks instead of 64 */
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
     RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
+    RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */
     RULES_NEWEST = 9,
 };
 
