@@ -9,7 +9,6 @@
 #include "proto/base/mem.h"
 #include "proto/model/revision.h"
 #include "scheduler/state/app_history.h"
-#include "scheduler/state/update.h"
 
 static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
                                   const char *name) {
@@ -28,25 +27,11 @@ static void respond(struct bus_stream *stream, const struct arena *arena,
         bus_fail(stream, -ENOMEM, "out of memory");
 }
 
-/* The revision that served before an unfinished update, or else the newest that differs and did not fail. */
-static uint64_t rollback_target(const struct app *a, struct arena *arena) {
-    uint64_t good = a->spec->revision;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct spec *p = ((const struct service *) value)->update.good;
-        if (p && p->revision < good) good = p->revision;
-    }
-    if (good != a->spec->revision) return good;
-    for (size_t i = 0, failed; i < a->n_history; i++)
-        if (app_history_failures(a, a->history[i], true, arena, &failed) && !failed &&
-            revisions_differ(a->spec->app, a->history[i]->app, NULL, 0))
-            return a->history[i]->revision;
-    return 0;
-}
-
 static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__RevisionInfo *m) {
-    static char causes[][sizeof "rollback"] = {
-        [SPEC_ROLLBACK] = "rollback", [SPEC_RESTORE] = "restore", [SPEC_REVERT] = "revert"};
+    static char causes[][sizeof "rollback"] = {[SPEC_ROLLBACK] = "rollback",
+                                               [SPEC_RESTORE] = "restore",
+                                               [SPEC_REVERT] = "revert",
+                                               [SPEC_REVERT_SETTINGS] = "revert"};
     m->cause = causes[p->cause];
     auto_free char *changes = mem_printf("%s: %s", m->cause, m->changes);
     m->changes = changes ? arena_strdup(arena, changes) : NULL;
@@ -75,7 +60,8 @@ void api__app_history(struct sched *s, struct bus_stream *stream, const Protobuf
     if (!a) return;
     Orlop__AppHistory m = ORLOP__APP_HISTORY__INIT;
     SCOPED_ARENA(arena, API_BUDGET_BYTES);
-    m.rollback_revision = rollback_target(a, &arena);
+    const struct spec *target = app_history_rollback_target(a);
+    m.rollback_revision = target ? target->revision : 0;
     respond(stream, &arena, list_revisions(a, &arena, &m) ? &m.base : NULL);
 }
 

@@ -51,7 +51,7 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
         if (a->history[i]->revision == written) mine = a->history[i];
     if (!mine || same_service(mine, a->spec, svc->name)) return 0;
     for (size_t i = 0; same_service(a->history[i], a->spec, svc->name); i++) first = a->history[i];
-    return first->revision;
+    return first->cause == SPEC_REVERT_SETTINGS ? 0 : first->revision;
 }
 
 static void add_blockers(struct look *l, const struct service *svc, Orlop__ServiceStatus *s) {

@@ -190,14 +190,26 @@ static enum gate across_releases(enum gate g, enum standing standing, const stru
     return GATE_WAITS;
 }
 
+/* With the default back-off this takes more than a minute, in which a database can start. */
+enum { MIGRATION_RESTARTS_MAX = 10 };
+
+static bool restarts_endlessly(const struct task *t) {
+    const Orlop__RestartPolicy *policy = t ? t->def->def->restart : NULL;
+    return t &&
+           (t->tries >= MIGRATION_RESTARTS_MAX ||
+            (t->status.restarts >= MIGRATION_RESTARTS_MAX && !(policy && policy->max_attempts)));
+}
+
 const struct service *gate_failed_dependency(struct gate_memo *m, const struct service *svc,
                                              const struct spec_service *def) {
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];
         const struct service *d = map_get(&svc->app->services, dep->service);
         const struct spec_service *wanted = d && !dep->optional ? rule_wanted(d) : NULL;
-        if (wanted && is_active(m, d, wanted) &&
-            check_one(m, d->app->state, d, wanted, dep, NULL) == GATE_NEVER)
+        if (!wanted || !is_active(m, d, wanted)) continue;
+        const enum gate g = check_one(m, d->app->state, d, wanted, dep, NULL);
+        if (g == GATE_NEVER || (g == GATE_WAITS && wanted->awaited &&
+                                restarts_endlessly(look(m, d->app->state, d).newest)))
             return d;
     }
     return NULL;

@@ -18,6 +18,7 @@
 #include "preempt.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/network_change.h"
+#include "scheduler/state/release_settings.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
@@ -62,13 +63,20 @@ static bool revert_with(struct work *w, const struct service *failed) {
     return true;
 }
 
+/* An update usually waits for a failed dependency. It fails too if the release has already changed the running app. */
+static const struct service *rejecting_dependency(struct work *w) {
+    const struct service *svc = w->svc;
+    const bool splits = network_change_reverts(svc);
+    if (!splits && !svc->update.fallback) return NULL;
+    const struct service *d = gate_failed_dependency(&w->p->gates, svc, update_target(svc));
+    return d && (splits || (rule_is_oneshot(d) && release_settings_changed(svc))) ? d : NULL;
+}
+
 bool plan__update_step(struct work *w) {
+    if (network_change_check_revert(w->svc, NULL) < 0) return false;
     bool follows = release_has_follower(w->release, w->svc);
     if (follows && w->release->failed) return revert_with(w, w->release->failed);
-    const struct service *dependency =
-        network_change_reverts(w->svc)
-            ? gate_failed_dependency(&w->p->gates, w->svc, update_target(w->svc))
-            : NULL;
+    const struct service *dependency = rejecting_dependency(w);
     if (dependency) return revert_with(w, dependency);
     if (may_resume(w)) return set_blocked(w, false);
     if (!update_is_under_way(w->svc)) return false;
@@ -78,6 +86,7 @@ bool plan__update_step(struct work *w) {
     Orlop__UpdatePhase next = update_next(w->svc, &c);
     if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && canary_is_stopped(w->svc)) return false;
     plan__update(w->p, w->svc, next, NULL);
     return true;
 }
@@ -173,13 +182,23 @@ static uint64_t *away_of(struct work *w) {
     return &w->away;
 }
 
+/* An accepted replica that is not ready stays if the canary runs elsewhere, or if it is new and has not failed. */
+static bool may_finish_starting(const struct task *t, bool has_canary) {
+    return canary_keeps(t) &&
+           (has_canary || (t->generation == t->service->generation && !t->status.failures &&
+                           t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY));
+}
+
 /* True: some are to be replaced that serve. */
 static bool look_at_slots(struct work *w) {
-    /* Once the canary runs, accepted replicas that are not ready are left to start or restart. */
-    const bool has_canary = canary_is_active(w->svc) && canary_count(w->svc);
+    const bool staged = canary_is_active(w->svc), has_canary = staged && canary_count(w->svc);
     bool victims = false;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         struct slot *x = &w->slots[slot];
+        if (staged && x->newest && canary_must_restart(x->newest)) {
+            if (rule_desires(&w->wish, slot)) plan__drain(w->p, x->newest);
+            continue;
+        }
         if (x->idle) continue;
         const struct task *t = victim(w, x);
         if (!rule_desires(&w->wish, slot)) continue;
@@ -191,7 +210,7 @@ static bool look_at_slots(struct work *w) {
         } else if (t && rule_ready(t)) {
             x->victim = t;
         } else if (t && (rule_displaced(t) ||
-                         (w->gate == GATE_OPEN && !(has_canary && canary_keeps(t))))) {
+                         (w->gate == GATE_OPEN && !may_finish_starting(t, has_canary)))) {
             plan__drain(w->p, t);
         }
         victims = victims || x->victim;
@@ -222,7 +241,7 @@ static void fail_update(struct work *w, const char *why) {
 /* What runs stays as it is, and the update has failed, if that lasts. */
 static void no_place(struct work *w, const char *why) {
     int64_t settled = update_is_under_way(w->svc) ? settled_ms(w->svc) : INT64_MAX;
-    if (settled == INT64_MAX) return;
+    if (settled == INT64_MAX || network_change_check_revert(w->svc, NULL) < 0) return;
     if (w->p->now_ms < settled + PLAN_PLACE_MS) {
         plan__wake(w->p, settled + PLAN_PLACE_MS);
         return;

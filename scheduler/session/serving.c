@@ -23,7 +23,8 @@ bool serving_leaves(const struct serving *v, const struct task *t) {
            (t->status.state == ORLOP__TASK_STATE__RUNNING ||
             t->status.state == ORLOP__TASK_STATE__STOPPING) &&
            (t->status.health == ORLOP__HEALTH__HEALTH_NONE ||
-            t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY);
+            t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY) &&
+           !canary_is_unproven(t) && (!t->def->failed || rule_current(t));
 }
 
 /* Its node looks whether somebody listens on them. */
@@ -67,6 +68,7 @@ static bool can_stand_in(const struct task *t, const struct task *o) {
 /* A canary gets only its share of the routes' requests, also where no accepted replica is left in its own slot. */
 static bool yields_to_accepted(const struct serving *v, const struct task *t, uint32_t network) {
     if (!canary_is_unproven(t)) return false;
+    if (t->service->held || canary_lost_partner(t)) return true;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
         if (could_take(v, o, network) && !canary_is_unproven(o) && can_stand_in(t, o)) return true;

@@ -7,34 +7,23 @@
  *   scheduled job             when the app's updates and the job's own migrations have succeeded
  *   any other service         at once, because it has nothing to fall back to
  *
+ * Replica counts, routes and the set of services follow the updates of their release (release_settings.h).
  * Code that runs, copies or saves a service outside a rollout gets its definition here. */
 #ifndef ORLOP_SCHEDULER_STATE_ACCEPTED_H
 #define ORLOP_SCHEDULER_STATE_ACCEPTED_H
 
-#include "state.h"
-
-/* accepted_spec_of() for the runs of a job, which may still have the update of the service that it was before. */
-static inline struct spec *accepted_job_spec(const struct service *job) {
-    return job->acceptance.spec ? job->acceptance.spec : state_newest_spec(job);
-}
-
-/* The revision with SVC's accepted definition. It lacks SVC if the candidate adds that. */
-static inline struct spec *accepted_spec_of(const struct service *svc) {
-    return svc->update.good ? svc->update.good : accepted_job_spec(svc);
-}
-
-static inline bool accepted_has_candidate(const struct service *svc) {
-    return svc->update.good || svc->acceptance.spec;
-}
+#include "accepted_spec.h"
 
 /* The accepted definition of a scheduled job; NULL if it has none yet. */
 const struct spec_service *accepted_job(const struct service *job);
 
-/* All accepted definitions of A as one revision, with the current replica counts. Its number is that of its oldest part.
- * If the parts contradict each other, this is the newest revision. Call spec_unpin(). NULL: out of memory. */
+/* All accepted definitions and settings of A as one revision. Its number is that of its oldest part, which also decides
+ * on ports, addresses and dependencies if the parts contradict each other. Call spec_unpin(). NULL: out of memory. */
 struct spec *accepted_release(const struct app *a);
-/* The same as a shallow manifest in ARENA. With NETWORKS (may be NULL), the services use that revision's networks.
- * -EINVAL: the parts contradict each other. -ENOMEM. */
+/* Whether even that gave no valid app, so that RELEASE is the last revision that was accepted as a whole. */
+bool accepted_is_older_revision(const struct app *a, const struct spec *release);
+/* The accepted release as a shallow manifest in ARENA. With NETWORKS (may be NULL), the services use that revision's networks.
+ * -EINVAL: the parts form no valid app. -ENOMEM. */
 must_use int accepted_manifest(const struct app *a, const struct spec *networks,
                                struct arena *arena, Orlop__App *ret);
 

@@ -3,47 +3,26 @@
 #include <errno.h>
 
 #include "accepted.h"
+#include "app_history.h"
 #include "proto/validate/check.h"
+#include "release_settings.h"
 #include "rules.h"
 
-/* Borrowed messages by name. An entry that is replaced keeps its position. */
-struct parts {
-    struct map services, networks, volumes, secrets, configs;
-    bool no_memory;
-};
-
-static void put(struct parts *x, struct map *to, const char *name, const void *message) {
-    if (message && map_set(to, name, (void *) (uintptr_t) message) < 0) x->no_memory = true;
-}
-
-static void put_networks(struct parts *x, const Orlop__App *app) {
-    for (size_t i = 0; i < app->n_networks; i++)
-        put(x, &x->networks, app->networks[i]->key, app->networks[i]);
-}
-
-static void put_definitions(struct parts *x, const Orlop__App *app) {
-    put_networks(x, app);
-    for (size_t i = 0; i < app->n_volumes; i++)
-        put(x, &x->volumes, app->volumes[i]->key, app->volumes[i]);
-    for (size_t i = 0; i < app->n_secrets; i++)
-        put(x, &x->secrets, app->secrets[i]->name, app->secrets[i]);
-    for (size_t i = 0; i < app->n_configs; i++)
-        put(x, &x->configs, app->configs[i]->name, app->configs[i]);
-}
-
-static void put_attachments(struct parts *x, const struct spec *p, const Orlop__Service *def) {
+static void put_attachments(struct draft *x, const struct spec *p, const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_networks; i++)
-        put(x, &x->networks, def->networks[i]->network, spec_network(p, def->networks[i]->network));
+        draft_put(x, &x->networks, def->networks[i]->network,
+                  spec_network(p, def->networks[i]->network));
     for (size_t i = 0; i < def->n_mounts; i++)
         if (def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
-            put(x, &x->volumes, def->mounts[i]->source, spec_volume(p, def->mounts[i]->source));
+            draft_put(x, &x->volumes, def->mounts[i]->source,
+                      spec_volume(p, def->mounts[i]->source));
 }
 
-static void put_contents(struct parts *x, const struct spec *p, const Orlop__Service *def) {
+static void put_contents(struct draft *x, const struct spec *p, const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_secrets; i++)
-        put(x, &x->secrets, def->secrets[i]->source, spec_secret(p, def->secrets[i]->source));
+        draft_put(x, &x->secrets, def->secrets[i]->source, spec_secret(p, def->secrets[i]->source));
     for (size_t i = 0; i < def->n_configs; i++)
-        put(x, &x->configs, def->configs[i]->source, spec_config(p, def->configs[i]->source));
+        draft_put(x, &x->configs, def->configs[i]->source, spec_config(p, def->configs[i]->source));
 }
 
 /* The candidate adds SVC, which still waits for the candidate's migration. */
@@ -57,15 +36,18 @@ static bool is_added_and_waiting(const struct service *svc, const Orlop__Service
     return false;
 }
 
-static void put_service(struct parts *x, const struct service *svc, const Orlop__Service *newest,
-                        struct arena *arena) {
+/* Replaces NEWEST in X with the accepted definition of SVC. */
+static void put_accepted(struct draft *x, const struct service *svc, const Orlop__Service *newest) {
     const struct spec *p = accepted_spec_of(svc);
     const struct spec_service *accepted = spec_find(p, svc->name);
-    if (!accepted || is_added_and_waiting(svc, accepted->def)) return;
-    Orlop__Service *def = arena_copy(arena, &accepted->def->base);
-    put(x, &x->services, svc->name, def);
-    x->no_memory |= !def;
-    if (!def || !accepted_has_candidate(svc)) return;
+    if (!accepted || is_added_and_waiting(svc, accepted->def)) {
+        map_del(&x->services, svc->name);
+        return;
+    }
+    Orlop__Service *def = accepted_has_candidate(svc) ? draft_put_service(x, accepted->def) : NULL;
+    if (!def) return;
+    draft_add_definitions(x, p->app);
+    draft_claim_routes(x, def);
     put_attachments(x, p, def);
     put_contents(x, p, def);
     /* `scale` changes only the newest revision. */
@@ -76,69 +58,98 @@ static void put_service(struct parts *x, const struct service *svc, const Orlop_
 
 /* Where two parts define a name differently, the candidate's secret or config may be what failed, so the older one is
  * used. But a service that has moved to the candidate's volume or network has its data and address there. */
-static void put_services(struct parts *x, const struct app *a, struct arena *arena) {
+static void put_services(struct draft *x, const struct app *a) {
     const Orlop__App *newest = a->spec->app;
     for (size_t i = 0; i < newest->n_services; i++) {
         const struct service *svc = map_get(&a->services, newest->services[i]->name);
-        if (svc) put_service(x, svc, newest->services[i], arena);
+        const Orlop__Service *def = map_get(&x->services, newest->services[i]->name);
+        if (svc && def) put_accepted(x, svc, def);
     }
-    const char *name;
-    void *def;
-    for (size_t i = 0; map_next(&x->services, &i, &name, &def);)
-        if (!accepted_has_candidate(map_get(&a->services, name))) put_attachments(x, a->spec, def);
+    for (size_t i = 0; i < newest->n_services; i++) {
+        const struct service *svc = map_get(&a->services, newest->services[i]->name);
+        if (svc && map_get(&x->services, svc->name) && !accepted_has_candidate(svc))
+            put_attachments(x, a->spec, newest->services[i]);
+    }
 }
 
-static void relink(const struct parts *x, Orlop__Service *def, const struct spec *networks) {
-    const struct spec_service *then = networks ? spec_find(networks, def->name) : NULL;
-    if (then) {
-        def->networks = then->def->networks;
-        def->n_networks = then->def->n_networks;
-    }
-    for (size_t i = 0; i < def->n_depends_on; i++)
-        if (!map_get(&x->services, def->depends_on[i]->service))
-            def->depends_on[i]->optional = true;
+static struct spec *oldest_part(const struct app *a) {
+    struct spec *oldest = a->spec;
+    void *svc;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
+        if (accepted_has_candidate(svc) && accepted_spec_of(svc)->revision < oldest->revision)
+            oldest = accepted_spec_of(svc);
+    return oldest;
 }
 
-/* Moves the values of M into an array in ARENA. */
-static void *take_values(struct map *m, struct arena *arena, size_t *ret_n) {
-    void **values = arena_alloc(arena, (map_len(m) + 1) * sizeof *values);
-    *ret_n = 0;
-    for (size_t i = 0; values && map_next(m, &i, NULL, &values[*ret_n]);) ++*ret_n;
-    map_fini(m);
-    return values;
+static bool collides_in(const Orlop__App *app, const Orlop__Service *def) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i] != def && draft_services_collide(def, app->services[i])) return true;
+    return false;
+}
+
+/* Takes what relates services to each other from the one revision P, in which it is consistent. */
+static void relate_as(struct draft *x, const struct spec *p) {
+    static char none[] = "";
+    void *value;
+    draft_use_networks(x, p);
+    for (size_t i = 0; map_next(&x->services, &i, NULL, &value);) {
+        Orlop__Service *def = value;
+        const struct spec_service *found = spec_find(p, def->name);
+        const Orlop__Service *then = found ? arena_copy(x->arena, &found->def->base) : NULL;
+        if (then) {
+            def->ports = then->ports;
+            def->n_ports = then->n_ports;
+            def->depends_on = then->depends_on;
+            def->n_depends_on = then->n_depends_on;
+            def->container_name = then->container_name;
+        } else if (!found && collides_in(p->app, def)) {
+            def->n_ports = 0;
+            def->container_name = none;
+            for (size_t k = 0; k < def->n_networks; k++)
+                def->networks[k]->ipv4_address = def->networks[k]->ipv6_address = none;
+        }
+    }
+}
+
+/* NETWORKS and RELATIONS may be NULL. */
+static int combine(const struct app *a, const struct spec *networks, const struct spec *relations,
+                   struct arena *arena, Orlop__App *ret) {
+    struct draft x;
+    draft_init(&x, a->spec->app, arena);
+    release_settings_undo(&x, a, NULL);
+    put_services(&x, a);
+    if (relations) relate_as(&x, relations);
+    if (networks) draft_use_networks(&x, networks);
+    int r = draft_finish(&x, ret);
+    for (size_t i = 0; !r && !relations && i < ret->n_services; i++)
+        if (collides_in(ret, ret->services[i])) r = -EINVAL;
+    return r < 0 ? r : check_app_stored(ret, NULL);
 }
 
 int accepted_manifest(const struct app *a, const struct spec *networks, struct arena *arena,
                       Orlop__App *ret) {
-    struct parts x = {0};
-    void *def;
-    put_definitions(&x, a->spec->app);
-    put_services(&x, a, arena);
-    if (networks) put_networks(&x, networks->app);
-    for (size_t i = 0; map_next(&x.services, &i, NULL, &def);) relink(&x, def, networks);
-    *ret = *a->spec->app;
-    ret->services = take_values(&x.services, arena, &ret->n_services);
-    ret->networks = take_values(&x.networks, arena, &ret->n_networks);
-    ret->volumes = take_values(&x.volumes, arena, &ret->n_volumes);
-    ret->secrets = take_values(&x.secrets, arena, &ret->n_secrets);
-    ret->configs = take_values(&x.configs, arena, &ret->n_configs);
-    return x.no_memory || arena->exhausted ? -ENOMEM : check_app_stored(ret, NULL);
+    int r = combine(a, networks, NULL, arena, ret);
+    return r < 0 && r != -ENOMEM ? combine(a, networks, oldest_part(a), arena, ret) : r;
 }
 
 struct spec *accepted_release(const struct app *a) {
-    uint64_t oldest = a->spec->revision;
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
-        if (accepted_has_candidate(svc) && accepted_spec_of(svc)->revision < oldest)
-            oldest = accepted_spec_of(svc)->revision;
-    if (oldest == a->spec->revision || a->state->rules < RULES_ACCEPTED) return spec_pin(a->spec);
+    struct spec *oldest = oldest_part(a), *p;
+    if (oldest == a->spec || a->state->rules < RULES_ACCEPTED) return spec_pin(a->spec);
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     Orlop__App app;
-    struct spec *p;
     int r = accepted_manifest(a, NULL, &arena, &app);
-    if (r < 0 && r != -ENOMEM) return spec_pin(a->spec);
-    if (r < 0 || spec_copy(&app, oldest, &p) < 0) return NULL;
+    if (r < 0 && r != -ENOMEM) {
+        p = app_history_rollback_target(a);
+        return spec_pin(p ? p : oldest);
+    }
+    if (r < 0 || spec_copy(&app, oldest->revision, &p) < 0) return NULL;
     struct spec *pinned = spec_seal(p) == 0 ? spec_pin(p) : NULL;
     spec_unref(p);
     return pinned;
+}
+
+bool accepted_is_older_revision(const struct app *a, const struct spec *release) {
+    for (size_t i = 0; i < a->n_history; i++)
+        if (a->history[i] == release) return true;
+    return false;
 }

@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "accepted_spec.h"
 #include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/revision.h"
 #include "proto/model/state_version.h"
 #include "swap_locks.h"
 #include "update.h"
@@ -39,13 +41,43 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
     return names;
 }
 
-/* A canary or a migration is replaced before it was accepted. */
+/* Whether P would deploy a definition that failed, or was replaced before it was accepted. */
+static bool has_unaccepted(const struct app *a, const struct spec *p) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const struct spec_service *def = &p->services[i], *now = spec_find(a->spec, def->def->name);
+        if (def->failed && !(now && spec_is_alike(now, def))) return true;
+    }
+    return false;
+}
+
+struct spec *app_history_rollback_target(const struct app *a) {
+    struct spec *served = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        struct spec *p = accepted_has_candidate(svc) && !svc->acceptance.withdrawn
+                             ? accepted_spec_of(svc)
+                             : NULL;
+        if (p && (!served || p->revision < served->revision)) served = p;
+    }
+    for (size_t i = 0; i < a->n_history; i++) {
+        struct spec *p = a->history[i];
+        if ((served ? p->revision <= served->revision
+                    : revisions_differ(a->spec->app, p->app, NULL, 0)) &&
+            !has_unaccepted(a, p))
+            return p;
+    }
+    return served;
+}
+
+/* An update or a migration is replaced before it was accepted. */
 static bool is_abandoned(const struct service *svc, const struct spec_service *def) {
     const struct spec_service *next = spec_find(svc->app->spec, svc->name);
     if (next && spec_is_alike(next, def)) return false;
-    return (def->awaited && svc->acceptance.spec) ||
-           (def->def->canary && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
-            !svc->update.promoted);
+    if (def->awaited && svc->acceptance.spec) return true;
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
+           (svc->app->state->rules >= RULES_ACCEPTED ||
+            (def->def->canary && !svc->update.promoted));
 }
 
 /* An update can span several revisions with the same definition, as after `scale`. They fail together. */
@@ -61,7 +93,7 @@ static void mark_update_failed(const struct app *a, const struct spec_service *d
 static void record_result(const struct app *a, struct spec_service *def) {
     const struct service *svc = map_get(&a->services, def->def->name);
     def->failed = svc && (is_failing(a, def) || is_abandoned(svc, def));
-    if (def->failed && (svc->update.good || svc->acceptance.spec)) mark_update_failed(a, def);
+    if (def->failed && accepted_has_candidate(svc)) mark_update_failed(a, def);
 }
 
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
@@ -77,10 +109,11 @@ static void set_revert_reason(struct spec *p, const char *reason) {
     snprintf(p->revert_reason, sizeof p->revert_reason, "%.*s", SPEC_REASON_MAX - 1, reason);
 }
 
-void app_history_record_revert(const struct service *svc, const char *reason) {
+void app_history_record_revert(const struct service *svc, enum spec_cause cause,
+                               const char *reason) {
     const struct app *a = svc->app;
-    a->spec->cause = SPEC_REVERT;
-    set_revert_reason(a->spec, reason);
+    a->spec->cause = cause;
+    if (cause == SPEC_REVERT) set_revert_reason(a->spec, reason);
     mark_update_failed(a, spec_find(a->history[0], svc->name));
 }
 
@@ -170,7 +203,7 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             if (m->authors[k]->revision != p->revision) continue;
             p->created_ms = m->authors[k]->time_unix_ms;
             set_author(p, m->authors[k]->user);
-            if (m->authors[k]->cause <= SPEC_REVERT) p->cause = m->authors[k]->cause;
+            if (m->authors[k]->cause <= SPEC_REVERT_SETTINGS) p->cause = m->authors[k]->cause;
             set_revert_reason(p, m->authors[k]->revert_reason);
             mark_failed(p, m->authors[k]);
         }

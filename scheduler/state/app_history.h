@@ -13,7 +13,8 @@ must_use int app_history_begin(struct app *a);
 /* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
 /* The newest revision has reverted the previous one, because the update of SVC failed. */
-void app_history_record_revert(const struct service *svc, const char *reason);
+void app_history_record_revert(const struct service *svc, enum spec_cause cause,
+                               const char *reason);
 must_use int app_history_record_deletion(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
 
@@ -21,6 +22,9 @@ bool app_history_has_logs_on(const struct app *a, const struct node *n);
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
 char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
                             struct arena *arena, size_t *ret_n);
+
+/* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
+struct spec *app_history_rollback_target(const struct app *a);
 
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
 struct spec *app_history_at(const struct app *a, size_t index);

@@ -30,6 +30,15 @@ bool canary_is_unproven(const struct task *t) {
            !network_change_reverts(svc);
 }
 
+bool canary_is_stopped(const struct service *svc) {
+    if (!svc->n_resting || !canary_is_active(svc) || rule_active(svc)) return false;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_started(t) && rule_current(t)) return true;
+    }
+    return false;
+}
+
 void canary_skip(struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -60,6 +69,25 @@ bool canary_keeps(const struct task *t) {
            t->generation >= svc->update.good_from && !canary_is_unproven(t) && !rule_current(t);
 }
 
+/* The accepted replica that runs, or ran, beside the canary T. NULL: T started alone in its slot. */
+static const struct task *partner_of(const struct task *t) {
+    const struct task *old = t->older;
+    while (old && canary_is_unproven(old)) old = old->older;
+    return old && (!rule_final(old) || old->ended_ms > t->created_ms) ? old : NULL;
+}
+
+bool canary_lost_partner(const struct task *t) {
+    const struct task *old = partner_of(t);
+    return old && old->want == ORLOP__WANT__WANT_RUN &&
+           state_version_at_least(t->service, RULES_ACCEPTED) &&
+           (rule_replaceable(old) || rule_abandoned(old));
+}
+
+bool canary_must_restart(const struct task *t) {
+    return rule_lives(t) && t->node && t->node->up && canary_is_active(t->service) &&
+           canary_is_unproven(t) && canary_lost_partner(t);
+}
+
 bool canary_withholds(const struct service *svc, uint32_t slot) {
     if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
     const struct spec_service *accepted = state_def_in(svc->update.good, svc);
@@ -68,6 +96,9 @@ bool canary_withholds(const struct service *svc, uint32_t slot) {
         return false;
     const struct task *last = state_newest(svc, slot), *live = rule_beside(svc, slot, NULL);
     if (live) return rule_abandoned(live) || rule_displaced(live);
+    if (last && last->want == ORLOP__WANT__WANT_STOP && canary_is_unproven(last) &&
+        partner_of(last))
+        return true;
     /* The canary takes the place of a replica that was stopped for it, or that has failed. */
     return !last || rule_went_with_node(last) || canary_count(svc) >= canary_replicas(svc);
 }

@@ -16,11 +16,17 @@ bool canary_is_undecided(const struct service *svc);
 bool canary_is_active(const struct service *svc);
 /* Whether T's revision was never promoted, so that the older task of its slot keeps the ordinary traffic. */
 bool canary_is_unproven(const struct task *t);
+/* Whether a user has stopped SVC during its canary stage. That decides nothing: the stage continues after a start. */
+bool canary_is_stopped(const struct service *svc);
 /* Ends the canary stage of A's updates before it begins. */
 void canary_skip(struct app *a);
 
 /* Whether T has the accepted definition during a canary stage. It is outdated, but stays until the promotion. */
 bool canary_keeps(const struct task *t);
+/* Whether the accepted replica that ran beside the canary T has been lost with its node. */
+bool canary_lost_partner(const struct task *t);
+/* A slot has at most two tasks, the accepted one first. So such a canary stops, and starts again beside the replacement. */
+bool canary_must_restart(const struct task *t);
 /* Whether the next task in SLOT gets the accepted definition, because it adds or replaces a replica during the stage. */
 bool canary_withholds(const struct service *svc, uint32_t slot);
 

@@ -107,20 +107,30 @@ static void collect(struct collector *c, Orlop__DataEntry e) {
 
 /* --- volumes --- */
 
+static void match_mounts(Orlop__DataEntry *e, const struct spec *p, const char *service) {
+    const struct spec_service *found = spec_find(p, service);
+    const Orlop__Service *def = found ? found->def : NULL;
+    for (size_t k = 0; def && k < def->n_mounts && (!*e->service || *e->excluded); k++) {
+        const Orlop__Volume *v = volname_mounted(p, def->mounts[k]);
+        if (!v || !volname_is(p, v, e->name)) continue;
+        e->service = def->name;
+        e->per_node |= spec_is_global(found);
+        e->excluded = v->n_options                ? stored_elsewhere
+                      : data_has_backups_off(def) ? opted_out
+                                                  : no_text;
+    }
+}
+
+/* After a failed update, the running definition can mount a volume that the newest one lacks. */
 static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
     e->app = a->name;
     e->service = e->excluded = no_text;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        const Orlop__Service *def = a->spec->app->services[i];
-        for (size_t k = 0; k < def->n_mounts && (!*e->service || *e->excluded); k++) {
-            const Orlop__Volume *v = volname_mounted(a->spec, def->mounts[k]);
-            if (!v || !volname_is(a->spec, v, e->name)) continue;
-            e->service = def->name;
-            e->per_node |= spec_is_global(&a->spec->services[i]);
-            e->excluded = v->n_options                ? stored_elsewhere
-                          : data_has_backups_off(def) ? opted_out
-                                                      : no_text;
-        }
+        const char *name = a->spec->app->services[i]->name;
+        const struct service *svc = map_get(&a->services, name);
+        match_mounts(e, a->spec, name);
+        if (svc && svc->update.good && a->state->rules >= RULES_ACCEPTED)
+            match_mounts(e, svc->update.good, name);
     }
 }
 
@@ -128,7 +138,8 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     const char *filter = c->filter.app;
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
     const struct app *a = str_empty(filter) ? NULL : data_deployed_app(c->s, filter);
-    if (a && !volname_in(a->spec, e.name)) return;
+    if (a) set_volume_user(&e, a);
+    if (a && !*e.service && !volname_in(a->spec, e.name)) return;
     if (!a) a = volname_user(c->s, e.name, NULL);
     const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
     if (a && !other && a->remove_volumes) return;

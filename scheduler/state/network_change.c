@@ -3,6 +3,7 @@
 
 #include "net.h"
 #include "rules.h"
+#include "swap_locks.h"
 
 const char *network_change_of(const struct service *svc) {
     if (!svc->update.good || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return NULL;
@@ -20,8 +21,13 @@ const char *network_change_of(const struct service *svc) {
 }
 
 bool network_change_reverts(const struct service *svc) {
-    return state_version_at_least(svc, RULES_ACCEPTED) && svc->app->spec->cause == SPEC_DEPLOY &&
-           network_change_of(svc);
+    const enum spec_cause cause = svc->app->spec->cause;
+    return state_version_at_least(svc, RULES_ACCEPTED) && cause != SPEC_REVERT &&
+           cause != SPEC_RESTORE && network_change_of(svc);
+}
+
+int network_change_check_revert(const struct service *svc, struct err *why) {
+    return network_change_reverts(svc) ? swaps_check_none(svc->app->state, svc->app->name, why) : 0;
 }
 
 const Orlop__Network *network_change_follow(const struct app *a, const struct spec *p,

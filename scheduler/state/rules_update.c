@@ -196,7 +196,7 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
     look_at(l, t->service);
     if (!rule_lives(t) || !t->node)
         return err_say(why, -ECANCELED, "task %s is not running, or is already draining", t->id);
-    if (!rule_wants(t->service, t->slot)) return 0;
+    if (!rule_wants(t->service, t->slot) || canary_must_restart(t)) return 0;
     const struct task *newest = rule_newest(s, t->service, t->slot);
     bool older = newest != t;
     const struct task *o =

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "accepted_spec.h"
 #include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -122,13 +123,20 @@ int apply__content_create(struct state *s, const Orlop__ContentCreateRequest *r,
     return e ? e : secret_store_restore(s, &m, why);
 }
 
-bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
-    const Orlop__App *app = a->spec->app;
-    if (!str_eq(app->tenant, tenant)) return false;
+static bool refers_to(const Orlop__App *app, bool config, const char *name) {
     Orlop__Content *const *list = config ? app->configs : app->secrets;
     for (size_t i = 0, n = config ? app->n_configs : app->n_secrets; i < n; i++)
         if (str_eq(list[i]->external, name)) return true;
     return false;
+}
+
+bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
+    void *svc;
+    if (!str_eq(a->spec->app->tenant, tenant)) return false;
+    for (size_t i = 0; a->state->rules >= RULES_ACCEPTED && map_next(&a->services, &i, NULL, &svc);)
+        if (accepted_has_candidate(svc) && refers_to(accepted_spec_of(svc)->app, config, name))
+            return true;
+    return refers_to(a->spec->app, config, name);
 }
 
 int secret_store_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,

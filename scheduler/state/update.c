@@ -484,6 +484,7 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
     } else if (served(svc, old)) {
         good = old;
     }
+    const uint64_t first_revision = svc->update.first_revision;
     if (good) spec_ref(good);
     update_end(svc);
     if (!good || rule_is_oneshot(svc)) {
@@ -493,6 +494,7 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
     svc->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
     svc->update.good = good;
     svc->update.good_from = from;
+    svc->update.first_revision = first_revision;
     svc->update.since_ms = s->now_ms;
 }
 
@@ -506,6 +508,7 @@ int update_set_reason(struct service *svc, const char *reason) {
 
 void update_end(struct service *svc) {
     spec_unref(svc->update.good);
+    spec_unref(svc->update.unrunnable);
     mem_free(svc->update.reason);
     svc->update = (struct update){0};
 }

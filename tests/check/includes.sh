@@ -29,9 +29,12 @@ if grep -rnE --include='*.[ch]' '^#include <raft' . | grep -v '^./scheduler/raft
     echo "  ^ only scheduler/raft knows raft"
     bad=1
 fi
-if grep -nE '\b(a|app)->spec\b|state_newest_spec|state_spec_of' scheduler/features/jobs/state/job_app.c \
-    scheduler/features/snapshots/{create,state/clone,state/clone_app}.c; then
-    echo "  ^ job runs, snapshots and clones are made from the accepted release: see scheduler/state/accepted.h"
+# An app's identity and its summary flags are no part of a service's definition.
+harmless='revision|has_\w+|scales|takes_snapshots|app->(name|tenant|verification|ports_at_run|remove_ended)'
+candidate="(\b(a|app|other|owner)|\))->spec\b(?!->($harmless)\b)|state_newest_spec|update_target\("
+if ! diff <(grep -v '^#' tests/check/candidate-readers | xargs -n1 | sort) \
+    <(grep -rlP --include='*.[ch]' "$candidate" scheduler | cut -d/ -f2- | sort); then
+    echo "  ^ >: reads a candidate instead of the accepted release; <: no longer does. See tests/check/candidate-readers"
     bad=1
 fi
 tests/check/circles agent cli proto runtime scheduler || bad=1

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/blocks.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/quota_bytes.h"
@@ -242,7 +243,8 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
-    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc)) /* I23 */
+    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) &&
+        !canary_is_stopped(svc)) /* I23 */
         return err_say(why, -EAGAIN, "the update of %s in %s goes on", svc->name, svc->app->name);
     if (failed || paused || ready == rule_active(svc)) return 0;
     return err_say(why, -EAGAIN, "%s of %s has %u of %u replicas", svc->name, svc->app->name, ready,

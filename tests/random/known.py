@@ -17,12 +17,6 @@ KNOWN = [
           ["outage route staged data-partition"]),
     Known("deploy-during-outage", "a service without a healthy replica accepts a release at once, and keeps it when the rest is reverted",
           ["rejected-release route|port failure after-bad-migration network-revert"]),
-    Known("network-split", "a network change cuts the old web replicas off from the database",
-          ["outage|false-health|failed-request route|port network-change web-needs-db"]),
-    Known("canary-alone", "an accepted replica that is lost beside its canary is not replaced, so the canary serves the published port",
-          ["canary-exposed port staged failure"]),
-    Known("move-rejected", "a canary that was rejected seconds ago can serve the published port while its service moves",
-          ["rejected-release port after-rejection canary move"]),
 ]
 
 

@@ -45,11 +45,11 @@ static void apply_jobs(const char *app) {
     write_line("apply %s", app);
 }
 
-/* Each release has new images, whose tag is its number. */
+/* Each release has new images, whose tag is its number. In half of the runs, every second one replaces the network. */
 static void apply_release(void) {
     static const char *const how[] = {"", "", " health", " partition=stop"};
     unsigned n = ++sim.release;
-    write_line("network default");
+    write_line("network default name=one%u", sim.seed / 80 % 2 ? n / 2 : 0);
     write_line("service migrate net=default image=%s:%u restart=no",
                n > 1 && !sim_below(5) ? "bad" : "migrate", n);
     write_line("service api net=default replicas=%u image=%s:%u needs=migrate:completed "
@@ -459,6 +459,7 @@ void chaos_run(uint64_t seed, unsigned steps) {
     for (unsigned i = 0; i < steps; i++) {
         chaos_run_for(pause_us());
         check_only_copies();
+        if (sim.release > 1 && seed / 160 % 2 && !sim_below(3)) sim_snapshot_or_restore();
         if (sim_below(3) == 0)
             user();
         else

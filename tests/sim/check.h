@@ -76,6 +76,8 @@ extern struct check_world {
     int64_t leader_us;     /* the last LeaderStart */
     uint64_t known_idx;    /* of what people were told */
     unsigned created;
+    unsigned last_release;
+    uint64_t accepted_releases; /* a bit for each that was ever accepted */
     bool on_time; /* no scheduler is away for as long as from one moment of a job to the next */
     struct check_node nodes[SIM_MACHINES];
 } check;

@@ -27,12 +27,19 @@ static bool adds_capacity(const struct task *t) {
 
 void check_release(const struct change *c) {
     if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
-        c->kind != CHANGE_TASK_CREATED)
+        c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_SWAP)
         return;
+    if (c->kind == CHANGE_UPDATE || c->kind == CHANGE_SWAP) sim_trace("%s", c->text);
     const struct service *api = state_service(&check_truth, "one", "api");
     if (!api || api->app != c->app) return;
     struct check_service *known = check_service(api->id);
-    if (!api->update.phase) known->accepted = release_of(c->app->spec, api);
+    const unsigned newest = release_of(c->app->spec, api);
+    if (newest < check.last_release && !(check.accepted_releases >> newest % 64 & 1))
+        sim_violated("I38", "a restore or a revert deploys release %u, which was never accepted",
+                     newest);
+    if (newest > check.last_release) check.last_release = newest;
+    if (!api->update.phase) known->accepted = newest;
+    check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
     if (c->kind == CHANGE_TASK_CREATED && c->service == api &&

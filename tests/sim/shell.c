@@ -75,7 +75,7 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
 int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
     (void) p;
     (void) err;
-    ensure(!t->st->orders.swap); /* nobody rolls back here */
+    (void) t;
     return 0;
 }
 

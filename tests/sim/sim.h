@@ -156,6 +156,7 @@ extern unsigned sim_boots[SIM_MACHINES]; /* what the kernel's boot id is made of
 void sim_client_reset(void);
 void sim_reads_reset(void);
 void sim_client_write(char *line); /* "apply APP ...", "scale ...": see README */
+void sim_snapshot_or_restore(void);
 bool sim_client_idle(void);
 
 #endif

@@ -9,5 +9,9 @@ for f in *.txt; do
         bad=1
     }
 done
+if ! "$1" --naive version-8 --seeds 19-219 2>&1 | grep -q "VIOLATED I38"; then
+    echo "I38 does not fail with the rules of state version 8"
+    bad=1
+fi
 rm -f /tmp/.orlop-sim-$$
 exit $bad

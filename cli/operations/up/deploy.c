@@ -93,11 +93,15 @@ int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
                           char *const *services, size_t n) {
     if (!revision || now->revision <= revision) return 0;
     if (*now->revert_reason)
-        return cli_fail(
-            EXIT_DEPLOYMENT,
-            "the update failed and is reverted with its network change, as revision %llu: %s",
-            (unsigned long long) now->revision, now->revert_reason);
-    for (size_t i = 0; i < n; i++) /* one that has gone is not in the answer */
+        return cli_fail(EXIT_DEPLOYMENT,
+                        "the update failed and the whole release is reverted, as revision %llu: %s",
+                        (unsigned long long) now->revision, now->revert_reason);
+    bool rejected = false; /* a rejection removes the services that the release has added */
+    for (size_t i = 0; i < n; i++) {
+        const Orlop__ServiceStatus *s = find(now, services[i]);
+        rejected |= s && s->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    }
+    for (size_t i = 0; i < n && !rejected; i++)
         if (!find(now, services[i])) return say_replaced(now, revision, now->revision, services[i]);
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];

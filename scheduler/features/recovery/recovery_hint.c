@@ -36,7 +36,7 @@ static struct recovery examine_snapshot(const struct service *svc, const struct 
     struct recovery c = {.snap = m, .reachable = true};
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
-        if (!snaps_is_volume_data(p->place) || !subset_has_place(svc->app->spec, def, p->place))
+        if (!snaps_is_volume_data(p->place) || !subset_has_place(state_spec_of(svc), def, p->place))
             continue;
         c.has_data = true;
         c.reachable &= snap_holder(svc->app->state, p, NULL) != NULL;

@@ -14,6 +14,7 @@
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/draft.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -151,11 +152,18 @@ static int merge(struct arena *a, const Orlop__AppApplyRequest *r, const Orlop__
     return e;
 }
 
-static bool same_message(const ProtobufCMessage *a, const ProtobufCMessage *b) {
-    size_t na, nb;
-    auto_free uint8_t *pa = pb_pack(a, &na);
-    auto_free uint8_t *pb = pb_pack(b, &nb);
-    return pa && pb && na == nb && memcmp(pa, pb, na) == 0;
+/* A restore of some services must not move the others to an earlier network. */
+static int keep_networks(struct arena *arena, const struct spec *now, Orlop__App *app) {
+    bool changes = false;
+    for (size_t i = 0; i < app->n_networks; i++) {
+        const Orlop__Network *n = spec_network(now, app->networks[i]->key);
+        changes |= n && !draft_same(n, app->networks[i]);
+    }
+    if (!changes) return 0;
+    struct draft d;
+    draft_init(&d, app, arena);
+    draft_use_networks(&d, now);
+    return draft_finish(&d, app);
 }
 
 /* --- apply ----------------------------------------------------------------------------------- */
@@ -195,6 +203,8 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     Orlop__App merged;
     struct spec *p = NULL;
     int e = merge(&arena, r, a && !a->removing ? a->spec->app : NULL, &merged);
+    if (!e && a && !a->removing && r->n_only && app_history_cause(a, r) == SPEC_RESTORE)
+        e = keep_networks(&arena, a->spec, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);
     if (!e) e = check_merged(s, &merged, asked, why);
     if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);
@@ -215,7 +225,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
 }
 
 static bool is_same(const struct app *a, const struct spec *p) {
-    return a && !a->removing && same_message(&a->spec->app->base, &p->app->base);
+    return a && !a->removing && draft_same(a->spec->app, p->app);
 }
 
 static bool waits_for_routes(const struct spec *p) {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Reverts a failed network change (network_change.h) by deploying the accepted release on the previous networks. */
+/* Writes the revision that follows a rejected release. Usually that only undoes the release's settings
+ * (release_settings.h), and each service reverts its own containers. The whole accepted release is deployed after a
+ * network change (network_change.h), or if the old settings do not fit the rejected definitions. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -7,37 +9,65 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/network_change.h"
+#include "scheduler/state/release_settings.h"
 
 enum { RESPONSE_BYTES = 1024 };
 
-static int deploy_accepted(struct state *s, const struct app *a, const struct spec *networks) {
-    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+/* 1: APP is a new revision of A. The leader has not checked it against quotas, even if it has admitted this entry. */
+static int deploy_manifest(const struct app *a, Orlop__App *app, struct err *why) {
     Orlop__AppApplyRequest request = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__App app;
+    struct state *s = a->state;
+    const uint64_t rejected = a->spec->revision;
+    const bool admitted = s->admitted;
     struct buf response;
-    struct err why = {0};
-    int r = accepted_manifest(a, networks, &arena, &app);
-    if (r < 0) return r;
-    request.app = &app;
-    request.tenant = app.tenant;
+    request.app = app;
+    request.tenant = app->tenant;
     request.remove_orphans = request.skip_canary = true;
     buf_init(&response, RESPONSE_BYTES);
-    r = apply__app_apply(s, &request, &response, &why);
+    s->admitted = false;
+    int r = apply__app_apply(s, &request, &response, why);
+    s->admitted = admitted;
     buf_fini(&response);
+    return r < 0 ? r : a->spec->revision != rejected;
+}
+
+static int revert_whole(struct service *svc, bool with_networks, const char *reason) {
+    struct app *a = svc->app;
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    Orlop__App app;
+    int r = accepted_manifest(a, with_networks ? svc->update.good : NULL, &arena, &app);
+    if (!r) r = deploy_manifest(a, &app, &(struct err){0});
+    if (r <= 0) return r == -ENOMEM ? r : 0;
+    app_history_record_revert(svc, SPEC_REVERT, reason);
+    char text[SPEC_REASON_MAX + 40];
+    snprintf(text, sizeof text, "rolled back with its %s: %s",
+             with_networks ? "network" : "release", a->spec->revert_reason);
+    state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
+    return 1;
+}
+
+static int revert_settings(struct service *svc, struct err *why) {
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    struct draft d;
+    Orlop__App app;
+    draft_init(&d, svc->app->spec->app, &arena);
+    const bool changed = release_settings_undo(&d, svc->app, svc);
+    int r = draft_finish(&d, &app);
+    if (!r && changed) r = deploy_manifest(svc->app, &app, why);
+    if (r > 0) app_history_record_revert(svc, SPEC_REVERT_SETTINGS, "");
     return r;
 }
 
-int apply__revert_network_change(struct state *s, struct service *svc, const char *reason) {
-    if (!network_change_reverts(svc)) return 0;
-    struct app *a = svc->app;
-    struct spec *networks = spec_pin(svc->update.good);
-    const uint64_t rejected = a->spec->revision;
-    int r = deploy_accepted(s, a, networks);
-    spec_unpin(networks);
-    if (r < 0 || a->spec->revision == rejected) return r == -ENOMEM ? r : 0;
-    app_history_record_revert(svc, reason);
-    char text[SPEC_REASON_MAX + 40];
-    snprintf(text, sizeof text, "rolled back with its network: %s", a->spec->revert_reason);
-    state__emit(s, CHANGE_UPDATE, a, svc, NULL, text);
-    return 1;
+int apply__revert_release(struct service *svc, char *reason, size_t size) {
+    struct err why = {0};
+    int r = network_change_reverts(svc) ? revert_whole(svc, true, reason) : 0;
+    if (r || !release_settings_changed(svc)) return r;
+    r = revert_settings(svc, &why);
+    if (r == -ENOMEM) return r;
+    if (r >= 0) return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_DONE;
+    if (!*reason) return 0; /* the containers are back, and the first attempt has been reported */
+    r = revert_whole(svc, false, reason);
+    const size_t len = strnlen(reason, size / 2);
+    snprintf(reason + len, size - len, "; its other changes cannot be reverted: %.150s", why.text);
+    return r;
 }

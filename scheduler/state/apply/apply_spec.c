@@ -219,6 +219,7 @@ struct taken {
     bool changed; /* its tasks are to be replaced */
     bool forced;  /* so it was asked for, whether they are or not */
     bool fresh;
+    bool revocable; /* a failure of its update undoes the settings of this revision */
 };
 
 /* True: its tasks are to be replaced. */
@@ -267,7 +268,11 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
     accepted__revise(svc, old);
+    const bool updated = edited || ret->forced;
+    if (updated && (!ret->revocable || update_has_failed(svc))) svc->update.first_revision = 0;
     ret->changed = take_update(s, svc, old, def, edited, ret->forced);
+    if (updated && ret->revocable && svc->update.good && !svc->update.first_revision)
+        svc->update.first_revision = a->spec->revision;
     svc->removed = false;
     if (edited) renew_stranded(s, svc);
     state__touch_service(s, svc);
@@ -332,6 +337,12 @@ static void touch_changed_mtus(struct state *s, struct app *a, const struct spec
     }
 }
 
+/* Docker's clients name the revision that they edit, and expect the previous one to stay their rollback target. */
+static bool is_revocable(const struct state *s, const struct spec *p,
+                         const Orlop__AppApplyRequest *asked) {
+    return s->rules >= RULES_ACCEPTED && asked && !asked->has_revision && p->cause == SPEC_DEPLOY;
+}
+
 int apply__take_spec(struct state *s, struct app *a, struct spec *p,
                      const Orlop__AppApplyRequest *asked, struct err *why) {
     struct spec *old = a->spec == p ? NULL : a->spec;
@@ -357,6 +368,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     for (size_t i = 0; i < p->app->n_services && !r; i++) {
         for (size_t k = 0; asked && k < asked->n_force_recreate; k++)
             taken[i].forced |= str_eq(asked->force_recreate[k], p->app->services[i]->name);
+        taken[i].revocable = is_revocable(s, p, asked);
         r = take_service(s, a, old, &p->services[i], &taken[i]);
     }
     if (r < 0) return r;

@@ -18,6 +18,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release_settings.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
@@ -487,7 +488,10 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
     int may = was_back ? 1 : may_go_back(s, svc, c);
     if (may < 0) return may;
     if (!may) {
-        spec_unref(svc->update.good);
+        if (s->rules >= RULES_ACCEPTED)
+            svc->update.unrunnable = svc->update.good;
+        else
+            spec_unref(svc->update.good);
         svc->update.good = NULL;
         phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
     }
@@ -527,7 +531,8 @@ static int set_blocked(struct state *s, struct service *svc, bool blocked, struc
 static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
                                       struct update_count *c) {
     const struct service *failed = map_get(&svc->app->services, peer);
-    if (failed && network_change_reverts(svc)) {
+    if (failed && (network_change_reverts(svc) ||
+                   (rule_is_oneshot(failed) && release_settings_changed(svc)))) {
         snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
         return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     }
@@ -543,8 +548,9 @@ static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phas
         update_end(svc);
         if (svc->app->spec->has_jobs) accepted__settle(svc->app);
     } else {
-        r = apply__revert_network_change(s, svc, c->reason);
+        r = apply__revert_release(svc, c->reason, sizeof c->reason);
         if (r) return r < 0 ? r : 0;
+        if (phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) svc->update.first_revision = 0;
         r = enter_phase(s, svc, phase, c);
         if (!r && *c->reason) r = update_set_reason(svc, c->reason);
     }
@@ -572,7 +578,8 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
         rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
         return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
-    return step_to(s, svc, e->phase, &c);
+    r = network_change_check_revert(svc, why);
+    return r < 0 ? r : step_to(s, svc, e->phase, &c);
 }
 
 int apply__update_revert(struct state *s, struct service *svc, const char *reason) {

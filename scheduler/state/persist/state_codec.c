@@ -70,6 +70,8 @@ static Orlop__SnapshotUpdate *update(struct arena *a, const struct update *u) {
     m->fallback = u->fallback;
     m->promoted = u->promoted;
     m->good_revision = u->good ? u->good->revision : 0;
+    m->first_revision = u->first_revision;
+    m->unrunnable_revision = u->unrunnable ? u->unrunnable->revision : 0;
     m->good_from = u->good_from;
     if (u->reason) m->reason = u->reason;
     m->since_unix_ms = u->since_ms;

@@ -121,15 +121,21 @@ static struct spec *revision_of(const struct app *a, uint64_t revision) {
 
 static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struct err *err) {
     struct spec *good = m->good_revision ? revision_of(svc->app, m->good_revision) : NULL;
+    struct spec *unrunnable =
+        m->unrunnable_revision ? revision_of(svc->app, m->unrunnable_revision) : NULL;
     if (m->phase < ORLOP__UPDATE_PHASE__UPDATE_DONE ||
         m->phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK || !good != !m->good_revision ||
         (good && !spec_find(good, svc->name)) ||
+        (m->unrunnable_revision &&
+         (!unrunnable || m->phase != ORLOP__UPDATE_PHASE__UPDATE_PAUSED)) ||
         (m->fallback && m->phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING))
         return BAD(err, "the update of service %s is damaged", svc->name);
     svc->update.phase = m->phase;
     svc->update.fallback = m->fallback;
     svc->update.promoted = m->promoted;
     svc->update.good = good ? spec_ref(good) : NULL;
+    svc->update.unrunnable = unrunnable ? spec_ref(unrunnable) : NULL;
+    svc->update.first_revision = m->first_revision;
     svc->update.good_from = m->good_from;
     svc->update.since_ms = m->since_unix_ms;
     return *m->reason ? update_set_reason(svc, m->reason) : 0;

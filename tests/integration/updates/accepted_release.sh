@@ -58,6 +58,22 @@ case_rejected_release() {
     expect_output 0 "restore: " orlop app history
 }
 
+case_rejected_settings() {
+    deploy 0 one
+    echo 'services: {mail: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL}}' >extra.yaml
+    expect_code 0 orlop -f compose.yaml -f extra.yaml up
+    echo "release bad" >release
+    sed -i s/mail/cache/ extra.yaml
+    expect_output 6 "shop-web-" orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
+    running() { orlop -p shop ps | grep -oE 'shop-(web|mail|cache)-[0-9]+' | sort | xargs; }
+    eventually "^shop-mail-1 shop-web-1$" running
+    web_has one
+    expect_output 0 "revert: " orlop app history
+    echo "release five" >release
+    expect_code 0 orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
+    eventually "^shop-cache-1 shop-web-1 shop-web-2$" running
+}
+
 case_rollback_past_migration() {
     deploy 0 one
     deploy 0 four 2

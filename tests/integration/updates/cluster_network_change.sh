@@ -47,7 +47,7 @@ fails_and_rolls_back() {
     expect_code 6 ask up
     if [ $# = 1 ]; then
         expect_match "the downtime" "network default is replaced" "$out"
-        expect_match "the result" "reverted with its network change.*shop-web-1" "$out"
+        expect_match "the result" "whole release is reverted.*shop-web-1" "$out"
         expect_output 0 "revert: " ask app history
     else
         await_serves good

@@ -24,7 +24,7 @@
  *   sync NODE TASK-NAME...          a full report with these tasks only
  *   plan                            one plan of every app, applied
  *   settle                          plans until there is nothing to do
- *   say TASK-NAME STATE [healthy|unhealthy|starting] [silent=PORT] [exit=N] [attempt=N] [failures=N] [gone]
+ *   say TASK-NAME STATE [healthy|unhealthy|starting] [silent=PORT] [exit=N] [attempt=N] [failures=N] [restarts=N] [gone]
  *                                   [reason=WORD] [anonymous|unchanged|no-anonymous]: the last holds for later reports too
  *   time +MS    acks on|off    why TASK-NAME    ps [APP]
  *   mean APP|- NAME                 which tasks the command line means by it, at APP or at none
@@ -33,6 +33,7 @@
  *   job APP SVC    history APP SVC  a run by hand; those that are kept
  *   canary APP promote|abort
  *   accepted APP                    the images and replica counts of its accepted release, and the images of its runs
+ *   releases APP                    its newest revision, its accepted release and the target of a rollback
  *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
  *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots

@@ -259,6 +259,7 @@ static void say_word(Orlop__TaskStatus *st, const char *w) {
         st->silent_ports = &silent;
         st->n_silent_ports = 1;
     }
+    if (str_starts(w, "restarts=")) ensure(str_to_u32(w + 9, 1000, &st->restarts) == 0);
     if (str_starts(w, "attempt=")) ensure(str_to_u32(w + 8, 1000, &st->attempt) == 0);
     if (str_starts(w, "failures=")) ensure(str_to_u32(w + 9, 1000, &st->failures) == 0);
     if (str_starts(w, "reason=")) st->reason = (char *) (uintptr_t) (w + 7);

@@ -9,6 +9,7 @@
 #include "scheduler/features/jobs/state/cron.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/rules.h"
 
 static void set_clock(struct scenario *sc, char **w) {
@@ -106,7 +107,8 @@ static void tell(struct scenario *sc, const struct service *svc) {
 }
 
 static void show_accepted(struct scenario *sc, const struct app *a) {
-    static const char *const causes[] = {"deployment", "rollback", "restore", "revert"};
+    static const char *const causes[] = {"deployment", "rollback", "restore", "revert",
+                                         "revert of settings"};
     struct spec *p = accepted_release(a);
     void *value;
     ensure(p);
@@ -122,6 +124,28 @@ static void show_accepted(struct scenario *sc, const struct app *a) {
     }
 }
 
+static void show_settings(struct scenario *sc, const char *title, const Orlop__App *app) {
+    buf_printf(sc->out, "  %s:", title);
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        buf_printf(sc->out, "%s %s x%u", i ? "," : "", def->image, def->replicas);
+        for (size_t k = 0; k < def->n_routes; k++) buf_printf(sc->out, " %s", def->routes[k]->host);
+        for (size_t k = 0; k < def->n_ports; k++)
+            buf_printf(sc->out, " :%u", def->ports[k]->published);
+    }
+    buf_printf(sc->out, "\n");
+}
+
+static void show_releases(struct scenario *sc, const struct app *a) {
+    const struct spec *target = app_history_rollback_target(a);
+    struct spec *accepted = accepted_release(a);
+    ensure(accepted);
+    show_settings(sc, "newest", a->spec->app);
+    show_settings(sc, "accepted", accepted->app);
+    if (target) show_settings(sc, "rollback", target->app);
+    spec_unpin(accepted);
+}
+
 bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (str_eq(c, "clock"))
@@ -134,6 +158,8 @@ bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
         decide_canary(sc, w);
     else if (str_eq(c, "accepted"))
         show_accepted(sc, state_app(&sc->s, w[1]));
+    else if (str_eq(c, "releases"))
+        show_releases(sc, state_app(&sc->s, w[1]));
     else if (str_eq(c, "history"))
         history(sc, state_service(&sc->s, w[1], w[2]));
     else if (str_eq(c, "load"))

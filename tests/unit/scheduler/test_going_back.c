@@ -12,8 +12,10 @@ static const struct service *fail_small(struct fixture *f, struct shop *s, uint3
     assert_string_equal(tenancy_up(f, s).text, "");
     const struct service *svc = tenancy_run_task(f, "acme@shop", 1)->service;
     tenancy_shop_init(s, "acme");
-    s->web.replicas = replicas;
+    s->web.replicas = 1;
     s->resources.memory_limit_bytes = 1 << 20;
+    assert_string_equal(tenancy_up(f, s).text, "");
+    s->web.replicas = replicas; /* a separate change, which the failure does not undo */
     fail_update(f, s, "no room");
     return svc;
 }

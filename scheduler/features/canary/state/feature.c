@@ -2,6 +2,7 @@
 /* The log entries that end a canary stage: the leader's verdict, and a user's decision. */
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/network_change.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 
@@ -32,7 +33,7 @@ static int check_decision(const struct state *s, const Orlop__CanaryDecideReques
         return err_say(why, -EBUSY, "app %s has changed: it is at revision %llu now",
                        tenant_bare(a->name), (unsigned long long) a->spec->revision);
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
-        if (is_selected(svc, r)) return 0;
+        if (is_selected(svc, r)) return network_change_check_revert(svc, why);
     return err_say(why, -ENOENT, "%.64s has no canary release in progress",
                    *r->service ? r->service : tenant_bare(a->name));
 }
@@ -44,8 +45,11 @@ static int apply_decision(struct state *s, const Orlop__CanaryDecideRequest *r, 
     void *svc;
     int e = check_decision(s, r, why);
     const struct app *a = state_app(s, r->app);
-    for (size_t i = 0; !e && a && map_next(&a->services, &i, NULL, &svc);)
+    for (size_t i = 0; !e && a && map_next(&a->services, &i, NULL, &svc);) {
+        const uint64_t revision = a->spec->revision;
         if (is_selected(svc, r)) e = conclude(s, svc, promote, reason);
+        if (a->spec->revision != revision) i = 0; /* a revert can add and delete services */
+    }
     return e;
 }
 
@@ -53,7 +57,8 @@ static int apply_verdict(struct state *s, const Orlop__EntryCanaryVerdict *e, st
     struct service *svc = state_service(s, e->app, e->service);
     if (!svc || !canary_is_undecided(svc) || !rule_wanted(svc) || canary_id(svc) != e->id)
         return err_say(why, -ECANCELED, "the canary verdict on %.64s is stale", e->service);
-    return conclude(s, svc, e->promote, e->reason);
+    int r = network_change_check_revert(svc, why);
+    return r < 0 ? r : conclude(s, svc, e->promote, e->reason);
 }
 
 static int apply_canary_entry(struct state *s, const Orlop__Entry *e, struct buf *response,

@@ -160,8 +160,9 @@ static bool writes_below(const struct service *svc, const char *path) {
 static int take_bind_users(struct moving *m, const Orlop__Mount *mount) {
     int r = 0;
     for (size_t i = 0; !r && i < m->app->spec->app->n_services; i++) {
-        const Orlop__Service *def = m->app->spec->app->services[i];
-        const struct service *svc = map_get(&m->app->services, def->name);
+        const struct service *svc =
+            map_get(&m->app->services, m->app->spec->app->services[i]->name);
+        const Orlop__Service *def = rule_wanted(svc)->def;
         if (mount->read_only ? writes_below(svc, mount->source) : binds_reaches(def, mount->source))
             r = take_along(m, &(struct tie){.svc = svc});
     }

@@ -214,6 +214,7 @@ static int check_size(const struct choice *c, struct err *why) {
 static int add_service(struct choice *c, const struct service *svc, const struct spec_service *def,
                        struct err *why) {
     uint32_t replicas = rule_replicas(svc);
+    if (!spec_is_global(def) && def->def->replicas > replicas) replicas = def->def->replicas;
     int r = 0;
     if (opts_out(c, svc->name)) selection_note(c, "%s, which has `backup: false`", svc->name);
     if (svc->update.good && c->spec == svc->app->spec &&
@@ -231,6 +232,16 @@ static int add_service(struct choice *c, const struct service *svc, const struct
         if (!r) r = check_size(c, why);
     }
     return r;
+}
+
+/* The accepted release can have a service that the candidate has removed. Its volumes still exist. */
+static int add_accepted_service(struct choice *c, const struct app *a,
+                                const struct spec_service *def, struct err *why) {
+    const struct service *svc = map_get(&a->services, def->def->name);
+    struct service removed = {
+        .name = def->def->name, .app = state_app(a->state, a->name), .removed = true};
+    list_init(&removed.tasks);
+    return add_service(c, svc && !svc->removed ? svc : &removed, def, why);
 }
 
 static bool must_stand_still(const struct choice *c, const struct task *t) {
@@ -334,8 +345,12 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
     for (size_t i = 0; !r && i < c->snap.n_services; i++)
         r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
-        r = add_service(c, map_get(&a->services, c->spec->services[i].def->name),
-                        &c->spec->services[i], why);
+        r = add_accepted_service(c, a, &c->spec->services[i], why);
+    if (accepted_is_older_revision(a, c->spec))
+        selection_note(c,
+                       "services, volumes and changes after revision %llu, which do not form a "
+                       "valid app without the unfinished update",
+                       (unsigned long long) c->spec->revision);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
     if (!r && !(flags & SELECT_BACKUP)) r = note_other_entries(c, a);
     /* Last, because the number of notes is limited. */
