@@ -196,7 +196,8 @@ static bool look_at_slots(struct work *w) {
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         struct slot *x = &w->slots[slot];
         if (staged && x->newest && canary_must_restart(x->newest)) {
-            if (rule_desires(&w->wish, slot)) plan__drain(w->p, x->newest);
+            if (rule_desires(&w->wish, slot) && canary_can_be_spared(x->newest))
+                plan__drain(w->p, x->newest);
             continue;
         }
         if (x->idle) continue;

@@ -88,6 +88,18 @@ bool canary_must_restart(const struct task *t) {
            canary_is_unproven(t) && canary_lost_partner(t);
 }
 
+bool canary_can_be_spared(const struct task *t) {
+    const struct wish wish = rule_desired(t->service);
+    struct slots seen = {0};
+    uint32_t ready = 0;
+    list_each (it, &t->service->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        ready +=
+            o != t && rule_ready(o) && rule_desires(&wish, o->slot) && slots_add(&seen, o->slot);
+    }
+    return !rule_ready(t) || ready + canary_replicas(t->service) >= rule_active(t->service);
+}
+
 bool canary_withholds(const struct service *svc, uint32_t slot) {
     if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
     const struct spec_service *accepted = state_def_in(svc->update.good, svc);

@@ -27,6 +27,8 @@ bool canary_keeps(const struct task *t);
 bool canary_lost_partner(const struct task *t);
 /* A slot has at most two tasks, the accepted one first. So such a canary stops, and starts again beside the replacement. */
 bool canary_must_restart(const struct task *t);
+/* That restart waits until the update's limit on unavailable replicas allows it. */
+bool canary_can_be_spared(const struct task *t);
 /* Whether the next task in SLOT gets the accepted definition, because it adds or replaces a replica during the stage. */
 bool canary_withholds(const struct service *svc, uint32_t slot);
 

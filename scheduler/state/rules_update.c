@@ -7,6 +7,7 @@
 #include "data_inventory.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
+#include "reach.h"
 #include "rules_move.h"
 #include "slots.h"
 #include "update.h"
@@ -15,6 +16,15 @@
 static bool may_serve(const struct task *t) {
     return rule_ready(t) ||
            (state_version_at_least(t->service, RULES_SERVING_STAYS) && rule_healthy(t));
+}
+
+/* A return to the accepted release has no update that could fail. That release may never have listened on all the
+ * ports of the rejected OLD, so NEWER takes over once it has had the time to. */
+static bool overrules_rejected(const struct task *old, const struct task *newer, int64_t now_ms) {
+    return old->def->failed && !old->service->update.phase &&
+           state_version_at_least(old->service, RULES_ACCEPTED) &&
+           !spec_is_alike(old->def, newer->def) && update_never_listened(newer, now_ms) &&
+           !reach_lost_by(newer, NULL);
 }
 
 const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
@@ -27,6 +37,7 @@ const struct task *rule_stays(const struct task *old, const struct task *newer, 
         return rule_ready(newer) || !may_serve(old) ? newer : NULL;
     if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
         return NULL;
+    if (rule_settled(newer) && overrules_rejected(old, newer, now_ms)) return newer;
     if (rule_settled(newer))
         return update_is_stable(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
     if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_abandoned(old) &&
@@ -196,7 +207,8 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
     look_at(l, t->service);
     if (!rule_lives(t) || !t->node)
         return err_say(why, -ECANCELED, "task %s is not running, or is already draining", t->id);
-    if (!rule_wants(t->service, t->slot) || canary_must_restart(t)) return 0;
+    if (!rule_wants(t->service, t->slot) || (canary_must_restart(t) && canary_can_be_spared(t)))
+        return 0;
     const struct task *newest = rule_newest(s, t->service, t->slot);
     bool older = newest != t;
     const struct task *o =
