@@ -127,7 +127,8 @@ static bool outlives_rejection(const struct undo *u, const struct spec_service *
     const bool added = !spec_find(u->before, svc->name);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        const bool serves = rule_healthy(t) && !t->status.failures && !update_is_silent(t) &&
+        const bool serves = rule_healthy(t) && !t->status.failures &&
+                            update_is_stable(t, u->app->state->now_ms, NULL) &&
                             spec_is_alike(t->def, def) && !canary_is_unproven(t);
         if (added ? data_in_task(t) : u->failed && serves) return true;
     }

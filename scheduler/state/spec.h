@@ -45,7 +45,14 @@ struct spec_template {
 };
 
 /* What created a revision. The numbers are stored. */
-enum spec_cause { SPEC_DEPLOY, SPEC_ROLLBACK, SPEC_RESTORE, SPEC_REVERT, SPEC_REVERT_SETTINGS };
+enum spec_cause {
+    SPEC_DEPLOY,
+    SPEC_ROLLBACK,
+    SPEC_RESTORE,
+    SPEC_REVERT,
+    SPEC_REVERT_SETTINGS,
+    SPEC_ACCEPT
+};
 enum { SPEC_REASON_MAX = 256 };
 
 struct spec {
@@ -70,6 +77,8 @@ struct spec {
     bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
     bool has_routes;
+    bool staged;            /* it has kept parts of the previous release: staged.h */
+    struct spec *requested; /* owned; the same without those parts, until the release is decided */
     enum spec_cause cause;
     char revert_reason[SPEC_REASON_MAX]; /* SPEC_REVERT: what failed */
 };

@@ -103,6 +103,7 @@ struct acceptance {
     struct spec *spec; /* counted reference to the revision that has it; NULL: the newest */
     bool withdrawn;    /* the rest of the candidate's release was rolled back */
     bool repeated;     /* a rollback has returned to this migration, which had succeeded */
+    bool proven;       /* any service: a replica of its accepted definition has worked */
 };
 
 /* The state of a job, or of one of its runs: job_state.h. */
