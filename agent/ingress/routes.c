@@ -228,7 +228,7 @@ static void go_tend(struct aroutes *r) {
 /* The store may be ahead of the kernel, as the proxy then is: who connects too early tries again. */
 static void follow_view(struct aroutes *r) {
     struct routes_wish w = wish_now(r->core->store);
-    w.avoids = avoid_unreachable(r->core, w.services, w.n_services, &w.avoided);
+    w.avoids = avoid_unreachable_backends(r->core, w.services, w.n_services, &w.avoided);
     bool same = !w.avoids && !r->wish.avoids && wish_same(&w, &r->wish);
     wish_fini(&r->wish);
     r->wish = w;

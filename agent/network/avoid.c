@@ -2,6 +2,7 @@
 #include "agent/network/avoid.h"
 
 #include "agent/network/desired.h"
+#include "agent/traffic/weights.h"
 #include "proto/model/value.h"
 
 static bool covers(const Orlop__ViewRoute *r, uint32_t address) {
@@ -27,7 +28,7 @@ static void *copy_of(struct arena *a, const void *from, size_t size) {
 }
 
 static Orlop__ViewService *filter_endpoints(const struct core *c, Orlop__ViewService *s,
-                                            struct arena *a) {
+                                            bool for_routes, struct arena *a) {
     const Orlop__ViewNetwork *n = desired_net_network(c->store, s->network);
     if (!n || s->n_endpoints < 2) return s;
     auto_free const Orlop__ViewRoute **failed =
@@ -38,11 +39,21 @@ static Orlop__ViewService *filter_endpoints(const struct core *c, Orlop__ViewSer
     if (!n_failed) return s;
     Orlop__ViewService *copy = copy_of(a, s, sizeof *s);
     copy->endpoints = copy_of(a, s->endpoints, s->n_endpoints * sizeof *s->endpoints);
+    Orlop__ViewTraffic *traffic = NULL;
+    if (for_routes && s->traffic) {
+        traffic = copy->traffic = copy_of(a, s->traffic, sizeof *traffic);
+        traffic->canaries = core_must(arena_alloc(a, s->n_endpoints * sizeof *traffic->canaries));
+        traffic->n_canaries = 0;
+    }
     for (size_t i = 0; i < s->n_endpoints; i++) {
         const Orlop__Endpoint *e = s->endpoints[i];
-        if (!e->serving) continue;
+        const bool canary = traffic && weights_is_canary(s->traffic, e);
+        if (!e->serving && !canary) continue;
         serving++;
-        if (!is_unreachable(c, n, failed, n_failed, e)) continue;
+        if (!is_unreachable(c, n, failed, n_failed, e)) {
+            if (canary) traffic->canaries[traffic->n_canaries++] = e->address;
+            continue;
+        }
         copy->endpoints[i] = copy_of(a, e, sizeof *e);
         copy->endpoints[i]->serving = false;
         avoided++;
@@ -50,14 +61,24 @@ static Orlop__ViewService *filter_endpoints(const struct core *c, Orlop__ViewSer
     return avoided && avoided < serving ? copy : s;
 }
 
-bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size_t n,
-                       struct arena *storage) {
+static bool filter_services(const struct core *c, Orlop__ViewService **services, size_t n,
+                            bool for_routes, struct arena *storage) {
     bool any = false;
     arena_init(storage, SIZE_MAX / 2); /* the copies are smaller than the view */
     for (size_t i = 0; map_len(&c->unreachable) && i < n; i++) {
-        Orlop__ViewService *s = filter_endpoints(c, services[i], storage);
+        Orlop__ViewService *s = filter_endpoints(c, services[i], for_routes, storage);
         any |= s != services[i];
         services[i] = s;
     }
     return any;
+}
+
+bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size_t n,
+                       struct arena *storage) {
+    return filter_services(c, services, n, false, storage);
+}
+
+bool avoid_unreachable_backends(const struct core *c, Orlop__ViewService **services, size_t n,
+                                struct arena *storage) {
+    return filter_services(c, services, n, true, storage);
 }

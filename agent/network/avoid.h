@@ -10,5 +10,8 @@
  * copies; the caller frees it with arena_fini. Returns whether any service was replaced. */
 bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size_t n,
                        struct arena *storage);
+/* The same for HTTP routes, where canary replicas also get requests. */
+bool avoid_unreachable_backends(const struct core *c, Orlop__ViewService **services, size_t n,
+                                struct arena *storage);
 
 #endif

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/traffic/weights.h"
 
-#include <stdbool.h>
-
-static bool is_canary(const Orlop__ViewTraffic *m, const Orlop__Endpoint *e) {
+bool weights_is_canary(const Orlop__ViewTraffic *m, const Orlop__Endpoint *e) {
     for (size_t i = 0; m && i < m->n_canaries; i++)
         if (m->canaries[i] == e->address) return true;
     return false;
@@ -30,7 +28,7 @@ struct weights weights_for(const Orlop__ViewService *s) {
     uint64_t percent = s->traffic ? s->traffic->canary_percent : 0, olds = 0, canaries = 0;
     if (!percent || percent >= 100) return w;
     for (size_t i = 0; i < s->n_endpoints; i++) {
-        bool canary = is_canary(s->traffic, s->endpoints[i]);
+        bool canary = weights_is_canary(s->traffic, s->endpoints[i]);
         canaries += canary;
         olds += !canary && s->endpoints[i]->serving;
     }
@@ -44,6 +42,6 @@ struct weights weights_for(const Orlop__ViewService *s) {
 }
 
 uint32_t weights_of(const struct weights *w, const Orlop__Endpoint *e) {
-    if (is_canary(w->traffic, e)) return w->canary;
+    if (weights_is_canary(w->traffic, e)) return w->canary;
     return e->serving ? w->old : 0;
 }

@@ -3,6 +3,8 @@
 #ifndef ORLOP_AGENT_TRAFFIC_WEIGHTS_H
 #define ORLOP_AGENT_TRAFFIC_WEIGHTS_H
 
+#include <stdbool.h>
+
 #include "agent.pb-c.h"
 
 enum { WEIGHT_MAX = 256 };
@@ -16,5 +18,7 @@ struct weights {
 struct weights weights_for(const Orlop__ViewService *s);
 /* 1 to WEIGHT_MAX; 0: E gets no requests. */
 uint32_t weights_of(const struct weights *w, const Orlop__Endpoint *e);
+/* M may be NULL. */
+bool weights_is_canary(const Orlop__ViewTraffic *m, const Orlop__Endpoint *e);
 
 #endif

@@ -13,8 +13,6 @@ class Known:
 
 
 KNOWN = [
-    Known("canary-blocked-link", "a proxy keeps trying a canary replica behind a blocked link, which delays requests",
-          ["outage route staged data-partition"]),
     Known("deploy-during-outage", "a service without a healthy replica accepts a release at once, and keeps it when the rest is reverted",
           ["rejected-release route|port failure after-bad-migration network-revert"]),
 ]

@@ -15,6 +15,7 @@ orlop_unit_test(test_agent_routes SOURCES test_routes.c LIBS orlop_agent)
 set_source_files_properties(test_routes.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_agent_criu SOURCES test_criu.c LIBS orlop_agent orlop_criu_texts)
 set_source_files_properties(test_criu.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_agent_avoid SOURCES test_avoid.c ${PROJECT_SOURCE_DIR}/agent/network/avoid.c LIBS orlop_agent)
 orlop_unit_test(test_agent_silent SOURCES test_silent.c LIBS orlop_agent)
 orlop_unit_test(test_agent_health SOURCES test_health.c ${PROJECT_SOURCE_DIR}/agent/health/health.c
   ${PROJECT_SOURCE_DIR}/agent/health/hooks.c LIBS orlop_agent_env orlop_agent_core orlop_pb_keeper)
