@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/base/backoff.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -21,7 +20,7 @@ struct listen_check {
     struct task_ports ports;
     bool dual_stack;
     Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
-    int64_t pause_ms;
+    int64_t waited_ms;             /* the sum of the intervals so far */
     struct timer timer;
     bool looking; /* the pool has PORTS, and what follows */
     int pid;
@@ -87,7 +86,21 @@ static void look(void *ctx) {
     w->found_ipv4_only = now.n_ipv4_only ? now.ipv4_only[0] : 0;
 }
 
+int64_t listen_check__interval_ms(int64_t waited_ms, bool has_closed_port) {
+    int64_t max_ms = has_closed_port && waited_ms < LISTEN_CHECK_STARTUP_MS
+                         ? LISTEN_CHECK_STARTUP_PAUSE_MS
+                         : LISTEN_CHECK_PAUSE_MAX_MS;
+    int64_t doubled_ms = waited_ms + LISTEN_CHECK_FIRST_MS;
+    return doubled_ms < max_ms ? doubled_ms : max_ms;
+}
+
 static void on_timer(void *ctx);
+
+static void schedule_poll(struct listen_check *w) {
+    int64_t interval_ms = listen_check__interval_ms(w->waited_ms, w->ports.n_silent > 0);
+    w->waited_ms += interval_ms;
+    timer_start(&w->timer, w->core->loop, interval_ms, on_timer, w);
+}
 
 static void looked(void *ctx) {
     struct listen_check *w = ctx;
@@ -110,11 +123,10 @@ static void looked(void *ctx) {
     struct rec_event ev = {
         .kind = REC_EV_PORTS, .task = t->id, .attempt = t->attempt, .ports = w->ports};
     const bool report_ports = w->had_closed_ports,
-               starting = w->pause_ms < LISTEN_CHECK_PAUSE_MAX_MS;
+               starting = w->waited_ms < LISTEN_CHECK_STARTUP_MS;
     w->ipv4_only.port = w->dual_stack ? w->found_ipv4_only : 0;
     if (w->ports.n_silent || w->ipv4_only.port || (w->dual_stack && starting)) {
-        w->pause_ms = backoff_next(w->pause_ms, LISTEN_CHECK_FIRST_MS, LISTEN_CHECK_PAUSE_MAX_MS);
-        timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
+        schedule_poll(w);
     } else {
         listen_check_unwatch(t);
     }
@@ -159,10 +171,9 @@ void listen_check_watch(struct core *core, struct task *t) {
                                .task = t,
                                .ports = ports,
                                .dual_stack = is_dual_stack(t),
-                               .ipv4_only = ORLOP__IPV4_ONLY_PORT__INIT,
-                               .pause_ms = LISTEN_CHECK_FIRST_MS};
+                               .ipv4_only = ORLOP__IPV4_ONLY_PORT__INIT};
     w->ipv4_only.task = t->id;
-    timer_start(&w->timer, w->core->loop, w->pause_ms, on_timer, w);
+    schedule_poll(w);
 }
 
 void listen_check_unwatch(struct task *t) {

@@ -8,7 +8,13 @@
 
 #include "agent/core/core.h"
 
-enum { LISTEN_CHECK_FIRST_MS = 25, LISTEN_CHECK_PAUSE_MAX_MS = 60000 };
+enum {
+    LISTEN_CHECK_FIRST_MS = 25,
+    LISTEN_CHECK_PAUSE_MAX_MS = 60000,
+    /* Traffic and rollouts wait for a closed port, so it is polled more often during startup. */
+    LISTEN_CHECK_STARTUP_MS = 120000,
+    LISTEN_CHECK_STARTUP_PAUSE_MS = 1000,
+};
 
 /* Call when T becomes RUNNING. T must stay allocated until listen_check_unwatch, which is idempotent. */
 void listen_check_watch(struct core *core, struct task *t);
@@ -21,6 +27,7 @@ struct listen_report {
 void listen_check_report(const struct core *core, struct listen_report *storage,
                          Orlop__Heartbeat *h);
 
+int64_t listen_check__interval_ms(int64_t waited_ms, bool has_closed_port);
 /* Records a listener on PORT. */
 void listen_check__found(struct task_ports *p, uint32_t port, bool loopback);
 

@@ -27,7 +27,7 @@ bool serving_leaves(const struct serving *v, const struct task *t) {
            !canary_is_unproven(t) && (!t->def->failed || rule_current(t));
 }
 
-/* Its node looks whether somebody listens on them. */
+/* Whether T's node checks for listeners. Must match task_published_ports() in the agent. */
 static bool has_watched_ports(const struct task *t) {
     const Orlop__Service *def = t->def->def;
     if (*def->network_mode || microvm_wanted(def)) return false;
@@ -35,7 +35,7 @@ static bool has_watched_ports(const struct task *t) {
         if (def->ports[i]->protocol == ORLOP__PORT__PROTOCOL__TCP &&
             (!def->ports[i]->slot || def->ports[i]->slot == t->slot))
             return true;
-    return false;
+    return def->n_routes > 0;
 }
 
 /* That it runs says little: a program may take a while until it answers. */

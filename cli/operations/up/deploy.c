@@ -159,7 +159,9 @@ static void show_service(struct progress *p, const struct deploy *d, const Orlop
                                             s->settled && s->ended ? "run" : "ready"));
     auto_free char *message =
         need(mem_printf("%s%s%s%s", state, older, *detail ? ": " : "", detail));
-    progress_state(p, mark, s->service, state, message);
+    /* A line about a closed port is replaced as soon as the port opens. */
+    auto_free char *key = need(mem_printf("%s %d", state, s->silent));
+    progress_state(p, mark, s->service, key, message);
 }
 
 /* A replica runs, but not for long, and its attempt before has failed. By its node's clock. */

@@ -34,6 +34,17 @@ static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
     assert_int_equal(p.n_silent, 0);
 }
 
+/* A rollout fails if the listener is not seen within 60 s. */
+static void test_slow_start_is_detected_within_a_second(void **state) {
+    (void) state;
+    for (int64_t listens_ms = 1000; listens_ms < 60000; listens_ms += 1000) {
+        int64_t seen_ms = 0;
+        while (seen_ms < listens_ms) seen_ms += listen_check__interval_ms(seen_ms, true);
+        assert_in_range(seen_ms - listens_ms, 0, 1000);
+    }
+    assert_int_equal(listen_check__interval_ms(3600000, true), LISTEN_CHECK_PAUSE_MAX_MS);
+}
+
 static uv_sem_t go_on;
 
 static void hang(void *ctx) {
@@ -74,6 +85,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hear_takes_what_others_reach_from_the_silent_ports),
         cmocka_unit_test(test_hear_remembers_as_many_ports_as_a_status_names),
+        cmocka_unit_test(test_slow_start_is_detected_within_a_second),
         cmocka_unit_test(test_a_look_waits_for_its_tenants_thread),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
