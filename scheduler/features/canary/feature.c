@@ -92,7 +92,9 @@ static enum verdict decide_without_requests(const struct service *svc, int64_t n
         if (!route_needs_containers(def->routes[i])) continue;
         enum reach reach = reach_on_port(svc, def->routes[i]->port, now_ms, &why);
         if (reach == REACH_YES) continue;
-        snprintf(reason, VERDICT_REASON_MAX, "clients cannot reach the canary: %.160s", why.text);
+        snprintf(
+            reason, VERDICT_REASON_MAX, "%s %.160s",
+            why.code == -ENOLINK ? "the canary is" : "clients cannot reach the canary:", why.text);
         return reach == REACH_NO ? VERDICT_REVERT : VERDICT_WAIT;
     }
     return VERDICT_PROMOTE;
@@ -102,6 +104,14 @@ static bool has_sticky_route(const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_routes; i++)
         if (def->routes[i]->options && def->routes[i]->options->sticky) return true;
     return false;
+}
+
+/* Cookies keep all of the route's traffic on the old replicas, so the canary has neither passed nor failed. */
+static bool awaits_new_client(const struct service *svc, const Orlop__CanaryCounts *counts) {
+    char reason[VERDICT_REASON_MAX];
+    return !counts->new_requests && has_sticky_route(rule_wanted(svc)->def) &&
+           canary_is_active(svc) &&
+           verdict_missed_share(counts, canary_config(svc)->percent, reason);
 }
 
 static enum verdict decide(const struct service *svc, const struct canary_tally *tally,
@@ -135,7 +145,9 @@ static void judge(struct sched *s, const struct service *svc) {
                                : VERDICT_PROMOTE;
     if (verdict == VERDICT_PROMOTE && tally.known && !tally.counts.new_requests)
         verdict = decide_without_requests(svc, sched_now_ms(s), reason);
-    if (verdict == VERDICT_WAIT) return;
+    if (verdict == VERDICT_WAIT ||
+        (verdict == VERDICT_PROMOTE && awaits_new_client(svc, &tally.counts)))
+        return;
     Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
     e.app = svc->app->name;
     e.service = svc->name;
@@ -199,12 +211,16 @@ static char *describe_stage(struct describe *d, const struct service *svc) {
     const Orlop__Canary *config = canary_config(svc);
     int64_t until_ms = canary_until_ms(svc);
     if (!until_ms) return describe_printf(d, "waiting for a new replica");
-    const char *missing =
-        d->sched && d->now_ms >= until_ms
-            ? canary_reports_sum(feature_data(d->sched, &canary_feature), svc).missing
-            : NULL;
-    if (missing)
-        return describe_printf(d, "waiting for the request counts of route node %s", missing);
+    if (d->sched && d->now_ms >= until_ms) {
+        const struct canary_tally tally =
+            canary_reports_sum(feature_data(d->sched, &canary_feature), svc);
+        if (tally.missing)
+            return describe_printf(d, "waiting for the request counts of route node %s",
+                                   tally.missing);
+        if (awaits_new_client(svc, &tally.counts))
+            return describe_printf(
+                d, "waiting for a new client of its sticky route, or for `orlop canary promote`");
+    }
     unsigned long long seconds = config->duration_ms / 1000;
     char time[32];
     snprintf(time, sizeof time, seconds % 60 ? "%llu s" : "%llu min",

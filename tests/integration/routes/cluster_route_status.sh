@@ -23,6 +23,12 @@ services:
   tolerant: {<<: *failing, x-orlop: {route: {host: tolerant.test, tls: false, error_threshold: 80%}}}
   anywhere: {<<: *web, deploy: {update_config: {monitor: 100ms}}, environment: [V], x-orlop: {route: "http://anywhere.test"}}
   staged: {<<: *web, environment: [V], x-orlop: {route: {host: staged.test, tls: false, port: 81}, canary: {duration: 1s}}}
+  sticky: {<<: *web, environment: [V], x-orlop: {route: {host: sticky.test, tls: false, sticky: true}, canary: {share: 50%, duration: "${STAGE-1h}"}}}
+  unchecked:
+    <<: *web
+    command: [sh, -c, 'touch /v${V-}; exec httpd -f']
+    deploy: {update_config: {monitor: 1h, order: start-first}}
+    x-orlop: {route: "http://unchecked.test"}
   four: {<<: *web, command: [httpd, -f, -p, "0.0.0.0:80"], networks: [six]}
   both: {<<: *web, networks: [six]}
   idle: {<<: *web, x-orlop: {route: "http://idle.test"}}
@@ -36,7 +42,7 @@ expect_code 0 on 1 orlop stop stopped
 expect_code 0 on 1 orlop up -d wrong
 problems() { on 1 orlop status --format json | jq -r '[.problems[] | "\(.code):\(.node)\(.service)"] | sort | join(" ")'; }
 node_of() { on 1 orlop ps --format json "$1" | jq -r ".[].node"; }
-request() { on 1 curl -s --noproxy '*' -m 10 -o /dev/null -w '%{http_code}\n' -H "Host: $1.test" "http://127.0.0.1/${2-}"; }
+request() { on 1 curl -s --noproxy '*' -m 10 -o /dev/null -w '%{http_code}\n' -H "Host: $1.test" "http://127.0.0.1/${2-}" "${@:3}"; }
 
 case_one_proxy_cannot_bind() {
     wait_until 60 nc -z "$(address 2)" 80 || fail "port 80 is not occupied"
@@ -98,5 +104,31 @@ case_only_the_closed_port_is_a_problem() {
 case_unreachable_canary_without_traffic() {
     expect_code 0 on 1 env V=1 orlop up staged
     expect_output 6 "clients cannot reach the canary: nothing listens on 81" on 1 env V=2 orlop up staged
+}
+
+# canary_after CURL_OPTION...: sends 20 requests, and prints the old revision's count and the stage.
+canary_after() {
+    request sticky '[1-20]' "$@" >/dev/null
+    on 1 orlop canary ls --format json | jq -r 'map(select(.service == "sticky") | "\(.counts.old_requests) \(.state)")[0] // "decided"'
+}
+
+case_sticky_canary_waits_for_a_new_client() {
+    expect_code 0 on 1 env V=1 orlop up sticky
+    has_cookie() { request sticky "" -c jar && grep -q orlop_ jar; }
+    wait_until 60 has_cookie || fail "no cookie"
+    expect_code 0 on 1 env V=2 orlop up -d sticky
+    eventually "^[0-9]{3,} serving" canary_after -b jar
+    expect_code 0 on 1 env V=2 STAGE=1s orlop up -d sticky
+    eventually "waiting for a new client|decided" canary_after -b jar
+    expect_output 0 "waiting for a new client" canary_after -b jar
+    eventually decided canary_after
+    expect_output 0 "promoted: the canary returned 5xx for 0 of [1-9]" on 1 orlop events --since 1h --no-follow
+}
+
+case_replica_without_health_check_serves_while_it_is_monitored() {
+    for release in 1 2; do
+        expect_code 0 on 1 env V=$release orlop up -d unchecked
+        eventually 200 request unchecked v$release
+    done
 }
 run_cases "$@"
