@@ -69,6 +69,8 @@ bool task_report_unreachable(const struct task *t, int64_t now_ms,
     if (why.code == -ENETUNREACH)
         snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is unreachable: %s", state_task_name(t, name),
                  why.text);
+    else if (why.code == -ENOLINK)
+        snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is %s", state_task_name(t, name), why.text);
     else
         snprintf(ret, TASK_REPORT_TEXT_MAX, "%s", why.text);
     return true;

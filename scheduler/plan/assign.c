@@ -88,6 +88,13 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
     return r;
 }
 
+static const struct node *prefer_node(const struct place *x, const struct node *n,
+                                      const struct node *fallback) {
+    struct place there = *x;
+    there.only = n;
+    return place_pick(&there, &n, NULL) == 0 ? n : fallback;
+}
+
 /* T starts beside the task that it replaces, whose node therefore looks one replica fuller than it
  * will be. Returns that node if choosing BEST would spread the service worse. */
 static const struct node *keep_spread(const struct place *x, const struct task *t,
@@ -95,10 +102,16 @@ static const struct node *keep_spread(const struct place *x, const struct task *
     const struct task *old = t->older ? rule_beside(t->service, t->slot, t) : NULL;
     if (!old || !old->node || old->node == best || x->only || x->but) return best;
     if (!place_keeps_spread(x, old, best)) return best;
-    const struct node *same;
-    struct place there = *x;
-    there.only = old->node;
-    return place_pick(&there, &same, NULL) == 0 ? same : best;
+    return prefer_node(x, old->node, best);
+}
+
+/* Returns the node of T's predecessor if a blocked link would separate BEST from the services that it works with. */
+static const struct node *keep_connected(const struct place *x, const struct task *t,
+                                         const struct node *best) {
+    if (!x->s->links || !t->older || x->only || x->but) return best;
+    const struct task *old = rule_beside(t->service, t->slot, t);
+    if (!old) old = t->older;
+    return old->node && reach_separates(best, old) ? prefer_node(x, old->node, best) : best;
 }
 
 /* Where room is kept for it, or back to its files, where that is possible: on another node it begins anew. */
@@ -115,7 +128,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     if (back.only && (!x.only || x.only == back.only) && place_pick(&back, ret, NULL) == 0)
         return 0;
     r = place_pick(&x, ret, why);
-    *ret = r < 0 ? NULL : keep_spread(&x, t, *ret);
+    *ret = r < 0 ? NULL : keep_connected(&x, t, keep_spread(&x, t, *ret));
     return r;
 }
 
@@ -126,6 +139,9 @@ static int pick_replacement(const struct place *x, const struct task *old, const
     if (r < 0 || !x->s->links) return r;
     struct err link;
     if (!reach_lost_on(*ret, old, &link)) return 0;
+    if (link.code == -ENOLINK)
+        return err_say(why, -ENOSPC, "on node %s it would be %s; see `orlop status`", (*ret)->name,
+                       link.text);
     return err_say(why, -ENOSPC, "clients could not reach it on node %s: %s; see `orlop status`",
                    (*ret)->name, link.text);
 }

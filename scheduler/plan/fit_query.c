@@ -9,6 +9,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/userns_mode.h"
 #include "scheduler/state/node_support.h"
+#include "scheduler/state/reach.h"
 
 /* With its length, so that no two lists read the same. */
 static void add_text(struct buf *b, char kind, const char *text) {
@@ -26,6 +27,16 @@ static void add_device_needs(struct buf *b, const Orlop__Service *def) {
     }
     for (size_t i = 0; i < def->n_generic_resources; i++)
         buf_printf(b, "G%u=%s;", def->generic_resources[i]->count, def->generic_resources[i]->kind);
+}
+
+/* Dependencies move without invalidating the cached results, so the key lists the nodes that are cut off from them. */
+static void add_link_needs(struct buf *b, const struct place *p) {
+    const Orlop__BlockedLinks *links = p->s->links->blocked;
+    buf_putc(b, p->svc->app->spec->has_routes ? 'r' : 'l');
+    for (size_t i = 0; p->def->def->n_depends_on && i < links->n_nodes; i++) {
+        const struct node *n = state_node_numbered(p->s, links->nodes[i]->number);
+        if (n && reach_lacks_dependency(n, p->svc, p->def, NULL)) buf_printf(b, "x%u;", n->number);
+    }
 }
 
 /* Nothing: it is not asked. */
@@ -46,7 +57,7 @@ static void write_question(const struct place *p, const struct affinities *l, si
     } else if (which == FIT_TIER) {
         if (def->resources && def->resources->root_bytes && !microvm_wanted(def)) buf_putc(b, 'd');
         if (def->n_device_requests) buf_putc(b, 'g');
-        if (p->s->links && def->n_networks) buf_putc(b, p->svc->app->spec->has_routes ? 'r' : 'l');
+        if (p->s->links && def->n_networks) add_link_needs(b, p);
         for (size_t i = 0; i < l->n_nodes; i++)
             add_text(b, l->nodes[i].avoid ? 'a' : 'p', l->nodes[i].constraint);
     } else if (how && which - FIT_ZONE < how->n_spread) {

@@ -194,5 +194,6 @@ static bool lacks_limits(const struct node *n, const struct spec_service *def) {
 
 uint32_t place__handicap(const struct place *p, const struct node *n) {
     bool isolated = p->s->links && reach_isolates(n, p->svc, p->def, NULL);
-    return (isolated ? 2u : 0u) + lacks_limits(n, p->def);
+    bool cut_off = p->s->links && reach_lacks_dependency(n, p->svc, p->def, NULL);
+    return (isolated ? 4u : 0u) + (cut_off ? 2u : 0u) + lacks_limits(n, p->def);
 }

@@ -85,8 +85,9 @@ struct node place__loaded(const struct place *p, const struct node *n);
 bool place__is_mate(const struct task *t);
 /* The value of "node.labels.zone" for N; NULL: it has none. */
 const char *place__label(const struct node *n, const char *spread);
-/* Above 0 if N is only a last resort: clients cannot reach it, or it may not support the service's limits. */
-enum { PLACE_HANDICAPS = 4 };
+/* Above 0 if N is only a last resort: clients cannot reach it, it cannot reach a dependency, or it may not support the
+ * service's limits. */
+enum { PLACE_HANDICAPS = 8 };
 uint32_t place__handicap(const struct place *p, const struct node *n);
 
 /* Whether other services share this service's namespaces. */

@@ -129,8 +129,9 @@ static void check_reachability(const struct subject *x) {
         if (!closed && has_closed_port(t, x->to->now_ms, &port)) closed = port.text;
     }
     if (isolated)
-        problem_report(x->to, finding_of(x, PROBLEM_UNREACHABLE), "%s is unreachable: %s",
-                       state_task_name(isolated, name), link.text);
+        problem_report(x->to, finding_of(x, PROBLEM_UNREACHABLE), "%s is %s%s",
+                       state_task_name(isolated, name),
+                       link.code == -ENOLINK ? "" : "unreachable: ", link.text);
     if (serves && !closed) closed = x->facts->blocked_port(x->facts->ctx, x->svc);
     if (closed) problem_report(x->to, after_startup(x, PROBLEM_PORT_CLOSED), "%s", closed);
 }

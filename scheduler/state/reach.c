@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/str.h"
 #include "rules.h"
 
 static bool contains(const uint32_t *v, size_t n, uint32_t value) {
@@ -51,6 +52,57 @@ bool reach_isolates(const struct node *n, const struct service *svc, const struc
     if (!(svc->app->spec->has_routes ? m->isolated_for_routes : m->isolated)) return false;
     describe_link(n, m->n_blocked ? state_node_numbered(n->state, m->blocked[0]) : NULL, why);
     return true;
+}
+
+/* --- dependencies ---------------------------------------------------------------------------- */
+
+/* Whether PEER (may be NULL) has live replicas, and blocked links separate N from all of them. */
+static bool is_cut_off_from(const struct node *n, const struct service *peer, struct err *why) {
+    const struct node *blocked = NULL;
+    if (!peer || rule_is_oneshot(peer)) return false;
+    list_each (it, &peer->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!rule_lives(t) || !t->n_addresses || !t->node || !t->node->up) continue;
+        if (!is_link_blocked(n, t->node, NULL)) return false;
+        if (!blocked || t->node->number < blocked->number) blocked = t->node;
+    }
+    if (blocked) describe_link(n, blocked, why);
+    return blocked != NULL;
+}
+
+bool reach_lacks_dependency(const struct node *n, const struct service *svc,
+                            const struct spec_service *def, struct err *why) {
+    if (!links_of(n) || !def->def->n_networks) return false;
+    for (size_t i = 0; i < def->def->n_depends_on; i++) {
+        const Orlop__Dependency *d = def->def->depends_on[i];
+        struct err link;
+        if (d->optional || !is_cut_off_from(n, map_get(&svc->app->services, d->service), &link))
+            continue;
+        err_say(why, -ENOLINK, "cut off from its dependency %s: %s", d->service, link.text);
+        return true;
+    }
+    return false;
+}
+
+static bool requires_service(const Orlop__Service *def, const char *name) {
+    for (size_t i = 0; i < def->n_depends_on; i++)
+        if (str_eq(def->depends_on[i]->service, name)) return !def->depends_on[i]->optional;
+    return false;
+}
+
+bool reach_separates(const struct node *n, const struct task *old) {
+    const struct service *svc = old->service;
+    void *value;
+    if (!links_of(n) || !old->def->def->n_networks) return false;
+    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
+        const struct service *peer = value;
+        const struct spec_service *def = rule_wanted(peer);
+        bool related = requires_service(old->def->def, peer->name) ||
+                       (def && requires_service(def->def, svc->name));
+        if (related && is_cut_off_from(n, peer, NULL) && !is_cut_off_from(old->node, peer, NULL))
+            return true;
+    }
+    return false;
 }
 
 /* --- listeners ------------------------------------------------------------------------------- */
@@ -104,15 +156,26 @@ enum reach reach_of(const struct task *t, struct reach_query q, struct err *why)
     }
     if (q.from ? is_link_blocked(n, q.from, why) : reach_isolates(n, t->service, t->def, why))
         return REACH_NO;
+    if (!q.from && reach_lacks_dependency(n, t->service, t->def, why)) return REACH_NO;
     return q.port && is_port_closed(t, q.port) ? reach_of_closed_port(t, q, why) : REACH_YES;
 }
 
 bool reach_lost_on(const struct node *n, const struct task *old, struct err *why) {
-    return n->state->links && old && reach_of(old, (struct reach_query){0}, NULL) == REACH_YES &&
-           reach_isolates(n, old->service, old->def, why);
+    if (!n->state->links || !old) return false;
+    struct err fault = {0};
+    const bool works = reach_of(old, (struct reach_query){0}, &fault) == REACH_YES;
+    /* Without its dependency, OLD may still serve some requests. An isolated replica gets none. */
+    if (!works && fault.code != -ENOLINK) return false;
+    return reach_isolates(n, old->service, old->def, why) ||
+           (works && reach_lacks_dependency(n, old->service, old->def, why));
 }
 
 bool reach_lost_by(const struct task *t, struct err *why) {
-    return t->service->app->state->links && t->node && !t->newer &&
-           reach_lost_on(t->node, rule_beside(t->service, t->slot, t), why);
+    struct err fault;
+    if (!t->service->app->state->links || !t->node || t->newer ||
+        !reach_lost_on(t->node, rule_beside(t->service, t->slot, t), &fault))
+        return false;
+    err_say(why, fault.code, "%s%s", fault.code == -ENOLINK ? "the new replica is " : "",
+            fault.text);
+    return true;
 }

@@ -27,13 +27,18 @@ struct reach_query {
 };
 
 /* Unless the result is REACH_YES, WHY (may be NULL) has the reason: -EHOSTDOWN (the node does not report), -EAGAIN (not
- * ready), -ENETUNREACH (a blocked link) or -ECONNREFUSED (no listener). */
+ * ready), -ENETUNREACH (a blocked link), -ENOLINK (one to a dependency; only without FROM) or -ECONNREFUSED (no listener). */
 enum reach reach_of(const struct task *t, struct reach_query q, struct err *why);
 
 /* The part of reach_of() that is known before placement: whether blocked links isolate a replica of DEF on N. */
 bool reach_isolates(const struct node *n, const struct service *svc, const struct spec_service *def,
                     struct err *why);
-/* Whether clients reach OLD (may be NULL), and would not reach its replacement on N. */
+/* Likewise: whether they separate it from all replicas of a service that `depends_on` requires. */
+bool reach_lacks_dependency(const struct node *n, const struct service *svc,
+                            const struct spec_service *def, struct err *why);
+/* Whether N is cut off from a dependency or a dependent that the node of OLD reaches. */
+bool reach_separates(const struct node *n, const struct task *old);
+/* Whether clients reach OLD (may be NULL), and its replacement on N would lose them or its dependencies. */
 bool reach_lost_on(const struct node *n, const struct task *old, struct err *why);
 /* The same for T and the older task that still runs in its slot. */
 bool reach_lost_by(const struct task *t, struct err *why);

@@ -283,7 +283,8 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
         snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, crashes(t),
                  *st->reason ? ": " : "", len < 200 ? len : 200, st->reason);
     else if (rule_ready(t) && reach_lost_by(t, &link))
-        snprintf(ret, UPDATE_REASON_MAX, "clients cannot reach %s: %.200s", name, link.text);
+        snprintf(ret, UPDATE_REASON_MAX, "%s%s: %.200s",
+                 link.code == -ENOLINK ? "" : "clients cannot reach ", name, link.text);
     else if (update_is_silent(t) && rule_ready(t))
         snprintf(ret, UPDATE_REASON_MAX, "nothing listens on port %u of %s",
                  t->more->silent_ports[0], name);

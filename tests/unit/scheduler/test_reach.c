@@ -9,6 +9,8 @@
 
 #include "proto/base/mem.h"
 #include "scenario_int.h"
+#include "scheduler/api/describe.h"
+#include "scheduler/api/problem_list.h"
 #include "scheduler/features/links/isolation.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/state/reach.h"
@@ -207,6 +209,72 @@ static void test_links_are_in_raft_snapshots(void **state) {
     state_fini(&copy);
 }
 
+static void test_route_switches_once_the_replacement_listens(void **state) {
+    (void) state;
+    after(DEPLOY("route=a.test"));
+    after(DEPLOY("route=a.test image=new"));
+    assert_string_equal(after("$ say a-web-1 running attempt=2 silent=80"), "1(2)");
+    assert_string_equal(after("$ say a-web-1 running attempt=3"), "(1)2");
+}
+
+#define DB_ON(node) "$ service db net=default where=node.id==" node "\n"
+#define NEEDS_DB(options) DEPLOY("needs=db:started " options)
+
+static void collect_problem(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
+    (void) delay_ms;
+    if (strcmp(m->service, "web") == 0) buf_printf(ctx, "%s: %s", m->code, m->text);
+}
+
+static const char *problems_of_web(void) {
+    struct describe d = {.s = &sc.s, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
+    const struct app_facts facts = problem_list_facts(&d);
+    const struct problem_sink to = {.add = collect_problem, .ctx = &text, .now_ms = sc.now_ms};
+    buf_reset(&text);
+    arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
+    assert_int_equal(problems_derive_app(&to, web()->app, &facts), 0);
+    arena_fini(&d.arena);
+    return buf_str(&text);
+}
+
+static void test_unreachable_dependency_is_a_problem(void **state) {
+    (void) state;
+    assert_string_equal(after(DB_ON("n2") NEEDS_DB("") RUN), "1");
+    block("12 23");
+    assert_string_equal(problems_of_web(),
+                        "service.unreachable: a-web-1 is cut off from its dependency db: container "
+                        "traffic between node n1 and node n2 is blocked");
+    block("23");
+    assert_string_equal(problems_of_web(), "");
+}
+
+/* Only n2 is isolated, and only n4 still reaches it. */
+static void test_placement_follows_the_dependency(void **state) {
+    (void) state;
+    scenario__lines(&sc, "$ node n4");
+    block("12 23");
+    assert_string_equal(after(DB_ON("n2") NEEDS_DB("replicas=2") RUN), "44");
+    assert_string_equal(after("$ mode n4 draining\n" RUN), "44");
+    block("");
+    assert_null(strchr(after(RUN "$ time +20000\n" RUN RUN "$ time +20000\n" RUN), '4'));
+}
+
+static void test_update_stays_with_an_isolated_dependency(void **state) {
+    (void) state;
+    after(DB_ON("n2") NEEDS_DB("prefer=node.id==n2") RUN);
+    block("12 23");
+    assert_string_equal(after(DB_ON("n2") NEEDS_DB("image=new") "$ time +20000\n" RUN), "2");
+    assert_string_equal(after("$ mode n2 draining\n" RUN "$ time +20000\n" RUN), "1");
+}
+
+static void test_update_stays_with_an_isolated_dependent(void **state) {
+#define CLIENT "$ service client net=default needs=web:started where=node.id==n2\n"
+    (void) state;
+    after(CLIENT DEPLOY("partition=stop prefer=node.id==n2") RUN);
+    block("12 23");
+    assert_string_equal(after(CLIENT DEPLOY("partition=stop image=new") RUN "$ time +20000\n" RUN),
+                        "2");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -220,6 +288,11 @@ int main(void) {
         TEST(test_update_continues_after_the_repair),
         TEST(test_update_fails_without_the_repair),
         TEST(test_links_are_in_raft_snapshots),
+        TEST(test_route_switches_once_the_replacement_listens),
+        TEST(test_unreachable_dependency_is_a_problem),
+        TEST(test_placement_follows_the_dependency),
+        TEST(test_update_stays_with_an_isolated_dependency),
+        TEST(test_update_stays_with_an_isolated_dependent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
