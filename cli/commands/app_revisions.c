@@ -22,8 +22,9 @@ static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
-               "did not fail and differs in more than replica counts. With SERVICEs, roll back\n"
-               "only those. Volume data is unchanged unless --snapshot or --backup is given;\n"
+               "did not fail, was not rolled back, and differs in more than replica counts.\n"
+               "With SERVICEs, roll back only those.\n"
+               "Volume data is unchanged unless --snapshot or --backup is given;\n"
                "those are older forms of 'orlop restore', and do not keep the replaced data.",
     .examples = "orlop app rollback shop\n"
                 "orlop app rollback shop api --to 3",
@@ -52,6 +53,13 @@ static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecA
     return r < 0 ? 0 : revisions_good(answer, newest, names);
 }
 
+static int fail_no_service(const char *name) {
+    if (*name && !name[strspn(name, "0123456789")])
+        return cli_fail(EXIT_NOT_FOUND, "no such service '%s'; to select a revision, use --to %s",
+                        name, name);
+    return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", name);
+}
+
 static int find(struct client *c, char *app, const struct args *names, struct arena *a,
                 const Orlop__AppSpecAnswer **ret) {
     const Orlop__AppSpecAnswer *newest;
@@ -65,11 +73,11 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (r) return r;
     for (int i = 0; i < names->n; i++)
         if (!revisions_service(newest->app, names->operands[i]))
-            return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", names->operands[i]);
-    return cli_fail(
-        EXIT_NOT_FOUND,
-        "%s has no earlier revision that changes %s and did not fail; see 'orlop app history'", app,
-        names->n ? names->operands[0] : "anything");
+            return fail_no_service(names->operands[i]);
+    return cli_fail(EXIT_NOT_FOUND,
+                    "%s has no earlier revision that changes %s and did not fail or get rolled "
+                    "back; see 'orlop app history'",
+                    app, names->n ? names->operands[0] : "anything");
 }
 
 bool app_is_current_service(struct cli *cli, struct client *c, const char *service,

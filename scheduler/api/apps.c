@@ -276,6 +276,7 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     arena_init(&arena, API_BUDGET_BYTES);
     m.app = &app;
     m.revision = p->revision;
+    m.passed_over = app_history_passes_over(a, p);
     m.kept = kept;
     m.n_kept = a->n_history + 1;
     m.failed = app_history_failures(a, p, true, &arena, &m.n_failed);

@@ -31,7 +31,8 @@ static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__Revisio
     static char causes[][sizeof "rollback"] = {[SPEC_ROLLBACK] = "rollback",
                                                [SPEC_RESTORE] = "restore",
                                                [SPEC_REVERT] = "revert",
-                                               [SPEC_REVERT_SETTINGS] = "revert"};
+                                               [SPEC_REVERT_SETTINGS] = "revert",
+                                               [SPEC_ACCEPT] = "accept"};
     m->cause = causes[p->cause];
     auto_free char *changes = mem_printf("%s: %s", m->cause, m->changes);
     m->changes = changes ? arena_strdup(arena, changes) : NULL;
@@ -39,6 +40,7 @@ static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__Revisio
 }
 
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
+    static char automatic[] = "(automatic)";
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
@@ -48,7 +50,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
         if (p->cause && !mark_cause(p, arena, m)) return false;
-        m->user = p->author;
+        m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
         if (!(m->failed = app_history_failures(a, p, false, arena, &m->n_failed))) return false;
         ret->revisions[ret->n_revisions++] = m;
     }

@@ -15,6 +15,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/staged.h"
 
 struct asker {
     bool without_values, last_good;
@@ -28,6 +29,7 @@ struct look {
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
     struct asker asker;
+    bool accepting; /* the removals of its release are about to be deployed */
 };
 
 /* --- what is said ---------------------------------------------------------------------------- */
@@ -51,7 +53,8 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
         if (a->history[i]->revision == written) mine = a->history[i];
     if (!mine || same_service(mine, a->spec, svc->name)) return 0;
     for (size_t i = 0; same_service(a->history[i], a->spec, svc->name); i++) first = a->history[i];
-    return first->cause == SPEC_REVERT_SETTINGS ? 0 : first->revision;
+    return first->cause == SPEC_REVERT_SETTINGS || first->cause == SPEC_ACCEPT ? 0
+                                                                               : first->revision;
 }
 
 static void add_blockers(struct look *l, const struct service *svc, Orlop__ServiceStatus *s) {
@@ -81,7 +84,7 @@ static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     feature_each (f, service_progress) {
         if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
     }
-    if (s) s->publishing = s->settled && endpoints_pending(&l->d, svc);
+    if (s) s->publishing = s->settled && (l->accepting || endpoints_pending(&l->d, svc));
     if (s && s->publishing) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
     if (s) s->replaced_by = replaced_by(svc, l->asker.written);
@@ -94,6 +97,7 @@ static bool add_service(struct look *l, const struct service *svc, bool tasks) {
 static bool add_services(struct look *l, const struct app *a, bool tasks) {
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
     if (!l->m.services) return false;
+    l->accepting = staged_is_due(a);
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && !svc->removed && !add_service(l, svc, tasks)) return false;

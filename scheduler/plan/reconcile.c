@@ -23,6 +23,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
@@ -352,6 +353,7 @@ static int services(struct plan *p, const struct app *a, const struct map *neede
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
     struct release release = {0};
+    if (staged_is_due(a)) return plan__accept_release(p, a);
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);

@@ -91,6 +91,13 @@ bool plan__update_step(struct work *w) {
     return true;
 }
 
+int plan__accept_release(struct plan *p, const struct app *a) {
+    const struct service *any = map_get(&a->services, a->spec->app->services[0]->name);
+    Orlop__EntryUpdateStep *e = plan__update(p, any, ORLOP__UPDATE_PHASE__UPDATE_DONE, NULL);
+    if (e) e->accept_release = true;
+    return p->error;
+}
+
 /* Two live in the slot: one of them goes as soon as it is clear which. */
 static void settle_pair(struct work *w, const struct slot *x) {
     int64_t wake_ms = INT64_MAX;

@@ -71,6 +71,13 @@ void accepted__revise(struct service *svc, struct spec *old) {
         x->spec = spec_ref(old);
 }
 
+void accepted__prove(const struct task *t) {
+    struct service *svc = t->service;
+    if (svc->acceptance.proven || !state_version_at_least(svc, RULES_ACCEPTED)) return;
+    const struct spec_service *def = state_def_in(accepted_spec_of(svc), svc);
+    svc->acceptance.proven = def && !def->once && spec_is_alike(def, t->def);
+}
+
 static bool waits_for_migration(const struct service *job) {
     const Orlop__Service *def = spec_find(job->app->spec, job->name)->def;
     for (size_t i = 0; i < def->n_depends_on; i++) {
@@ -161,12 +168,14 @@ void accepted__upgrade(struct state *s) {
 void accepted_encode(const struct service *svc, Orlop__SnapshotService *out) {
     out->accepted_revision = svc->acceptance.spec ? svc->acceptance.spec->revision : 0;
     out->withdrawn = svc->acceptance.withdrawn;
+    out->proven = svc->acceptance.proven;
     out->repeated = svc->acceptance.repeated;
 }
 
 int accepted_decode(struct service *svc, const Orlop__SnapshotService *m, struct err *err) {
     const struct app *a = svc->app;
-    svc->acceptance = (struct acceptance){.withdrawn = m->withdrawn, .repeated = m->repeated};
+    svc->acceptance = (struct acceptance){
+        .withdrawn = m->withdrawn, .repeated = m->repeated, .proven = m->proven};
     if (!m->accepted_revision) return 0;
     for (size_t i = 0; i < a->n_history && !svc->oneoff && spec_find(a->spec, svc->name); i++) {
         if (a->history[i]->revision != m->accepted_revision) continue;

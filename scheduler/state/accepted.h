@@ -34,6 +34,8 @@ bool accepted_repeat_failed(const struct task *t);
 
 /* The newest revision has replaced OLD. Call this before SVC forgets that it has completed. */
 void accepted__revise(struct service *svc, struct spec *old);
+/* T has worked, so its definition remains something to fall back to during an outage. */
+void accepted__prove(const struct task *t);
 /* R has been applied to A, whether or not it made a revision. */
 void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r);
 /* Accepts the migrations and jobs of A that wait for nothing any more. */

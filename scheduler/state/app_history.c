@@ -50,6 +50,35 @@ static bool has_unaccepted(const struct app *a, const struct spec *p) {
     return false;
 }
 
+static bool same_release(const struct spec *a, const struct spec *b) {
+    return !revisions_differ(a->app, b->app, NULL, 0);
+}
+
+/* The index of the newest revision that the rollback at INDEX has not undone. A rollback of single services may equal no
+ * older revision; it undoes the release that it replaced. */
+static size_t undone_until(const struct app *a, size_t index) {
+    size_t i;
+    for (i = index + 1; i <= a->n_history; i++)
+        if (same_release(app_history_at(a, index), app_history_at(a, i))) return i;
+    for (i = index + 2; i <= a->n_history; i++)
+        if (!same_release(app_history_at(a, index + 1), app_history_at(a, i))) break;
+    return i;
+}
+
+/* The index of the release before that at INDEX. */
+static size_t previous_release(const struct app *a, size_t index) {
+    size_t i =
+        app_history_at(a, index)->cause == SPEC_ROLLBACK ? undone_until(a, index) : index + 1;
+    while (i <= a->n_history && app_history_at(a, i)->staged) i++;
+    return i;
+}
+
+bool app_history_passes_over(const struct app *a, const struct spec *p) {
+    for (size_t i = 0; i <= a->n_history; i = previous_release(a, i))
+        if (app_history_at(a, i) == p) return false;
+    return true;
+}
+
 struct spec *app_history_rollback_target(const struct app *a) {
     struct spec *served = NULL;
     void *value;
@@ -60,8 +89,8 @@ struct spec *app_history_rollback_target(const struct app *a) {
                              : NULL;
         if (p && (!served || p->revision < served->revision)) served = p;
     }
-    for (size_t i = 0; i < a->n_history; i++) {
-        struct spec *p = a->history[i];
+    for (size_t i = 0; (i = served ? i + 1 : previous_release(a, i)) <= a->n_history;) {
+        struct spec *p = app_history_at(a, i);
         if ((served ? p->revision <= served->revision
                     : revisions_differ(a->spec->app, p->app, NULL, 0)) &&
             !has_unaccepted(a, p))
@@ -173,7 +202,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         size_t n_failed = 0;
         char **failed = i ? app_history_failures(a, p, false, arena, &n_failed) : NULL;
         if (i && !failed) return -ENOMEM;
-        if (!p->created_ms && !n_failed && !p->cause) continue;
+        if (!p->created_ms && !n_failed && !p->cause && !p->staged) continue;
         Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);
         if (!m) return -ENOMEM;
         orlop__snapshot_author__init(m);
@@ -181,6 +210,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         m->time_unix_ms = p->created_ms;
         m->user = p->author;
         m->cause = p->cause;
+        m->staged = p->staged;
         m->revert_reason = p->revert_reason;
         m->failed = failed;
         m->n_failed = n_failed;
@@ -203,7 +233,8 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             if (m->authors[k]->revision != p->revision) continue;
             p->created_ms = m->authors[k]->time_unix_ms;
             set_author(p, m->authors[k]->user);
-            if (m->authors[k]->cause <= SPEC_REVERT_SETTINGS) p->cause = m->authors[k]->cause;
+            if (m->authors[k]->cause <= SPEC_ACCEPT) p->cause = m->authors[k]->cause;
+            p->staged = m->authors[k]->staged;
             set_revert_reason(p, m->authors[k]->revert_reason);
             mark_failed(p, m->authors[k]);
         }

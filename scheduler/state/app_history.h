@@ -25,6 +25,8 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);
+/* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
+bool app_history_passes_over(const struct app *a, const struct spec *p);
 
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
 struct spec *app_history_at(const struct app *a, size_t index);

@@ -30,13 +30,19 @@ bool canary_is_unproven(const struct task *t) {
            !network_change_reverts(svc);
 }
 
-bool canary_is_stopped(const struct service *svc) {
-    if (!svc->n_resting || !canary_is_active(svc) || rule_active(svc)) return false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_started(t) && rule_current(t)) return true;
+/* The deployment that brought the candidate asked for no replicas, so it has nothing to try. */
+static bool is_deployed_empty(const struct service *svc) {
+    const struct spec_service *def = state_def_in(svc->app->spec, svc);
+    for (size_t i = 0; i < svc->app->n_history; i++) {
+        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
+        if (!before || !spec_is_alike(before, def)) break;
+        def = before;
     }
-    return false;
+    return !def->def->replicas;
+}
+
+bool canary_is_stopped(const struct service *svc) {
+    return canary_is_undecided(svc) && !rule_active(svc) && !is_deployed_empty(svc);
 }
 
 void canary_skip(struct app *a) {

@@ -16,7 +16,8 @@ bool canary_is_undecided(const struct service *svc);
 bool canary_is_active(const struct service *svc);
 /* Whether T's revision was never promoted, so that the older task of its slot keeps the ordinary traffic. */
 bool canary_is_unproven(const struct task *t);
-/* Whether a user has stopped SVC during its canary stage. That decides nothing: the stage continues after a start. */
+/* Whether a user has stopped or removed all replicas of SVC during its canary stage, or scaled it to 0.
+ * That decides nothing: the stage continues after a start. */
 bool canary_is_stopped(const struct service *svc);
 /* Ends the canary stage of A's updates before it begins. */
 void canary_skip(struct app *a);

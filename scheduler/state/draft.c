@@ -108,6 +108,29 @@ bool draft_services_collide(const Orlop__Service *a, const Orlop__Service *b) {
     return same_nonempty(a->container_name, b->container_name);
 }
 
+/* The name of the volume or host path that M writes to; "": none. */
+static const char *written_by(const struct spec *p, const Orlop__Mount *m) {
+    const Orlop__Volume *v =
+        m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
+    return m->read_only ? "" : v ? v->name : m->kind == ORLOP__MOUNT__KIND__BIND ? m->source : "";
+}
+
+static bool writes_to(const struct spec *p, const char *service, const char *data) {
+    const struct spec_service *def = spec_find(p, service);
+    for (size_t i = 0; def && *data && i < def->def->n_mounts; i++)
+        if (str_eq(written_by(p, def->def->mounts[i]), data)) return true;
+    return false;
+}
+
+bool draft_takes_data(const struct spec *before, const Orlop__Service *owner,
+                      const struct spec *after, const char *service) {
+    for (size_t i = 0; i < owner->n_mounts; i++) {
+        const char *data = written_by(before, owner->mounts[i]);
+        if (writes_to(after, service, data) && !writes_to(before, service, data)) return true;
+    }
+    return false;
+}
+
 const Orlop__Route *draft_find_route(const Orlop__Service *def, const Orlop__Route *r) {
     for (size_t i = 0; i < def->n_routes; i++)
         if (route_same_place(def->routes[i], r)) return def->routes[i];

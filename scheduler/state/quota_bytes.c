@@ -13,7 +13,8 @@ static bool counts_all(const struct state *s, const struct spec *p) {
 }
 
 static size_t packed(const struct state *s, const struct spec *p) {
-    return counts_all(s, p) ? p->sealed_bytes : p->bytes;
+    return (counts_all(s, p) ? p->sealed_bytes : p->bytes) +
+           (p->requested ? packed(s, p->requested) : 0);
 }
 
 static size_t packed_login(const Orlop__RegistryLogin *l) {

@@ -146,32 +146,15 @@ static void remove_added(struct undo *u) {
             u->changed |= map_del(&u->draft->services, defs[i].def->name) != NULL;
 }
 
-/* The name of the volume or host path that M writes to; "": none. */
-static const char *written_by(const struct spec *p, const Orlop__Mount *m) {
-    const Orlop__Volume *v =
-        m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
-    return m->read_only ? "" : v ? v->name : m->kind == ORLOP__MOUNT__KIND__BIND ? m->source : "";
-}
-
-static bool writes_to(const struct spec *p, const char *service, const char *data) {
-    const struct spec_service *def = spec_find(p, service);
-    for (size_t i = 0; def && *data && i < def->def->n_mounts; i++)
-        if (str_eq(written_by(p, def->def->mounts[i]), data)) return true;
-    return false;
-}
-
 /* A renamed database must not start a second time on the same files. */
 static bool has_successor(const struct undo *u, const Orlop__Service *removed) {
     const char *name;
     void *def;
     for (size_t i = 0; map_next(&u->draft->services, &i, &name, &def);) {
         if (is_redefined(u, name) && !keeps_new_definition(u, name)) continue;
-        if (draft_services_collide(removed, def)) return true;
-        for (size_t k = 0; k < removed->n_mounts; k++) {
-            const char *data = written_by(u->before, removed->mounts[k]);
-            if (writes_to(u->app->spec, name, data) && !writes_to(u->before, name, data))
-                return true;
-        }
+        if (draft_services_collide(removed, def) ||
+            draft_takes_data(u->before, removed, u->app->spec, name))
+            return true;
     }
     return false;
 }

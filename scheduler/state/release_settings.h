@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The settings of a release are what takes effect without replacing a container: replica counts, routes with their
- * secrets, priorities, snapshot policies, and which services exist. They apply when the rollout starts, and a rejection
- * undoes them (apply/apply_revert.c). A setting stays if a later command has changed it again, as `scale` does, or if it
+ * secrets, priorities, snapshot policies, and which services exist. Removals wait for acceptance (staged.h). The rest
+ * applies when the rollout starts, and a rejection undoes it (apply/apply_revert.c).
+ * A setting stays if a later command has changed it again, as `scale` does, or if it
  * belongs to a service whose new definition stays. Pure. */
 #ifndef ORLOP_SCHEDULER_STATE_RELEASE_SETTINGS_H
 #define ORLOP_SCHEDULER_STATE_RELEASE_SETTINGS_H

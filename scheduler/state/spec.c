@@ -44,6 +44,7 @@ struct spec *spec_pin(struct spec *p) {
 
 static void free_if_unused(struct spec *p) {
     if (p->refs || p->pins) return;
+    spec_unref(p->requested);
     map_fini(&p->by_name);
     map_fini(&p->volumes);
     map_fini(&p->secrets);

@@ -453,13 +453,20 @@ bool update_can_roll_back(const struct state *s, const struct service *svc, stru
     return true;
 }
 
-static bool served(const struct service *svc, const struct spec *old) {
+/* T is meant to run, or will be replaced. */
+static bool is_expected_back(const struct task *t) {
+    return !t->newer && !slots_has(&t->service->resting, t->slot) &&
+           (!rule_final(t) || rule_replaceable(t));
+}
+
+bool update_has_served(const struct service *svc, const struct spec *old) {
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         /* A revision is no worse for its node being down. */
         bool serves =
             state_version_at_least(svc, RULES_LAST_GOOD) ? rule_healthy(t) : rule_serving(t);
+        serves |= svc->acceptance.proven && !svc->update.phase && is_expected_back(t);
         if (def && serves && str_eq(t->def->hash, def->hash)) return true;
     }
     return false;
@@ -482,7 +489,7 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
         from = svc->update.good_from;
     } else if (svc->update.good) {
         good = svc->update.good;
-    } else if (served(svc, old)) {
+    } else if (update_has_served(svc, old)) {
         good = old;
     }
     const uint64_t first_revision = svc->update.first_revision;

@@ -106,6 +106,8 @@ bool update_can_roll_back(const struct state *s, const struct service *svc, stru
 
 /* If the new definition DEF equals the rollback target, ends the update, keeps the target's tasks and returns true. */
 bool update_cancel_if_reverted(struct service *svc, const struct spec_service *def);
+/* Whether the definition of SVC in OLD (may be NULL) serves, or has worked and is only interrupted. */
+bool update_has_served(const struct service *svc, const struct spec *old);
 /* Starts an update from revision OLD (NULL: a retry), and records the serving revision as the rollback target. */
 void update_begin(struct state *s, struct service *svc, struct spec *old);
 

@@ -12,10 +12,7 @@ class Known:
     patterns: list[str]
 
 
-KNOWN = [
-    Known("deploy-during-outage", "a service without a healthy replica accepts a release at once, and keeps it when the rest is reverted",
-          ["rejected-release route|port failure after-bad-migration network-revert"]),
-]
+KNOWN: list[Known] = []
 
 
 def matches(pattern: str, violation: Violation) -> bool:

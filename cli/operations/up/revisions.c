@@ -21,5 +21,6 @@ bool revisions_is_target(const Orlop__AppSpecAnswer *newest, const Orlop__AppSpe
                          const struct args *names) {
     for (size_t i = 0; i < old->n_failed; i++)
         if (!names->n || up_is_named(names, old->failed[i])) return false;
-    return revisions_differ(newest->app, old->app, names->operands, (size_t) names->n);
+    return !old->passed_over &&
+           revisions_differ(newest->app, old->app, names->operands, (size_t) names->n);
 }

@@ -12,7 +12,7 @@
  * it is no longer retained. The revisions after it never became ready. */
 uint64_t revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
                         const struct args *names);
-/* Whether OLD is a default target: it differs from NEWEST, and would not restore a service that failed. */
+/* Whether OLD is a default target: it differs from NEWEST, was not rolled back, and would not restore a service that failed. */
 bool revisions_is_target(const Orlop__AppSpecAnswer *newest, const Orlop__AppSpecAnswer *old,
                          const struct args *names);
 

@@ -24,6 +24,7 @@
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
@@ -196,13 +197,46 @@ static int check_merged(const struct state *s, const Orlop__App *app, bool asked
     return asked ? state_policy.admit_app(s, app, why) : apply__check_work(s, app, why);
 }
 
+/* Replaces *P with its staged form, if it has one that is valid and within the quotas. That choice is part of applying
+ * the entry, so it does not depend on the leader's admission. */
+static int stage(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
+                 struct spec **p) {
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    Orlop__App app;
+    struct spec *staged = NULL;
+    struct err why = {0};
+    int e = staged_manifest(a, *p, r, &arena, &app);
+    if (e <= 0) return e;
+    e = check_merged(s, &app, false, &why);
+    if (!e) e = spec_copy(&app, (*p)->revision, &staged);
+    if (!e) e = state_policy.check_quota(s, a, staged->app, &why);
+    if (!e) e = apply__choose_ports(s, staged, a, &why);
+    if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, staged, false, &why);
+    if (!e) e = spec_seal(staged);
+    if (!e) e = apply__check_spec(s, a, staged, false, &why);
+    if (e < 0) {
+        spec_unref(staged);
+        return e == -ENOMEM ? e : 0;
+    }
+    staged->staged = true;
+    staged->requested = *p;
+    *p = staged;
+    return 0;
+}
+
+/* What R is merged with; NULL: nothing. */
+static const Orlop__App *merge_base(const struct app *a, const Orlop__AppApplyRequest *r) {
+    if (!a || a->removing) return NULL;
+    return a->spec->requested && staged_applies(a, r) ? a->spec->requested->app : a->spec->app;
+}
+
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
                      bool asked, struct spec **ret, struct err *why) {
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App merged;
     struct spec *p = NULL;
-    int e = merge(&arena, r, a && !a->removing ? a->spec->app : NULL, &merged);
+    int e = merge(&arena, r, merge_base(a, r), &merged);
     if (!e && a && !a->removing && r->n_only && app_history_cause(a, r) == SPEC_RESTORE)
         e = keep_networks(&arena, a->spec, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);
@@ -216,6 +250,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (!e) e = spec_seal(p);
     if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
+    if (!e && staged_applies(a, r)) e = stage(s, a, r, &p);
     if (e < 0) {
         spec_unref(p);
         return e;
@@ -225,7 +260,9 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
 }
 
 static bool is_same(const struct app *a, const struct spec *p) {
-    return a && !a->removing && draft_same(a->spec->app, p->app);
+    if (!a || a->removing || !draft_same(a->spec->app, p->app)) return false;
+    const struct spec *was = a->spec->requested, *is = p->requested;
+    return was && is ? draft_same(was->app, is->app) : was == is;
 }
 
 static bool waits_for_routes(const struct spec *p) {
@@ -374,6 +411,19 @@ static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__Ap
     return 0;
 }
 
+/* The new counts also hold after the acceptance of a staged release. */
+static int scale_requested(const struct spec *old, const Orlop__AppScaleRequest *r,
+                           struct spec *p) {
+    int e = spec_copy(old->app, p->revision, &p->requested);
+    for (size_t i = 0; !e && i < r->n_services; i++) {
+        const struct spec_service *def = spec_find(old, r->services[i]->service);
+        if (def)
+            p->requested->app->services[def - old->services]->replicas = r->services[i]->replicas;
+    }
+    p->staged = true;
+    return e < 0 ? e : spec_seal(p->requested);
+}
+
 static int make_scaled(const struct state *s, const struct app *a, const Orlop__AppScaleRequest *r,
                        struct spec **ret, struct err *why) {
     struct spec *p;
@@ -387,6 +437,7 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);
+    if (!e && a->spec->requested) e = scale_requested(a->spec->requested, r, p);
     if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
     if (!e) e = apply__check_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)

@@ -17,6 +17,7 @@
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 #include "scheduler/state/volname.h"
@@ -225,13 +226,17 @@ struct taken {
 /* True: its tasks are to be replaced. */
 static bool take_update(struct state *s, struct service *svc, struct spec *old,
                         const struct spec_service *def, bool edited, bool forced) {
-    if (svc->removed || svc->app->removing) update_end(svc);
+    if (svc->removed || svc->app->removing) {
+        update_end(svc);
+        svc->acceptance.proven = false;
+    }
     if (forced && !edited && (update_has_failed(svc) || update_is_blocked(svc)))
         update_begin(s, svc, NULL);
     if (edited && update_cancel_if_reverted(svc, def)) return false;
     /* What is being removed may still serve, but others may have its ports by now. */
     bool given_up = svc->app->removing && s->rules >= RULES_NO_WAY_BACK;
     if (edited) update_begin(s, svc, given_up ? NULL : old);
+    if (edited && !svc->update.good) svc->acceptance.proven = false;
     if (edited || state_spec_of(svc) == svc->app->spec || update_can_roll_back(s, svc, NULL))
         return edited;
     update_end(svc); /* what the one before needs has gone with this revision */
@@ -351,6 +356,7 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     leftovers_reset(a);
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
+        staged_discard(old);
         a->spec = spec_ref(p);
         derived_note_names(a, p);
         apply__note_usage(a);

@@ -23,6 +23,7 @@
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
@@ -48,6 +49,7 @@ static int orphan(struct state *s, struct task *t) {
     if (!t || rule_final(t)) return 0;
     if (t->want == ORLOP__WANT__WANT_RUN && !rule_abandoned(t)) return 0; /* it stays beside */
     if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t) && !t->superseded) return 0;
+    if (rule_healthy(t)) accepted__prove(t);
     data__orphaned(t);
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
@@ -418,6 +420,17 @@ static int take_waiting(struct state *s, struct task *t, const Orlop__TaskStatus
     return task__set_reason(t, st->reason);
 }
 
+static int set_status(struct task *t, const Orlop__TaskStatus *st) {
+    uint32_t ports[LIMIT_STATUS_PORTS];
+    Orlop__TaskStatus filtered = *st;
+    filtered.silent_ports = ports;
+    filtered.n_silent_ports = 0;
+    for (size_t i = 0; i < st->n_silent_ports && i < array_len(ports); i++)
+        if (!staged_drops_port(t, st->silent_ports[i]))
+            ports[filtered.n_silent_ports++] = st->silent_ports[i];
+    return task__set_status(t, &filtered);
+}
+
 int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus *st) {
     struct task *t = state_task(s, st->task);
     if (!t || t->node != n) return 0;
@@ -428,11 +441,14 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     if (st->state < ORLOP__TASK_STATE__PREPARING || st->state > ORLOP__TASK_STATE__REJECTED ||
         !newer(&t->status, st))
         return 0;
+    if (t->ready_ms && (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY ||
+                        s->now_ms >= t->ready_ms + UPDATE_CANARY_MS))
+        accepted__prove(t);
     bool ran_well = rule_healthy(t);
     size_t silent = t->status.n_silent_ports;
     struct task_status before = t->status; /* its numbers; its texts are gone after the next line */
     bool new_reason = !str_eq(t->status.reason, st->reason);
-    int r = task__set_status(t, st);
+    int r = set_status(t, st);
     if (r < 0) return r;
     data__reported(t, st);
     if (!rule_healthy(t))
@@ -568,6 +584,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
     struct service *svc;
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
+    if (e->accept_release) return apply__accept_release(svc, why);
     bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
                    svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
     if (rolling && e->phase == svc->update.phase) return set_blocked(s, svc, e->blocked, why);

@@ -35,6 +35,7 @@ static void *fresh(struct arena *a, const ProtobufCMessageDescriptor *desc) {
 static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *out) {
     out->spec = app->spec->app;
     out->revision = app->spec->revision;
+    if (app->spec->requested) out->requested = app->spec->requested->app;
     out->removing = app->removing;
     out->remove_volumes = app->remove_volumes;
     out->leave_networks = app->leave_networks;

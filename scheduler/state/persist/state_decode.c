@@ -81,6 +81,7 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     if (check_logins(m->logins, m->n_logins, NULL) < 0)
         return BAD(err, "registry credentials are damaged");
     r = credentials_merge(NULL, m->logins, m->n_logins, &a->logins, err);
+    if (r >= 0 && m->requested) r = make_spec(m->requested, m->revision, &p->requested, err);
     if (r >= 0) r = get_history(a, m, err);
     return r < 0 ? r : app_history_decode(a, m);
 }

@@ -145,7 +145,7 @@ expect "history, by the app's name" "1 2" "$(cd / && orlop app history ci -q | s
 expect_match "history of what is at hand" '"changes":"web' "$(orlop app history --format json | tr -d ' \n')"
 (cd / && orlop app rollback ci) 2>rolled || fail "rollback, by the app's name: $(cat rolled)"
 expect_match "rollback" "^ci: revision [0-9]+ restores revision" "$(cat rolled)"
-orlop app rollback web 2>rolled || fail "rollback of a service: $(cat rolled)"
+orlop app rollback web --to "$(orlop app history -q | sed -n 2p)" 2>rolled || fail "rollback of a service: $(cat rolled)"
 expect_match "rollback of a service" "^ci: revision [0-9]+ restores revision" "$(cat rolled)"
 expect_code 5 orlop app rollback nobody
 

@@ -60,18 +60,22 @@ case_rejected_release() {
 
 case_rejected_settings() {
     deploy 0 one
-    echo 'services: {mail: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL}}' >extra.yaml
+    echo 'services: {mail: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: [/spool]}}' >extra.yaml
     expect_code 0 orlop -f compose.yaml -f extra.yaml up
+    expect_code 0 orlop -p shop exec -T mail touch /spool/letter </dev/null
     echo "release bad" >release
-    sed -i s/mail/cache/ extra.yaml
+    sed -i "s/mail/cache/; s/, volumes: [^}]*//" extra.yaml
     expect_output 6 "shop-web-" orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
     running() { orlop -p shop ps | grep -oE 'shop-(web|mail|cache)-[0-9]+' | sort | xargs; }
     eventually "^shop-mail-1 shop-web-1$" running
     web_has one
-    expect_output 0 "revert: " orlop app history
+    expect_output 0 letter orlop -p shop exec -T mail ls /spool </dev/null
+    expect_output 0 "automatic.* reverted +revert: " orlop app history
     echo "release five" >release
     expect_code 0 orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
     eventually "^shop-cache-1 shop-web-1 shop-web-2$" running
+    expect_output 0 "accept: mail removed" orlop app history
+    expect_output 0 "shop-cache-1 +Removed" orlop app rollback --dry-run
 }
 
 case_rollback_past_migration() {
@@ -85,5 +89,14 @@ case_rollback_past_migration() {
     job_has one
     expect_output 0 "rollback: " orlop app history
     deploy 0 one
+}
+
+case_second_rollback() {
+    for release in one six seven; do deploy 0 $release; done
+    expect_code 0 orlop app rollback
+    web_has six
+    expect_code 0 orlop app rollback
+    web_has one
+    expect_output 5 "use --to 1" orlop app rollback 1
 }
 run_cases "$@"

@@ -107,8 +107,8 @@ static void tell(struct scenario *sc, const struct service *svc) {
 }
 
 static void show_accepted(struct scenario *sc, const struct app *a) {
-    static const char *const causes[] = {"deployment", "rollback", "restore", "revert",
-                                         "revert of settings"};
+    static const char *const causes[] = {"deployment", "rollback",           "restore",
+                                         "revert",     "revert of settings", "staged release"};
     struct spec *p = accepted_release(a);
     void *value;
     ensure(p);
