@@ -40,8 +40,20 @@ static bool is_candidate(const struct app *a, const struct spec_service *def,
     if (!differs_from(accepted_spec_of(svc), def)) return false;
     if (def->once) return def->awaited;
     if (!svc->update.good) return edited && update_has_served(svc, a->spec);
-    return edited || !update_has_failed(svc) ||
-           is_listed(r->force_recreate, r->n_force_recreate, name);
+    return edited || !update_has_failed(svc) || !r->n_only || is_listed(r->only, r->n_only, name);
+}
+
+bool staged_stays_rejected(const struct app *a, const struct spec *requested,
+                           const Orlop__AppApplyRequest *r) {
+    for (size_t i = 0; i < requested->app->n_services; i++) {
+        const struct spec_service *def = &requested->services[i];
+        const struct service *svc = map_get(&a->services, def->def->name);
+        if (svc && update_has_failed(svc) && is_candidate(a, def, r) &&
+            !differs_from(a->spec, def) &&
+            !is_listed(r->force_recreate, r->n_force_recreate, svc->name))
+            return true;
+    }
+    return false;
 }
 
 /* --- what the app keeps ---------------------------------------------------------------------- */

@@ -12,6 +12,9 @@ bool staged_applies(const struct app *a, const Orlop__AppApplyRequest *r);
 /* 1: RET is REQUESTED with what A keeps, shallow and not validated. 0: A keeps nothing. -ENOMEM. */
 must_use int staged_manifest(const struct app *a, const struct spec *requested,
                              const Orlop__AppApplyRequest *r, struct arena *arena, Orlop__App *ret);
+/* Whether R repeats a rejected definition without another attempt, so that REQUESTED cannot be accepted. */
+bool staged_stays_rejected(const struct app *a, const struct spec *requested,
+                           const Orlop__AppApplyRequest *r);
 /* Whether the requested manifest of A waits for nothing any more. */
 bool staged_is_due(const struct app *a);
 void staged_discard(struct spec *p);

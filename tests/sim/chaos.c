@@ -49,12 +49,15 @@ static void apply_jobs(const char *app) {
 static void apply_release(void) {
     static const char *const how[] = {"", "", " health", " partition=stop"};
     unsigned n = ++sim.release;
+    const bool removes = sim.seed / 160 % 2; /* a route and a service, so that it is staged */
     write_line("network default name=one%u", sim.seed / 80 % 2 ? n / 2 : 0);
     write_line("service migrate net=default image=%s:%u restart=no",
                n > 1 && !sim_below(5) ? "bad" : "migrate", n);
     write_line("service api net=default replicas=%u image=%s:%u needs=migrate:completed "
-               "restart=always route=one.test canary=30%s",
-               1 + n % 3, n > 1 && !sim_below(5) ? "bad" : "api", n, how[sim.seed / 20 % 4]);
+               "restart=always route=one%u.test canary=30%s",
+               1 + n % 3, n > 1 && !sim_below(5) ? "bad" : "api", n, removes ? n : 0,
+               how[sim.seed / 20 % 4]);
+    if (removes) write_line("service worker%u net=default restart=always", n % 2);
     write_line("service report net=default image=report:%u schedule=@every_%us keep=1 restart=no",
                n, PERIOD_S);
     write_line("apply one");

@@ -220,6 +220,7 @@ static int stage(const struct state *s, const struct app *a, const Orlop__AppApp
     }
     staged->staged = true;
     staged->requested = *p;
+    if (staged_stays_rejected(a, *p, r)) staged_discard(staged);
     *p = staged;
     return 0;
 }

@@ -12,6 +12,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/staged.h"
 
 static struct task *container(const struct state *s, const struct app *a, const char *name) {
     char full[TENANT_FULL_MAX];
@@ -72,6 +73,7 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
     a->spec = spec_ref(p);
     derived_note_names(a, p);
     apply__note_usage(a);
+    staged_discard(old);
     int r = state__push_history(a, old);
     if (!r) r = app_history_record_revision(a);
     state__trim_history(a);
