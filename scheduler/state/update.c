@@ -472,12 +472,20 @@ bool update_has_served(const struct service *svc, const struct spec *old) {
     return false;
 }
 
+/* The accepted definition stays the same. */
+static void clear_update(struct service *svc) {
+    spec_unref(svc->update.good);
+    spec_unref(svc->update.unrunnable);
+    mem_free(svc->update.reason);
+    svc->update = (struct update){0};
+}
+
 bool update_cancel_if_reverted(struct service *svc, const struct spec_service *def) {
     const struct spec_service *good =
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (!good || !str_eq(good->hash, def->hash)) return false;
     if (update_is_advancing(svc)) svc->current_from = svc->update.good_from;
-    update_end(svc);
+    clear_update(svc);
     return true;
 }
 
@@ -494,8 +502,9 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
     }
     const uint64_t first_revision = svc->update.first_revision;
     if (good) spec_ref(good);
-    update_end(svc);
+    clear_update(svc);
     if (!good || rule_is_oneshot(svc)) {
+        svc->acceptance.proven = false;
         spec_unref(good);
         return;
     }
@@ -515,8 +524,6 @@ int update_set_reason(struct service *svc, const char *reason) {
 }
 
 void update_end(struct service *svc) {
-    spec_unref(svc->update.good);
-    spec_unref(svc->update.unrunnable);
-    mem_free(svc->update.reason);
-    svc->update = (struct update){0};
+    clear_update(svc);
+    svc->acceptance.proven = false;
 }

@@ -226,17 +226,13 @@ struct taken {
 /* True: its tasks are to be replaced. */
 static bool take_update(struct state *s, struct service *svc, struct spec *old,
                         const struct spec_service *def, bool edited, bool forced) {
-    if (svc->removed || svc->app->removing) {
-        update_end(svc);
-        svc->acceptance.proven = false;
-    }
+    if (svc->removed || svc->app->removing) update_end(svc);
     if (forced && !edited && (update_has_failed(svc) || update_is_blocked(svc)))
         update_begin(s, svc, NULL);
     if (edited && update_cancel_if_reverted(svc, def)) return false;
     /* What is being removed may still serve, but others may have its ports by now. */
     bool given_up = svc->app->removing && s->rules >= RULES_NO_WAY_BACK;
     if (edited) update_begin(s, svc, given_up ? NULL : old);
-    if (edited && !svc->update.good) svc->acceptance.proven = false;
     if (edited || state_spec_of(svc) == svc->app->spec || update_can_roll_back(s, svc, NULL))
         return edited;
     update_end(svc); /* what the one before needs has gone with this revision */

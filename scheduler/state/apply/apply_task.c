@@ -562,6 +562,7 @@ static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phas
     int r = 0;
     if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
+        svc->acceptance.proven = c->standing && s->rules >= RULES_ACCEPTED;
         if (svc->app->spec->has_jobs) accepted__settle(svc->app);
     } else {
         r = apply__revert_release(svc, c->reason, sizeof c->reason);
