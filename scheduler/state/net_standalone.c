@@ -12,6 +12,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
+#include "rules.h"
 #include "shares.h"
 #include "tables.h"
 
@@ -46,6 +47,81 @@ const struct app *net_user(const struct state *s, const struct network *n, const
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
         if (value != but && net_is_used(n, value)) return value;
     return NULL;
+}
+
+/* --- stopped standalone containers ----------------------------------------------------------- */
+
+/* The service of A if it is a standalone container, which can outlive its networks; otherwise NULL. */
+static struct service *standalone_container(const struct app *a) {
+    const Orlop__App *def = a->spec->app;
+    if (a->state->rules < RULES_IDLE_STANDALONE || !def->ports_at_run || def->n_services != 1 ||
+        map_len(&a->services) != 1)
+        return NULL;
+    return map_get(&a->services, def->services[0]->name);
+}
+
+static bool is_stopped(const struct service *svc) {
+    list_each (it, &svc->tasks)
+        if (list_entry(it, struct task, service_link)->holds) return false;
+    return !rule_has_ports(svc) && !svc->held;
+}
+
+/* Fails if anything but stopped standalone containers uses N. *RET_VIPS counts their references to it. */
+static int check_users(const struct state *s, const struct network *n, size_t *ret_vips,
+                       struct err *why) {
+    void *value;
+    *ret_vips = 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (!net_is_used(n, a)) continue;
+        const struct service *svc = standalone_container(a);
+        const char *name = svc ? a->spec->app->services[0]->container_name : "";
+        if (!svc || !is_stopped(svc))
+            return err_say(why, -EBUSY, "network %s is in use by %s %s", n->name,
+                           *name ? "container" : "app", *name ? name : tenant_bare(a->name));
+        for (size_t k = 0; k < svc->n_vips; k++) *ret_vips += svc->vips[k].network == n->id;
+    }
+    return 0;
+}
+
+static bool is_not_retired(const struct state *s, const struct service *svc, uint32_t network) {
+    (void) svc;
+    return !state_network(s, network)->retired;
+}
+
+static int detach_stopped(struct state *s, struct network *n) {
+    void *value;
+    int r = 0;
+    n->retired = true;
+    n->n_users++; /* the last VIP must not free N during the loop */
+    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
+        struct service *svc = standalone_container(value);
+        if (!svc || !net_is_used(n, value)) continue;
+        r = net_drop_vips(s, svc, is_not_retired);
+        state__touch_service(s, svc);
+    }
+    n->n_users--;
+    return r;
+}
+
+int net_check_start(const struct state *s, const struct app *a, struct err *why) {
+    if (!standalone_container(a)) return 0;
+    for (size_t i = 0; i < a->spec->app->n_networks; i++) {
+        const Orlop__Network *def = a->spec->app->networks[i];
+        const struct network *n = state_network_of(s, a->spec, def->key);
+        if (def->external && (!n || n->retired))
+            return err_say(why, -EINVAL,
+                           "network %s not found: create it again, or disconnect the container",
+                           def->name);
+    }
+    return 0;
+}
+
+int net_reattach(struct state *s, struct app *a) {
+    struct service *svc = standalone_container(a);
+    if (!svc || svc->n_vips >= a->spec->app->services[0]->n_networks) return 0;
+    int r = net_reserve(s, svc);
+    return r < 0 ? r : net_settle_vips(s, svc);
 }
 
 /* --- by hand --------------------------------------------------------------------------------- */
@@ -138,13 +214,12 @@ int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, 
         return err_say(why, -EBUSY, "network %s belongs to app %s, and is removed with it",
                        other->name, tenant_bare(other->app->name));
     if (!n) return err_say(why, -ENOENT, "network %.200s not found", r->name);
-    const struct app *user = net_user(s, n, NULL);
-    if (user)
-        return err_say(why, -EBUSY, "network %s is in use by app %s", n->name,
-                       tenant_bare(user->name));
+    size_t idle_vips;
+    int e = check_users(s, n, &idle_vips, why);
+    if (e < 0) return e;
     /* A one-off that has waited is in the network that had the name when it was placed, without a VIP there. Retired, N would
      * stay for it, and its app could take it back so. */
-    if (!n->n_users || s->rules < RULES_NETWORKS_IN_USE) return 0;
+    if (n->n_users == idle_vips || s->rules < RULES_NETWORKS_IN_USE) return 0;
     return err_say(why, -EBUSY, "network %s is in use by a container", n->name);
 }
 
@@ -152,6 +227,7 @@ int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r,
     int e = net_may_remove(s, r, why);
     if (e < 0) return e;
     struct network *n = find(s, r->tenant, r->name);
+    if ((e = detach_stopped(s, n)) < 0) return e;
     net_emit(s, CHANGE_NETWORK_REMOVED, n, NULL);
     return net_retire(s, n);
 }

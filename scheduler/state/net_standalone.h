@@ -20,6 +20,11 @@ must_use int net_may_create(const struct state *s, const Orlop__NetworkCreateReq
 must_use int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r,
                             struct err *why);
 
+/* As in Docker, a stopped standalone container does not keep its networks. Before A starts, net_check_start requires
+ * that they exist, and net_reattach joins those that were created again. Both ignore other apps. */
+must_use int net_check_start(const struct state *s, const struct app *a, struct err *why);
+must_use int net_reattach(struct state *s, struct app *a);
+
 /* N's own definition, or that in its app's newest revision. NULL if that revision lacks it. */
 const Orlop__Network *net_definition(const struct network *n);
 

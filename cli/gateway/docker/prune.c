@@ -184,7 +184,7 @@ static void next_network(struct call *c) {
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
-        if (*n->app || docker_is_predefined(n->name) ||
+        if (*n->app || n->n_apps || docker_is_predefined(n->name) ||
             !matches_filters(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
             continue;
         q.request = call_request_id(c);

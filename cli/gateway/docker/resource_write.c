@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "bus.pb-c.h"
+#include "cli/client/container.h"
 #include "cli/compose/network_options.h"
 #include "cli/core/cli.h"
 #include "cli/docker/create.h"
@@ -12,13 +13,18 @@
 #include "cli/docker/inspect.h"
 #include "cli/docker/network.h"
 #include "docker.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
+
+enum { RELEASE_MS = 10000, RELEASE_POLL_MS = 200 };
 
 struct making {
     char *name;
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *volumes;
     const Orlop__NetworkListAnswer *networks;
+    const Orlop__TaskInspectAnswer *member; /* a container on the network that is being removed */
+    int64_t deadline_ms;
     const Orlop__Empty *empty;
     struct err why;
     const char *ignored; /* one of the network options that have no effect, or NULL */
@@ -218,16 +224,60 @@ static void respond_network_removed(struct call *c) {
 static void remove_network(struct call *c) {
     struct making *m = c->data;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
-    q.name = call_text(c, docker_network_named(m->networks, c->name));
-    if (refuse_predefined(c, q.name)) return;
+    q.name = m->name;
     q.request = call_request_id(c);
     call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &m->written, &m->why);
     call_then(c, respond_network_removed);
 }
 
+static void request_members(struct call *c);
+
+/* A container that has just exited keeps its address until its node has deleted the interface. */
+static void await_release(struct call *c) {
+    struct making *m = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    const Orlop__TaskInfo *t = m->member ? m->member->info : NULL;
+    if (!t || !container_has_ended(t) || *t->unknown || clock_mono_ms() >= m->deadline_ms) {
+        remove_network(c);
+        return;
+    }
+    q.task = t->task;
+    q.seen_mark = m->member->mark;
+    q.hold_ms = RELEASE_POLL_MS;
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &m->member);
+    call_then(c, request_members);
+}
+
+static void inspect_member(struct call *c) {
+    struct making *m = c->data;
+    Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
+    if (!m->networks || !m->networks->n_networks || !m->networks->networks[0]->n_containers) {
+        remove_network(c);
+        return;
+    }
+    q.task = m->networks->networks[0]->containers[0]->task;
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &m->member);
+    call_then(c, await_release);
+}
+
+static void request_members(struct call *c) {
+    struct making *m = c->data;
+    Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
+    q.name = m->name;
+    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &m->networks);
+    call_then(c, inspect_member);
+}
+
+static void resolve_network(struct call *c) {
+    struct making *m = c->data;
+    m->name = call_text(c, docker_network_named(m->networks, c->name));
+    m->deadline_ms = clock_mono_ms() + RELEASE_MS;
+    if (!refuse_predefined(c, m->name)) request_members(c);
+}
+
 void docker_remove_network(struct call *c) {
     docker_fetch_networks(c, &init_call_data(c)->networks);
-    call_then(c, remove_network);
+    call_then(c, resolve_network);
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */

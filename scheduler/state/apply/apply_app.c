@@ -521,7 +521,8 @@ int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r,
         if (!spec_find(a->spec, r->services[i]))
             return err_say(why, -ENOENT, "app %s has no service %s", tenant_bare(a->name),
                            r->services[i]);
-    return apply__check_start(s, a, why);
+    e = net_check_start(s, a, why);
+    return e < 0 ? e : apply__check_start(s, a, why);
 }
 
 int apply__app_restart(struct state *s, const Orlop__AppRestartRequest *r, struct err *why) {
@@ -539,7 +540,7 @@ int apply__app_restart(struct state *s, const Orlop__AppRestartRequest *r, struc
     }
     a->mod = s->applied_idx;
     state__emit(s, CHANGE_APP_RESTARTED, a, NULL, NULL, NULL);
-    return 0;
+    return net_reattach(s, a);
 }
 
 /* --- remove, delete -------------------------------------------------------------------------- */

@@ -130,6 +130,25 @@ static bool runs_on(const struct task *t) {
            t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
 }
 
+/* In a crash loop, a container spends nearly all its time waiting for its next attempt. */
+static bool is_restarting(const struct state *s, const struct task *t) {
+    return s->rules >= RULES_IDLE_STANDALONE && !t->newer && t->holds && t->status.restarts &&
+           t->status.state < ORLOP__TASK_STATE__RUNNING && t->want == ORLOP__WANT__WANT_RUN &&
+           rule_current(t);
+}
+
+/* The node may already have prepared the next attempt with T's addresses, so they must stay. */
+static int check_same_networks(const struct state *s, const struct task *t, const struct spec *p,
+                               struct err *why) {
+    const Orlop__Service *def = spec_find(p, t->service->name)->def;
+    bool same = def->n_networks == t->n_addresses;
+    for (size_t i = 0; same && i < def->n_networks; i++)
+        same = address_in(t, state_network_of(s, p, def->networks[i]->network)->id) != 0;
+    return same ? 0
+                : err_say(why, -EBUSY, "%s is restarting: stop it to change its networks",
+                          t->service->name);
+}
+
 static bool has_macvlan(const struct state *s, const struct spec *p) {
     for (size_t i = 0; i < p->app->n_networks; i++) {
         const struct network *n = state_network_of(s, p, p->app->networks[i]->key);
@@ -166,7 +185,7 @@ static int check_running(const struct state *s, const struct task *t, const stru
                         t->service->name);
     for (size_t i = 0; !r && i < def->def->n_networks; i++)
         r = choose_address(s, t, p, i, &address, why);
-    return r;
+    return r < 0 || runs_on(t) ? r : check_same_networks(s, t, p, why);
 }
 
 static int check_service(const struct state *s, const struct service *svc, const struct spec *p,
@@ -176,9 +195,10 @@ static int check_service(const struct state *s, const struct service *svc, const
         const struct task *t = list_entry(it, struct task, service_link);
         size_t n = 0, m = 0;
         bool stays_down = t->newer || rule_over(t) || slots_has(&svc->resting, t->slot);
-        int r = runs_on(t) ? check_running(s, t, p, why) : 0;
+        bool live = runs_on(t) || is_restarting(s, t);
+        int r = live ? check_running(s, t, p, why) : 0;
         if (r < 0) return r;
-        if (!runs_on(t) && (!rule_final(t) || t->holds || !stays_down))
+        if (!live && (!rule_final(t) || t->holds || !stays_down))
             return err_say(why, -EBUSY, "a container of %s is starting or stopping; retry",
                            svc->name);
         auto_free uint8_t *before = pack_lasting(t->def->def, &n);

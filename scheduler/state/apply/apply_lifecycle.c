@@ -13,6 +13,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
@@ -399,7 +400,9 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
         return err_say(why, -ENOENT, "app %s has no service or container %s", tenant_bare(a->name),
                        r->names[i]);
     }
-    return starts(r) ? apply__check_start(s, a, why) : check_halt_would_hold(s, a, r, why);
+    if (!starts(r)) return check_halt_would_hold(s, a, r, why);
+    int e = net_check_start(s, a, why);
+    return e < 0 ? e : apply__check_start(s, a, why);
 }
 
 /* --- the answer ------------------------------------------------------------------------------ */
@@ -511,6 +514,7 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     out.m.containers = arena_alloc(&out.arena, (ANSWER_LIST_MAX + 1) * sizeof(void *));
     e = out.m.containers ? choose(a, r, &chosen) : -ENOMEM;
     if (!e) e = kill_older(s, a, r);
+    if (!e && starts(r)) e = net_reattach(s, a);
     if (!e && a->removing) e = hurry_leaving(s, a, r, &chosen);
     for (size_t i = 0; i < a->spec->app->n_services && !e && !a->removing; i++) {
         struct life l = {.s = s, .r = r, .chosen = &chosen};
