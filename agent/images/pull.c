@@ -39,6 +39,7 @@ struct pull {
     struct err err;
     struct image_info info;
     bool remote;
+    bool name_moved; /* the name was new here, or referred to another image */
 
     uv_mutex_t mutex; /* guards the rest */
     struct layer layers[IMAGE_LAYERS_MAX];
@@ -119,13 +120,24 @@ static int keep_own_name(struct pull *p) {
     return strv_add(&p->info.names, p->request.name);
 }
 
+/* A tenant's pull sets no local name, and must not reveal those of others. */
+static int pull_image(struct pull *p) {
+    char before[IMAGE_DIGEST_MAX];
+    if (!p->request.name ||
+        image_resolve(p->owner->store, p->request.name, before, &(struct err){0}) < 0)
+        *before = '\0';
+    int r = image_pull(p->owner->store, &p->request, &p->info, &p->err);
+    p->name_moved = r >= 0 && !p->request.unnamed && !str_eq(before, p->info.digest);
+    return r;
+}
+
 static void run_pull_thread(void *ctx) {
     struct pull *p = ctx;
     struct image_store *s = p->owner->store;
     p->result = p->try_login ? image_try_login(&p->request, &p->err)
                 : p->push    ? image_push(s, &p->request, &p->info, &p->err)
                 : p->ask     ? ask(p)
-                             : image_pull(s, &p->request, &p->info, &p->err);
+                             : pull_image(p);
     if (p->request.share.tenant && !p->try_login && p->result >= 0) p->result = keep_own_name(p);
 }
 
@@ -320,7 +332,7 @@ void pull_again(struct pull *p, const Orlop__ImagePullAnswer *m) {
 
 bool pull_was_here(struct pull *p) {
     uv_mutex_lock(&p->mutex);
-    bool here = !p->downloaded;
+    bool here = !p->downloaded && !p->name_moved;
     uv_mutex_unlock(&p->mutex);
     return here;
 }

@@ -37,7 +37,7 @@ struct pull_text {
 bool pull_next(struct pull *p, Orlop__ImagePullAnswer *m, struct pull_text *buf);
 void pull_again(struct pull *p, const Orlop__ImagePullAnswer *m); /* requeues an unsent update */
 
-bool pull_was_here(struct pull *p); /* nothing was loaded or unpacked */
+bool pull_was_here(struct pull *p); /* after its end: nothing was loaded, and no name changed */
 /* Totals over all layers. */
 void pull_progress(struct pull *p, uint64_t *ret_bytes, uint64_t *ret_total);
 
