@@ -5,9 +5,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
 
 #include "agent/core/keeper_client.h"
 #include "agent/health/hooks.h"
+#include "agent/health/probe_log.h"
 #include "agent/health/tail.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -77,7 +80,20 @@ static void limit_changes(struct health_watch *w) {
     if (w->state.next_ms < now + delay) w->state.next_ms = now + delay;
 }
 
-static void finish(struct health_watch *w, bool ok, const char *text) {
+static void record(const struct health_watch *w, const struct probe_result *result) {
+    struct probe_log *log = w->task->parts.probes;
+    if (log->n == PROBE_LOG_MAX)
+        memmove(log->results, log->results + 1, --log->n * sizeof *log->results);
+    struct probe_result *last = &log->results[log->n++];
+    *last = *result;
+    last->ended_unix_ms = clock_unix_ms();
+    last->started_unix_ms = last->ended_unix_ms - (clock_mono_ms() - w->state.begun_ms);
+    /* A pause resets state.failures, but does not end the streak. */
+    log->failing_streak = w->state.failures ? log->failing_streak + 1 : 0;
+}
+
+static void finish(struct health_watch *w, const struct probe_result *result, const char *text) {
+    bool ok = result->exit_code == 0;
     if (!ok && w->excused) {
         no_verdict(w);
         return;
@@ -85,6 +101,7 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
     struct tail *output = steal_ptr(&w->exec.output); /* TEXT may lie there */
     probe_over(w);
     bool look = w->state.looks, changed = health_state_result(&w->state, ok, clock_mono_ms());
+    if (ok || !look) record(w, result);
     if (changed) limit_changes(w);
     schedule(w); /* first: the verdict may end the watch */
     if (changed)
@@ -94,14 +111,28 @@ static void finish(struct health_watch *w, bool ok, const char *text) {
     tail_free(output);
 }
 
+static void fail_without_exit(struct health_watch *w, const char *text) {
+    struct probe_result result = {.exit_code = PROBE_NO_EXIT_CODE};
+    snprintf(result.output, sizeof result.output, "%.*s", TAIL_MAX, text);
+    str_make_printable(result.output, "");
+    finish(w, &result, text);
+}
+
 static void on_closed(void *ctx, int status, int32_t wait_status, const struct err *err) {
     struct health_watch *w = container_of((struct hooks_exec *) ctx, struct health_watch, exec);
     if (klink_exec_is_retryable(status)) {
         no_verdict(w);
         return;
     }
-    bool ok = status == 0 && wait_status == 0;
-    finish(w, ok, status < 0 ? err->text : tail_summary(w->exec.output, wait_status));
+    if (status < 0) {
+        fail_without_exit(w, err->text);
+        return;
+    }
+    struct probe_result result = {.exit_code = WIFEXITED(wait_status)
+                                                   ? WEXITSTATUS(wait_status)
+                                                   : 128 + WTERMSIG(wait_status)};
+    tail_copy(w->exec.output, result.output);
+    finish(w, &result, tail_summary(w->exec.output, wait_status));
 }
 
 static const struct klink_exec_ops exec_ops = {.closed = on_closed};
@@ -160,7 +191,7 @@ static void on_timer(void *ctx) {
     klink_exec_abandon(w->health->klink, w->exec.id);
     snprintf(text, sizeof text, "health check timed out after %llu ms",
              (unsigned long long) w->state.spec->timeout_ms);
-    finish(w, false, text);
+    fail_without_exit(w, text);
 }
 
 void health_watch(struct health *h, struct task *t) {
@@ -171,6 +202,8 @@ void health_watch(struct health *h, struct task *t) {
     Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
                                      ? ORLOP__HEALTH__HEALTH_STARTING
                                      : t->run.health;
+    if (!t->parts.probes) t->parts.probes = core_must(mem_zalloc(sizeof *t->parts.probes));
+    if (t->run.health == ORLOP__HEALTH__HEALTH_NONE) t->parts.probes->failing_streak = 0;
     health_state_init(&w->state, &p->merged.health, known_health, t->was_healthy, clock_mono_ms());
     schedule(w);
     if (known_health != t->run.health) post(w, "");

@@ -91,6 +91,13 @@ static char *first_character(struct tail *t) {
     return p;
 }
 
+void tail_copy(struct tail *t, char ret[static TAIL_MAX + 1]) {
+    read_pipe(t);
+    for (size_t i = 0; i < t->n; i++) ret[i] = (char) (t->text[i] ? t->text[i] : '?');
+    ret[t->n] = '\0';
+    str_make_printable(ret, "\n\r\t");
+}
+
 /* The status travels as protobuf text: it must be UTF-8 without NUL. */
 const char *tail_summary(struct tail *t, int32_t wait_status) {
     read_pipe(t);

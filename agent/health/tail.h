@@ -16,6 +16,8 @@ must_use int tail_new(uv_loop_t *loop, struct tail **ret);
 void tail_free(struct tail *t);    /* in a later loop turn; NULL allowed */
 int tail_fd(const struct tail *t); /* where the process writes; borrowed */
 void tail_reset(struct tail *t);   /* call before the next process */
+/* Copies the output with its line breaks, as UTF-8. Call before tail_summary, which modifies it. */
+void tail_copy(struct tail *t, char ret[static TAIL_MAX + 1]);
 /* Returns the output as one line of UTF-8, or "exit code N" if empty. T owns the string. */
 const char *tail_summary(struct tail *t, int32_t wait_status);
 

@@ -128,6 +128,7 @@ struct task_parts {
     uint64_t amended; /* live_update.c: the revision applied in place; 0: none */
     char amend_failed[128];      /* the error, if that partly failed */
     struct health_watch *health; /* health.c: while it runs and is not paused */
+    struct probe_log *probes;    /* health.c: from the first watch on; freed with mem_free */
     struct listen_check
         *silent;             /* network/listen_check.c: until its published ports are listened on */
     struct hook_run *hooks;  /* hooks.c: its post_start or pre_stop */

@@ -243,6 +243,7 @@ void actions_delete_files(struct agent *a, const char *task) {
 
 void actions_release(struct task *t) {
     health_unwatch(t);
+    mem_free(steal_ptr(&t->parts.probes));
     listen_check_unwatch(t);
     hooks_end(t);
     docker_socket_close(t);

@@ -54,17 +54,21 @@ void process_user(const char *passwd, long uid, char *ret, size_t size) {
     snprintf(ret, size, "%ld", uid);
 }
 
-void process_parse_net(const char *text, const char *device, uint64_t *ret_received,
-                       uint64_t *ret_sent) {
+void process_parse_net(const char *text, const char *device, struct process_traffic *ret_received,
+                       struct process_traffic *ret_sent) {
     for (const char *line = text; (line = strchr(line, '\n')) && *++line;) {
         char name[32];
-        uint64_t received, sent;
-        if (sscanf(line, " %31[^:]: %" SCNu64 " %*u %*u %*u %*u %*u %*u %*u %" SCNu64, name,
-                   &received, &sent) != 3 ||
+        uint64_t in[4], out[4];
+        if (sscanf(line,
+                   " %31[^:]: %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64
+                   " %*u %*u %*u %*u %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
+                   name, &in[0], &in[1], &in[2], &in[3], &out[0], &out[1], &out[2], &out[3]) != 9 ||
             (device ? !str_eq(name, device) : str_eq(name, "lo")))
             continue;
-        *ret_received += received;
-        *ret_sent += sent;
+        for (size_t i = 0; i < array_len(in); i++) {
+            ret_received->v[i] += in[i];
+            ret_sent->v[i] += out[i];
+        }
     }
 }
 
@@ -87,7 +91,8 @@ static bool read_stat(int dir, struct process_stat *ret) {
     return fd_read_file(dir, "stat", STAT_MAX, &text, NULL) == 0 && process_parse_stat(text, ret);
 }
 
-void process_net(int pid, const char *sandbox, uint64_t *ret_received, uint64_t *ret_sent) {
+void process_net(int pid, const char *sandbox, struct process_traffic *ret_received,
+                 struct process_traffic *ret_sent) {
     auto_fd int dir = process_open(pid, sandbox);
     auto_free char *text = NULL;
     if (dir >= 0 && fd_read_file(dir, "net/dev", NET_MAX, &text, NULL) == 0)
@@ -101,7 +106,8 @@ bool process_accepted(int pid, const char *sandbox, uint64_t *ret) {
            process_parse_accepted(text, ret);
 }
 
-void process_guest_net(const char *device, uint64_t *ret_received, uint64_t *ret_sent) {
+void process_guest_net(const char *device, struct process_traffic *ret_received,
+                       struct process_traffic *ret_sent) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, "/proc/thread-self/net/dev", NET_MAX, &text, NULL) == 0)
         process_parse_net(text, device, ret_sent, ret_received); /* reversed on the host side */

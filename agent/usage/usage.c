@@ -7,6 +7,7 @@
 #include <sys/sysinfo.h>
 
 #include "agent/core/pending_call.h"
+#include "agent/health/probe_log.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/dirs.h"
 #include "agent/usage/fs_diff.h"
@@ -17,6 +18,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "runtime/container/cgroup.h"
+#include "runtime/container/cgroup_counters.h"
 #include "runtime/image/image.h"
 #include "runtime/net/net.h"
 
@@ -36,7 +38,7 @@ struct job {
     struct core *core;
     struct pending_call call;
     struct arena arena;
-    bool processes, accepted, without_values, sizes, changes;
+    bool processes, accepted, without_values, sizes, changes, counters, health;
     struct image_store *images;
     char *passwd;
     uint64_t memory_bytes; /* the node's total */
@@ -137,6 +139,26 @@ static void scan_writable_layer(struct job *j, const struct sandbox *s, Orlop__T
     strv_fini(&c.layers);
 }
 
+static void read_counters(struct job *j, const char *parent, const struct sandbox *s,
+                          Orlop__TaskUsage *u) {
+    u->counters = arena_alloc(&j->arena, COUNTER__COUNT * sizeof *u->counters);
+    if (!u->counters) return;
+    while (u->n_counters < COUNTER__COUNT) u->counters[u->n_counters++] = COUNTER_UNKNOWN;
+    cgroup_read_counters(parent, s->cgroup, true, u->counters);
+}
+
+static void read_traffic(const struct sandbox *s, Orlop__TaskUsage *u) {
+    struct process_traffic received = {0}, sent = {0};
+    if (s->own_network) process_net(s->pid, s->name, &received, &sent);
+    for (size_t i = 0; i < s->n_links; i++) process_guest_net(s->links[i], &received, &sent);
+    u->received_bytes = received.v[0];
+    u->sent_bytes = sent.v[0];
+    for (size_t i = 0; u->counters && s->own_network && i < array_len(sent.v); i++) {
+        u->counters[COUNTER_RECEIVED_BYTES + i] = (int64_t) received.v[i];
+        u->counters[COUNTER_SENT_BYTES + i] = (int64_t) sent.v[i];
+    }
+}
+
 static void read_task_usage(struct job *j, const char *parent, const struct sandbox *s,
                             Orlop__TaskUsage *u) {
     struct cgroup_usage usage = {0};
@@ -153,11 +175,10 @@ static void read_task_usage(struct job *j, const char *parent, const struct sand
     u->read_bytes = stats.read_bytes;
     u->written_bytes = stats.written_bytes;
     u->pids = usage.pids;
-    if (s->own_network) process_net(s->pid, s->name, &u->received_bytes, &u->sent_bytes);
+    if (j->counters) read_counters(j, parent, s, u);
+    read_traffic(s, u);
     if (j->accepted && s->own_network && !u->own_kernel)
         u->has_accepted = process_accepted(s->pid, s->name, &u->accepted);
-    for (size_t i = 0; i < s->n_links; i++)
-        process_guest_net(s->links[i], &u->received_bytes, &u->sent_bytes);
     struct listing l = {.job = j, .in = s, .of = u};
     if (j->processes && !u->own_kernel)
         (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
@@ -195,8 +216,8 @@ static void send_usage(void *ctx) {
 static bool is_selected(const Orlop__TaskUsageRequest *q, const struct map *named,
                         const struct task *t) {
     bool lives = t->st && t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
-    bool files = t->st && (q->sizes || q->changes);
-    return q->n_tasks ? (lives || files) && map_get(named, t->id) : lives;
+    bool also_exited = t->st && (q->sizes || q->changes || q->health);
+    return q->n_tasks ? (lives || also_exited) && map_get(named, t->id) : lives;
 }
 
 static bool add_links(struct job *j, const Orlop__TaskSpec *spec, struct sandbox *s) {
@@ -205,6 +226,22 @@ static bool add_links(struct job *j, const Orlop__TaskSpec *spec, struct sandbox
     for (size_t i = 0; s->links && i < spec->n_addresses; i++)
         net_link_name(s->name, spec->addresses[i]->network, s->links[s->n_links++]);
     return s->links;
+}
+
+static Orlop__HealthLog *export_probes(struct arena *a, struct probe_log *log) {
+    Orlop__HealthProbe probes[PROBE_LOG_MAX], *list[PROBE_LOG_MAX];
+    Orlop__HealthLog m = ORLOP__HEALTH_LOG__INIT;
+    for (size_t i = 0; i < log->n; i++) {
+        orlop__health_probe__init(list[i] = &probes[i]);
+        probes[i].started_unix_ms = log->results[i].started_unix_ms;
+        probes[i].ended_unix_ms = log->results[i].ended_unix_ms;
+        probes[i].exit_code = log->results[i].exit_code;
+        probes[i].output = log->results[i].output;
+    }
+    m.failing_streak = log->failing_streak;
+    m.probes = list;
+    m.n_probes = log->n;
+    return arena_copy(a, &m.base);
 }
 
 static bool add_task(struct job *j, const struct task *t) {
@@ -221,6 +258,7 @@ static bool add_task(struct job *j, const struct task *t) {
     u->own_kernel = microvm_wanted(t->st->spec->spec);
     u->revision = t->st->amended ? t->parts.amended : t->st->revision;
     u->trouble = arena_strdup(&j->arena, t->parts.amend_failed);
+    if (j->health && t->parts.probes) u->health = export_probes(&j->arena, t->parts.probes);
     if (j->changes) s->mounted = arena_copy(&j->arena, &t->st->spec->spec->base);
     j->answer.tasks[j->answer.n_tasks++] = u;
     return u->task && u->trouble && (s->mounted || !j->changes) && add_links(j, t->st->spec, s);
@@ -256,6 +294,8 @@ static int select_tasks(struct job *j, const uint8_t *body, size_t len) {
     j->processes = q->processes;
     j->accepted = q->accepted;
     j->without_values = q->without_values;
+    j->counters = q->counters;
+    j->health = q->health;
     j->sizes = q->sizes;
     j->changes = q->changes;
     if (q->changes && q->without_values) return -EACCES;

@@ -54,5 +54,10 @@ void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufC
         bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
         return;
     }
-    fanout_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
+    /* Clients inspect containers often, so a health log must not cost a request to every node. */
+    const struct task *t = r->health && r->n_tasks == 1 ? state_task(&s->state, r->tasks[0]) : NULL;
+    if (t && t->node)
+        fanout_one(s, stream, t->node->name, ORLOP__METHOD__TASK_USAGE, req, &kind);
+    else
+        fanout_all(s, stream, ORLOP__METHOD__TASK_USAGE, req, &kind);
 }

@@ -94,6 +94,11 @@ int tail_fd(const struct tail *tail) {
     return -1;
 }
 
+void tail_copy(struct tail *output, char ret[static TAIL_MAX + 1]) {
+    (void) output;
+    *ret = '\0';
+}
+
 const char *tail_summary(struct tail *tail, int32_t wait_status) {
     (void) tail;
     (void) wait_status;
@@ -133,7 +138,10 @@ static int set_up(void **state) {
 
 static int tear_down(void **state) {
     (void) state;
-    for (size_t i = 0; i < t.n_tasks; i++) health_unwatch(&t.tasks[i]);
+    for (size_t i = 0; i < t.n_tasks; i++) {
+        health_unwatch(&t.tasks[i]);
+        mem_free(t.tasks[i].parts.probes);
+    }
     health_free(t.health);
     uv_run(&t.loop, UV_RUN_DEFAULT);
     return uv_loop_close(&t.loop);

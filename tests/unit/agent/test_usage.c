@@ -69,7 +69,7 @@ static void test_accepted(void **state) {
 }
 
 static void test_net(void **state) {
-    uint64_t received = 0, sent = 0;
+    struct process_traffic received = {0}, sent = {0};
     (void) state;
     process_parse_net(
         "Inter-|   Receive                                                |  Transmit\n"
@@ -86,8 +86,10 @@ static void test_net(void **state) {
         " 0 "
         "   0     0       0          0\n",
         NULL, &received, &sent);
-    assert_int_equal(received, 1001);
-    assert_int_equal(sent, 72);
+    assert_int_equal(received.v[0], 1001);
+    assert_int_equal(received.v[1], 11);
+    assert_int_equal(sent.v[0], 72);
+    assert_int_equal(sent.v[1], 2);
 }
 
 static void test_io(void **state) {
