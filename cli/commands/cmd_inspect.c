@@ -66,6 +66,10 @@ static json_t *container(struct inspect *x, char *name) {
     struct docker_related around = {.app = spec(x, t->info->app), .volumes = volumes(x)};
     const Orlop__NetworkListAnswer *all = networks(x, (char[]){""});
     if (all) around.networks = all->networks, around.n_networks = all->n_networks;
+    Orlop__TaskUsageRequest log;
+    if (docker_health_request(t->info, &log))
+        around.health =
+            ask(x, ORLOP__METHOD__TASK_USAGE, &log.base, &orlop__task_usage_answer__descriptor);
     return docker_container(t, &around);
 }
 

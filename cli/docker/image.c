@@ -152,14 +152,18 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
     return list;
 }
 
-static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, bool last) {
+/* The stored size, which is what the image's own size counts. -1: unknown. */
+static json_int_t layer_size(const Orlop__ImageInfo *m, const json_t *manifest, size_t i) {
+    const json_t *layer = json_array_get(json_object_get(manifest, "layers"), i);
+    if (layer) return schema_integer(layer, "size");
+    return m->n_layers == 1 ? (json_int_t) m->size_bytes : -1;
+}
+
+static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, json_int_t size, bool last) {
     const char *created = schema_text(step, "created");
     int64_t ns = 0;
     if (!strchr(created, 'T') || duration_parse_time(created, 0, &ns) < 0)
         ns = m->created_unix_ms * 1000000;
-    json_int_t size = schema_flag(step, "empty_layer") ? 0
-                      : m->n_layers == 1               ? (json_int_t) m->size_bytes
-                                                       : -1;
     return need(json_pack("{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", last ? m->digest : "<missing>",
                           "Created", (json_int_t) (ns / 1000000000), "CreatedBy",
                           schema_text(step, "created_by"), "Tags", last ? tags_of(m) : json_null(),
@@ -171,8 +175,17 @@ json_t *docker_image_history(const Orlop__ImageInfo *m) {
            *list = need(json_array());
     /* The history is optional. */
     size_t n = json_array_size(steps) ? json_array_size(steps) : m->n_layers;
-    for (size_t i = n; i-- > 0;)
-        create_push(list, step_of(m, json_array_get(steps, i), i == n - 1));
+    enum { MANIFEST_MAX = 128 << 10 }; /* bounds the parser's memory */
+    json_auto_t *manifest =
+        m->manifest.len <= MANIFEST_MAX
+            ? json_loadb((const char *) m->manifest.data, m->manifest.len, 0, NULL)
+            : NULL;
+    for (size_t i = n, layer = m->n_layers; i-- > 0;) {
+        const json_t *step = json_array_get(steps, i);
+        bool empty = schema_flag(step, "empty_layer") || !layer;
+        create_push(list,
+                    step_of(m, step, empty ? 0 : layer_size(m, manifest, --layer), i == n - 1));
+    }
     json_decref(doc);
     return list;
 }

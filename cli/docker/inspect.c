@@ -43,7 +43,51 @@ json_t *docker_stamp(int64_t unix_ms) {
 
 /* --- containers ------------------------------------------------------------------------------ */
 
-static json_t *state(const Orlop__TaskInfo *t) {
+enum { UNKNOWN_NUMBER = -1, HEALTH_LOG_MAX = 5 };
+
+bool docker_health_request(Orlop__TaskInfo *t, Orlop__TaskUsageRequest *ret) {
+    orlop__task_usage_request__init(ret);
+    ret->tasks = &t->task;
+    ret->n_tasks = 1;
+    ret->health = true;
+    return t->status && t->status->health && str_empty(t->unknown);
+}
+
+static json_t *probe(const Orlop__HealthProbe *p) {
+    auto_free char *output = need(mem_strdup(p->output));
+    str_make_printable(output, "\n\r\t"); /* node input is untrusted */
+    return json_pack("{s:o, s:o, s:i, s:s}", "Start", docker_stamp(p->started_unix_ms), "End",
+                     docker_stamp(p->ended_unix_ms), "ExitCode", (int) p->exit_code, "Output",
+                     output);
+}
+
+/* If the node is unreachable, or its agent was restarted, only the output of the last failure is known. Clients read
+ * an omitted number as 0, which would mean success. */
+static json_t *health(const Orlop__TaskStatus *s, const Orlop__TaskUsageAnswer *usage) {
+    const Orlop__HealthLog *h = usage && usage->n_tasks ? usage->tasks[0]->health : NULL;
+    bool known = h && (h->n_probes || s->health == ORLOP__HEALTH__HEALTH_STARTING);
+    json_t *log = need(json_array());
+    for (size_t i = 0; known && i < h->n_probes && i < HEALTH_LOG_MAX; i++)
+        create_push(log, probe(h->probes[i]));
+    if (!known && *s->health_output)
+        create_push(
+            log, json_pack("{s:i, s:s}", "ExitCode", UNKNOWN_NUMBER, "Output", s->health_output));
+    return json_pack("{s:s, s:I, s:o}", "Status", render_health(s->health), "FailingStreak",
+                     known ? (json_int_t) h->failing_streak : UNKNOWN_NUMBER, "Log", log);
+}
+
+int docker_exit_code(const Orlop__TaskInfo *t) {
+    const Orlop__TaskStatus *s = t->status;
+    const char *state = render_container_state(t);
+    if (!s) return 0;
+    if (str_eq(state, "restarting"))
+        return s->last_exit_known ? s->last_exit_code : DOCKER_EXIT_LOST;
+    bool lost =
+        container_has_ended(t) && !str_eq(state, "created") && !s->exit_known && !s->exit_code;
+    return lost ? DOCKER_EXIT_LOST : s->exit_code;
+}
+
+static json_t *state(const Orlop__TaskInfo *t, const struct docker_related *around) {
     static const Orlop__TaskStatus none = ORLOP__TASK_STATUS__INIT;
     const Orlop__TaskStatus *s = t->status ? t->status : &none;
     const char *word = render_container_state(t);
@@ -51,17 +95,11 @@ static json_t *state(const Orlop__TaskInfo *t) {
     json_t *j = need(json_pack(
         "{s:s, s:b, s:b, s:b, s:b, s:b, s:i, s:i, s:s, s:o, s:o}", "Status", word, "Running", runs,
         "Paused", str_eq(word, "paused"), "Restarting", str_eq(word, "restarting"), "OOMKilled",
-        (int) s->oom, "Dead", 0, "Pid", runs ? (int) s->pid : 0, "ExitCode", (int) s->exit_code,
+        (int) s->oom, "Dead", 0, "Pid", runs ? (int) s->pid : 0, "ExitCode", docker_exit_code(t),
         "Error", s->exit_known ? "" : s->reason, "StartedAt", docker_stamp(s->started_unix_ms),
-        "FinishedAt", docker_stamp(s->ended_unix_ms)));
-    if (s->health) {
-        json_t *log = need(json_array());
-        if (*s->health_output) create_push(log, json_pack("{s:s}", "Output", s->health_output));
-        create_set(j, "Health",
-                   json_pack("{s:s, s:o}", "Status", render_health(s->health), "Log", log));
-    } else {
-        create_set(j, "Health", json_null()); /* format templates test for it */
-    }
+        "FinishedAt", docker_stamp(s->ended_unix_ms ? s->ended_unix_ms : s->last_ended_unix_ms)));
+    /* Format templates test for null. */
+    create_set(j, "Health", s->health ? health(s, around->health) : json_null());
     return j;
 }
 
@@ -244,7 +282,7 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
     return need(json_pack(
         "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
         container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
-        state(t), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
+        state(t, around), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
         docker_render(F_HOST, t, s, around), "Mounts", mounts(s, t->node, around), "Config",
         docker_render(F_CONFIG, t, s, around), "NetworkSettings", network));

@@ -15,8 +15,14 @@ struct docker_related {
     const Orlop__VolumeListAnswer *volumes;
     Orlop__NetworkInfo *const *networks;
     size_t n_networks;
+    const Orlop__TaskUsageAnswer *health; /* the response to docker_health_request */
     bool api; /* Docker API: add network IDs, and list networks of stopped containers */
 };
+/* Builds the TASK_USAGE request for T's health log. False if T has none, or its node cannot be asked. */
+bool docker_health_request(Orlop__TaskInfo *t, Orlop__TaskUsageRequest *ret);
+enum { DOCKER_EXIT_LOST = 255 }; /* Docker's code for a container that ended unobserved */
+/* The code of T's latest exit; 0 if it runs or was never started. */
+int docker_exit_code(const Orlop__TaskInfo *t);
 /* Parts of a container. */
 const char *docker_protocol(Orlop__Port__Protocol p);
 const char *docker_mount_type(const Orlop__Mount *m);

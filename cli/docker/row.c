@@ -106,8 +106,8 @@ static json_t *publishers(json_t *value, const struct field_of *of) {
 }
 
 static json_t *exit_code(json_t *value, const struct field_of *of) {
-    (void) of;
-    return need(json_integer(json_integer_value(value)));
+    bool lost = json_is_null(value) && str_eq(schema_text(of->row, "container_state"), "exited");
+    return need(json_integer(lost ? DOCKER_EXIT_LOST : json_integer_value(value)));
 }
 
 static json_t *join_with_commas(json_t *value, const struct field_of *of) {

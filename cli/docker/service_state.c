@@ -122,7 +122,7 @@ static json_t *status(const Orlop__TaskInfo *t) {
         create_set(j, "ContainerStatus",
                    json_pack("{s:s, s:i, s:i}", "ContainerID", container_id(t->container, t->task),
                              "PID", container_has_ended(t) ? 0 : (int) s->pid, "ExitCode",
-                             (int) s->exit_code));
+                             docker_exit_code(t)));
     return j;
 }
 

@@ -65,7 +65,10 @@ int main(int argc, char *argv[]) {
     mem_tune_daemon();
     (void) signal(SIGPIPE, SIG_IGN);
     if (argc == 3 && str_eq(argv[1], "--own")) {
-        r = run_docker_worker(argv[2], CONTROL, NULL, &err);
+        static struct paths paths;
+        r = paths_init(&paths, NULL, NULL, &err);
+        docker_set_root_dir(paths.state);
+        if (r == 0) r = run_docker_worker(argv[2], CONTROL, NULL, &err);
     } else if ((argc == 3 || argc == 5) && str_eq(argv[1], "--for")) {
         r = worker_limit_memory(WORKER_MIB, &err);
         if (r == 0) r = run_docker_worker(argv[2], -1, argc == 5 ? argv + 3 : NULL, &err);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "buildx.h"
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
 #include "cli/docker/create_parts.h"
@@ -29,6 +30,8 @@ struct look {
     const Orlop__TaskInspectAnswer *one;
     const Orlop__AppSpecAnswer *spec;
     const Orlop__ImageInfo *image;
+    const Orlop__TaskUsageAnswer *health;
+    struct err no_health;
     /* For lists. */
     const Orlop__TaskListAnswer *tasks; /* set if the list is not streamed */
     struct docker_index index;
@@ -308,6 +311,7 @@ static void respond_container(struct call *c) {
                                      .volumes = l->volumes,
                                      .networks = l->networks->networks,
                                      .n_networks = l->networks->n_networks,
+                                     .health = l->health,
                                      .api = true};
     index_sizes(l);
     if (l->image) cache_image_config(c->orlop, t->image_digest, l->image);
@@ -332,23 +336,22 @@ static void request_details(struct call *c) {
     if (!json_object_get(c->orlop->images, t->image_digest))
         request_image(c, t->image_digest, &l->image);
     if (endpoint_flag(http_query(c->http, "size"), false)) request_sizes(c, l, &t, 1);
+    Orlop__TaskUsageRequest log;
+    if (docker_health_request(t, &log))
+        call_try(c, ORLOP__METHOD__TASK_USAGE, &log.base, &l->health, &l->no_health);
     call_then(c, respond_container);
 }
 
-/* buildx hides the error of /grpc, and falls back to BuildKit in a container, which does not store the built image:
- * the old one would stay in use. It first looks for that container, and does print this error. */
-static void refuse_buildx(struct call *c) {
+static void refuse_missing_builder(struct call *c) {
     if (((struct look *) c->data)->one)
         request_details(c);
     else
-        call_refuse(c, 501,
-                    "Orlop does not support buildx: set DOCKER_BUILDKIT=0 and run `docker build` "
-                    "or `docker compose` again, or use `orlop build`");
+        buildx_refuse(c);
 }
 
 void docker_inspect_container(struct call *c) {
     struct look *l = init_query(c);
-    bool buildx = str_starts(c->name, "buildx_buildkit_");
+    bool buildx = buildx_is_implicit(c->name, NULL);
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = c->name;
     if (buildx)
@@ -356,5 +359,5 @@ void docker_inspect_container(struct call *c) {
     else
         docker_find_container(c, &l->one);
     request_networks_and_volumes(c, l);
-    call_then(c, buildx ? refuse_buildx : request_details);
+    call_then(c, buildx ? refuse_missing_builder : request_details);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
+#include "buildx.h"
 #include "bus.pb-c.h"
 #include "cli/client/container.h"
 #include "cli/core/cli.h"
@@ -181,6 +182,10 @@ static bool platform_matches(const char *platform, const Orlop__ImageInfo *m) {
 static void build_app(struct call *c) {
     struct new *n = c->data;
     const char *image = schema_text(c->body, "Image"), *platform = http_query(c->http, "platform");
+    if (buildx_is_implicit(n->name, c->body)) {
+        buildx_refuse(c);
+        return;
+    }
     if (n->taken) {
         const Orlop__TaskInfo *t = n->taken->info;
         call_refuse(c, 409,

@@ -18,6 +18,7 @@ bool docker_streams(const char *method, const char *path);
 void docker_ping(struct call *c);
 void docker_version(struct call *c);
 void docker_info(struct call *c);
+void docker_set_root_dir(const char *path); /* for `info`; PATH must stay valid */
 void docker_plugins(struct call *c);
 void docker_plugin(struct call *c);
 /* Fetches the node list into *RET if HOST, a `HostConfig`, sets CPUs; otherwise *RET is NULL. */

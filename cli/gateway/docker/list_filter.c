@@ -43,7 +43,7 @@ static bool has_status(const json_t *f, const Orlop__TaskInfo *t) {
 
 static bool has_exited(const json_t *f, const Orlop__TaskInfo *t) {
     char code[16];
-    snprintf(code, sizeof code, "%d", t->status ? t->status->exit_code : 0);
+    snprintf(code, sizeof code, "%d", docker_exit_code(t));
     return str_eq(render_container_state(t), "exited") && endpoint_allows(f, "exited", code);
 }
 

@@ -132,17 +132,18 @@ static void respond_image(struct call *c) {
     call_respond(c, 200, docker_image_full(((struct things *) c->data)->answer));
 }
 
-static void request_image(struct call *c, void (*next)(struct call *)) {
+static void request_image(struct call *c, bool with_manifest, void (*next)(struct call *)) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct things *t = init_call_data(c);
     c->kind = "image";
     q.name = c->name;
+    q.with_manifest = with_manifest;
     call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
     call_then(c, next);
 }
 
 void docker_inspect_image(struct call *c) {
-    request_image(c, respond_image);
+    request_image(c, false, respond_image);
 }
 
 static void respond_history(struct call *c) {
@@ -150,7 +151,7 @@ static void respond_history(struct call *c) {
 }
 
 void docker_show_history(struct call *c) {
-    request_image(c, respond_history);
+    request_image(c, true, respond_history);
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */

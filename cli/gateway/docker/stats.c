@@ -5,22 +5,28 @@
 #include "bus.pb-c.h"
 #include "cli/client/container.h"
 #include "cli/core/cli.h"
-#include "cli/core/duration.h"
+#include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"
 #include "cli/docker/ps.h"
 #include "docker.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/counters.h"
 
 enum { SAMPLE_INTERVAL_MS = 1000 };
+
+struct sample {
+    Orlop__TaskUsage usage; /* a shallow copy: only the numbers are valid */
+    int64_t counters[COUNTER__COUNT];
+};
 
 struct live {
     const Orlop__TaskInspectAnswer *found;
     const Orlop__TaskUsageAnswer *answer;
     const Orlop__NodeInfo *node;
     char *name;
-    Orlop__TaskUsage now, before; /* shallow copies: only the numbers are valid */
+    struct sample now, before;
     int64_t now_ms, before_ms;
     uint64_t cpus;
     struct timer timer;
@@ -47,6 +53,7 @@ static void request_usage(struct call *c, bool processes, void (*next)(struct ca
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.processes = processes;
+    q.counters = !processes;
     call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
     call_then(c, next);
 }
@@ -128,52 +135,80 @@ void docker_show_changes(struct call *c) {
 
 /* --- stats ------------------------------------------------------------------------------------- */
 
-static json_t *cpu_of(const struct live *l, const Orlop__TaskUsage *u) {
-    return need(json_pack("{s:{s:I, s:I, s:I}, s:I, s:I}", "cpu_usage", "total_usage",
-                          (json_int_t) u->cpu_usec * 1000, "usage_in_kernelmode", (json_int_t) 0,
-                          "usage_in_usermode", (json_int_t) 0, "system_cpu_usage",
-                          (json_int_t) (u->time_usec * 1000 * l->cpus), "online_cpus",
-                          (json_int_t) l->cpus));
+/* Omits a counter that the node did not report. */
+static void add_counter(json_t *to, const char *key, int64_t value, int64_t scale) {
+    if (value >= 0 && value <= INT64_MAX / scale) create_set(to, key, json_integer(value * scale));
 }
 
-static json_t *stamp(int64_t unix_ms) {
-    char text[DURATION_STAMP_MAX];
-    return need(
-        json_string(unix_ms ? duration_stamp(unix_ms * 1000000, text) : "0001-01-01T00:00:00Z"));
+static json_t *cpu_of(const struct live *l, const struct sample *s) {
+    json_t *usage =
+               need(json_pack("{s:I}", "total_usage", (json_int_t) (s->usage.cpu_usec * 1000))),
+           *throttling = need(json_object());
+    add_counter(usage, "usage_in_kernelmode", s->counters[COUNTER_CPU_SYSTEM_USEC], 1000);
+    add_counter(usage, "usage_in_usermode", s->counters[COUNTER_CPU_USER_USEC], 1000);
+    add_counter(throttling, "periods", s->counters[COUNTER_PERIODS], 1);
+    add_counter(throttling, "throttled_periods", s->counters[COUNTER_THROTTLED_PERIODS], 1);
+    add_counter(throttling, "throttled_time", s->counters[COUNTER_THROTTLED_USEC], 1000);
+    return need(json_pack("{s:o, s:o, s:I, s:I}", "cpu_usage", usage, "throttling_data", throttling,
+                          "system_cpu_usage", (json_int_t) (s->usage.time_usec * 1000 * l->cpus),
+                          "online_cpus", (json_int_t) l->cpus));
+}
+
+static json_t *traffic_of(const struct sample *s) {
+    json_t *j = need(json_pack("{s:I, s:I}", "rx_bytes", (json_int_t) s->usage.received_bytes,
+                               "tx_bytes", (json_int_t) s->usage.sent_bytes));
+    add_counter(j, "rx_packets", s->counters[COUNTER_RECEIVED_PACKETS], 1);
+    add_counter(j, "rx_errors", s->counters[COUNTER_RECEIVE_ERRORS], 1);
+    add_counter(j, "rx_dropped", s->counters[COUNTER_RECEIVE_DROPS], 1);
+    add_counter(j, "tx_packets", s->counters[COUNTER_SENT_PACKETS], 1);
+    add_counter(j, "tx_errors", s->counters[COUNTER_SEND_ERRORS], 1);
+    add_counter(j, "tx_dropped", s->counters[COUNTER_SEND_DROPS], 1);
+    return j;
 }
 
 static json_t *stats_of(const struct live *l) {
-    const Orlop__TaskUsage *u = &l->now;
-    json_t *j = need(json_pack(
-        "{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}", "read", stamp(l->now_ms),
-        "preread", stamp(l->before_ms), "name", json_sprintf("/%s", l->name), "id",
-        container_id(l->found->info->container, l->found->info->task), "pids_stats", "current",
-        (json_int_t) u->pids, "cpu_stats", cpu_of(l, u), "precpu_stats", cpu_of(l, &l->before),
-        "memory_stats", "usage", (json_int_t) u->memory_bytes, "limit",
-        (json_int_t) u->memory_limit_bytes, "stats"));
+    const Orlop__TaskUsage *u = &l->now.usage;
+    json_t *j = need(json_pack("{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}",
+                               "read", docker_stamp(l->now_ms), "preread",
+                               docker_stamp(l->before_ms), "name", json_sprintf("/%s", l->name),
+                               "id", container_id(l->found->info->container, l->found->info->task),
+                               "pids_stats", "current", (json_int_t) u->pids, "cpu_stats",
+                               cpu_of(l, &l->now), "precpu_stats", cpu_of(l, &l->before),
+                               "memory_stats", "usage", (json_int_t) u->memory_bytes, "limit",
+                               (json_int_t) u->memory_limit_bytes, "stats"));
     json_auto_t *more = need(
-        json_pack("{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:{s:I, s:I}}}",
-                  "blkio_stats", "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read",
-                  "value", (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write",
-                  "value", (json_int_t) u->written_bytes, "networks", "eth0", "rx_bytes",
-                  (json_int_t) u->received_bytes, "tx_bytes", (json_int_t) u->sent_bytes));
+        json_pack("{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:o}}", "blkio_stats",
+                  "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read", "value",
+                  (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write", "value",
+                  (json_int_t) u->written_bytes, "networks", "eth0", traffic_of(&l->now)));
     ensure(json_object_update(j, more) == 0);
+    /* The host's traffic cannot be attributed to a container. */
+    if (l->found->spec && str_eq(l->found->spec->network_mode, "host"))
+        (void) json_object_del(j, "networks");
     docker_add_defaults(j, "{'num_procs': 0, 'storage_stats': {}}"); /* only set on Windows */
     return j;
 }
 
 static void poll_usage(void *ctx);
 
+static struct sample sample_of(const Orlop__TaskUsage *u) {
+    struct sample s = {.usage = *u};
+    for (size_t i = 0; i < COUNTER__COUNT; i++)
+        s.counters[i] = i < u->n_counters ? u->counters[i] : COUNTER_UNKNOWN;
+    return s;
+}
+
 static void handle_sample(struct call *c) {
-    static const Orlop__TaskUsage none = ORLOP__TASK_USAGE__INIT;
+    static const struct sample none = {.usage = ORLOP__TASK_USAGE__INIT};
     struct live *l = c->data;
     bool first = !l->now_ms;
     l->before = l->now;
     l->before_ms = l->now_ms;
     /* Docker reports zeros for a container that is not running. */
-    l->now = l->answer->n_tasks ? *l->answer->tasks[0] : none;
+    l->now = l->answer->n_tasks ? sample_of(l->answer->tasks[0]) : none;
     l->now_ms = clock_unix_ms();
-    if (l->now.cpu_usec < l->before.cpu_usec) l->before = none; /* it was started again */
+    if (l->now.usage.cpu_usec < l->before.usage.cpu_usec)
+        l->before = none; /* it was started again */
     if (l->stream || !first || l->once) {
         if (http_waiting(c->http) <= CALL_AHEAD) /* a slow client misses samples */
             call_write_json(c, stats_of(l), "\n");
@@ -187,10 +222,10 @@ static void handle_sample(struct call *c) {
 
 static void request_sample(struct call *c) {
     struct live *l = c->data;
-    if (l->found && l->found->info)
+    if (l->found && l->found->info && !*l->found->info->unknown)
         request_usage(c, false, handle_sample);
     else
-        http_end(c->http); /* it was removed */
+        http_end(c->http); /* it was removed, or its node is unreachable */
 }
 
 static void poll_usage(void *ctx) {
@@ -211,6 +246,10 @@ static void begin_stats(struct call *c) {
 static void request_node(struct call *c) {
     struct live *l = c->data;
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    if (*l->found->info->unknown) { /* zeros would show it as idle */
+        call_refuse(c, 503, "the node of %s is not responding", c->name);
+        return;
+    }
     l->name = need(mem_strdup(l->found->info->name));
     q.node = l->found->info->node;
     call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &l->node);

@@ -87,6 +87,12 @@ bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeList
 
 /* --- info -------------------------------------------------------------------------------------- */
 
+static const char *root_dir; /* NULL: the clients are containers or remote */
+
+void docker_set_root_dir(const char *path) {
+    root_dir = path;
+}
+
 struct info {
     const Orlop__NodeListAnswer *nodes;
     const Orlop__TaskListAnswer *tasks;
@@ -160,6 +166,8 @@ static void respond_info(struct call *c) {
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
     add_settings(j, i->nodes);
+    if (root_dir && str_is_utf8(root_dir, strlen(root_dir)))
+        ensure(json_object_set_new(j, "DockerRootDir", json_string(root_dir)) == 0);
     call_respond(c, 200, j);
 }
 

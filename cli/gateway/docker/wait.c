@@ -6,6 +6,7 @@
 #include "bus.pb-c.h"
 #include "cli/client/container.h"
 #include "cli/core/cli.h"
+#include "cli/docker/inspect.h"
 #include "docker.h"
 #include "proto/base/mem.h"
 
@@ -54,7 +55,7 @@ static void check_replaced_task(struct call *c) {
     const Orlop__TaskInfo *t = w->replaced && w->replaced->n_tasks ? w->replaced->tasks[0] : NULL;
     w->ended = t && container_has_ended(t);
     if (w->ended) {
-        w->code = t->status->exit_code;
+        w->code = docker_exit_code(t);
         respond_exit_code(c);
     } else {
         check_container(c);
@@ -88,7 +89,7 @@ static void check_container(struct call *c) {
     if (t && !exited && w->removed) w->ended = false; /* only the final exit counts */
     if (exited && (w->ran || !w->next)) {
         w->ended = true;
-        w->code = t->status->exit_code;
+        w->code = docker_exit_code(t);
     } else if (t && !w->removed && t->status->attempt != w->attempt && t->status->last_exit_known) {
         w->ended = true; /* it exited and was restarted between polls */
         w->code = t->status->last_exit_code;

@@ -20,3 +20,12 @@ for command in "build -t built ." "compose up --build"; do
     fi
     expect "the image" "$command" "$(docker run --rm --pull never built)"
 done
+
+# An explicit builder starts. Its image stands in for BuildKit, whose only use here is buildx's readiness check.
+printf 'FROM busybox\nRUN echo "#!/bin/sh" >/bin/buildctl && chmod +x /bin/buildctl\nENTRYPOINT ["sh", "-c", "sleep inf"]\n' >Dockerfile
+DOCKER_BUILDKIT=0 quiet docker build -t 127.0.0.1:1/kit .
+quiet docker buildx create --name ci --driver docker-container --driver-opt image=127.0.0.1:1/kit --bootstrap
+expect "the builder" running "$(docker inspect -f '{{.State.Status}}' buildx_buildkit_ci0)"
+
+# This is the implicit builder of a context named node0.
+expect_output 1 DOCKER_BUILDKIT=0 docker create --name buildx_buildkit_node0 127.0.0.1:1/kit

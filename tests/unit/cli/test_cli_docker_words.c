@@ -173,6 +173,24 @@ static void test_a_container_of_the_hosts_network_has_no_address(void **state) {
     json_decref(j);
 }
 
+static void test_unknown_results_do_not_read_as_success(void **state) {
+    struct world w;
+    struct docker_related x = build(&w);
+    Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
+    Orlop__TaskStatus *s = w.task.status;
+    (void) state;
+    a.info = &w.task, a.spec = &w.service;
+    s->state = ORLOP__TASK_STATE__FAILED, s->started_unix_ms = 1;
+    s->health = ORLOP__HEALTH__HEALTH_UNHEALTHY, s->health_output = "no database";
+    json_t *j = docker_container(&a, &x);
+    expect(j, "State ExitCode", "255");
+    expect(j, "State Health FailingStreak", "-1");
+    expect(j, "State Health Log 0 ExitCode", "-1");
+    json_decref(j);
+    s->exit_known = true;
+    assert_int_equal(docker_exit_code(&w.task), 0);
+}
+
 static void test_a_networks_addresses_have_their_length(void **state) {
     struct world w;
     Orlop__NetworkContainer c = ORLOP__NETWORK_CONTAINER__INIT, *all[] = {&c};
@@ -233,6 +251,7 @@ int main(void) {
         cmocka_unit_test(test_a_listed_container_says_where_it_is_reached),
         cmocka_unit_test(test_only_its_own_node_says_where_a_containers_volume_is),
         cmocka_unit_test(test_a_container_of_the_hosts_network_has_no_address),
+        cmocka_unit_test(test_unknown_results_do_not_read_as_success),
         cmocka_unit_test(test_a_networks_addresses_have_their_length),
         cmocka_unit_test(test_an_event_is_told_as_the_api_has_it),
         cmocka_unit_test(test_processes_are_texts_below_titles),
