@@ -366,20 +366,33 @@ static void shorten_left_over(Orlop__ViewService *out) {
         out->n_links = out->n_aliases = 0;
 }
 
+/* NAME is NULL after an allocation failure. */
+static void add_alias(struct build *b, Orlop__ViewService *out, char *name) {
+    char **all = arena_alloc(&b->arena, (out->n_aliases + 1) * sizeof *all);
+    if (!all || !name) {
+        b->error = -ENOMEM;
+        return;
+    }
+    for (size_t i = 0; i < out->n_aliases; i++) all[i] = out->aliases[i];
+    all[out->n_aliases++] = name;
+    out->aliases = all;
+}
+
 /* As with Docker, other containers can resolve a `hostname`. One with placeholders differs for each task. */
 static void add_hostname(struct build *b, Orlop__ViewService *out, const Orlop__Service *d) {
     if (!*d->hostname || strstr(d->hostname, "{{")) return;
     if (!out->no_service_name && strcasecmp(d->hostname, out->service) == 0) return;
     for (size_t i = 0; i < out->n_aliases; i++)
         if (strcasecmp(d->hostname, out->aliases[i]) == 0) return;
-    char **all = arena_alloc(&b->arena, (out->n_aliases + 1) * sizeof *all);
-    if (!all) {
-        b->error = -ENOMEM;
-        return;
-    }
-    for (size_t i = 0; i < out->n_aliases; i++) all[i] = out->aliases[i];
-    all[out->n_aliases++] = d->hostname;
-    out->aliases = all;
+    add_alias(b, out, d->hostname);
+}
+
+/* As with Docker, a standalone container is also known by its short ID. */
+static void add_short_id(struct build *b, Orlop__ViewService *out, const struct service *svc) {
+    enum { SHORT_ID_LEN = 12 };
+    char id[STATE_CONTAINER_MAX];
+    const struct task *t = svc->app->spec->app->ports_at_run ? state_newest(svc, 1) : NULL;
+    if (t) add_alias(b, out, arena_strndup(&b->arena, task_container(t, id), SHORT_ID_LEN));
 }
 
 static void add_on_network(struct build *b, const struct service *svc, const struct vip *v,
@@ -406,6 +419,7 @@ static void add_on_network(struct build *b, const struct service *svc, const str
         out->n_aliases = sn->n_aliases;
         out->no_service_name = sn->no_service_name;
         if (!svc->oneoff) add_hostname(b, out, def->def);
+        add_short_id(b, out, svc);
         out->cloned_from = def->def->cloned_from;
     }
     out->links = def ? def->def->external_links : NULL;

@@ -113,12 +113,22 @@ static uint32_t step_exit_code(const char *text) {
     return at && str_to_u32(at + strlen(before), UINT8_MAX, &code) == 0 ? code : 0;
 }
 
+/* The builder reports only text. Errors in a Dockerfile have a position, ":LINE:COLUMN: ", unless it is empty. */
+static bool is_dockerfile_error(const char *text) {
+    for (const char *at = text; (at = strchr(at, ':')); at++) {
+        int end = 0;
+        (void) sscanf(at, ":%*[0-9]:%*[0-9]:%n", &end);
+        if (end && at[end] == ' ') return true;
+    }
+    return strstr(text, ": no FROM instruction");
+}
+
 static void send_failure(struct call *c, const char *line) {
     const char *from = str_starts(line, "orlop: ") ? line + strlen("orlop: ") : line;
     auto_free char *text = need(mem_strndup(from, strcspn(from, "\n")));
     uint32_t code = step_exit_code(text);
     if (!code && !http_has_responded(c->http)) {
-        call_refuse(c, 500, "%s", text);
+        call_refuse(c, is_dockerfile_error(text) ? 400 : 500, "%s", text);
         return;
     }
     json_t *message = code

@@ -25,6 +25,11 @@ struct order {
     int signal;
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *left;
+    const Orlop__AppSpecAnswer *spec;
+    struct strv anonymous; /* the names of its anonymous volumes */
+    size_t next_anonymous;
+    const Orlop__Empty *removed;
+    struct err kept;     /* ignored, as in Docker: another container may use the volume */
     int64_t deadline_ms; /* for the removal of its volumes */
     struct wait wait;
     uint32_t timeout_s;
@@ -45,6 +50,7 @@ static void fini(struct call *c) {
     mem_free(o->before);
     mem_free(o->app);
     mem_free(o->failure);
+    strv_fini(&o->anonymous);
     mem_free(o);
 }
 
@@ -130,6 +136,27 @@ static void wait_for_removal(struct call *c) {
     poll_container(c, check_removed);
 }
 
+static bool is_ownerless(const Orlop__VolumeListAnswer *all, const char *name) {
+    for (size_t i = 0; i < all->n_volumes; i++)
+        if (str_eq(all->volumes[i]->name, name)) return !*all->volumes[i]->app;
+    return false;
+}
+
+/* If `--volumes-from` created an anonymous volume before this container first started, it belongs to no app. */
+static void remove_ownerless_volumes(struct call *c) {
+    struct order *o = c->data;
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.unless_named = true;
+    while (o->next_anonymous < o->anonymous.n) {
+        q.name = o->anonymous.v[o->next_anonymous++];
+        if (!is_ownerless(o->left, q.name)) continue;
+        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &o->removed, &o->kept);
+        call_then(c, remove_ownerless_volumes);
+        return;
+    }
+    wait_for_removal(c);
+}
+
 static void request_volumes(struct call *c);
 
 /* The node deletes the volumes asynchronously, after the app's removal. */
@@ -138,7 +165,7 @@ static void check_volumes_removed(struct call *c) {
     size_t i = 0;
     while (i < o->left->n_volumes && !str_eq(o->left->volumes[i]->app, o->app)) i++;
     if (i == o->left->n_volumes || clock_mono_ms() >= o->deadline_ms) {
-        wait_for_removal(c);
+        remove_ownerless_volumes(c);
         return;
     }
     docker_poll_container(c, o->before, CONTAINER_ABSENT, PAUSE_HOLD_MS, &o->found);
@@ -160,13 +187,25 @@ static void on_app_removed(struct call *c) {
         wait_for_removal(c);
 }
 
+static void remove_standalone(struct call *c) {
+    struct order *o = c->data;
+    const Orlop__App *app = o->spec ? o->spec->app : NULL;
+    for (size_t i = 0; app && i < app->n_volumes; i++)
+        if (docker_is_anonymous(app->volumes[i]))
+            ensure(strv_add(&o->anonymous, app->volumes[i]->name) == 0);
+    docker_remove_app(c, o->app, o->volumes, &o->written);
+    /* Wait, because the client may remove its networks and volumes next. */
+    call_await_removal(c, o->app, REMOVAL_MS, on_app_removed);
+}
+
 static void remove_stopped(struct call *c) {
     struct order *o = c->data;
     o->verb = ORLOP__LIFE_VERB__LIFE_REMOVE;
     if (o->by_itself) {
-        docker_remove_app(c, o->app, o->volumes, &o->written);
-        /* Wait, because the client may remove its networks and volumes next. */
-        call_await_removal(c, o->app, REMOVAL_MS, on_app_removed);
+        Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
+        spec.app = o->app;
+        if (o->volumes) call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base, &o->spec);
+        call_then(c, remove_standalone);
         return;
     }
     Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/core/cli.h"
+#include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -95,6 +96,64 @@ static bool is_cheap_regex(const char *pattern) {
     return repeats <= PATTERN_REPEATS && strlen(pattern) <= PATTERN_MAX;
 }
 
+/* Returns the POSIX form of Go's escape sequence with LETTER, or NULL if it has none. */
+static const char *posix_escape(char letter, bool in_brackets) {
+    static const struct {
+        char letter;
+        const char *outside, *inside;
+    } escapes[] = {{'d', "[0-9]", "[:digit:]"},
+                   {'w', "\\w", "_[:alnum:]"},
+                   {'s', "\\s", "[:space:]"},
+                   {'D', "[^0-9]", NULL},
+                   {'W', "\\W", NULL},
+                   {'S', "\\S", NULL},
+                   {'b', "\\b", NULL},
+                   {'B', "\\B", NULL},
+                   {'A', "^", NULL},
+                   {'z', "$", NULL}};
+    for (size_t i = 0; i < array_len(escapes); i++)
+        if (escapes[i].letter == letter)
+            return in_brackets ? escapes[i].inside : escapes[i].outside;
+    return NULL;
+}
+
+/* Translates Go's syntax. In POSIX brackets a backslash is literal, and "[.c.]" quotes a character. P has passed
+ * is_cheap_regex. Returns false for an unsupported escape sequence. */
+static bool to_posix(const char *p, struct buf *ret) {
+    const char *first = NULL;     /* the first member of the open brackets */
+    const char *class_end = NULL; /* a "-" here does not start a range */
+    for (; *p; p++) {
+        if (*p == '\\' && ispunct((unsigned char) p[1])) {
+            (void) buf_printf(ret, first ? "[.%c.]" : "[[.%c.]]", *++p);
+        } else if (*p == '\\') {
+            const char *posix = posix_escape(*++p, first);
+            if (!posix) return false;
+            (void) buf_puts(ret, posix);
+            class_end = p + 1;
+        } else if (first && str_starts(p, "[:") && strstr(p, ":]")) {
+            class_end = strstr(p, ":]") + 2;
+            (void) buf_add(ret, p, (size_t) (class_end - p));
+            p = class_end - 1;
+        } else if (first && (*p == '[' || (*p == '-' && p == class_end))) {
+            (void) buf_printf(ret, "[.%c.]", *p);
+        } else {
+            (void) buf_putc(ret, *p);
+            if (*p == '[') first = p + 1 + (p[1] == '^');
+            if (*p == ']' && p != first) first = NULL;
+        }
+    }
+    return !buf_error(ret);
+}
+
+static bool compile(const char *pattern, regex_t *ret) {
+    struct buf posix;
+    buf_init(&posix, (size_t) 8 * PATTERN_MAX);
+    bool valid =
+        to_posix(pattern, &posix) && regcomp(ret, buf_str(&posix), REG_EXTENDED | REG_NOSUB) == 0;
+    buf_fini(&posix);
+    return valid;
+}
+
 /* Caches recent patterns, because a listing matches them against every row. Returns NULL for an
  * invalid or expensive pattern. */
 static const regex_t *compile_cached(const char *pattern) {
@@ -103,17 +162,13 @@ static const regex_t *compile_cached(const char *pattern) {
         regex_t compiled;
     } cache[8];
     static size_t next;
-    char posix[3 * PATTERN_MAX], *to = posix;
     if (!*pattern || !is_cheap_regex(pattern)) return NULL;
     for (size_t i = 0; i < array_len(cache); i++)
         if (str_eq(cache[i].text, pattern)) return &cache[i].compiled;
-    for (const char *p = pattern; *p; p += *p == '\\' ? 2 : 1)
-        to = str_starts(p, "\\d") ? mempcpy(to, "[0-9]", 5) : mempcpy(to, p, *p == '\\' ? 2 : 1);
-    *to = '\0';
     size_t at = next++ % array_len(cache);
     if (*cache[at].text) regfree(&cache[at].compiled);
     *cache[at].text = '\0';
-    if (regcomp(&cache[at].compiled, posix, REG_EXTENDED | REG_NOSUB) != 0) return NULL;
+    if (!compile(pattern, &cache[at].compiled)) return NULL;
     snprintf(cache[at].text, sizeof cache[at].text, "%s", pattern);
     return &cache[at].compiled;
 }

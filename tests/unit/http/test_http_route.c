@@ -106,6 +106,8 @@ static void test_filters_that_are_refused(void **state) {
         {"{\"name\":[\"(a{99}){99}\"]}", "filter 'name': "},
         {"{\"name\":[\"a+++++++++\"]}", "filter 'name': "},
         {"{\"name\":[\"(a*)\\\\1\"]}", "filter 'name': "},
+        {"{\"name\":[\"[\\\\D]\"]}", "filter 'name': "},
+        {"{\"name\":[\"\\\\pL\"]}", "filter 'name': "},
         {"[]", "invalid filters: expected an object"},
         {"{", "invalid filters: "},
     };
