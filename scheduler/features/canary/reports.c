@@ -28,6 +28,7 @@ static const Orlop__CanaryCounts *find_counts(const struct proxy_report *n,
 struct canary_tally canary_reports_sum(const struct proxy_reports *r, const struct service *svc) {
     const Orlop__Routing *routing = ingress_settings(svc->app->state)->routing;
     struct canary_tally sum = {.counts = ORLOP__CANARY_COUNTS__INIT};
+    const char *down = NULL;
     bool any_up = false;
     for (size_t i = 0; i < routing->n_nodes; i++) {
         const struct node *node = state_node(svc->app->state, routing->nodes[i]);
@@ -35,6 +36,7 @@ struct canary_tally canary_reports_sum(const struct proxy_reports *r, const stru
         const Orlop__CanaryCounts *c = find_counts(n, svc);
         bool up = node && node->up;
         any_up |= up;
+        if (node && !up) down = node->name;
         if (up && (!c || clock_mono_ms() - n->received_ms > REPORT_FRESH_MS))
             sum.missing = node->name;
         if (!c) continue;
@@ -45,6 +47,8 @@ struct canary_tally canary_reports_sum(const struct proxy_reports *r, const stru
         sum.counts.old_errors += c->old_errors;
         sum.counts.redispatched += c->redispatched;
     }
+    /* The route only looks idle if its clients use the node that does not report. */
+    if (!sum.missing && !sum.counts.new_requests) sum.missing = down;
     if (routing->n_nodes && !any_up) sum.missing = routing->nodes[0];
     return sum;
 }

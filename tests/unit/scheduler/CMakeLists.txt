@@ -50,6 +50,8 @@ target_link_options(test_admission PRIVATE -Wl,--wrap=bus_stream_accept,--wrap=b
 set_source_files_properties(test_admission.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_many SOURCES test_many.c LIBS orlop_test_state orlop_scheduler)
 orlop_unit_test(test_canary_verdict SOURCES test_canary_verdict.c LIBS orlop_scheduler)
+orlop_unit_test(test_canary_reports SOURCES test_canary_reports.c LIBS orlop_scheduler_testlib)
+target_link_options(test_canary_reports PRIVATE -Wl,--wrap=sched_propose_one,--wrap=proxy_reports_poll)
 orlop_unit_test(test_error_rate SOURCES test_error_rate.c LIBS orlop_scheduler)
 orlop_unit_test(test_reach SOURCES test_reach.c LIBS orlop_scheduler_testlib orlop_test_fit)
 orlop_unit_test(test_pace SOURCES test_pace.c LIBS orlop_scheduler)
