@@ -18,6 +18,7 @@ struct listen_check {
     struct core *core;
     struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
+    struct task_ports published; /* in `silent`; constant */
     bool dual_stack;
     Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
     int64_t waited_ms;             /* the sum of the intervals so far */
@@ -84,6 +85,10 @@ static void look(void *ctx) {
     if (netns < 0 || listeners_list(netns, on_listener, &now, &w->err) < 0) return;
     w->ports = now.ports.n_silent ? now.ports : (struct task_ports){0};
     w->found_ipv4_only = now.n_ipv4_only ? now.ipv4_only[0] : 0;
+    /* Only one port is reported, and a published one matters most. */
+    for (uint32_t i = w->published.n_silent; i-- > 0;)
+        if (find(now.ipv4_only, now.n_ipv4_only, w->published.silent[i]) < now.n_ipv4_only)
+            w->found_ipv4_only = w->published.silent[i];
 }
 
 int64_t listen_check__interval_ms(int64_t waited_ms, bool has_closed_port) {
@@ -170,6 +175,7 @@ void listen_check_watch(struct core *core, struct task *t) {
     *w = (struct listen_check){.core = core,
                                .task = t,
                                .ports = ports,
+                               .published = ports,
                                .dual_stack = is_dual_stack(t),
                                .ipv4_only = ORLOP__IPV4_ONLY_PORT__INIT};
     w->ipv4_only.task = t->id;

@@ -40,6 +40,7 @@ struct app_facts problem_list_facts(struct describe *d) {
                               .trouble = describe_trouble,
                               .crash_loops = task_report_crash_loop,
                               .blocked_port = blocked_port_fact,
+                              .agents = d->agents,
                               .ctx = d};
 }
 

@@ -20,7 +20,7 @@
 #include "scheduler/core/tenant_hint.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/session/agents.h"
+#include "scheduler/problems/network_faults.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
@@ -297,18 +297,12 @@ static void explain_own(struct why *w, const struct service *svc) {
     for (size_t i = 0; i < st->n_notes; i++) why_printf(w, "%s: %s", svc->name, st->notes[i]);
 }
 
-/* This is not a problem, because most clients fall back to IPv4. */
-static void explain_ipv4_only(struct why *w, const struct service *svc) {
-    char name[STATE_NAME_MAX];
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        uint32_t port = rule_serving(t) ? agents_ipv4_only_port(w->sched->agents, t) : 0;
-        if (!port) continue;
-        why_printf(w,
-                   "%s has an IPv6 address, but listens on %u only with IPv4: clients that do not "
-                   "fall back to IPv4 are refused; make it listen on [::]",
-                   state_task_name(t, name), port);
-        return;
+static void explain_network_faults(struct why *w, const struct service *svc) {
+    struct network_fault f;
+    for (size_t at = 0; network_faults_next(w->sched->agents, svc, &at, &f);) {
+        const bool is_note = f.is_note || !problems_is_monitored(svc) || jobs_schedule(svc, NULL);
+        why_printf(w, "%s: %s", is_note ? "note" : svc->name, f.text);
+        if (!is_note) w->healthy = false;
     }
 }
 
@@ -351,7 +345,7 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     }
     why_egress(w, svc, NULL);
     if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
-    explain_ipv4_only(w, svc);
+    explain_network_faults(w, svc);
     if (scale_def(svc)) explain_scale(w, svc);
     feature_each (f, why_service) f->why_service(w, svc);
     explain_problems(w, svc);
@@ -377,7 +371,7 @@ static void explain_surroundings(struct why *w, const struct app *a) {
         }
         for (size_t k = 0; runs && k < n->inventory->n_reaches; k++)
             if (net_node_meets(w->d.s, n, k, sentence))
-                why_printf(w, "node %s %s", n->name, sentence);
+                why_printf(w, "note: node %s %s", n->name, sentence);
     }
 }
 
@@ -473,7 +467,8 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
 static void explain_limit(struct why *w, const struct events *e, const char *app) {
     const char *text = events_limit(e, app, w->d.now_ms - WHY_RECENT_MS);
     if (text)
-        why_printf(w, "tenant %s recently reached its limit of %s", tenant_of(app).name, text);
+        why_printf(w, "note: tenant %s recently reached its limit of %s", tenant_of(app).name,
+                   text);
 }
 
 void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -52,6 +52,7 @@ struct scheduler_facts {
     const char *down[STATE_MEMBERS_MAX];
 };
 
+struct agents;
 struct describe;
 struct sched;
 
@@ -63,7 +64,8 @@ struct app_facts {
     /* A published port that a firewall or a host process blocks, or NULL. */
     const char *(*blocked_port)(struct describe *d, const struct service *svc);
     struct describe *ctx;
-    const struct sched *sched; /* for the in-memory data of features; may be NULL */
+    const struct agents *agents; /* for heartbeat data; may be NULL */
+    const struct sched *sched;   /* for the in-memory data of features; may be NULL */
 };
 
 void problems_derive_schedulers(const struct problem_sink *to, const struct scheduler_facts *facts);

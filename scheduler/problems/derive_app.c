@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "derive.h"
+#include "network_faults.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
@@ -136,6 +137,12 @@ static void check_reachability(const struct subject *x) {
     if (closed) problem_report(x->to, after_startup(x, PROBLEM_PORT_CLOSED), "%s", closed);
 }
 
+static void check_network_faults(const struct subject *x) {
+    struct network_fault f;
+    for (size_t at = 0; network_faults_next(x->facts->agents, x->svc, &at, &f);)
+        if (!f.is_note) problem_report(x->to, f.finding, "%s", f.text);
+}
+
 /* STUCK: a replica cannot be placed, or cannot leave a node that is down. */
 static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *st, bool stuck) {
     const struct service *svc = x->svc;
@@ -165,6 +172,7 @@ static int check_service(const struct subject *x) {
     bool unplaced = problems_check_placement(x->to, x->facts, x->svc, r.pending);
     check_containers(x, &r);
     check_reachability(x);
+    check_network_faults(x);
     check_rollout(x, st, unplaced || (r.stranded && !rule_abandoned(r.stranded)));
     if (!rule_is_oneshot(x->svc))
         check_availability(x, st, &r);

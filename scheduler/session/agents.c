@@ -274,6 +274,12 @@ const struct agents_firewall *agents_firewall_of(const struct agents *a, const c
     return g && *g->firewall.name ? &g->firewall : NULL;
 }
 
+bool agents_at_connection_limit(const struct agents *a, const struct node *n, const char *tenant) {
+    enum { REPORT_VALID_MS = 90000 }; /* agents report once a minute */
+    const struct agent *g = a && n->up ? map_get(&a->by_node, n->name) : NULL;
+    return g && g->heard_ms - g->crowded_ms < REPORT_VALID_MS && map_get(&g->crowded, tenant);
+}
+
 uint32_t agents_ipv4_only_port(const struct agents *a, const struct task *t) {
     const struct agent *g = a && t->node ? map_get(&a->by_node, t->node->name) : NULL;
     return g ? (uint32_t) (uintptr_t) map_get(&g->ipv4_only, t->id) : 0;

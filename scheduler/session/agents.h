@@ -53,6 +53,8 @@ const char *agents_own_node(const struct agents *a);
 
 /* Connection of a node in sync, for streams to it; NULL: it has none. */
 struct bus_conn *agents_conn(const struct agents *a, const char *node);
+/* Whether N has refused connections of TENANT in its latest reporting period. A may be NULL. */
+bool agents_at_connection_limit(const struct agents *a, const struct node *n, const char *tenant);
 /* A port on which T listens only with IPv4, although it has an IPv6 address; 0: none is known. */
 uint32_t agents_ipv4_only_port(const struct agents *a, const struct task *t);
 

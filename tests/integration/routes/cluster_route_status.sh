@@ -87,7 +87,7 @@ case_sustained_errors() {
 }
 
 case_server_without_ipv6() {
-    eventually "shop-four-1 .* listens on 80 only with IPv4" on 1 orlop why four
+    eventually "note: shop-four-1 .* listens on 80 only with IPv4" on 1 orlop why four
     expect "a server on [::]" "both: 1 of 1 replicas are ready" "$(on 1 orlop why both | grep both)"
 }
 

@@ -14,9 +14,13 @@
 #include "scheduler/api/audit_target.h"
 #include "scheduler/api/problem_list.h"
 #include "scheduler/core/tenant_hint.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/tables.h"
 
 static struct scenario sc;
 static struct buf trace, found;
+static struct agents agents;
+static struct agent n1;
 static struct problem_table live;
 static struct journal leader, follower;
 
@@ -38,6 +42,8 @@ static int setup(void **state) {
     sc.s.inc = 1;
     sc.s.rules = RULES_NEWEST;
     scenario__lines(&sc, "$ node n1 memory=1024");
+    n1 = (struct agent){0};
+    if (map_set(&agents.by_node, "n1", &n1) < 0) return -1;
     leader = (struct journal){.origin = 1};
     follower = (struct journal){.origin = 3};
     if (events_new(&leader.events) < 0 || events_new(&follower.events) < 0) return -1;
@@ -47,6 +53,9 @@ static int setup(void **state) {
 
 static int teardown(void **state) {
     (void) state;
+    map_fini(&agents.by_node);
+    map_fini(&n1.crowded);
+    map_fini(&n1.ipv4_only);
     problem_table_clear(&live);
     problem_table_clear(&leader.logged);
     problem_table_clear(&follower.logged);
@@ -82,7 +91,8 @@ static struct problem_sink collector(void) {
 /* The problems of app "a" after the scenario's COMMANDS. */
 static const char *after(const char *commands) {
     scenario__lines(&sc, commands);
-    struct describe d = {.s = &sc.s, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
+    struct describe d = {
+        .s = &sc.s, .agents = &agents, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
     const struct app_facts facts = problem_list_facts(&d);
     const struct problem_sink to = collector();
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
@@ -130,6 +140,54 @@ static void test_ready_replica_with_a_fault(void **state) {
     assert_string_equal(after("$ say a-web-1 running attempt=3 reason=logs"),
                         "web:service.impaired?");
     assert_string_equal(after("$ say a-web-1 running attempt=4"), "");
+}
+
+#define PUBLISHED "$ network default\n$ service web net=default port=8080:80\n" START
+
+static void test_ipv4_only_listener(void **state) {
+    (void) state;
+    assert_string_equal(after(PUBLISHED), "");
+    const char *task = scenario__task(&sc, "a-web-1")->id;
+    assert_int_equal(map_set(&n1.ipv4_only, task, (void *) 81), 0);
+    assert_string_equal(after(""), "");
+    assert_int_equal(map_set(&n1.ipv4_only, task, (void *) 80), 0);
+    assert_string_equal(after(""), "web:service.port_closed?");
+    assert_string_equal(after("$ stop a\n$ settle\n$ obey"), "");
+}
+
+static const char *with_host_subnet(uint32_t subnet, uint32_t prefix_len) {
+    Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
+    Orlop__Reach lan = ORLOP__REACH__INIT;
+    lan.subnet = subnet;
+    lan.prefix_len = prefix_len;
+    inventory.reaches = (Orlop__Reach *[]){&lan};
+    inventory.n_reaches = 1;
+    assert_int_equal(state__take_inventory(state_node(&sc.s, "n1"), &inventory), 0);
+    return after("");
+}
+
+static void test_subnet_conflict(void **state) {
+    (void) state;
+    assert_string_equal(after(PUBLISHED), "");
+    const uint32_t subnet = scenario__task(&sc, "a-web-1")->addresses[0].address & ~0xffU;
+    assert_string_equal(with_host_subnet(subnet ^ 0x10000, 24), ""); /* elsewhere in the pool */
+    assert_string_equal(with_host_subnet(0x0a000000, 8), "");
+    assert_string_equal(with_host_subnet(subnet, 24), "web:service.impaired?");
+    assert_string_equal(after("$ stop a\n$ settle\n$ obey"), "");
+}
+
+static void test_connection_limit(void **state) {
+    (void) state;
+    assert_string_equal(after(PUBLISHED), "");
+    struct app *a = state_app(&sc.s, "a");
+    a->owner = tenant_of("acme@a");
+    assert_int_equal(map_set(&n1.crowded, "other", &n1), 0);
+    assert_string_equal(after(""), "");
+    assert_int_equal(map_set(&n1.crowded, "acme", &n1), 0);
+    assert_string_equal(after(""), "web:service.impaired");
+    n1.heard_ms += 120000;
+    assert_string_equal(after(""), "");
+    a->owner = tenant_of("a");
 }
 
 static void test_tenant_hints(void **state) {
@@ -413,6 +471,9 @@ int main(void) {
         TEST(test_nodes),
         TEST(test_availability),
         TEST(test_ready_replica_with_a_fault),
+        TEST(test_ipv4_only_listener),
+        TEST(test_subnet_conflict),
+        TEST(test_connection_limit),
         TEST(test_tenant_hints),
         TEST(test_late_snapshots_and_copies),
         TEST(test_no_capacity),
