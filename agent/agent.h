@@ -27,6 +27,7 @@ struct agent {
     struct health *health;
     struct oom *oom;
     struct anonymous_watch *anonymous;
+    struct daemon_probes *daemons;
     struct disk_rates *disk_rates;
     struct klink *klink; /* client of the container monitor (keeper) */
     struct agent_images *image_requests;

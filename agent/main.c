@@ -19,6 +19,7 @@
 #include "agent/backup/jobs.h"
 #include "agent/core/keeper_client.h"
 #include "agent/health/health.h"
+#include "agent/host/daemon_probes.h"
 #include "agent/host/disk_check.h"
 #include "agent/host/disk_rates.h"
 #include "agent/host/kernel_limits.h"
@@ -111,6 +112,7 @@ static void begin_end(struct process *p) {
     hurry(p);
     asession_close(a->session);
     a->session = NULL;
+    daemon_probes_close(a->daemons);
     oom_close(a->oom);
     anonymous_watch_close(a->anonymous);
     mount_helper_close(a->places);
@@ -422,12 +424,17 @@ static bool anonymous_unchanged(void *ctx, const struct task *t) {
     return anonymous_watch_report(((struct agent *) ctx)->anonymous, t);
 }
 
+static const char *daemon_fault(void *ctx, const struct task *t) {
+    return daemon_probes_fault(((struct agent *) ctx)->daemons, t);
+}
+
 static void report_task(void *ctx, struct task *t) {
     asession_status(((struct agent *) ctx)->session, t);
 }
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .anonymous_unchanged = anonymous_unchanged,
+                                                .daemon_fault = daemon_fault,
                                                 .disk = disk_check,
                                                 .members = heard_members,
                                                 .answered = heartbeat_answered,
@@ -448,6 +455,7 @@ static int make_parts(struct agent *a, struct err *err) {
     int r = alease_new(c, &a->lease, err);
     if (r < 0) return r;
     a->anonymous = anonymous_watch_new(c, report_task, a);
+    a->daemons = daemon_probes_new(c, report_task, a);
     r = ports_new(c, path, ports_answered, a, &a->ports);
     if (r == 0) r = afirewall_new(c, firewall_news, a, &a->firewall);
     if (r == 0) r = net_thread_new(c, a->net, heard_of_kernel, a, &a->kernel);

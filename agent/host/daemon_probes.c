@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+/* A probe connects to the daemon's socket and sends only EOF. A daemon whose event loop runs then closes the
+ * connection. This needs no message, so it also works with a daemon of an older release. */
+#include "agent/host/daemon_probes.h"
+
+#include <sys/socket.h>
+
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/timer.h"
+#include "runtime/keeper/client.h"
+
+/* Probes are counted instead of time, so that a pause of the agent or of the machine is not blamed on a daemon. */
+enum { PROBE_INTERVAL_MS = 5000, PROBE_MISSES_MAX = 2 };
+
+static const struct daemon_def {
+    const char *socket, *fault;
+    bool only_for_ports;
+} daemon_defs[] = {
+    {"keeper.sock",
+     "its node's container monitor (orlop-keeper) does not respond, so writing logs can block the "
+     "container",
+     false},
+    {"proxy.sock",
+     "its node's port proxy (orlop-proxy) does not respond, so loopback and IPv6 connections to "
+     "published ports can fail",
+     true},
+};
+
+struct daemon {
+    struct daemon_probes *owner;
+    const struct daemon_def *def;
+    struct probe *pending;
+    unsigned unanswered;
+    bool failed;
+};
+
+struct probe {
+    uv_poll_t poll; /* data: the daemon */
+    struct keeper_client *client;
+};
+
+struct daemon_probes {
+    struct core *core;
+    void (*changed)(void *ctx, struct task *t);
+    void *ctx;
+    struct timer timer;
+    struct daemon daemons[array_len(daemon_defs)];
+};
+
+static bool needs_daemon(const struct task *t, const struct daemon *d) {
+    return t->st && t->state == TASK_RUNNING &&
+           (!d->def->only_for_ports || t->st->spec->spec->n_ports);
+}
+
+static void set_failed(struct daemon *d, bool failed) {
+    const struct daemon_probes *p = d->owner;
+    void *t;
+    if (d->failed == failed) return;
+    d->failed = failed;
+    log_warn("daemon.probe", "socket=%s responds=%s", d->def->socket, failed ? "no" : "again");
+    for (size_t i = 0; map_next(&p->core->rec.tasks, &i, NULL, &t);)
+        if (needs_daemon(t, d)) p->changed(p->ctx, t);
+}
+
+static void free_probe(uv_handle_t *handle) {
+    struct probe *probe = container_of((uv_poll_t *) handle, struct probe, poll);
+    keeper_client_free(probe->client);
+    mem_free(probe);
+}
+
+static void end_probe(struct daemon *d) {
+    struct probe *probe = steal_ptr(&d->pending);
+    if (probe) uv_close((uv_handle_t *) &probe->poll, free_probe);
+}
+
+/* An error means that the daemon has exited without accepting the connection. */
+static void on_response(uv_poll_t *poll, int status, int events) {
+    struct daemon *d = poll->data;
+    (void) events;
+    end_probe(d);
+    if (status < 0) return;
+    d->unanswered = 0;
+    set_failed(d, false);
+}
+
+static void start_probe(struct daemon *d) {
+    const struct core *core = d->owner->core;
+    char path[PATHS_FULL_MAX];
+    struct keeper_client *client;
+    d->unanswered++;
+    if (keeper_client_open(paths_run(&core->paths, d->def->socket, path), &client, NULL) < 0)
+        return;
+    struct probe *probe = core_must(mem_zalloc(sizeof *probe));
+    const int fd = keeper_client_fd(client);
+    probe->client = client;
+    if (shutdown(fd, SHUT_WR) < 0 || uv_poll_init(core->loop, &probe->poll, fd) < 0) {
+        free_probe((uv_handle_t *) &probe->poll);
+        return;
+    }
+    probe->poll.data = d;
+    d->pending = probe;
+    uv_poll_start(&probe->poll, UV_READABLE, on_response);
+}
+
+static void on_timer(void *ctx) {
+    struct daemon_probes *p = ctx;
+    for (size_t i = 0; i < array_len(p->daemons); i++) {
+        struct daemon *d = &p->daemons[i];
+        end_probe(d);
+        if (d->unanswered >= PROBE_MISSES_MAX) set_failed(d, true);
+        start_probe(d);
+    }
+}
+
+const char *daemon_probes_fault(const struct daemon_probes *p, const struct task *t) {
+    for (size_t i = 0; i < array_len(p->daemons); i++)
+        if (p->daemons[i].failed && needs_daemon(t, &p->daemons[i])) return daemon_defs[i].fault;
+    return "";
+}
+
+struct daemon_probes *daemon_probes_new(struct core *core,
+                                        void (*changed)(void *ctx, struct task *t), void *ctx) {
+    struct daemon_probes *p = core_must(mem_zalloc(sizeof *p));
+    *p = (struct daemon_probes){.core = core, .changed = changed, .ctx = ctx};
+    for (size_t i = 0; i < array_len(p->daemons); i++)
+        p->daemons[i] = (struct daemon){.owner = p, .def = &daemon_defs[i]};
+    timer_repeat(&p->timer, core->loop, PROBE_INTERVAL_MS, PROBE_INTERVAL_MS, on_timer, p);
+    return p;
+}
+
+void daemon_probes_close(struct daemon_probes *p) {
+    if (!p) return;
+    timer_stop(&p->timer);
+    for (size_t i = 0; i < array_len(p->daemons); i++) end_probe(&p->daemons[i]);
+    mem_free(p);
+}

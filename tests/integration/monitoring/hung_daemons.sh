@@ -1,0 +1,41 @@
+#!/bin/bash
+# Clients fail while a node's port proxy or container monitor hangs. `why` and `status` report the affected services.
+. "$(dirname "$0")/../../lib/node.sh"
+node_start
+import busybox
+cd "$test_dir" || exit 1
+cat >compose.yaml <<'YAML'
+name: a
+x-server: &server {image: busybox, command: [httpd, -f], stop_signal: SIGKILL}
+services:
+  published: {<<: *server, ports: ["127.0.0.1::80"]}
+  internal: *server
+  stopped: *server
+YAML
+expect_code 0 orlop up
+expect_code 0 orlop stop stopped
+problems() { nap 1 && orlop status --format json | jq -r '[.problems[] | "\(.code):\(.service)"] | sort | join(" ")'; }
+why() { nap 0.5 && orlop why "$@"; }
+
+case_port_proxy() {
+    proxy=$(holder proxy)
+    trap 'kill -CONT "$proxy"' EXIT
+    kill -STOP "$proxy"
+    eventually "^service.impaired:published$" problems
+    expect_output 8 "port proxy .* does not respond" orlop status
+    expect_absent "a service without ports" "does not respond" why internal
+    kill -CONT "$proxy"
+    eventually "^Health: +healthy" orlop status
+}
+
+case_container_monitor() {
+    keeper=$(holder keeper)
+    trap 'kill -CONT "$keeper"' EXIT
+    kill -STOP "$keeper"
+    eventually "container monitor .* does not respond" why internal
+    expect_absent "a stopped service" "does not respond" why stopped
+    trap - EXIT
+    kill -KILL "$keeper"
+    eventually '"healthy": *true' why --format json internal
+}
+run_cases "$@"
