@@ -31,6 +31,13 @@ static struct tree_view_part *parse_parts(struct backup_step *s) {
     return parts;
 }
 
+/* Each mount of the view can get another device number. If restic stores that with every file, it uploads all directory
+ * listings again. */
+static const char *device_id_feature(const struct restic *restic) {
+    static const char name[] = "device-id-for-hardlinks";
+    return restic_has_feature(restic, name) ? name : NULL;
+}
+
 static int upload_view(struct backup_step *s, struct tree_view *view) {
     const Orlop__NodeBackupRequest *q = s->request;
     struct view_mount mount;
@@ -39,7 +46,8 @@ static int upload_view(struct backup_step *s, struct tree_view *view) {
     const struct restic_command command = {.args = RESTIC_ARGS("backup", "--quiet", "--json",
                                                                "--host", q->upload->node, "--tag",
                                                                tags, "--", q->app),
-                                           .mount = &mount};
+                                           .mount = &mount,
+                                           .feature = device_id_feature(&s->restic)};
     int r = view_mount_init(&mount, view, &s->err);
     if (r == 0) r = backup_restic_save(s, command);
     view_mount_fini(&mount);

@@ -117,6 +117,8 @@ static void prepare_environment(struct restic_process *p) {
     add_text(p, &p->env, mem_printf("TMPDIR=%s", r->temp_dir));
     add_text(p, &p->env, mem_printf("RESTIC_CACHE_DIR=%s", r->cache_dir));
     add_text(p, &p->env, mem_printf("RESTIC_KEY_HINT=%s", r->key_id));
+    if (p->command->feature)
+        add_text(p, &p->env, mem_printf("RESTIC_FEATURES=%s", p->command->feature));
     pass_file(p, PASS_URL, "RESTIC_REPOSITORY_FILE", r->repository->url);
     pass_file(p, PASS_PASSWORD, "RESTIC_PASSWORD_FILE", r->password);
     pass_credentials(p);
@@ -268,4 +270,10 @@ int restic_run(const struct restic *r, const struct restic_command *c, struct er
     }
     if (err) err->code = -EIO;
     return -EIO;
+}
+
+bool restic_has_feature(const struct restic *r, const char *name) {
+    const struct restic_command probe = {.args = RESTIC_ARGS("features"), .feature = name};
+    struct err ignored = {0};
+    return run_restic_once(r, &probe, &ignored) == 0;
 }

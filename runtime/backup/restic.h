@@ -31,6 +31,7 @@ struct restic_command {
     struct buf *output;       /* receives standard output */
     const char *directory;    /* the working directory */
     struct view_mount *mount; /* is served meanwhile, and replaces DIRECTORY */
+    const char *feature;      /* a feature flag to enable; see restic_has_feature */
     bool strict;              /* fail if restic skips a snapshot that it cannot load */
 };
 #define RESTIC_ARGS(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -40,5 +41,7 @@ struct restic_command {
  * -ETXTBSY: files of the mount have changed; the others are uploaded.
  * -ENOSPC, -ECANCELED, -ENOPKG, -EIO. */
 must_use int restic_run(const struct restic *r, const struct restic_command *c, struct err *err);
+/* restic has feature flags from version 0.17 on, and fails on one that it does not know. */
+bool restic_has_feature(const struct restic *r, const char *name);
 
 #endif

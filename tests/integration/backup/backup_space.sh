@@ -47,6 +47,14 @@ case_files_in_use_are_copied() {
     expect "the saved files" "3 2" "$(saved debit) $(saved credit)"
 }
 
+# The number differs between backups, and would make each directory listing new.
+case_device_number_is_omitted_if_restic_can() {
+    local tree stored=true
+    ! output_matches device-id-for-hardlinks restic features || stored=false
+    tree=$(plain_restic snapshots --no-lock --json --tag app=notes | jq -r 'last.tree')
+    expect "a stored device number" $stored "$(plain_restic cat --no-lock --quiet blob "$tree" | jq '.nodes[0] | has("device_id")')"
+}
+
 case_status_warns() {
     eventually "too little disk space to restore notes" orlop status
     expect_output 1 "too full" orlop restore --yes notes --from latest
