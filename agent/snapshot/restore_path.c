@@ -5,8 +5,15 @@
  *
  *   part       an incomplete restore
  *   new        the complete one; `tree` holds its ID
- *   new/entry  the restored file or directory; missing exactly while it is swapped in
- *   old        the previous file or directory
+ *   new/entry  the restored file or directory; missing exactly while any of it may be swapped in
+ *   incoming   the rest of it, during the swap
+ *   outgoing   the previous files that the swap has moved so far
+ *   old        all of them
+ *   undone     the files that an undo has moved so far; they become new/entry
+ *
+ * If the host path is a mount point, the work directory is inside it, where containers can change it. So the files are
+ * staged only in the swap step, when those have stopped. Two markers in the swap's directory record this:
+ * HASH.deferred, and HASH.begun once the target may have changed.
  */
 #include "agent/snapshot/restore_path.h"
 
@@ -18,20 +25,21 @@
 #include <unistd.h>
 
 #include "agent/prepare/quota.h"
+#include "agent/snapshot/mounted_tree.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
 #include "proto/model/tenant.h"
-#include "proto/platform/mountinfo.h"
 #include "proto/platform/sys.h"
 
 #define STAGED "new/" SNAPSTORE_ENTRY
 #define HOST_PATH "host-path"
 
 struct path_target {
-    char *root;       /* the volume's `_data`, or the bind mount's host path */
-    char *path;       /* ROOT and the subpath */
-    const char *name; /* the last component of PATH */
+    char *root;         /* the volume's `_data`, or the bind mount's host path */
+    char *path;         /* ROOT and the subpath */
+    const char *name;   /* the last component of PATH */
+    struct strv mounts; /* at and below ROOT */
     int parent, work;
 };
 #define PATH_TARGET(t)                                                                             \
@@ -40,6 +48,7 @@ struct path_target {
 static void path_target_fini(struct path_target *t) {
     mem_free(t->root);
     mem_free(t->path);
+    strv_fini(&t->mounts);
     fd_close(&t->parent);
     fd_close(&t->work);
 }
@@ -66,9 +75,30 @@ static unsigned long long hash_text(const char *text) {
     return str_hash(text, strlen(text));
 }
 
-static char *work_beside(const char *host_path, const char *fill_dir) {
-    auto_free char *parent = parent_of(host_path);
-    return core_must(mem_printf("%s.orlop-restore-%016llx", parent, hash_text(fill_dir)));
+static char *host_work_path(const char *host_path, const char *fill_dir, bool inside) {
+    const char *end = inside ? strchr(host_path, 0) : strrchr(host_path, '/');
+    return core_must(mem_printf("%.*s/" SNAPSTORE_WORK_PREFIX "%016llx", (int) (end - host_path),
+                                host_path, hash_text(fill_dir)));
+}
+
+static char *marker_path(const struct restore_dir *f, const char *marker) {
+    return core_must(mem_printf("%s/%016llx.%s", f->dir, hash_text(f->what->subpath), marker));
+}
+
+static bool has_marker(const struct restore_dir *f, const char *marker) {
+    auto_free char *path = marker_path(f, marker);
+    return entry_exists(AT_FDCWD, path);
+}
+
+static int set_marker(const struct restore_dir *f, const char *marker, struct err *err) {
+    auto_free char *path = marker_path(f, marker);
+    auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int r = dir < 0 ? -errno : fd_replace_file(dir, strrchr(path, '/') + 1, "", 0, 0600);
+    return r < 0 ? err_set(err, r, "cannot write to %s", f->dir) : 0;
+}
+
+bool restore_path_is_deferred(const struct restore_dir *f) {
+    return is_bind_fill(f) && has_marker(f, "deferred");
 }
 
 /* ---- the target ---- */
@@ -114,32 +144,55 @@ static int read_host_path(const char *fill_dir, char **ret) {
     return r == 0 && **ret != '/' ? -EBADMSG : r;
 }
 
-/* Other users may be able to write to the directory above. */
-static int open_private(int dir, const char *path, bool create) {
-    struct stat st;
-    if (create && mkdirat(dir, path, 0700) < 0 && errno != EEXIST) return -errno;
-    auto_fd int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st) < 0) return -errno;
-    if (st.st_uid != geteuid() || st.st_mode & 077) return -EPERM;
-    int r = create ? sync_dir_at(fd, "..") : 0;
-    return r < 0 ? r : steal_fd(&fd);
-}
-
-static int open_work(const struct restore_dir *f, bool create, struct path_target *t) {
-    char name[24];
+static int find_path_target(const struct restore_dir *f, struct path_target *t) {
     const char *subpath = f->what->subpath;
-    int r = create ? make_fill_dir(f) : 0;
-    if (r == 0 && is_bind_fill(f)) r = read_host_path(f->dir, &t->root);
+    int r = is_bind_fill(f) ? read_host_path(f->dir, &t->root) : 0;
     if (r < 0) return r;
     if (!t->root) t->root = core_must(mem_printf("%s/_data", f->present));
     t->path = core_must(mem_printf("%s%s%s", t->root, *subpath ? "/" : "", subpath));
     t->name = strrchr(t->path, '/') + 1;
-    auto_free char *beside = is_bind_fill(f) ? work_beside(t->root, f->dir) : NULL;
-    auto_fd int all = open_private(AT_FDCWD, beside ? beside : f->dir, create);
-    snprintf(name, sizeof name, "%016llx", hash_text(subpath));
-    r = all < 0 ? all : open_private(all, name, create);
-    if (r >= 0) t->work = r;
-    return r < 0 ? r : 0;
+    return is_bind_fill(f) ? mounted_tree_list(t->root, &t->mounts) : 0;
+}
+
+static struct mounted_tree tree_at(const struct path_target *t) {
+    return (struct mounted_tree){t->path, &t->mounts, t->parent, t->work};
+}
+
+enum work_mode {
+    WORK_CREATE,
+    WORK_PRIVATE,
+    WORK_ANY_OWNER /* many images run `chown -R` on their data when they start */
+};
+
+/* Other users may be able to write to the directory above. */
+static int open_private(int dir, const char *path, enum work_mode mode) {
+    struct stat st;
+    if (mode == WORK_CREATE && mkdirat(dir, path, 0700) < 0 && errno != EEXIST) return -errno;
+    auto_fd int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) < 0) return -errno;
+    if (mode != WORK_ANY_OWNER && (st.st_uid != geteuid() || st.st_mode & 077)) return -EPERM;
+    int r = mode == WORK_CREATE ? sync_dir_at(fd, "..") : 0;
+    return r < 0 ? r : steal_fd(&fd);
+}
+
+static int open_work(const struct restore_dir *f, enum work_mode mode, struct path_target *t,
+                     struct err *err) {
+    char name[24];
+    auto_free char *on_host =
+        is_bind_fill(f) ? host_work_path(t->root, f->dir, restore_path_is_deferred(f)) : NULL;
+    const char *path = on_host ? on_host : f->dir;
+    auto_fd int all = open_private(AT_FDCWD, path, mode);
+    /* After a reboot, the disk may not be mounted yet. The leader retries. */
+    if (all == -ENOENT && has_marker(f, "begun"))
+        return err_say(err, -EBUSY,
+                       "%.140s is missing: mount its file system, or create that directory to give "
+                       "up the previous files",
+                       path);
+    snprintf(name, sizeof name, "%016llx", hash_text(f->what->subpath));
+    int r = all < 0 ? all : open_private(all, name, mode);
+    if (r < 0) return err_set(err, r, "cannot use the work directory %.160s", path);
+    t->work = r;
+    return 0;
 }
 
 /* Containers control everything below the root. */
@@ -161,34 +214,33 @@ static int open_parent(struct path_target *t, struct err *err) {
     return 0;
 }
 
-struct mount_search {
-    const struct path_target *target;
-    struct err found;
-};
+/* The snapshot of the replaced data would not have the files of that file system. */
+static int refuse_mount(const char *point, struct err *err) {
+    return err_say(err, -EXDEV,
+                   "cannot restore files over the mount at %.120s: unmount it, or fetch the files "
+                   "from an `orlop clone`",
+                   point);
+}
 
-static void find_mount(const struct mountinfo *m, void *ctx) {
-    struct mount_search *s = ctx;
-    const struct path_target *t = s->target;
-    if (subpath_of(m->point, t->path) ||
-        (subpath_of(m->point, t->root) && subpath_of(t->path, m->point)))
-        err_say(&s->found, -EXDEV,
-                "cannot replace mount point %.120s: unmount it, or fetch the files from an `orlop "
-                "clone`",
-                m->point);
+static int check_conflict(const struct path_target *t, const char *name, struct err *err) {
+    const struct mounted_tree tree = tree_at(t);
+    const char *point = mounted_tree_conflict(&tree, name);
+    return point ? refuse_mount(point, err) : 0;
 }
 
 static int check_host_path(const struct restore_dir *f, const struct path_target *t,
                            struct err *err) {
-    struct mount_search search = {.target = t};
     if (!is_bind_fill(f)) return 0;
     if (snapdir_contains_state(f->paths, t->path))
         return err_say(err, -EINVAL, "host path %.160s contains Orlop's state", t->path);
-    int r = mountinfo_each("/proc/self/mountinfo", find_mount, &search);
-    if (r < 0) return err_set(err, r, "cannot list the mount points");
-    if (search.found.code) return err_say(err, search.found.code, "%s", search.found.text);
+    auto_fd int dir = openat(t->parent, t->name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    for (size_t i = 0; i < t->mounts.n; i++) {
+        const char *point = t->mounts.v[i], *below = subpath_of(t->path, point);
+        if (below && (!str_eq(point, t->root) || (!*below && dir < 0)))
+            return refuse_mount(point, err);
+    }
     if (f->what->overwrite || !entry_exists(t->parent, t->name)) return 0;
-    auto_fd int dir = openat(t->parent, t->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (dir >= 0 && fd_is_empty_dir(dir)) return 0;
+    if (dir >= 0 && mounted_tree_is_empty(t->path)) return 0;
     return err_say(err, -EEXIST, "host path %.160s has data already: move it away first", t->path);
 }
 
@@ -196,8 +248,7 @@ static int check_host_path(const struct restore_dir *f, const struct path_target
 
 static bool is_missing_or_empty(const Orlop__SwapFill *what) {
     auto_free char *path = host_path_of(what);
-    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return dir < 0 ? errno == ENOENT : fd_is_empty_dir(dir);
+    return mounted_tree_is_empty(path);
 }
 
 bool restore_path_is_needed(const Orlop__SwapFill *what, const Orlop__NodeSwapRequest *q) {
@@ -270,6 +321,26 @@ static int check_staged_type(const struct restore_dir *f, int work, struct err *
     return err_say(err, -EINVAL, "only a directory or a regular file can replace a host path");
 }
 
+static int stage_target(const struct restore_dir *f, struct path_target *t,
+                        const struct snapstore *store, struct err *err) {
+    struct snapstore limits = *store;
+    int r = open_work(f, WORK_CREATE, t, err);
+    if (r == 0) r = join_volume_quota(f, t, &limits, err);
+    if (r == 0) r = stage_entry(f, t->work, &limits, err);
+    if (r == 0) r = check_staged_type(f, t->work, err);
+    return r < 0 || f->what->if_missing ? r : check_conflict(t, STAGED, err);
+}
+
+/* Reports a wrong path while the app still runs. */
+static int defer_staging(const struct restore_dir *f, const struct snapstore *store,
+                         struct err *err) {
+    struct snapstore_id id;
+    if (snapstore_id_parse(f->what->tree, &id) < 0)
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
+    int r = *f->what->subpath ? snapstore_check_path(store, &id, f->what->subpath, err) : 0;
+    return r < 0 ? r : set_marker(f, "deferred", err);
+}
+
 int restore_path_stage(const struct restore_dir *f, const struct snapstore *store,
                        struct err *err) {
     PATH_TARGET(t);
@@ -278,64 +349,106 @@ int restore_path_stage(const struct restore_dir *f, const struct snapstore *stor
     if (volume >= 0 && (entry_exists(volume, "disk") || snapdir_is_elsewhere(f->present)))
         return err_say(err, -EINVAL, "volume %s is now a micro-VM's disk, or has driver options",
                        tenant_bare(f->what->place->volume));
-    int r = open_work(f, true, &t);
+    int r = make_fill_dir(f);
+    if (r == 0) r = find_path_target(f, &t);
     if (r < 0)
         return err_set(err, r, "cannot create a work directory for %.160s%s", f->what->place->path,
                        tenant_bare(f->what->place->volume));
     r = open_parent(&t, err);
     if (r == 0) r = check_host_path(f, &t, err);
-    if (r == -EXDEV && f->what->if_missing && !f->what->bytes)
-        return 0; /* it was empty then, too */
-    struct snapstore limits = *store;
-    if (r == 0) r = join_volume_quota(f, &t, &limits, err);
-    if (r == 0) r = stage_entry(f, t.work, &limits, err);
-    return r < 0 ? r : check_staged_type(f, t.work, err);
+    const bool is_mount = strv_has(&t.mounts, t.root);
+    if ((r == -EXDEV || (r == 0 && is_mount)) && f->what->if_missing && !f->what->bytes)
+        return 0; /* it was empty then, too, and may be read-only */
+    if (r < 0) return r;
+    return is_mount || restore_path_is_deferred(f) ? defer_staging(f, store, err)
+                                                   : stage_target(f, &t, store, err);
 }
 
 /* ---- swap and undo ---- */
 
-/* Moves the target to NAME in the work directory, or with TO_TARGET from there. */
-static int move_target(const struct path_target *t, const char *name, bool to_target) {
-    int r = to_target ? renameat(t->work, name, t->parent, t->name)
-                      : renameat(t->parent, t->name, t->work, name);
-    return r < 0 || fsync(t->parent) < 0 || fsync(t->work) < 0 ? -errno
-                                                               : sync_dir_at(t->work, "new");
+static int rename_in_work(const struct path_target *t, const char *from, const char *to) {
+    auto_fd int staged = openat(t->work, "new", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (staged < 0 || renameat(t->work, from, t->work, to) < 0) return -errno;
+    return fsync(t->work) < 0 || fsync(staged) < 0 ? -errno : 0;
 }
 
-int restore_path_swap(const struct restore_dir *f, struct err *err) {
-    PATH_TARGET(t);
-    if (!*f->what->tree) return 0;
-    if (open_work(f, false, &t) < 0 || !entry_exists(t.work, "new"))
-        return f->what->if_missing
-                   ? 0
-                   : err_say(err, -ENODATA, "the files staged for the restore no longer exist");
-    if (!entry_exists(t.work, STAGED)) return 0;
-    if (f->what->if_missing && !is_missing_or_empty(f->what))
-        return 0; /* written since the staging */
-    int r = open_parent(&t, err);
-    if (r == 0) r = check_host_path(f, &t, err);
+/* Collects the target's files as PARTIAL in the work directory, and then renames that to COMPLETE. */
+static int move_target_out(const struct path_target *t, const char *partial, const char *complete) {
+    const struct mounted_tree tree = tree_at(t);
+    int r = entry_exists(t->parent, t->name) ? mounted_tree_move_out(&tree, partial) : 0;
+    return r < 0 || !entry_exists(t->work, partial) ? r : rename_in_work(t, partial, complete);
+}
+
+static int move_target_in(const struct path_target *t, const char *name, struct err *err) {
+    const struct mounted_tree tree = tree_at(t);
+    if (!entry_exists(t->work, name)) return 0;
+    int r = check_conflict(t, name, err);
     if (r < 0) return r;
-    if (!entry_exists(t.work, "old") && entry_exists(t.parent, t.name))
-        r = move_target(&t, "old", false);
-    if (r == 0) r = move_target(&t, STAGED, true);
-    return r < 0 ? err_set(err, r, "cannot replace \"%.100s\"", t.name) : 0;
+    r = mounted_tree_move_in(&tree, name);
+    return r < 0 ? err_set(err, r, "cannot replace \"%.100s\"", t->name) : 0;
+}
+
+/* Returns 1 if the work directory is open and has the files, or 0 if they are not needed. */
+static int open_staged(const struct restore_dir *f, struct path_target *t,
+                       const struct snapstore *store, struct err *err) {
+    int r = find_path_target(f, t);
+    if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot examine the path to restore");
+    if (r == 0 && restore_path_is_deferred(f) && !has_marker(f, "begun")) {
+        if (!strv_has(&t->mounts, t->root))
+            return err_say(err, -EXDEV, "%.160s was unmounted during the restore", t->root);
+        r = stage_target(f, t, store, err);
+        if (r == 0) r = set_marker(f, "begun", err);
+        return r < 0 ? r : 1;
+    }
+    if (r == 0) r = open_work(f, WORK_PRIVATE, t, err);
+    if (r < 0 && r != -ENOENT) return r;
+    if (r == 0 && entry_exists(t->work, "new")) return 1;
+    return f->what->if_missing
+               ? 0
+               : err_say(err, -ENODATA, "the files staged for the restore no longer exist");
+}
+
+int restore_path_swap(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
+    PATH_TARGET(t);
+    int r = *f->what->tree ? open_staged(f, &t, store, err) : 0;
+    if (r <= 0) return r;
+    const bool staged = entry_exists(t.work, STAGED);
+    if (!staged && !entry_exists(t.work, "incoming")) return 0;
+    if (staged && f->what->if_missing &&
+        (!is_missing_or_empty(f->what) || check_conflict(&t, STAGED, NULL) < 0))
+        return 0; /* the files were written since the staging, or are on a mount now */
+    r = open_parent(&t, err);
+    if (r == 0 && staged) r = check_host_path(f, &t, err);
+    if (r < 0) return r;
+    if (staged && !entry_exists(t.work, "old")) r = move_target_out(&t, "outgoing", "old");
+    if (r == 0 && staged) r = rename_in_work(&t, STAGED, "incoming");
+    return r < 0 ? err_set(err, r, "cannot replace \"%.100s\"", t.name)
+                 : move_target_in(&t, "incoming", err);
+}
+
+static int withdraw_restored(const struct path_target *t, struct err *err) {
+    bool deleted = !entry_exists(t->parent, t->name) && !entry_exists(t->work, "undone");
+    int r = deleted && mkdirat(t->work, "undone", 0700) < 0 ? -errno
+                                                            : move_target_out(t, "undone", STAGED);
+    return r < 0 ? err_set(err, r, "cannot bring back the previous \"%.100s\"", t->name) : 0;
 }
 
 int restore_path_undo(const struct restore_dir *f, struct err *err) {
     PATH_TARGET(t);
-    int r = open_work(f, false, &t);
-    if (r < 0)
-        return r == -ENOENT ? 0 : err_set(err, r, "cannot open the work directory of the restore");
-    bool swapped = entry_exists(t.work, "new") && !entry_exists(t.work, STAGED);
-    if (!swapped && !entry_exists(t.work, "old")) return 0;
+    const bool inside = restore_path_is_deferred(f);
+    if (inside && !has_marker(f, "begun")) return 0;
+    int r = find_path_target(f, &t);
+    r = r < 0 ? err_set(err, r, "cannot examine the restored path")
+              : open_work(f, inside ? WORK_ANY_OWNER : WORK_PRIVATE, &t, err);
+    if (r < 0) return r == -ENOENT ? 0 : r;
+    const bool swapped = entry_exists(t.work, "new") && !entry_exists(t.work, STAGED);
+    const char *previous = entry_exists(t.work, "old") ? "old" : "outgoing";
+    if (!swapped && !entry_exists(t.work, previous)) return 0;
     r = open_parent(&t, err);
     /* The app has deleted the parent since. An undo is retried for ever, so it must not fail. */
     if (r < 0) return r == -ENOENT ? 0 : r;
-    if (swapped)
-        r = entry_exists(t.parent, t.name) ? move_target(&t, STAGED, false)
-                                           : fd_replace_file(t.work, STAGED, "", 0, 0600);
-    if (r == 0 && entry_exists(t.work, "old")) r = move_target(&t, "old", true);
-    return r < 0 ? err_set(err, r, "cannot bring back the previous \"%.100s\"", t.name) : 0;
+    if (swapped) r = withdraw_restored(&t, err);
+    return r < 0 ? r : move_target_in(&t, previous, err);
 }
 
 int restore_path_clean(const char *swap_dir) {
@@ -345,8 +458,10 @@ int restore_path_clean(const char *swap_dir) {
         auto_free char *fill_dir = core_must(mem_printf("%s/%s", swap_dir, e->d_name));
         auto_free char *host_path = NULL;
         if (read_host_path(fill_dir, &host_path) < 0) continue;
-        auto_free char *work = work_beside(host_path, fill_dir);
-        r = fd_remove_tree(AT_FDCWD, work);
+        for (int inside = 0; r == 0 && inside < 2; inside++) {
+            auto_free char *work = host_work_path(host_path, fill_dir, inside);
+            if (entry_exists(AT_FDCWD, work)) r = fd_remove_tree(AT_FDCWD, work);
+        }
     }
     return r;
 }

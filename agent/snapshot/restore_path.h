@@ -15,9 +15,12 @@ static inline bool restore_is_path(const Orlop__SwapFill *f) {
 bool restore_path_is_needed(const Orlop__SwapFill *what, const Orlop__NodeSwapRequest *q);
 must_use int restore_path_stage(const struct restore_dir *f, const struct snapstore *store,
                                 struct err *err);
-must_use int restore_path_swap(const struct restore_dir *f, struct err *err);
+/* True if restore_path_stage has left the writing of the files to restore_path_swap. Any thread. */
+bool restore_path_is_deferred(const struct restore_dir *f);
+must_use int restore_path_swap(const struct restore_dir *f, const struct snapstore *store,
+                               struct err *err);
 must_use int restore_path_undo(const struct restore_dir *f, struct err *err);
-/* Deletes the work directories that the swap in SWAP_DIR has beside bind mounts. */
+/* Deletes the work directories that the swap in SWAP_DIR has beside or in bind mounts. */
 must_use int restore_path_clean(const char *swap_dir);
 
 #endif

@@ -46,11 +46,16 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
         return is_path ? restore_path_stage(f, store, err) : restore_dir_stage(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
-        return is_path ? restore_path_swap(f, err) : restore_dir_swap(f, err);
+        return is_path ? restore_path_swap(f, store, err) : restore_dir_swap(f, err);
     return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
 }
 
-static bool is_last_of_tree(const Orlop__NodeSwapRequest *q, size_t fill) {
+static bool is_last_of_tree(const struct swap_job *j, size_t fill) {
+    const Orlop__NodeSwapRequest *q = j->request;
+    for (size_t i = 0; i < fill; i++)
+        if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
+            restore_path_is_deferred(&j->fills[i]))
+            return false;
     for (size_t i = fill + 1; i < q->n_fills; i++)
         if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
             restore_path_is_needed(q->fills[i], q))
@@ -67,7 +72,7 @@ static void run_swap_job(void *ctx) {
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++) {
         if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) {
             if (!restore_path_is_needed(j->fills[i].what, j->request)) continue;
-            j->fills[i].last_of_tree = is_last_of_tree(j->request, i);
+            j->fills[i].last_of_tree = is_last_of_tree(j, i);
         }
         r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
     }
@@ -182,6 +187,14 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
     return r;
 }
 
+/* A long copy must not occupy the threads that paused apps wait for. */
+static bool only_renames(const struct swap_job *j) {
+    if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
+        for (size_t i = 0; i < j->request->n_fills; i++)
+            if (restore_path_is_deferred(&j->fills[i])) return false;
+    return changes_targets(j->request);
+}
+
 void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct swap_job *j = core_must(mem_zalloc(sizeof *j));
     j->part = p;
@@ -193,7 +206,7 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
     }
     list_add_tail(&p->swaps, &j->link);
     pending_call_accept(&j->call, s);
-    core_queue(p->core, changes_targets(j->request) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
+    core_queue(p->core, only_renames(j) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
                run_swap_job, swap_job_done, j);
 }
 

@@ -40,3 +40,26 @@ int restore_attrs(int dir, const struct listing_entry *e) {
     if (!S_ISLNK(h->mode) && fchmodat(dir, e->name, h->mode & 07777, 0) < 0) return -errno;
     return utimensat(dir, e->name, times, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 }
+
+static int copy_kept_xattrs(int from, int to) {
+    auto_free char *names = mem_alloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
+    if (!names) return -ENOMEM;
+    char *value = names + XATTR_LIST_MAX;
+    ssize_t len = flistxattr(from, names, XATTR_LIST_MAX);
+    for (ssize_t at = 0; at < len; at += (ssize_t) strlen(names + at) + 1) {
+        if (!listing_keeps_xattr(names + at)) continue;
+        ssize_t n = fgetxattr(from, names + at, value, XATTR_SIZE_MAX);
+        if (n < 0 || fsetxattr(to, names + at, value, (size_t) n, 0) < 0) return -errno;
+    }
+    return len < 0 && errno != EOPNOTSUPP ? -errno : 0;
+}
+
+int restore_attrs_from(int from, int to) {
+    char path[40];
+    struct stat st;
+    snprintf(path, sizeof path, "/proc/self/fd/%d/.", to);
+    if (fstat(from, &st) < 0 || fchown(to, st.st_uid, st.st_gid) < 0) return -errno;
+    int r = clear_xattrs(path);
+    if (r == 0) r = copy_kept_xattrs(from, to);
+    return r == 0 && fchmod(to, st.st_mode & 07777) < 0 ? -errno : r;
+}

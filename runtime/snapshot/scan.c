@@ -215,6 +215,13 @@ static int capture_inode(struct scan *w, struct inode *i, int fd, const struct s
                                                            : fail_at(w, file, name); /* leased */
 }
 
+bool snapstore_is_work_name(const char *name) {
+    enum { DIGITS = 16 };
+    if (!str_starts(name, SNAPSTORE_WORK_PREFIX)) return false;
+    name += strlen(SNAPSTORE_WORK_PREFIX);
+    return strspn(name, "0123456789abcdef") == DIGITS && !name[DIGITS];
+}
+
 static int scan_name(struct scan *w, int dir, const char *name, unsigned depth);
 
 static int scan_directory(struct scan *w, int dir, const char *name, unsigned depth) {
@@ -235,7 +242,8 @@ static int scan_directory(struct scan *w, int dir, const char *name, unsigned de
     for (size_t k = 0; r == 0 && k < names.n; k++) {
         w->source->listed_bytes -= sizeof(struct listing_head);
         w->source->names_bytes -= strlen(names.v[k]) + NAME_COST;
-        r = scan_name(w, dir, names.v[k], depth + 1);
+        if (depth || !snapstore_is_work_name(names.v[k]))
+            r = scan_name(w, dir, names.v[k], depth + 1);
     }
     strv_fini(&names);
     return r;

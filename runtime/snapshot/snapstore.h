@@ -71,6 +71,11 @@ struct snapstore_source {
     const char *only; /* capture only this entry; NULL: all */
 };
 
+/* A restore into a mount point has its work directory there: this prefix and 16 hexadecimal digits. A capture skips such a name
+ * at the top of a source. */
+#define SNAPSTORE_WORK_PREFIX ".orlop-restore-"
+bool snapstore_is_work_name(const char *name);
+
 struct snapstore_capture;
 
 /* Starts a consistent capture of N directories. S and SOURCES are copied, but pointers in S must outlive the

@@ -53,9 +53,6 @@ expect_code 2 orlop app rollback shop db --backup yesterday
 expect_code 5 orlop app rollback shop cache --backup latest
 
 mount --bind files files || fail "mount"
-expect_code 1 orlop app rollback shop db --backup latest --binds
-expect_match "a mount point" "cannot replace mount point" "$out"
-umount files
 expect_code 0 orlop app rollback shop --backup latest --binds
 expect "all but the excluded service" "one one two" "$(words shop) $(orlop -p shop exec -T cache cat /data/word)"
 expect_empty "temporary snapshots" orlop snapshot ls -q

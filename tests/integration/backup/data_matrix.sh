@@ -44,7 +44,7 @@ mapfile -t saved_kinds < <(printf '%s\n' "${kinds[@]}" | grep -vx mount)
 await_suspension() { [[ ${kinds[*]} != *vm-disk* ]] || eventually '[Ss]uspended' o ps vm-disk; }
 restore_from() {
     for kind in "${saved_kinds[@]}"; do write_word "$kind" damaged; done
-    expect_code 0 o restore shop "${saved_kinds[@]}" --from "$1"
+    expect_code 0 o restore shop "${kinds[@]}" --from "$1"
 }
 do_write() { for kind in "${kinds[@]}"; do write_word "$kind" precious; done; }
 do_drain() {

@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
 cd "$test_dir" && mkdir -p shop/data/{photos,inner} || exit 1
-test_cleanup() { umount -q "$test_dir/shop/data/photos"; }
+test_cleanup() { umount -q "$test_dir/shop/data/photos" "$test_dir"/album/disk{/photos,}; }
 shop() { orlop -p shop "$@"; }
 files() { shop exec -T db cat /data/value /inner/value /db.conf | xargs; }
 restore() {
@@ -71,6 +71,36 @@ case_rollback_restores_deleted_paths() {
     rm -r shop/data shop/db.conf
     restore
     expect "the files" "saved saved saved" "$(files)"
+}
+
+# The bind mount is the root of one disk, and has another disk below it.
+case_restore_leaves_mounts_in_place() {
+    words() { orlop -p album exec -T db cat /data/word /data/photos/word | xargs; }
+    expect_code 0 mount --mkdir -t tmpfs disk album/disk
+    expect_code 0 mount --mkdir -t tmpfs disk album/disk/photos
+    echo saved >album/disk/word
+    cat >album/compose.yaml <<'YAML'
+services:
+  db: {image: busybox, command: [sh, -c, "chown -R 7 /data; ! rm /data/photos/crash && sleep 1d"], stop_signal: SIGKILL, volumes: ["./disk:/data"]}
+YAML
+    expect_code 0 orlop -f album/compose.yaml up
+    expect_code 0 orlop backup run
+    echo edited | tee album/disk/{word,extra} >album/disk/photos/word
+
+    touch album/disk/photos/crash
+    orlop restore album --from latest --no-snapshot # it stays open, because db exits
+    expect "the file before the undo" saved "$(cat album/disk/word)"
+    expect_code 0 orlop restore album --undo
+    eventually '^edited edited$' words
+
+    expect_code 0 orlop restore album db --from latest --path /data/word --no-snapshot
+    expect "one path" "saved edited edited" "$(words) $(cat album/disk/extra)"
+    expect_output 0 "mounted at photos" orlop restore album --from latest
+    expect "the files" "saved edited" "$(words)"
+    eventually '^photos, word$' ls -Am album/disk
+    expect_code 0 orlop -p album down -v
+    expect_code 0 umount -R album/disk
+    expect_code 0 orlop backup run
 }
 
 # player cannot start without its film, so the restore of the app stays open.

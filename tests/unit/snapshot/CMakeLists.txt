@@ -1,2 +1,5 @@
 orlop_unit_test(test_snapstore SOURCES test_snapstore.c folders.c LIBS orlop_snapshot)
 orlop_unit_test(test_snapstore_live SOURCES test_snapstore_live.c folders.c LIBS orlop_snapshot)
+orlop_unit_test(test_restore_mounts SOURCES test_restore_mounts.c LIBS orlop_agent)
+target_link_options(test_restore_mounts PRIVATE -Wl,--wrap=renameat,--wrap=unlinkat,--wrap=fchmod)
+set_tests_properties(unit/test_restore_mounts PROPERTIES SKIP_RETURN_CODE 77)

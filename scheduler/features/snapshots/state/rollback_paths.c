@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Plans the restore of bind mounts, and of single paths in volumes and bind mounts. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "binds.h"
 #include "info.h"
@@ -59,6 +60,15 @@ static int pin_users(struct rollback *b, const char *path, const struct node *n)
     return 0;
 }
 
+/* Such as the file systems that were mounted below P. */
+static void note_omissions(struct rollback *b, const Orlop__SnapPart *p) {
+    char prefix[ERR_TEXT_MAX];
+    snprintf(prefix, sizeof prefix, "host path %.100s:", p->place->path);
+    for (size_t i = 0; i < b->snap->n_left_out; i++)
+        if (str_starts(b->snap->left_out[i], prefix))
+            rollback__note(b, "not saved, so not restored: %s", b->snap->left_out[i]);
+}
+
 /* Restores the host path PATH, which P contains. */
 static int fill_host_path(struct rollback *b, const Orlop__SnapPart *p, const char *path,
                           const struct node *n, struct err *why) {
@@ -70,6 +80,7 @@ static int fill_host_path(struct rollback *b, const Orlop__SnapPart *p, const ch
     if (!f || !(f->subpath = arena_strdup(b->arena, subpath_of(path, p->place->path))))
         return -ENOMEM;
     f->overwrite = b->options->binds == ROLLBACK_BINDS_OVERWRITE;
+    note_omissions(b, p);
     return strv_add(&b->host_paths, path);
 }
 
