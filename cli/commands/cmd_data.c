@@ -17,7 +17,8 @@ static const struct usage ls_usage = {
 static const struct usage rm_usage = {
     .line = "data rm [OPTIONS] NAME...",
     .summary = "Delete a diverged copy of a container's data, or stop tracking a host path that\n"
-               "no app uses; its files stay. For named volumes, use 'volume rm'.",
+               "no app uses; its files stay. Also accepts the loss that 'data.lost' reports.\n"
+               "For named volumes, use 'volume rm'.",
     .examples = "orlop data rm --node node2 shop-db-1",
     .min = 1,
     .max = -1};
@@ -121,7 +122,7 @@ static int data_rm(struct cli *cli, int argc, char **argv) {
 int cmd_data(struct cli *cli, int argc, char **argv) {
     static const struct cli_command verbs[] = {
         {"ls", "list all data, with its copies and backups", data_ls},
-        {"rm", "give up a diverged copy or an unused host path", data_rm},
+        {"rm", "give up a diverged copy, lost data or an unused host path", data_rm},
         {0}};
     return cli_group(cli, argc, argv, verbs);
 }

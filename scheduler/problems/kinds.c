@@ -94,4 +94,5 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
         {"snapshot.verify_failed", PROBLEM_WARNING,
          "fix the cause, then run `orlop snapshot verify -p APP` or `orlop backup verify APP`"},
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
+    [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
 };

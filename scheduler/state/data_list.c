@@ -23,7 +23,11 @@ static char opted_out[] = "its service has `backup: false`",
 
 const char *data_key(const Orlop__DataEntry *e, char buf[static DATA_KEY_MAX]) {
     snprintf(buf, DATA_KEY_MAX, "%d %s %s %s %s", (int) e->kind, e->node,
-             e->kind == DATA_KIND(VOLUME) ? "" : e->app, e->diverged ? e->task : "", e->name);
+             e->kind == DATA_KIND(VOLUME) ? "" : e->app,
+             data_is_loss(e) ? "lost"
+             : e->diverged   ? e->task
+                             : "",
+             e->name);
     return buf;
 }
 
@@ -33,6 +37,7 @@ int data_compare(const void *a, const void *b) {
     if (!r) r = (int) x->kind - (int) y->kind;
     if (!r) r = strcmp(x->name, y->name);
     if (!r) r = strcmp(x->node, y->node);
+    if (!r) r = data_is_loss(x) - data_is_loss(y);
     return r ? r : strcmp(x->task, y->task);
 }
 
@@ -94,11 +99,12 @@ static void collect(struct collector *c, Orlop__DataEntry e) {
     char key[DATA_KEY_MAX], owner[TENANT_FULL_MAX];
     if (!selects_owner(c, *e.app ? e.app : tenant_beside(e.name, DATA_NO_APP, owner)) ||
         (!str_empty(c->filter.node) && !str_eq(c->filter.node, e.node)) ||
-        (e.kind == DATA_KIND(PROJECT_FILE) && !c->filter.project_files))
+        (e.kind == DATA_KIND(PROJECT_FILE) && !c->filter.project_files) ||
+        (data_is_loss(&e) && !c->filter.losses))
         return;
     const struct app *a = state_app(c->s, e.app);
     if (a && a->spec->app->verification) e.excluded = temporary_container;
-    if (e.diverged) e.excluded = diverged_copy;
+    if (e.diverged && !e.lost) e.excluded = diverged_copy;
     const Orlop__DataEntry *known = map_get(&c->entries, data_key(&e, key));
     if (known && (!*known->excluded || *e.excluded)) return;
     Orlop__DataEntry *copy = arena_copy(c->arena, &e.base);

@@ -24,12 +24,17 @@ struct data_filter {
     const char *app;    /* a full name, or "<tenant>@" for all of a tenant; NULL or "": all */
     const char *node;   /* NULL or "": all */
     bool project_files; /* also entries of that kind */
+    bool losses;        /* also those of data_is_loss */
 };
 
 /* Call data_list_fini even after -ENOMEM. */
 must_use int data_list(const struct state *s, struct data_filter filter, struct data_list *ret);
 void data_list_fini(struct data_list *list); /* LIST may be zeroed */
 
+/* E is no copy: it records that its node has lost the data, and that its service did not wait for it. */
+static inline bool data_is_loss(const Orlop__DataEntry *e) {
+    return e->lost && e->diverged;
+}
 /* Identifies E among all entries. */
 const char *data_key(const Orlop__DataEntry *e, char buf[static DATA_KEY_MAX]);
 /* For qsort, on pointers to entries. */

@@ -103,7 +103,42 @@ void data_records_forget_volume(struct state *s, const char *volume, const char 
     }
 }
 
+/* --- losses --- */
+
+const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        if (data_is_loss(e)) return e;
+    return NULL;
+}
+
+/* A service waits for any other volume (locality.h). */
+static bool restarts_empty(const Orlop__DataEntry *e) {
+    return !e->diverged && !e->lost && !*e->excluded &&
+           (*e->task || (e->kind == DATA_KIND(VOLUME) && e->per_node));
+}
+
+int data_records_node_reset(struct state *s, const struct data_list *before) {
+    static char no_task[] = "";
+    int r = 0;
+    for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
+        Orlop__DataEntry e = *before->v[i];
+        const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
+        if (restarts_empty(&e)) e.lost = e.diverged = true;
+        e.task = no_task;
+        e.node_away = false;
+        /* Host paths are outside the state directory. A backup notices if they are missing. */
+        if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
+            r = add_record(s, &e);
+    }
+    return r;
+}
+
 /* --- removed apps --- */
+
+static bool is_container_loss_of(const Orlop__DataEntry *e, const void *app) {
+    return data_is_loss(e) && e->kind != DATA_KIND(VOLUME) && str_eq(e->app, app);
+}
 
 static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
     return e->kind != DATA_KIND(VOLUME) && !e->diverged && str_eq(e->app, app);
@@ -118,6 +153,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
     auto_data_list struct data_list list = {0};
     if (s->rules < RULES_DATA_RECORDS || (a->removing && !volumes)) return 0;
     data_records_remove(s, is_host_path_of, a->name);
+    data_records_remove(s, is_container_loss_of, a->name);
     if (volumes) return 0;
     int r = data_list(s, (struct data_filter){.app = a->name, .project_files = true}, &list);
     for (size_t i = 0; !r && i < list.n; i++)
@@ -138,7 +174,7 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
     const Orlop__DataEntry *e;
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
         for (size_t k = 0; k < w->n_fills; k++)
-            if (str_eq(w->fills[k]->node, e->node) && fill_replaces(w->fills[k], e))
+            if (!e->lost && str_eq(w->fills[k]->node, e->node) && fill_replaces(w->fills[k], e))
                 return err_say(why, -EBUSY,
                                "this would overwrite the diverged copy of %.100s on node %.64s; "
                                "see `orlop status`",
@@ -155,6 +191,7 @@ static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__S
     const struct node *n = state_node(s, e.node);
     if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
     e.diverged = true;
+    e.lost = false;
     e.swap = w->id;
     e.since_unix_ms = s->now_ms;
     return add_record(s, &e);
@@ -178,11 +215,30 @@ static bool diverged_in_swap(const Orlop__DataEntry *e, const void *swap) {
     return e->diverged && e->swap == w->id && str_eq(e->app, w->app);
 }
 
+static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
+    const Orlop__Swap *w = swap;
+    const Orlop__SnapPlace__Kind kind = e->kind == DATA_KIND(VM_DISK)
+                                            ? ORLOP__SNAP_PLACE__KIND__ROOT
+                                            : ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    for (size_t i = 0; data_is_loss(e) && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        const Orlop__SnapPlace *p = f->place;
+        if (!*f->tree || !f->bytes || *f->subpath) continue;
+        if (e->kind == DATA_KIND(VOLUME)
+                ? fill_replaces(f, e) && str_eq(f->node, e->node)
+                : p->kind == kind && p->slot == e->slot && str_eq(p->service, e->service) &&
+                      str_eq(w->app, e->app))
+            return true;
+    }
+    return false;
+}
+
 int data_records_swapped(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);
     if (w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return 0;
+    data_records_remove(s, is_restored_loss, w);
     for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
         r = record_restored(s, w, w->fills[i]);
     if (!r) r = data_list(s, (struct data_filter){.app = w->app}, &list);

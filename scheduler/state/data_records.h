@@ -2,7 +2,7 @@
 /* The stored part of the inventory (data_inventory.h): entries that no task or volume location implies. Event loop only.
  *
  *   state.data_records    the volumes and host paths of removed apps, and each node's volumes of global services
- *   state.data_diverged   volumes and host paths that a restore has replaced while their node was down
+ *   state.data_diverged   volumes and host paths that a restore has replaced while their node was down, and losses (data_is_loss)
  *
  * Rows are DataEntry messages, by data_key(). A full table takes no more; tenants can fill half of it. */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_RECORDS_H
@@ -15,6 +15,8 @@ bool data_records_has_volume(const struct state *s, const char *volume, const ch
 const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
 /* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */
 must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
+/* A loss that the user has neither restored nor given up, or NULL. */
+const Orlop__DataEntry *data_records_find_loss(const struct state *s);
 
 /* For apply. Only -ENOMEM is returned. */
 
@@ -23,6 +25,8 @@ must_use int data_records_add_global(struct state *s, const char *volume, const 
 /* Call before A loses its tasks. VOLUMES: the user gives up its data. */
 must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
 must_use int data_records_swapped(struct state *s, const Orlop__Swap *w);
+/* A node has returned with an empty state directory. BEFORE lists what it had, with project files and losses. */
+must_use int data_records_node_reset(struct state *s, const struct data_list *before);
 
 /* Removes the rows of both tables for which MATCHES is true, and project files that no data needs any more. */
 void data_records_remove(struct state *s,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The inventory of data for clients: its methods, and the problem of diverged copies. */
+/* The inventory of data for clients: its methods, and the problems of diverged copies and lost data. */
 #include <stdio.h>
 
 #include "list.h"
@@ -29,6 +29,20 @@ static void report_diverged_task(const struct problem_sink *to, const struct tas
         state_task_name(t, name));
 }
 
+static void report_loss(const struct problem_sink *to, Orlop__DataEntry e,
+                        const struct service *svc) {
+    char remedy[DATA_TEXT_MAX], what[DATA_TEXT_MAX];
+    if (svc) e.name = (char *) (uintptr_t) tenant_bare(e.name);
+    snprintf(remedy, sizeof remedy,
+             "restore it from a snapshot or a complete backup, or keep the current files with "
+             "`orlop data rm --node %s %s`",
+             e.node, e.name);
+    const struct finding f = {
+        .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
+    problem_report(to, f, "node %s rejoined without its state, and %s lost %s", e.node,
+                   e.kind == DATA_KIND(VOLUME) ? "may have" : "has", data_describe(&e, what));
+}
+
 /* While its node is down, that is the problem, and no remedy would work. */
 static void report_diverged_record(const struct problem_sink *to, const struct state *s,
                                    const Orlop__DataEntry *e, const struct service *svc) {
@@ -36,7 +50,8 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
     const struct node *n = state_node(s, e->node);
     const bool is_volume = e->kind == DATA_KIND(VOLUME);
     const char *name = is_volume && svc ? tenant_bare(e->name) : e->name;
-    if (!n || !n->up) return;
+    if (e->lost) report_loss(to, *e, svc);
+    if (e->lost || !n || !n->up) return;
     if (is_volume)
         snprintf(remedy, sizeof remedy,
                  "copy what you need from volumes/%s in the state directory of %s, then run `orlop "

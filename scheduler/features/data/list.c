@@ -79,7 +79,7 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
         if (*e->app ? str_eq(snap->app, e->app) : tenant_same(snap->app, e->name))
             count_snapshot(a, s, e, snap, m);
     const Orlop__BackupEntry *saved = contents_find_entry(s, e);
-    m->backup_known = saved || *e->excluded || contents_are_known(s);
+    m->backup_known = saved || *e->excluded || (contents_are_known(s) && !data_is_loss(e));
     if (saved) m->backup = saved->backup;
     if (saved) m->backup_unix_ms = saved->time_unix_ms;
     if (contents_find_backup(s, e, command)) m->restore = arena_strdup(a, command);
@@ -116,7 +116,7 @@ static void on_sizes(void *ctx, struct node_call *call, const void *message) {
     const Orlop__DataSizes *sizes = message;
     for (size_t i = 0, entry = 0, k = 0; sizes && i < x->data.n; i++) {
         const Orlop__DataEntry *e = x->data.v[i];
-        if (!str_eq(e->node, call->node)) continue;
+        if (!str_eq(e->node, call->node) || data_is_loss(e)) continue;
         for (; k < sizes->n_sizes && sizes->sizes[k]->entry == entry; k++) {
             const Orlop__DataSize *size = sizes->sizes[k];
             Orlop__DataInfo *m = x->response.entries[i];
@@ -159,6 +159,7 @@ static bool measure_next_node(void *ctx, struct node_call **handle) {
 
 static int add_to_request(struct data_listing *x, const Orlop__DataEntry *e) {
     char owner[TENANT_FULL_MAX];
+    if (data_is_loss(e)) return 0;
     Orlop__DataSizesRequest *q = map_get(&x->requests, e->node);
     if (!q && !(q = pb_list_new(&x->op.arena, &orlop__data_sizes_request__descriptor)))
         return -ENOMEM;
@@ -180,8 +181,9 @@ static int start_listing(struct operation *op) {
     struct data_leader *leader = feature_data(op->sched, &data_feature);
     const Orlop__DataListRequest *q = x->request;
     if (!q) return err_say(&op->err, -ENOMEM, "out of memory");
-    int r = data_list(&op->sched->state, (struct data_filter){.app = q->app, .node = q->node},
-                      &x->data);
+    int r =
+        data_list(&op->sched->state,
+                  (struct data_filter){.app = q->app, .node = q->node, .losses = true}, &x->data);
     if (!r && *q->node && !x->data.n && !state_node(&op->sched->state, q->node))
         return err_say(&op->err, -ENOENT, "no such node: %.64s", q->node);
     orlop__data_list__init(&x->response);

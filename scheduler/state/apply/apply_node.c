@@ -46,6 +46,17 @@ int apply__end_all(struct state *s, struct node *n, const char *why) {
     return r;
 }
 
+static int lose_state_directory(struct state *s, struct node *n) {
+    auto_data_list struct data_list before = {0};
+    int r = data_list(
+        s, (struct data_filter){.node = n->name, .project_files = true, .losses = true}, &before);
+    if (r < 0) return r;
+    locality_lose_disk(s, n);
+    data__disk_lost(n);
+    r = STATE_FEATURES_CALL(disk_lost, s, n);
+    return r ? r : data_records_node_reset(s, &before);
+}
+
 int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, struct err *why) {
     if (e->store.len != 16)
         return err_say(why, -EINVAL, "the ID of the node's state directory must have 16 bytes");
@@ -57,9 +68,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
                        state_nodes_max(s));
-    if (n && fresh) locality_lose_disk(s, n);
-    if (n && fresh) data__disk_lost(n);
-    int r = !n ? state__add_node(s, e->node, &n) : fresh ? STATE_FEATURES_CALL(disk_lost, s, n) : 0;
+    int r = !n ? state__add_node(s, e->node, &n) : fresh ? lose_state_directory(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
     if (!r) r = state__take_inventory(n, e->inventory);

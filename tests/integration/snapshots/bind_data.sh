@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
 cd "$test_dir" && mkdir -p shop/data/{photos,inner} || exit 1
-test_cleanup() { umount -q "$test_dir/shop/data/photos" "$test_dir"/album/disk{/photos,}; }
+test_cleanup() { umount -q "$test_dir/shop/data/photos" "$test_dir"/album/disk{/photos,} 2>/dev/null; }
 shop() { orlop -p shop "$@"; }
 files() { shop exec -T db cat /data/value /inner/value /db.conf | xargs; }
 restore() {

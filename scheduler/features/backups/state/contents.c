@@ -9,6 +9,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/data_records.h"
 
 enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
 
@@ -234,6 +235,16 @@ static void summarize_catalog(struct contents *c) {
     }
 }
 
+/* The service has started empty. A complete backup of that would let the last one with its data expire. */
+static void check_losses(struct contents *c) {
+    char what[DATA_TEXT_MAX];
+    const Orlop__DataEntry *e = data_records_find_loss(c->state);
+    if (e && !c->missing.code)
+        err_say(&c->missing, -ENODATA,
+                "the loss of %.100s on node %s is unresolved; see `orlop status`",
+                data_describe(e, what), e->node);
+}
+
 void contents_complete(struct contents *c) {
     const bool has_records = c->state->rules >= RULES_DATA_RECORDS;
     for (size_t i = 0; i < c->catalog->n_apps; i++) keep_failed_app(c, c->catalog->apps[i]);
@@ -243,6 +254,7 @@ void contents_complete(struct contents *c) {
             keep_or_name(c, e);
         if (e->kind == DATA_KIND(PROJECT_FILE)) keep_project_file(c, e);
     }
+    check_losses(c);
     settle_removed_apps(c);
     summarize_catalog(c);
     if (has_records)

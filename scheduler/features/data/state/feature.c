@@ -18,7 +18,7 @@ static bool is_requested(const Orlop__DataEntry *e, const Orlop__DataRemoveReque
 }
 
 static int check_removable(const struct state *s, const Orlop__DataEntry *e, struct err *why) {
-    if (e->kind == DATA_KIND(VOLUME))
+    if (e->kind == DATA_KIND(VOLUME) && !data_is_loss(e))
         return err_say(why, -EINVAL, "%s is a named volume; use `orlop volume rm`",
                        tenant_bare(e->name));
     if (e->diverged || !data_deployed_app(s, e->app)) return 0;
@@ -37,7 +37,8 @@ static int select_removed(const struct state *s, const Orlop__DataRemoveRequest 
     if (s->rules < RULES_DATA_RECORDS)
         return err_say(why, -ENOTSUP, "this needs the same version of Orlop on all schedulers");
     if (data_list(s,
-                  (struct data_filter){.app = tenant_full(r->tenant, "", owner), .node = r->node},
+                  (struct data_filter){
+                      .app = tenant_full(r->tenant, "", owner), .node = r->node, .losses = true},
                   list) < 0)
         return err_set(why, -ENOMEM, "cannot list the data");
     err_say(&refusal, -ENOENT, "no such data: %.120s; see `orlop data ls`", r->name);
@@ -100,7 +101,9 @@ static int save_data(struct arena *a, const struct state *s, Orlop__Snapshot *ou
 static bool is_valid_record(const Orlop__DataEntry *e) {
     return !*e->task && protobuf_c_message_get_packed_size(&e->base) < (size_t) 2 * DATA_KEY_MAX &&
            (e->kind == DATA_KIND(VOLUME) || e->kind == DATA_KIND(BIND) ||
-            e->kind == DATA_KIND(PROJECT_FILE));
+            e->kind == DATA_KIND(PROJECT_FILE) ||
+            (data_is_loss(e) &&
+             (e->kind == DATA_KIND(ANONYMOUS) || e->kind == DATA_KIND(VM_DISK))));
 }
 
 static int load_data(struct state *s, const Orlop__Snapshot *m, struct err *why) {
