@@ -276,22 +276,16 @@ static bool decrypt_chunks(const uint8_t *in, size_t len, const uint8_t *key, ui
     return ok;
 }
 
-int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
-             size_t *ret_len, struct err *err) {
-    struct lines l;
-    uint8_t file_key[AGE_FILE_KEY], key[AGE_KEY_LEN];
-    if (!skip_intro(data, len, &l)) return damaged(err);
-    int r = read_header(&l, (const char *) data, w, file_key, err);
-    if (r < 0) return r;
+static int decrypt_payload(struct lines l, const uint8_t *file_key, uint8_t **ret, size_t *ret_len,
+                           struct err *err) {
+    uint8_t key[AGE_KEY_LEN];
     size_t left = (size_t) (l.end - l.at);
     const uint8_t *body = (const uint8_t *) l.at;
-    if (left < AGE_SALT + AGE_TAG ||
-        !age__hkdf(file_key, sizeof file_key, body, AGE_SALT, "payload", key))
-        return damaged(err);
+    if (left < AGE_SALT + AGE_TAG) return damaged(err);
     uint8_t *out = mem_alloc(left);
     if (!out) return err_set(err, -ENOMEM, "decrypt");
-    bool ok = decrypt_chunks(body + AGE_SALT, left - AGE_SALT, key, out, ret_len);
-    OPENSSL_cleanse(file_key, sizeof file_key);
+    bool ok = age__hkdf(file_key, AGE_FILE_KEY, body, AGE_SALT, "payload", key) &&
+              decrypt_chunks(body + AGE_SALT, left - AGE_SALT, key, out, ret_len);
     OPENSSL_cleanse(key, sizeof key);
     if (!ok) {
         OPENSSL_cleanse(out, left);
@@ -300,4 +294,15 @@ int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t 
     }
     *ret = out;
     return 0;
+}
+
+int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
+             size_t *ret_len, struct err *err) {
+    struct lines l;
+    uint8_t file_key[AGE_FILE_KEY];
+    if (!skip_intro(data, len, &l)) return damaged(err);
+    int r = read_header(&l, (const char *) data, w, file_key, err);
+    if (r == 0) r = decrypt_payload(l, file_key, ret, ret_len, err);
+    OPENSSL_cleanse(file_key, sizeof file_key);
+    return r;
 }

@@ -41,13 +41,16 @@ int auth_value(struct auth *a, char **ret, unsigned *ret_number) {
 /* --- logins ---------------------------------------------------------------------------------- */
 
 static char *basic_auth_value(const struct fetch_login *l) {
-    auto_free char *pair = mem_printf("%s:%s", l->user, l->password);
-    size_t n = pair ? strlen(pair) : 0;
-    auto_free unsigned char *text = mem_alloc(n * 4 / 3 + 8);
-    if (!pair || !text) return NULL;
-    (void) EVP_EncodeBlock(text, (const unsigned char *) pair, (int) n);
-    explicit_bzero(pair, n);
-    return mem_printf("Basic %s", (const char *) text);
+    static const char scheme[] = "Basic ";
+    char *pair = mem_printf("%s:%s", l->user, l->password);
+    if (!pair) return NULL;
+    size_t n = strlen(pair);
+    char *value = mem_alloc(sizeof scheme + (n + 2) / 3 * 4);
+    if (value)
+        (void) EVP_EncodeBlock((unsigned char *) stpcpy(value, scheme),
+                               (const unsigned char *) pair, (int) n);
+    free_secret(pair);
+    return value;
 }
 
 /* --- tokens ---------------------------------------------------------------------------------- */
@@ -96,10 +99,12 @@ static char *scope_query(const struct auth *a, const struct fetch_challenge *c, 
 /* Only a refresh token is sent as a form. Servers differ in how they handle a password in a form,
  * so that goes into the Authorization header. */
 static char *refresh_form(const char *query, const struct fetch_login *l) {
-    auto_free char *token = http_escape(l->token);
-    return token ? mem_printf("grant_type=refresh_token&client_id=orlop&%s&refresh_token=%s", query,
-                              token)
-                 : NULL;
+    char *token = http_escape(l->token);
+    char *form = token ? mem_printf("grant_type=refresh_token&client_id=orlop&%s&refresh_token=%s",
+                                    query, token)
+                       : NULL;
+    free_secret(token);
+    return form;
 }
 
 static bool has_login(const struct auth *a) {

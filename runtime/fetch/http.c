@@ -593,6 +593,7 @@ void http_free(struct http *h) {
 char *http_escape(const char *s) {
     char *text = curl_easy_escape(NULL, s, 0);
     char *own = text ? mem_strdup(text) : NULL;
+    if (text) explicit_bzero(text, strlen(text)); /* it may be a token */
     curl_free(text);
     return own;
 }

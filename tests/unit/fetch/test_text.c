@@ -8,6 +8,7 @@
 #include <arpa/inet.h>
 #include <cmocka.h>
 #include <errno.h>
+#include <malloc.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "runtime/fetch/auth.h"
 #include "runtime/fetch/certificate.h"
 #include "runtime/fetch/challenge.h"
 #include "runtime/fetch/proxy.h"
@@ -393,8 +395,37 @@ static void test_a_tenant_gets_only_shared_credentials(void **state) {
     assert_true(!e[1].login && e[1].withheld);
 }
 
+static bool watching_frees, freed_credentials;
+
+__typeof__(mem_free) __real_mem_free, __wrap_mem_free;
+void __wrap_mem_free(void *p) {
+    size_t n = watching_frees && p ? malloc_usable_size(p) : 0;
+    if (n && (memmem(p, n, "me:secret", 9) || memmem(p, n, "bWU6c2VjcmV0", 12)))
+        freed_credentials = true;
+    __real_mem_free(p);
+}
+
+static void test_credentials_are_wiped(void **state) {
+    static const struct fetch_login login = {.user = "me", .password = "secret"};
+    static struct fetch_response refused = {.challenge = "Basic realm=x"}, response;
+    (void) state;
+    watching_frees = true;
+    for (unsigned failing = 0; failing <= 2; failing++) {
+        struct auth a;
+        auth_init(&a, &login, "app", false);
+        mem_fail_after(failing);
+        int r = auth_renew(&a, NULL, &refused, 0, &response, NULL);
+        mem_fail_after(0);
+        auth_fini(&a);
+        assert_int_equal(r, failing ? -ENOMEM : 0);
+    }
+    watching_frees = false;
+    assert_false(freed_credentials);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_credentials_are_wiped),
         cmocka_unit_test(test_a_tenant_gets_only_shared_credentials),
         cmocka_unit_test(test_challenges),
         cmocka_unit_test(test_realm_that_is_too_long_is_none),

@@ -2,3 +2,4 @@ orlop_unit_test(test_age SOURCES test_age.c LIBS orlop_identity PkgConfig::libcr
 orlop_unit_test(test_identity SOURCES test_identity.c LIBS orlop_identity orlop_test_authority)
 orlop_unit_test(test_renewal SOURCES test_renewal.c LIBS orlop_renewal orlop_test_authority)
 orlop_unit_test(test_passphrase SOURCES test_passphrase.c LIBS orlop_identity)
+target_link_options(test_age PRIVATE -Wl,--wrap=age__unwrap,--wrap=OPENSSL_cleanse)

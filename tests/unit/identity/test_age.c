@@ -14,7 +14,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/identity/age.h"
+#include "proto/identity/age_int.h"
 
 enum { PART = 64 << 10 };
 
@@ -58,12 +58,27 @@ static struct buf write_file(const struct age_keys *w, const uint8_t *data, size
     return out;
 }
 
+static const void *unwiped_key;
+
+__typeof__(age__unwrap) __real_age__unwrap, __wrap_age__unwrap;
+bool __wrap_age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret) {
+    unwiped_key = ret;
+    return __real_age__unwrap(key, sealed, ret);
+}
+
+__typeof__(OPENSSL_cleanse) __real_OPENSSL_cleanse, __wrap_OPENSSL_cleanse;
+void __wrap_OPENSSL_cleanse(void *p, size_t n) {
+    if (p == unwiped_key) unwiped_key = NULL;
+    __real_OPENSSL_cleanse(p, n);
+}
+
 static int read_file(const struct buf *file, const struct age_keys *w, const uint8_t *want,
                      size_t want_len) {
     uint8_t *got = NULL;
     size_t len;
     struct err err = {0};
     int r = age_open((const uint8_t *) file->data, file->len, w, &got, &len, &err);
+    assert_null(unwiped_key);
     if (r == 0) {
         assert_int_equal(len, want_len);
         assert_memory_equal(got, want, len);
