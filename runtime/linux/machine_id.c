@@ -11,6 +11,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/os.h"
 #include "proto/platform/sys.h"
 
 int machine_id_make(char ret[static MACHINE_ID_DIGITS + 1]) {
@@ -30,7 +31,7 @@ static int replace_id_in(int root, const char *path, const char *id) {
     if (!S_ISREG(st.st_mode) || st.st_size < MACHINE_ID_DIGITS ||
         st.st_size > MACHINE_ID_DIGITS + 1)
         return 0;
-    auto_fd int fd = sys_open_in_root(root, path, O_RDWR | O_CLOEXEC, 0);
+    auto_fd int fd = os_reopen(named, O_RDWR);
     ssize_t n = fd < 0 ? fd : fd_read_full(fd, had, MACHINE_ID_DIGITS);
     if (n < 0) return (int) n;
     if (strspn(had, "0123456789abcdefABCDEF") != MACHINE_ID_DIGITS || !strcmp(had, id)) return 0;

@@ -13,6 +13,7 @@
 #include <linux/filter.h>
 #include <linux/random.h>
 #include <linux/seccomp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -24,6 +25,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/guest/renew.h"
+#include "runtime/linux/machine_id.h"
 #include "runtime/vm/renew.h"
 
 /* The errno of a renewal when the ioctl REFUSED fails with EXDEV, and all others seem to be done. */
@@ -94,8 +96,37 @@ static void test_the_id_goes_into_a_plain_file_only(void **state) {
     assert_int_equal(st.st_size, sizeof id);
 }
 
+static int rename_in = -1; /* the next fstat renames etc/machine-id in this directory */
+
+int __real_fstat(int fd, struct stat *st);
+int __wrap_fstat(int fd, struct stat *st);
+int __wrap_fstat(int fd, struct stat *st) {
+    if (rename_in >= 0 && renameat(rename_in, "etc/machine-id", rename_in, "checked") < 0)
+        return -1;
+    rename_in = -1;
+    return __real_fstat(fd, st);
+}
+
+static void test_the_checked_file_is_written(void **state) {
+    static const char id[] = "0123456789abcdef0123456789abcdef";
+    char dir[] = "/tmp/orlop-renew-XXXXXX", got[sizeof id] = "";
+    (void) state;
+    assert_non_null(mkdtemp(dir));
+    auto_fd int root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    bool made = mkdirat(root, "etc", 0700) == 0 &&
+                renew_id(root, "ffffffffffffffffffffffffffffffff", NULL) == 0;
+    rename_in = root;
+    int r = machine_id_replace(root, id, NULL);
+    auto_fd int checked = openat(root, "checked", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
+    assert_true(made && fd_read_full(checked, got, sizeof got - 1) > 0);
+    assert_int_equal(r, 0);
+    assert_string_equal(got, id);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_checked_file_is_written),
         cmocka_unit_test(test_no_workload_runs_before_the_generator_is_seeded_anew),
         cmocka_unit_test(test_each_machine_gets_bytes_of_its_own),
         cmocka_unit_test(test_the_id_goes_into_a_plain_file_only),
