@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/image/blob_list.h"
@@ -39,7 +40,8 @@ static void report_progress(const struct push *p, const char *hex, enum image_la
 static int receive_reply(struct push *p, struct fetch_reply *ret, struct err *err) {
     struct pollfd f = {.fd = p->fetcher.control, .events = POLLIN};
     const struct image_pull_request *q = p->request;
-    for (;;) {
+    int64_t deadline_ms = clock_mono_ms() + FETCH_SILENT_MS;
+    while (clock_mono_ms() < deadline_ms) {
         if (q->stopped && q->stopped(q->ctx))
             return err_say(err, -ECANCELED, "the push was cancelled");
         int r = poll(&f, 1, TICK_MS);
@@ -50,7 +52,9 @@ static int receive_reply(struct push *p, struct fetch_reply *ret, struct err *er
         struct image_pull_event n = {0};
         (void) snprintf(n.waiting, sizeof n.waiting, "%s", *ret->err.text ? ret->err.text : " ");
         if (q->say) q->say(q->ctx, &n);
+        deadline_ms = clock_mono_ms() + FETCH_SILENT_MS;
     }
+    return err_say(err, -ETIMEDOUT, "timed out waiting for the registry");
 }
 
 /* --- cross-repository mounts ------------------------------------------------------------------ */

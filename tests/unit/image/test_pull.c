@@ -10,11 +10,13 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "archive.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "runtime/image/fetcher.h"
 #include "runtime/image/partial.h"
 #include "runtime/image/pull.h"
 
@@ -129,8 +131,42 @@ static void test_sources_are_told_apart_by_tenant_and_registry(void **state) {
     assert_string_not_equal(a, b);
 }
 
+static time_t skipped_s;
+
+__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
+    int r = __real_clock_gettime(id, ret);
+    ret->tv_sec += skipped_s;
+    return r;
+}
+
+/* Starts nothing, so no reply ever arrives. */
+__typeof__(image__fetcher_start) __wrap_image__fetcher_start;
+int __wrap_image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
+                                struct err *err) {
+    (void) i, (void) manifest, (void) ret, (void) err;
+    return 0;
+}
+
+static bool skip_time_then_cancel(void *ctx) {
+    skipped_s += FETCH_SILENT_MS / 1000;
+    return ++*(unsigned *) ctx > 3;
+}
+
+/* A login waits for replies with the same code as a push. */
+static void test_push_times_out_on_a_silent_fetcher(void **state) {
+    unsigned polls = 0;
+    const struct image_pull_request q = {
+        .name = "localhost/app", .stopped = skip_time_then_cancel, .ctx = &polls};
+    (void) state;
+    int r = image_try_login(&q, NULL);
+    skipped_s = 0;
+    assert_int_equal(r, -ETIMEDOUT);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_push_times_out_on_a_silent_fetcher),
         cmocka_unit_test(test_silence_counts_from_the_first_order),
         cmocka_unit_test(test_a_layer_from_another_source_is_not_waited_for),
         cmocka_unit_test(test_what_is_loaded_is_not_written_again),
