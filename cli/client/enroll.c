@@ -118,18 +118,28 @@ static int connect_within(const struct addrinfo *a, int timeout_ms) {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
 }
 
+/* The bus resolves names to IPv4 only, so a name without an IPv4 address is replaced in ADDRESS by an IPv6 literal. */
+static const struct addrinfo *choose_address(const struct addrinfo *all,
+                                             char address[static ADDRESS_MAX]) {
+    char ip[HOST_IP_MAX], port[sizeof "65535"];
+    for (const struct addrinfo *a = all; a; a = a->ai_next)
+        if (a->ai_family == AF_INET) return a;
+    if (all && getnameinfo(all->ai_addr, all->ai_addrlen, ip, sizeof ip, port, sizeof port,
+                           NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+        snprintf(address, ADDRESS_MAX, "[%s]:%s", ip, port);
+    return all;
+}
+
 /* A plain TCP connect detects a wrong address quickly: even a busy scheduler's kernel accepts at
  * once, while its response needs a long timeout. */
-static int check_reachable(const char *address, struct err *err) {
+static int check_reachable(char address[static ADDRESS_MAX], struct err *err) {
     char host[HOST_MAX];
     const char *port;
-    struct addrinfo hints = {.ai_family = *address == '[' ? AF_INET6 : AF_INET,
-                             .ai_socktype = SOCK_STREAM},
-                    *found;
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
     host_of(address, host, &port);
     int r = getaddrinfo(host, port + 1, &hints, &found);
     if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
-    r = connect_within(found, CONNECT_TIMEOUT_MS);
+    r = connect_within(choose_address(found, address), CONNECT_TIMEOUT_MS);
     freeaddrinfo(found);
     return r < 0 ? err_set(err, r, "cannot connect") : 0;
 }
@@ -203,8 +213,8 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     int r = get_key(dir, &ret->key, &err);
     if (!r) r = identity_new_pinned(t.pin, &pinned, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    snprintf(url, sizeof url, "tls://%s", full);
     r = check_reachable(full, &err);
+    snprintf(url, sizeof url, "tls://%s", full);
     if (!r) r = client_dial(url, pinned, RESPONSE_TIMEOUT_MS, &c, &err);
     identity_free(pinned);
     r = r < 0 ? report_connect_error(full, &err) : request_join(c, &t, name, ret);

@@ -15,7 +15,10 @@ on 3 sh -ec "cd /proc/sys/net/ipv6/conf/eth0; echo 0 >accept_dad; echo 2 >use_te
 speaks_otherwise() { on 3 ip -6 route get "$(address 1)" | grep "src 2001:" | grep -vq "src $(address 3) "; }
 wait_until 10 speaks_otherwise || fail "no temporary address: $(on 3 ip -6 address)"
 machine_join 2 scheduler
-machine_join 3 scheduler
+echo "$(address 1) only6.test" >"$test_dir/hosts"
+on 3 mount --bind "$test_dir/hosts" /etc/hosts || fail "no hosts file"
+expect_code 0 on 3 orlop join only6.test --token "$(on 1 orlop token create --role scheduler 2>/dev/null)"
+on 3 umount /etc/hosts
 wait_until 30 cluster_is 3 3 || fail "they do not come together: $(on 1 orlop node ls 2>&1)"
 
 
