@@ -4,9 +4,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 
 #include "cli/core/cli.h"
-#include "http_auth.h"
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/platform/program.h"
@@ -67,6 +67,17 @@ static void send_file(struct call *c, const struct www_file *f, const char *type
     http_respond(c->http, same ? 304 : 200, type, &b);
 }
 
+/* RFC 9110, 12.5.3: a weight of 0 refuses the coding. */
+static bool accepts_gzip(const char *list) {
+    for (; list && *(list += strspn(list, ", \t")); list += strcspn(list, ",")) {
+        size_t n = strcspn(list, ",; \t");
+        if (n != strlen("gzip") || strncasecmp(list, "gzip", n) != 0) continue;
+        const char *weight = list + n + strspn(list + n, "; \t");
+        return strncasecmp(weight, "q=", 2) != 0 || strtod(weight + 2, NULL) > 0;
+    }
+    return false;
+}
+
 void www_serve(struct call *c) {
     const char *path = http_path(c->http),
                *name = str_eq(path, "/") ? "index.html" : path + (*path == '/');
@@ -75,8 +86,7 @@ void www_serve(struct call *c) {
     const struct www_file *plain = type ? map_get(&files, name) : NULL;
     snprintf(packed, sizeof packed, "%s.gz", name);
     const struct www_file *gzipped =
-        http_auth_lists(http_header(c->http, "Accept-Encoding"), "gzip") ? map_get(&files, packed)
-                                                                         : NULL;
+        accepts_gzip(http_header(c->http, "Accept-Encoding")) ? map_get(&files, packed) : NULL;
     if (plain && gzipped) http_set_header(c->http, "Content-Encoding", "gzip");
     if (plain)
         send_file(c, gzipped ? gzipped : plain, type);
