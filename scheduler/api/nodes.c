@@ -54,7 +54,16 @@ static void explain_stay(const struct state *s, const struct task *t, struct map
         err_say(ret, -EBUSY, "%s stays: %s", name, why.text);
 }
 
-static int add_stays(const struct state *s, const struct node *n, struct arena *a,
+static void explain_missing_image(const struct sched *s, const struct task *t, struct err *ret) {
+    char name[STATE_NAME_MAX];
+    feature_each (f, image_status) {
+        const struct err *fetch = f->image_status(s, t->service);
+        if (fetch && fetch->code != -EINPROGRESS)
+            err_say(ret, -EBUSY, "%s stays: %s", state_task_name(t, name), fetch->text);
+    }
+}
+
+static int add_stays(const struct sched *s, const struct node *n, struct arena *a,
                      Orlop__NodeInfo *m) {
     if (n->mode != ORLOP__NODE_MODE__NODE_DRAINING) return 0;
     m->stays = arena_alloc(a, STAYS_MAX * sizeof *m->stays);
@@ -65,7 +74,8 @@ static int add_stays(const struct state *s, const struct node *n, struct arena *
         const struct task *t = list_entry(it, struct task, node_link);
         struct err why;
         if (m->n_stays == STAYS_MAX || !rule_lives(t) || spec_is_global(t->def)) continue;
-        explain_stay(s, t, &moving, &why);
+        explain_stay(&s->state, t, &moving, &why);
+        if (!why.code) explain_missing_image(s, t, &why);
         if (why.code && !(m->stays[m->n_stays++] = arena_strdup(a, why.text))) r = -ENOMEM;
     }
     map_fini(&moving);
@@ -121,7 +131,7 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     m->down_unix_ms = n->down_ms;
     m->network = (char *) (uintptr_t) network_of(s, n);
     m->scheduler = (char *) (uintptr_t) cluster_role_on(s, v, n->name);
-    int r = add_stays(&s->state, n, a, m);
+    int r = add_stays(s, n, a, m);
     if (!r) r = add_notes(&s->state, n, a, m);
     return r < 0 ? r : state_encode_labels(a, n, &m->labels, &m->n_labels);
 }

@@ -32,6 +32,8 @@ struct feature {
     /* As plan.check_images. */
     int (*check_images)(struct sched *s, const struct task *old, const struct node *n,
                         struct err *why);
+    /* The pending or failed result of CHECK_IMAGES for SVC, or NULL. */
+    const struct err *(*image_status)(const struct sched *s, const struct service *svc);
     /* NODE's disk is nearly full. Repeated at a limited rate while that lasts. */
     void (*disk_pressure)(struct sched *s, const char *node);
 

@@ -215,11 +215,13 @@ enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
 
 int plan__check_images(struct plan *p, const struct task *t, struct err *why) {
     const struct node *n = NULL;
-    if (!p->check_images || rule_current(t)) return 0;
+    if (!p->check_images || (rule_current(t) && !rule_displaced(t))) return 0;
     if (loads_take(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
     int r = next_place(p, t, rule_continues(t) ? t->node : NULL, true, &n, NULL);
     if (loads_add(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
-    return p->check_images(p->ctx, t, r == 0 && n ? n : t->node, why);
+    r = p->check_images(p->ctx, t, r == 0 && n ? n : t->node, why);
+    /* A container that only changes its node waits for a retry, and fails no update. */
+    return r < 0 && rule_current(t) ? -EINPROGRESS : r;
 }
 
 int plan_successor(const struct state *s, const struct task *t, struct err *why) {

@@ -50,11 +50,11 @@ static int note_image(struct describe *d, const struct service *svc, Orlop__Serv
     char text[ERR_TEXT_MAX];
     const struct spec_service *wanted = rule_wanted(svc);
     if (!d->sched || !wanted) return 0;
-    const struct err *fetch = out->outdated ? image_prefetch_status(d->sched, svc) : NULL;
-    if (fetch) {
+    const struct err *fetch = image_prefetch_status(d->sched, svc);
+    if (fetch) snprintf(text, sizeof text, "%s", fetch->text);
+    if (fetch && out->outdated) {
         out->detail = arena_strdup(&d->arena, fetch->text);
         out->failed |= fetch->code != -EINPROGRESS && !update_stops_on_failure(svc);
-        snprintf(text, sizeof text, "%s", fetch->text);
     }
     if (!fetch &&
         !image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
@@ -95,6 +95,7 @@ const struct feature images_feature = {
     .stop = stop,
     .fini = image_access_fini,
     .check_images = image_prefetch_check,
+    .image_status = image_prefetch_status,
     .disk_pressure = node_gc_start,
     .admit_images = image_access_check,
     .service_status = note_image,

@@ -142,23 +142,31 @@ static struct prefetch *find_or_start(struct sched *s, const struct service *svc
     return f;
 }
 
-static int check_image(struct sched *s, const struct task *old, const struct node *n,
+static int check_image(struct sched *s, const struct service *svc, const char *node,
                        const char *image, const char *digest, struct err *why) {
-    if (!*digest || (n == old->node && str_eq(old->def->def->image_digest, digest))) return 0;
-    struct prefetch *f = find_or_start(s, old->service, n->name, image, digest);
+    if (!*digest) return 0;
+    struct prefetch *f = find_or_start(s, svc, node, image, digest);
     if (!f) return err_say(why, -EINPROGRESS, "out of memory");
     f->used_ms = clock_mono_ms();
     *why = f->status;
     return why->code;
 }
 
+int image_prefetch_service(struct sched *s, const struct service *svc, const char *node,
+                           const char *present, struct err *why) {
+    const Orlop__Service *def = rule_wanted(svc)->def;
+    int r = 0;
+    if (!str_eq(def->image_digest, present))
+        r = check_image(s, svc, node, def->image, def->image_digest, why);
+    for (size_t i = 0; !r && i < def->n_mounts; i++)
+        r = check_image(s, svc, node, def->mounts[i]->source, def->mounts[i]->image_digest, why);
+    return r;
+}
+
 int image_prefetch_check(struct sched *s, const struct task *old, const struct node *n,
                          struct err *why) {
-    const Orlop__Service *def = rule_wanted(old->service)->def;
-    int r = check_image(s, old, n, def->image, def->image_digest, why);
-    for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = check_image(s, old, n, def->mounts[i]->source, def->mounts[i]->image_digest, why);
-    return r;
+    const char *present = n == old->node ? old->def->def->image_digest : "";
+    return image_prefetch_service(s, old->service, n->name, present, why);
 }
 
 /* ---- status ---- */

@@ -3,13 +3,10 @@
 
 #include <errno.h>
 
-#include "images.pb-c.h"
 #include "proto/base/clock.h"
-#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
-#include "scheduler/fanout/node_call.h"
-#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/image_prefetch.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/policy.h"
@@ -26,10 +23,8 @@ enum {
 struct precopy {
     struct snapshots *x;
     struct arena arena;
-    Orlop__Swap *swap;       /* a copy of the row */
-    struct map held;         /* nodes */
-    struct node_call *image; /* NULL: none is on its way to the new node */
-    size_t images_sent;
+    Orlop__Swap *swap; /* a copy of the row */
+    struct map held;   /* nodes */
     struct choice choice;
     struct snap_capture *taking; /* NULL: none is under way */
     bool has_trees, is_last;
@@ -44,37 +39,16 @@ static void wake_swapper(const struct precopy *m) {
 
 /* --- images ---------------------------------------------------------------------------------- */
 
-static void send_next_image(struct precopy *m);
-
-/* Whatever it says: a node that lacks one tries again, and in more ways, when the container starts. */
-static void on_image_kept(void *ctx, const struct node_call *call, const struct err *err) {
-    struct precopy *m = ctx;
-    (void) call;
-    if (err->code) log_warn("move.image", "app=%s err=\"%s\"", m->swap->app, err->text);
-    if (m->x->sched->ready) send_next_image(m);
-    wake_swapper(m);
-}
-
-/* They go ahead as the files do. A node takes one at a time. */
-static void send_next_image(struct precopy *m) {
-    static const struct node_call_ops ops = {.done = on_image_kept};
+/* No container stops until the new node has its images. */
+static void check_images(const struct precopy *m, struct err *waiting, struct err *failed) {
     struct sched *s = m->x->sched;
-    const struct spec_service *def = NULL;
-    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    while (!def && m->images_sent < m->swap->n_only) {
-        const struct service *svc =
-            state_service(&s->state, m->swap->app, m->swap->only[m->images_sent++]);
-        def = svc ? rule_wanted(svc) : NULL;
+    for (size_t i = 0; i < m->swap->n_only; i++) {
+        const struct service *svc = state_service(&s->state, m->swap->app, m->swap->only[i]);
+        struct err why = {0};
+        if (svc && rule_wanted(svc) &&
+            image_prefetch_service(s, svc, m->swap->fills[1]->node, "", &why) < 0)
+            *(why.code == -EINPROGRESS ? waiting : failed) = why;
     }
-    if (!def) return;
-    const Orlop__Tenant *tenant =
-        state_tenant(&s->state, state_app(&s->state, m->swap->app)->spec->app->tenant);
-    ref.name = def->def->image_digest;
-    ref.image_bytes = images_share_bytes(&s->state, tenant, def->def);
-    if (tenant) ref.tenant = tenant->name;
-    if (node_call_start(s, m->swap->fills[1]->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base,
-                        &ops, m, &m->image) == 0)
-        bus_end(m->image->stream);
 }
 
 /* --- one capture ----------------------------------------------------------------------------- */
@@ -205,7 +179,6 @@ struct precopy *precopy_begin(struct snapshots *x, const Orlop__Swap *w) {
         if (map_set(&m->held, w->fills[i]->node, m) < 0) sched_die("out of memory");
         snap_gc_hold(x, w->fills[i]->node, w->app);
     }
-    if (!m->is_last) send_next_image(m);
     return m;
 }
 
@@ -223,8 +196,8 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
                                 struct err *failed) {
     struct sched *s = m->x->sched;
     if (failed->code || check_nodes_are_up(m, failed) < 0) return NULL;
-    if (m->has_trees && m->image)
-        err_say(waiting, -EAGAIN, "waiting for node %s to fetch the images", w->fills[1]->node);
+    if (w->phase != ORLOP__SWAP__PHASE__STOPPING) check_images(m, waiting, failed);
+    if (failed->code) return NULL;
     if (m->has_trees) return m->swap;
     if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
         swaps_may_advance(&s->state, w, sched_now_ms(s), waiting) < 0)
@@ -253,7 +226,6 @@ void precopy_end(struct precopy *m) {
     if (m->taking) snap_capture_cancel(steal_ptr(&m->taking));
     for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
         snap_gc_release(m->x, node, m->swap->app, false);
-    node_call_cancel(m->image);
     selection_fini(&m->choice);
     map_fini(&m->held);
     arena_fini(&m->arena);

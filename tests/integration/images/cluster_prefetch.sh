@@ -89,4 +89,34 @@ case_image_cannot_be_fetched() {
     done
 }
 
+# Runs the database on m1, with an image that m2 lacks.
+start_movable() { # VERSION
+    expect_code 0 o -p shop down -v
+    publish "$1"
+    echo "services: {db: {image: '$registry/db:$1', command: [sleep, 1d], stop_signal: SIGKILL, x-orlop: {on_partition: stop}}}" >compose.yaml
+    expect_code 0 o node activate m1
+    expect_code 0 o node cordon m2
+    expect_code 0 o up
+    expect_code 0 o node activate m2
+}
+
+case_drain() {
+    start_movable drained
+    since=$(date +%s)
+    expect_code 0 o node drain m1
+    becomes drained
+    expect_output 0 task.shutdown o events --since "$since" --until 0s
+    expect "fetches after the stop" 0 "$(sed -n '/task.shutdown/,$p' <<<"$out" | grep -c 'fetching the image')"
+}
+
+case_drain_and_move_without_the_image() {
+    start_movable lost
+    old=$(running)
+    grep -rlZ "VERSION=lost" "$test_dir/registry/data" "$test_dir/1/state/images" | xargs -0 rm
+    expect_output 1 "node m2 cannot fetch image" o move db m2
+    expect "the container after the move" "$old" "$(running)"
+    expect_output 1 "shop-db-1 stays: node m2 cannot fetch image" o node drain m1
+    expect "the container after the drain" "$old" "$(running)"
+}
+
 run_cases "$@"
