@@ -30,7 +30,24 @@ static const char *change_label(Orlop__DryRunChange__What what) {
     return (size_t) what < array_len(words) ? words[what] : "Changed";
 }
 
+static void print_change(const Orlop__DryRunChange *e, bool image_may_change) {
+    bool unknown = image_may_change && (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__KEPT ||
+                                        e->what == ORLOP__DRY_RUN_CHANGE__WHAT__STARTED);
+    dry_run_print("Container", e->name, "%s%s%s%s%s%s", unknown ? "Unknown" : change_label(e->what),
+                  *e->node ? " on " : "", e->node,
+                  unknown ? ": recreated if its image changes" : "",
+                  !*e->text ? ""
+                  : unknown ? "; "
+                            : ": ",
+                  e->text);
+}
+
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
+    return dry_run_preview_uncertain(c, q, NULL);
+}
+
+int dry_run_preview_uncertain(struct client *c, const Orlop__DryRunRequest *q,
+                              const struct strv *uncertain) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__DryRunRequest checked = *q;
     checked.preflight = true;
@@ -40,10 +57,7 @@ int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
     const Orlop__DryRunAnswer *m = r ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
-        bool placed = !str_empty(e->node);
-        dry_run_print("Container", e->name, "%s%s%s%s%s", change_label(e->what),
-                      placed ? " on " : "", placed ? e->node : "", str_empty(e->text) ? "" : ": ",
-                      e->text);
+        print_change(e, uncertain && strv_has(uncertain, e->service));
         if (*e->unchecked) dry_run_print("Container", e->name, "Not checked: %s", e->unchecked);
         if (*e->error) dry_run_print("Container", e->name, "Error: %s", e->error);
         if (*e->error) r = EXIT_FAILED;

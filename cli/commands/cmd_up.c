@@ -96,7 +96,7 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
                       struct compose_project *p, struct arena *a) {
     Orlop__App *app;
     struct client *c = NULL;
-    auto_strv struct strv only = {0}, keep = {0};
+    auto_strv struct strv only = {0}, keep = {0}, uncertain = {0};
     int64_t begin = clock_unix_ns();
     int r = select_services(args, up->no_deps, p, &only);
     if (!r && compose_to_manifest(p, a, &app) < 0) r = EXIT_MANIFEST;
@@ -106,8 +106,10 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     if (!r) r = up_check_attached(up, app, &only);
     ensure(compose_inactive(p, &keep) == 0);
     if (!r) r = client_open(cli, &c);
+    up->images.uncertain = &uncertain;
     if (!r) r = provide_images(cli, c, up, p, &only, app, a);
     if (!r) r = up_write(c, up, args, app, &only, &keep, a);
+    up->images.uncertain = NULL;
     if (!r) say_shared_volumes(up, app, &only);
     if (!r && !cli->dry_run) r = up_follow(cli, c, up, p, args, app, &only, begin);
     client_close(c);

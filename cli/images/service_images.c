@@ -37,6 +37,7 @@ static int transfer_image(struct client *c, struct transfer_options *h,
     if (h->policy && str_eq(h->policy, "missing") && is_present(c, s->image, a)) return 0;
     if (h->dry_run) {
         dry_run_print("Image", s->image, h->image.push ? "Pushed" : "Pulled");
+        dry_run_print("Image", s->image, "Not checked: the registry was not contacted");
         return 0;
     }
     h->image.name = s->image;

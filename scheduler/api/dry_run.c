@@ -112,7 +112,7 @@ static bool is_victim(const struct state *s, const struct task *t) {
     return was && !preemption_left_for(was);
 }
 
-static int add_service(struct dry *y, const struct state *s, const char *name) {
+static int add_replicas(struct dry *y, const struct state *s, const char *name) {
     const struct service *was = service_of(y->before, name), *is = service_of(y->after, name);
     for (uint32_t slot = 1; slot <= SLOTS_MAX; slot++) {
         const struct task *old = was ? rule_newest(s, was, slot) : NULL;
@@ -127,6 +127,51 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
         if ((old || new) && add(y, old, new) < 0) return -ENOMEM;
     }
     return 0;
+}
+
+static const Orlop__Service *definition_in(const struct app *a, const char *name) {
+    const struct spec_service *found = a && !a->removing ? spec_find(a->spec, name) : NULL;
+    return found ? found->def : NULL;
+}
+
+/* A scheduled job has no replicas, so one entry stands for its future runs. */
+static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Service *is) {
+    char list[SERVICE_DIFF_MAX];
+    Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
+    if (!c || y->m.n_changes == y->room) return -ENOMEM;
+    orlop__dry_run_change__init(c);
+    c->service = (is ? is : was)->name;
+    c->name = describe_printf(&y->d, "%s-%s-run", y->apply->app->name, c->service);
+    if (!is || !is->schedule) {
+        c->what = ORLOP__DRY_RUN_CHANGE__WHAT__REMOVED;
+    } else if (!was || !was->schedule) {
+        c->what = ORLOP__DRY_RUN_CHANGE__WHAT__CREATED;
+        c->text = arena_strdup(&y->d.arena, "at each scheduled run");
+    } else if (service_diff(y->before->spec->app, y->after->spec->app, is->name, list)) {
+        c->what = ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
+        c->text = describe_printf(&y->d, "from the next scheduled run, %s changed", list);
+    }
+    y->m.changes[y->m.n_changes++] = c;
+    return c->name && c->text ? 0 : -ENOMEM;
+}
+
+/* Some settings, such as routes, change without a new container. */
+static int note_settings(struct dry *y, Orlop__DryRunChange *c) {
+    char list[SERVICE_DIFF_MAX];
+    if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__KEPT && !*c->error &&
+        service_diff(y->before->spec->app, y->after->spec->app, c->service, list))
+        c->text = describe_printf(&y->d, "the service's %s changed", list);
+    return c->text ? 0 : -ENOMEM;
+}
+
+static int add_service(struct dry *y, const struct state *s, const char *name) {
+    const Orlop__Service *was = definition_in(y->before, name), *is = definition_in(y->after, name);
+    size_t first = y->m.n_changes;
+    int r = add_replicas(y, s, name);
+    if (r < 0 || !y->apply) return r;
+    if ((was && was->schedule) || (is && is->schedule)) return add_job(y, was, is);
+    if (!was || !is || first == y->m.n_changes || revisions_equal(&was->base, &is->base)) return 0;
+    return note_settings(y, y->m.changes[first]);
 }
 
 /* T may be of any app. */
@@ -166,6 +211,8 @@ static int fill(struct dry *y, const struct state *s) {
     const char *name;
     int r = 0;
     y->room = 2 * map_len(&s->tasks) + map_len(&y->d.s->tasks) + 1;
+    if (y->before) y->room += map_len(&y->before->services);
+    if (y->after) y->room += map_len(&y->after->services);
     y->m.changes = arena_alloc(&y->d.arena, y->room * sizeof(void *));
     if (!y->m.changes) return -ENOMEM;
     for (size_t i = 0; y->after && !y->after->removing && !r && i < y->after->spec->app->n_services;

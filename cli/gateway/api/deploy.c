@@ -134,7 +134,8 @@ static void tell_deployed(struct call *c) {
         m.n_changes = d->foreseen->n_changes;
         m.revision = d->before->revision;
         for (size_t i = 0; i < m.n_changes; i++)
-            m.changed |= m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
+            m.changed |=
+                m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT || *m.changes[i]->text;
         for (size_t i = 0; i < m.n_changes; i++) warn_of_start(c, m.changes[i]);
     } else {
         m.revision = d->applied->revision;
@@ -288,6 +289,15 @@ static void pin_images(struct call *c) {
             return;
         case PIPELINE_WOULD_PULL:
             note_pull(d);
+            if (!full)
+                add_issue_at(c, p->path, "not checked: whether the registry has this image", true);
+            break;
+        case PIPELINE_UNCHECKED:
+            if (!full)
+                add_issue_at(
+                    c, p->path,
+                    "not checked: the service is recreated if the registry has a newer image",
+                    true);
             break;
         case PIPELINE_BUILD: /* excluded by no_build */
         case PIPELINE_WOULD_BUILD:

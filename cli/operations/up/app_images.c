@@ -120,6 +120,9 @@ static int perform(struct provider *p, struct pipeline *line, enum pipeline_step
     case PIPELINE_WOULD_BUILD:
         dry_run_print("Image", line->image, "Built");
         break;
+    case PIPELINE_UNCHECKED:
+        dry_run_print("Image", line->image, "Not checked: it would be pulled again");
+        break;
     case PIPELINE_MISSING:
         p->missing = say_missing(p, line->path, line->image, line->lost_on);
         break;
@@ -149,6 +152,7 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
         .dry_run = how->dry_run};
     for (enum pipeline_step step; !r && (step = pipeline_next(&line)) != PIPELINE_DONE;)
         r = perform(&p, &line, step);
+    if (how->uncertain) pipeline_list_uncertain(&line, how->uncertain);
     registry_auths_close(&p.auths);
     strv_fini(&p.built);
     strv_fini(&p.asked);

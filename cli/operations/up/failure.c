@@ -7,10 +7,17 @@
 #include "cli/client/hint.h"
 #include "cli/output/logview.h"
 #include "cli/output/render.h"
+#include "deploy.h"
 #include "proto/base/buf.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 enum { LOG_LINES = 10, LOGS_MAX = 3, LISTED_MAX = 12, LIST_BYTES = 8192 };
+enum {
+    QUIET_MS = 500, /* the scheduler logs a revert shortly after the failure */
+    NOTICE_MS = 2000,
+    REVERT_TIMEOUT_MS = 30000,
+};
 
 bool failure_is_cause(const Orlop__ServiceStatus *s) {
     if (s->blocked) return false;
@@ -80,6 +87,29 @@ static void describe_service(struct buf *b, const Orlop__ServiceStatus *s) {
     buf_putc(b, ')');
 }
 
+/* Whether the replicas of S that serve are about to change. Those that keep failing are not expected to. */
+static bool is_changing(const Orlop__ServiceStatus *s) {
+    uint32_t serving = 0;
+    if (s->settled || *s->blocker || s->awaited || *s->schedule) return false;
+    if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) return true;
+    if (s->failed) return false;
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        const Orlop__TaskInfo *t = s->tasks[i];
+        if (is_serving(s, t))
+            serving++;
+        else if (t->status && t->want == ORLOP__WANT__WANT_RUN && t->current && has_failed(t))
+            return false;
+    }
+    return serving + s->ended != s->replicas ||
+           (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING && !s->good_revision);
+}
+
+static const char *find_changing(const Orlop__AppStatusAnswer *now) {
+    for (size_t i = 0; i < now->n_services; i++)
+        if (is_changing(now->services[i])) return now->services[i]->service;
+    return NULL;
+}
+
 static void print_serving(const Orlop__AppStatusAnswer *now) {
     struct buf list;
     unsigned n = 0;
@@ -90,8 +120,41 @@ static void print_serving(const Orlop__AppStatusAnswer *now) {
         if (n++ < LISTED_MAX) describe_service(&list, s);
     }
     if (n > LISTED_MAX) buf_printf(&list, "; %u more services are not shown", n - LISTED_MAX);
+    const char *changing = find_changing(now);
+    if (changing) buf_printf(&list, "; %s is still changing", changing);
     render_message("Serving now: %s", n ? buf_str(&list) : "nothing");
     buf_fini(&list);
+}
+
+static bool may_revert(const Orlop__AppStatusAnswer *now) {
+    for (size_t i = 0; i < now->n_services; i++)
+        if (now->services[i]->good_revision) return true;
+    return *now->revert_reason != 0;
+}
+
+static void print_serving_after_revert(struct client *c, const char *app) {
+    struct deploy_seen seen = {.last_good = true};
+    const int64_t start_ms = clock_mono_ms();
+    int64_t changed_ms = start_ms;
+    for (bool announced = false;;) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        const Orlop__AppStatusAnswer *status;
+        struct err err = {0};
+        if (deploy_next_status(c, app, &seen, QUIET_MS / 2, &a, &status, &err) < 0) {
+            render_message("Serving now: unknown (%s)", err.text);
+            return;
+        }
+        const char *changing = find_changing(status);
+        int64_t now_ms = clock_mono_ms();
+        if (changing) changed_ms = now_ms;
+        if (now_ms - changed_ms >= QUIET_MS || now_ms - start_ms >= REVERT_TIMEOUT_MS) {
+            print_serving(status);
+            return;
+        }
+        if (!changing || announced || now_ms - start_ms < NOTICE_MS) continue;
+        render_message("Waiting up to %d s for %s to settle", REVERT_TIMEOUT_MS / 1000, changing);
+        announced = true;
+    }
 }
 
 static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAnswer *now) {
@@ -121,6 +184,9 @@ void failure_print_summary(struct cli *cli, struct client *c, const struct faile
     const Orlop__AppStatusAnswer *now = response;
     if (!now->exists || now->removing) return;
     print_logs(cli, up, now);
-    print_serving(now);
+    if (may_revert(now))
+        print_serving_after_revert(c, up->app);
+    else
+        print_serving(now);
     print_next_step(up, now);
 }

@@ -20,6 +20,7 @@ struct image_use {
     char *image, **digest;
     struct compose_pull policy;
     unsigned sources;
+    bool uncertain;
 };
 
 typedef bool stage_fn(struct pipeline *p);
@@ -127,8 +128,12 @@ static bool next_image(struct pipeline *p) {
 }
 
 static bool pin(struct pipeline *p, char *digest) {
-    *p->uses[p->use].digest = digest;
-    return next_image(p);
+    struct image_use *u = &p->uses[p->use];
+    *u->digest = digest;
+    if (!p->provisional) return next_image(p);
+    u->uncertain = true;
+    return emit(p, u->sources == SOURCE_BUILD ? PIPELINE_WOULD_BUILD : PIPELINE_UNCHECKED,
+                next_image);
 }
 
 static const char *digest_in_service(const Orlop__Service *s, const char *image) {
@@ -227,6 +232,27 @@ static bool take_source(struct pipeline *p, unsigned source) {
     return had;
 }
 
+static bool on_pull_predicted(struct pipeline *p) {
+    const Orlop__ImageInfo *m = p->response;
+    p->pull_failed = !m;
+    if (!m) return emit(p, PIPELINE_WARNING, try_next_source);
+    if (!m->remote) *p->uses[p->use].digest = m->digest;
+    return emit(p, PIPELINE_WOULD_PULL, next_image);
+}
+
+/* A registry query can move an existing name, so a dry run asks only about a missing or stale image. */
+static bool predict_pull(struct pipeline *p) {
+    if (p->offline) return emit(p, PIPELINE_WOULD_PULL, next_image);
+    if (p->ref.ask == ORLOP__IMAGE_REF__ASK__STALE && !p->foreign) return on_pull_predicted(p);
+    p->provisional = p->foreign != NULL;
+    if (p->foreign) return pin(p, p->foreign);
+    (void) request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->image, on_pull_predicted);
+    p->ref.known = false;
+    p->ref.ask = ORLOP__IMAGE_REF__ASK__MISSING;
+    p->ref.platform = (char *) (uintptr_t) p->policy.platform;
+    return true;
+}
+
 static bool try_next_source(struct pipeline *p) {
     if (take_source(p, SOURCE_FRESH)) {
         (void) resolve(p);
@@ -237,8 +263,7 @@ static bool try_next_source(struct pipeline *p) {
     }
     if (take_source(p, SOURCE_PRESENT)) return resolve(p);
     if (take_source(p, SOURCE_PULL))
-        return p->dry_run ? emit(p, PIPELINE_WOULD_PULL, next_image)
-                          : emit(p, PIPELINE_PULL, on_pulled);
+        return p->dry_run ? predict_pull(p) : emit(p, PIPELINE_PULL, on_pulled);
     if (take_source(p, SOURCE_FALLBACK)) return resolve(p);
     if (take_source(p, SOURCE_BUILD))
         return p->dry_run ? emit(p, PIPELINE_WOULD_BUILD, next_image)
@@ -262,7 +287,11 @@ static const struct image_use *find_shared(const struct pipeline *p, const struc
 
 static bool start_image(struct pipeline *p) {
     if (p->use == p->n_uses) return go_to(p, p->incomplete ? finish : inspect_next_service);
-    const struct image_use *u = &p->uses[p->use], *shared = find_shared(p, u);
+    struct image_use *u = &p->uses[p->use];
+    const struct image_use *shared = find_shared(p, u);
+    unsigned exact = SOURCE_PRESENT | (p->offline ? 0 : SOURCE_FRESH);
+    p->provisional = p->dry_run && !shared && !(u->sources & exact) && !strchr(u->image, '@');
+    u->uncertain = shared && shared->uncertain;
     if (shared) return pin(p, *shared->digest);
     p->service = u->service;
     p->image = u->image;
@@ -331,6 +360,11 @@ static bool list_images(struct pipeline *p) {
     add_services(p, true); /* first, because other services may use their images */
     add_services(p, false);
     return go_to(p, start_image);
+}
+
+void pipeline_list_uncertain(const struct pipeline *p, struct strv *ret) {
+    for (size_t i = 0; i < p->n_uses; i++)
+        if (p->uses[i].uncertain) ensure(strv_add(ret, p->uses[i].service->name) == 0);
 }
 
 enum pipeline_step pipeline_next(struct pipeline *p) {

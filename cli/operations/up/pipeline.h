@@ -14,6 +14,7 @@ enum pipeline_step {
     PIPELINE_BUILD,   /* build `service` */
     PIPELINE_WOULD_PULL,
     PIPELINE_WOULD_BUILD,
+    PIPELINE_UNCHECKED, /* a dry run assumes the present `image`, although its registry may have a newer one */
     PIPELINE_MISSING,         /* no source has `image`; continue, to report the others too */
     PIPELINE_WARNING,         /* report `error` */
     PIPELINE_VOLUMES_UNKNOWN, /* `error` says why `volumes_from` lacks an image's volumes */
@@ -28,7 +29,7 @@ struct pipeline {
     const struct strv *only; /* services; NULL or empty: all */
     struct pull_flags flags;
     bool dry_run;
-    bool offline; /* a dry run that does not check stale images at their registry */
+    bool offline; /* a dry run that contacts no registry */
 
     /* The current step. */
     Orlop__Service *service;
@@ -51,6 +52,7 @@ struct pipeline {
     unsigned sources; /* not tried yet */
     char *foreign;    /* the digest of another app's build that has the name, or NULL */
     bool incomplete;
+    bool provisional; /* a dry run looks for an image that the deployment would replace */
     Orlop__AppSpecRequest spec;
     const Orlop__App *deployed;
     struct volume_lender *lenders;
@@ -59,5 +61,7 @@ struct pipeline {
 enum pipeline_step pipeline_next(struct pipeline *p);
 /* Whether a later step reads the volumes or ports of `image`, so that resolving its digest is not enough. */
 bool pipeline_needs_config(const struct pipeline *p);
+/* After a dry run: adds the services whose digests a build or pull may still change. */
+void pipeline_list_uncertain(const struct pipeline *p, struct strv *ret);
 
 #endif

@@ -127,7 +127,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
     if (up->images.dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.apply = q;
-        return dry_run_preview(c, &dry);
+        return dry_run_preview_uncertain(c, &dry, up->no_recreate ? NULL : up->images.uncertain);
     }
     void *answer;
     struct err err = {0};

@@ -250,7 +250,6 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
     const char *at = strchr(r.name, '@');
     /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
     r.imported = *r.tenant && !(at && image_access_has(s, r.tenant, at + 1));
-    if (*r.tenant && r.ask != ORLOP__IMAGE_REF__ASK__NEVER) r.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (r.ask != ORLOP__IMAGE_REF__ASK__NEVER) {
         image_names_query_registry(s, stream, &r);
         return;

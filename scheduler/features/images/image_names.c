@@ -143,8 +143,12 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
 
 void image_names_query_registry(struct sched *s, struct bus_stream *stream,
                                 const Orlop__ImageRef *r) {
+    /* A tenant always queries the registry. MISSING, which dry runs use, must not move its tag. */
+    const char *tag = r->ask == ORLOP__IMAGE_REF__ASK__MISSING ? "" : r->name;
+    Orlop__ImageRef always = *r;
+    always.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (*r->tenant)
-        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, r->name, r->tenant);
+        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &always.base, tag, r->tenant);
     else
         forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }

@@ -111,4 +111,30 @@ case_up_names_the_change() {
     expect_output 0 "^  web: environment, config site changed$" orlop -p named up -d
 }
 
+case_dry_run_of_a_build() {
+    echo "services: {web: {$idle, build: .}, user: {$idle, image: draft-web}, db: {$idle, image: busybox}}" >compose.yaml
+    expect_code 0 orlop -p draft up
+    expect_output 0 "draft-web-1  Unchanged" orlop -p draft up --dry-run
+    expect_output 0 "Image draft-web  Built" orlop -p draft up --dry-run --build
+    expect "unknown containers in: $out" 2 "$(grep -c "Unknown on .*: recreated if its image changes" <<<"$out")"
+    expect_match "another image" "draft-db-1  Unchanged" "$out"
+}
+
+case_dry_run_of_a_pull() {
+    local -x ORLOP_TENANT=''
+    write_web "image: '$registry/planned:1', build: ."
+    expect_output 0 "planned:1  Built" orlop -p plan up --dry-run
+    write_web "image: '$registry/planned:1'"
+    expect_output 3 "no such image" orlop -p plan up --dry-run
+    publish planned:1 old
+    for ORLOP_TENANT in shop ''; do
+        expect_output 0 "planned:1  Pulled" orlop -p plan up --dry-run
+        up_runs old plan
+    done
+    publish planned:1 new
+    ORLOP_TENANT=shop
+    expect_output 0 "plan-web-1  Unknown" orlop -p plan up --dry-run --pull always
+    up_runs old plan
+}
+
 run_cases "$@"

@@ -21,7 +21,7 @@ chatty='while echo old log; do sleep 0.2; done'
 
 expect_report() { # APP SERVICE LOG
     expect "diagnoses in: $out" 1 "$(count '^orlop: ')"
-    out=$(sed -n '/^orlop: /,$p' <<<"$out")
+    out=$(sed -n '/^Waiting up to/d; /^orlop: /,$p' <<<"$out")
     expect "lines in: $out" 4 "$(wc -l <<<"$out")"
     expect_match "the diagnosis" "^orlop: service $2 of $1.* code 3" "$out"
     expect_match "the log" "$2-.*$3$" "$out"
@@ -63,6 +63,36 @@ case_dry_run_of_an_unschedulable_service() {
     expect_code 6 orlop -p dry up web
     write ""
     expect_code 0 orlop -p dry up --dry-run
+}
+
+case_summary_follows_the_revert() {
+    local slow="healthcheck: {test: [CMD, sleep, '1'], interval: 100ms}"
+    release 1 0 "$chatty"
+    echo "  mailer: {$base, command: [sleep, 1d], $slow}" >>compose.yaml
+    expect_code 0 orlop -p revert up
+    release 2 0 "exit 3"
+    expect_output 6 "^Serving now: .*web \(2 of 2, revision 1\).*worker \(1 of 1, revision 1\).*mailer \(1 of 1[^;]*$" orlop -p revert up --remove-orphans
+    expect_code 0 orlop -p revert down
+}
+
+case_dry_run_of_a_scheduled_job() {
+    write() { echo "services: {report: {$base, command: [echo, $1], x-orlop: {schedule: '0 0 1 1 *'}}}" >compose.yaml; }
+    write old
+    expect_output 0 "job-report-run  Created" orlop -p job up --dry-run
+    expect_code 0 orlop -p job up
+    expect_output 0 "job-report-run  Unchanged" orlop -p job up --dry-run
+    write new
+    expect_output 0 "job-report-run  Recreated: .*command changed" orlop -p job up --dry-run
+    echo "services: {other: {$base}}" >compose.yaml
+    expect_output 0 "job-report-run  Removed" orlop -p job up --dry-run --remove-orphans
+}
+
+case_dry_run_of_a_setting_that_needs_no_restart() {
+    write() { echo "services: {web: {$base, command: [sleep, 1d], deploy: {update_config: {parallelism: $1}}}}" >compose.yaml; }
+    write 1
+    expect_code 0 orlop -p setting up
+    write 2
+    expect_output 0 "Unchanged on .*: the service's update changed" orlop -p setting up --dry-run
 }
 
 run_cases "$@"
