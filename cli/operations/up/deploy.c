@@ -130,7 +130,7 @@ static const char *word_of(const Orlop__ServiceStatus *s) {
     if (!str_empty(s->blocker)) return "blocked";
     if (s->canary) return "canary release";
     if (s->outdated || s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return "updating";
-    return s->ready < s->replicas ? "waiting" : "finishing";
+    return s->ready < s->replicas ? "waiting" : "running";
 }
 
 /* A detail may begin with the word that is said before it. */
