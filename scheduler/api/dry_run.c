@@ -168,7 +168,7 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
     const Orlop__Service *was = definition_in(y->before, name), *is = definition_in(y->after, name);
     size_t first = y->m.n_changes;
     int r = add_replicas(y, s, name);
-    if (r < 0 || !y->apply) return r;
+    if (r < 0 || !y->apply || !y->before) return r;
     if ((was && was->schedule) || (is && is->schedule)) return add_job(y, was, is);
     if (!was || !is || first == y->m.n_changes || revisions_equal(&was->base, &is->base)) return 0;
     return note_settings(y, y->m.changes[first]);

@@ -133,6 +133,7 @@ static void tell_deployed(struct call *c) {
         m.changes = d->foreseen->changes;
         m.n_changes = d->foreseen->n_changes;
         m.revision = d->before->revision;
+        m.changed = !d->before->exists;
         for (size_t i = 0; i < m.n_changes; i++)
             m.changed |=
                 m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT || *m.changes[i]->text;

@@ -77,6 +77,8 @@ case_summary_follows_the_revert() {
 
 case_dry_run_of_a_scheduled_job() {
     write() { echo "services: {report: {$base, command: [echo, $1], x-orlop: {schedule: '0 0 1 1 *'}}}" >compose.yaml; }
+    echo "services: {other: {$base}}" >compose.yaml
+    expect_code 0 orlop -p job up
     write old
     expect_output 0 "job-report-run  Created" orlop -p job up --dry-run
     expect_code 0 orlop -p job up
