@@ -8,7 +8,6 @@
 #include "cli/client/hint.h"
 #include "cli/output/progress.h"
 #include "cli/output/render.h"
-#include "failure.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
@@ -51,6 +50,11 @@ static bool concerns(const struct deploy *d, const char *service) {
 bool deploy_update_failed(const Orlop__ServiceStatus *s) {
     return s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED ||
            s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+}
+
+bool deploy_caused_failure(const Orlop__ServiceStatus *s) {
+    if (s->blocked) return false;
+    return s->failed || (*s->update_text && !strstr(s->update_text, ", in the same release, "));
 }
 
 /* People have stopped some of it, and it stays so. */
@@ -175,6 +179,12 @@ static bool is_shaky(const Orlop__ServiceStatus *s) {
     return false;
 }
 
+/* During a canary stage, `scale` changes the replicas of the accepted release, and does not wait for the verdict. */
+static bool is_settled(const struct deploy *d, const Orlop__ServiceStatus *s) {
+    return s->settled || (d->replicas && s->canary && s->older_ready == s->replicas &&
+                          s->outdated == s->replicas);
+}
+
 struct tally {
     unsigned all, settled, publishing, failed, silent, shaky;
 };
@@ -185,7 +195,7 @@ static struct tally show(struct progress *p, const struct deploy *d,
     for (size_t i = 0; i < a->n_services; i++) {
         if (!concerns(d, a->services[i]->service)) continue;
         t.all++;
-        t.settled += a->services[i]->settled ? 1 : 0;
+        t.settled += is_settled(d, a->services[i]) ? 1 : 0;
         t.publishing += a->services[i]->publishing ? 1 : 0;
         t.failed += has_failed(d, a->services[i]) ? 1 : 0;
         t.silent += a->services[i]->silent ? 1 : 0;
@@ -223,10 +233,10 @@ static const char *failure_reason(const Orlop__ServiceStatus *s) {
 static int say_failed(struct client *c, const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     bool has_cause = false;
     for (size_t i = 0; d->updates && i < a->n_services; i++)
-        has_cause |= failure_is_cause(a->services[i]) && concerns(d, a->services[i]->service);
+        has_cause |= deploy_caused_failure(a->services[i]) && concerns(d, a->services[i]->service);
     for (size_t i = 0; i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
-        if (!(has_cause ? failure_is_cause(s) : has_failed(d, s)) || !concerns(d, s->service))
+        if (!(has_cause ? deploy_caused_failure(s) : has_failed(d, s)) || !concerns(d, s->service))
             continue;
         if (s->failed)
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s failed: %s", s->service, d->app,

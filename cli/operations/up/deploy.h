@@ -34,6 +34,8 @@ must_use int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t r
                                    char *const *services, size_t n);
 /* Its last update was paused or rolled back. */
 bool deploy_update_failed(const Orlop__ServiceStatus *s);
+/* Whether S or its update has failed, and not because another service did. */
+bool deploy_caused_failure(const Orlop__ServiceStatus *s);
 /* Waits with a progress display. Returns EXIT_OK once all services have been settled for half a second;
  * EXIT_DEPLOYMENT on failure, a blocker (wait.h) or timeout; EXIT_INTERRUPTED after Ctrl-C. Prints the reason. */
 must_use int deploy_follow(struct client *c, const struct deploy *d);

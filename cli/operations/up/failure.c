@@ -19,11 +19,6 @@ enum {
     REVERT_TIMEOUT_MS = 30000,
 };
 
-bool failure_is_cause(const Orlop__ServiceStatus *s) {
-    if (s->blocked) return false;
-    return s->failed || (*s->update_text && !strstr(s->update_text, ", in the same release, "));
-}
-
 static bool has_failed(const Orlop__TaskInfo *t) {
     return t->status->state == ORLOP__TASK_STATE__FAILED || t->status->failures ||
            t->status->health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
@@ -35,7 +30,7 @@ static const Orlop__TaskInfo *find_failing(const Orlop__ServiceStatus *s, uint64
     for (size_t i = 0; i < s->n_tasks; i++) { /* oldest first */
         const Orlop__TaskInfo *t = s->tasks[i];
         if (!t->status || !*t->node || t->revision <= s->good_revision) continue;
-        if (!failure_is_cause(s) && (t->revision != revision || !has_failed(t))) continue;
+        if (!deploy_caused_failure(s) && (t->revision != revision || !has_failed(t))) continue;
         if (!found || has_failed(t) || !has_failed(found) || t->revision > found->revision)
             found = t;
     }
@@ -62,7 +57,7 @@ static bool is_serving(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) 
     if (!st || st->state != ORLOP__TASK_STATE__RUNNING || t->want != ORLOP__WANT__WANT_RUN ||
         t->paused || *t->unknown || s->awaited)
         return false;
-    if (failure_is_cause(s) && t->revision > s->good_revision &&
+    if (deploy_caused_failure(s) && t->revision > s->good_revision &&
         (st->failures || st->n_silent_ports))
         return false;
     return st->health != ORLOP__HEALTH__HEALTH_UNHEALTHY &&
@@ -163,7 +158,7 @@ static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAn
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (!strv_has(up->services, s->service)) continue;
-        if (!cause && failure_is_cause(s)) cause = s->service;
+        if (!cause && deploy_caused_failure(s)) cause = s->service;
         can_roll_back |= s->good_revision != 0;
     }
     auto_free char *rollback =

@@ -5,9 +5,6 @@
 
 #include "cli/client/client.h"
 
-/* Whether S or its update has failed, and not because another service did. */
-bool failure_is_cause(const Orlop__ServiceStatus *s);
-
 struct failed_up {
     char *app;
     const struct strv *services;
