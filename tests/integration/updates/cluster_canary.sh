@@ -153,10 +153,6 @@ echo "== abort and promote by hand"
 release four "$long"
 expect_code 0 ask up -d
 await_serves "four three"
-for replicas in 3 2; do # returns while the canary stage continues
-    expect_code 0 on 1 timeout 120 orlop scale web=$replicas
-    expect "containers, with the canary" $((replicas + 1)) "$(ask ps -q --status running | wc -l)"
-done
 expect_code 5 ask canary abort other
 expect_code 0 ask canary abort web
 wait_until 60 update_says "was rolled back.*a user aborted" || fail "$(ask why)"
@@ -183,6 +179,17 @@ expect "the reverted release" "2 web failed" "$(ask app history --format '{{.Rev
 load_stop
 echo "${failures?} of ${requests?} requests have failed"
 expect "failed requests" 0 "$failures"
+
+echo "== scale during a canary stage"
+release scaled "$long"
+expect_code 0 ask up -d
+await_serves "four scaled"
+for replicas in 3 2; do # returns while the canary stage continues
+    expect_code 0 on 1 timeout 120 orlop scale web=$replicas
+    expect "containers, with the canary" $((replicas + 1)) "$(ask ps -q --status running | wc -l)"
+done
+expect_code 0 ask canary promote
+expect_code 0 ask up
 
 echo "== a route node is down"
 machine_kill 2

@@ -66,12 +66,12 @@ case_dry_run_of_an_unschedulable_service() {
 }
 
 case_summary_follows_the_revert() {
-    local slow="healthcheck: {test: [CMD, sleep, '1'], interval: 100ms}"
-    release 1 0 "$chatty"
-    echo "  mailer: {$base, command: [sleep, 1d], $slow}" >>compose.yaml
+    local slow="healthcheck: {test: [CMD, sleep, '2'], interval: 100ms}" # the revert takes this long
+    write() { echo "services: {web: {$base, $slow, command: [sh, -c, '$1'], x-orlop: {on_partition: stop}}}" >compose.yaml; }
+    write "sleep 1d"
     expect_code 0 orlop -p revert up
-    release 2 0 "exit 3"
-    expect_output 6 "^Serving now: .*web \(2 of 2, revision 1\).*worker \(1 of 1, revision 1\).*mailer \(1 of 1[^;]*$" orlop -p revert up --remove-orphans
+    write "exit 3"
+    expect_output 6 "^Serving now: web \(1 of 1, revision 1\)$" orlop -p revert up
     expect_code 0 orlop -p revert down
 }
 
