@@ -241,10 +241,13 @@ int build__add_image(struct build *b, const char *name) {
 
 /* ---- Buildah ---- */
 
-static int call(struct build *b, const struct strv *args, const struct strv *env, bool quiet,
-                char error[static BUILD_SANDBOX_LINE_MAX]) {
-    const char *network = b->what->network ? b->what->network : "default";
-    const struct build_sandbox room = {network, b->dir, b->own, quiet, b->piped};
+/* PROGRESS is NULL for a command that runs no steps, and so needs no network. */
+static int call(struct build *b, const struct strv *args, const struct strv *env,
+                struct build_progress *progress, char error[static BUILD_SANDBOX_LINE_MAX]) {
+    struct build_progress none = {0};
+    const char *network = !progress ? "none" : b->what->network ? b->what->network : "default";
+    const struct build_sandbox room = {
+        network, b->dir, b->own, b->quiet || !progress, b->piped, progress ? progress : &none};
     struct err err = {0};
     *error = 0;
     if (build__write_host_paths(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
@@ -257,16 +260,19 @@ int build__make(struct build *b, const char *text) {
     auto_strv struct strv args = {0}, env = {0};
     auto_free char *steps = need(mem_strdup(text));
     struct err err = {0};
+    struct build_progress progress;
     int r;
     buildah_build_args(b->what, &b->places, &args, &env);
     if (b->open_source) buildah_without_git(&env);
     do {
         if (files_put(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
-        r = call(b, &args, &env, b->quiet, error);
+        progress = (struct build_progress){.origins = b->origins};
+        r = call(b, &args, &env, &progress, error);
     } while (r == OWN_FAILURE && buildah_skip_unmatched(error, &b->optional, &steps));
     if (r && *error) {
-        auto_free char *why = buildah_error(error);
+        auto_free char *reason = buildah_error(error),
+                       *why = build_progress_error(&progress, reason);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
     return r ? EXIT_FAILED : 0;
@@ -331,7 +337,7 @@ static int take_out(struct build *b, const json_t *image, const struct strv *nam
     buildah_store_args(&b->places, &args);
     const char *const push[] = {"push", "--quiet", "--format", "docker", id, to};
     for (size_t i = 0; i < array_len(push); i++) ensure(strv_add(&args, push[i]) == 0);
-    r = call(b, &args, NULL, true, error);
+    r = call(b, &args, NULL, NULL, error);
     strv_fini(&args);
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
     if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
@@ -397,6 +403,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     int r = cli_paths(cli);
     if (r) return r;
     make_names(&b);
+    b.origins = need(json_array());
     arena_init(&b.arena, CLIENT_ARENA_MAX);
     struct strv names = {0};
     r = full_names(&b, &names);
@@ -407,6 +414,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
                                   &b.folders,  &b.known, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
+    json_decref(b.origins);
     arena_fini(&b.arena);
     if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* else the next build does */
     fd_close(&b.lock);

@@ -38,6 +38,7 @@ struct build {
     const Orlop__ImageListAnswer *images;
     struct build_base base;
     struct strv optional; /* see struct dockerfile_ops */
+    json_t *origins;      /* likewise */
     struct strv given;    /* names of the images that Buildah may use */
     struct strv digests;  /* parallel to GIVEN */
     struct strv ignored;  /* patterns of the context's .dockerignore */

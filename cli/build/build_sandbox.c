@@ -17,7 +17,6 @@
 #include "build_net.h"
 #include "cli/core/cli.h"
 #include "cli/linux/ip_batch.h"
-#include "dockerfile.h"
 #include "piped_secret.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
@@ -122,6 +121,7 @@ int build_sandbox_main(int argc, char **argv) {
 /* What Buildah says, shown line by line; one that may be its last word is held back until the next. */
 struct hearing {
     struct buf line, shown;
+    struct build_progress *progress;
     char *error;
     bool quiet;
 };
@@ -134,8 +134,7 @@ static void show(struct hearing *h, const char *s) {
 }
 
 static void hear_line(struct hearing *h) {
-    auto_free char *line = need(mem_strdup(buf_str(&h->line)));
-    dockerfile_clean_output(line);
+    auto_free char *line = build_progress_line(h->progress, buf_str(&h->line));
     if (*h->error) {
         show(h, h->error);
         show(h, "\n");
@@ -217,7 +216,7 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     strv_fini(&all);
     if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
     fd_close(&to);
-    struct hearing h = {.error = ret_error, .quiet = room->quiet};
+    struct hearing h = {.progress = room->progress, .error = ret_error, .quiet = room->quiet};
     buf_init(&h.line, BUILD_SANDBOX_LINE_MAX);
     buf_init(&h.shown, 16 << 20);
     hear(&h, from);

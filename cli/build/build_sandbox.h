@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "progress.h"
 #include "proto/base/str.h"
 
 /* Content of DIR/resolv.conf: the DNS server of slirp4netns. */
@@ -20,6 +21,7 @@ struct build_sandbox {
     const char *own; /* TMPDIR, which holds cache mounts */
     bool quiet;      /* show output only on failure */
     int piped;       /* memfd with the piped secrets (piped_secret.h) */
+    struct build_progress *progress;
 };
 
 enum { BUILD_SANDBOX_LINE_MAX = 4096 };

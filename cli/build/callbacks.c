@@ -169,6 +169,7 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .contexts = b->what->contexts,
                                    .open_source = &b->open_source,
                                    .optional = &b->optional,
+                                   .origins = b->origins,
                                    .labels = b->what->labels,
                                    .target = b->what->target,
                                    .digest = digest_of,

@@ -14,22 +14,33 @@
 
 static int translate_all(struct reader *r, struct err *err);
 
-/* Attributes the steps that were written since the last call to one instruction. */
-static void record_history(struct reader *r, const char *keyword, const char *arguments) {
-    auto_free char *text = need(mem_printf("%s %s", keyword, arguments));
+/* Notes the origin of the steps that were written since the last call, and returns their number. */
+static int record_steps(struct reader *r, unsigned line, const char *text) {
+    json_t *stage = json_array_get(r->asks->origins, r->stages.n - 1);
+    auto_free char *position = need(
+                       mem_printf("%s:%u", r->asks->name ? r->asks->name : "Dockerfile", line)),
+                   *first_line = need(mem_strndup(text, strcspn(text, "\n")));
+    json_auto_t *origin = need(json_pack("{s:o, s:o}", "position", dockerfile__string(position),
+                                         "text", dockerfile__string(first_line)));
     int steps = 0;
     for (; r->recorded < r->out->text.len; r->recorded++)
         steps += r->out->text.data[r->recorded] == '\n';
+    for (int i = 0; stage && i < steps; i++) ensure(json_array_append(stage, origin) == 0);
+    return steps;
+}
+
+static void record_history(struct reader *r, const char *text, int steps) {
     ensure(json_array_append_new(json_object_get(r->stage->image, "history"),
                                  json_pack("[oi]", dockerfile__string(text), steps)) == 0);
 }
 
 /* Buildah's WORKDIR makes no layer, so the directory exists only after a step that makes one. */
 static void create_workdir(struct reader *r) {
-    if (!r->workdir_pending) return;
-    r->workdir_pending = false;
+    if (!r->pending_workdir) return;
     dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
-    record_history(r, "WORKDIR", ".");
+    record_history(r, "WORKDIR .",
+                   record_steps(r, r->pending_workdir, "create the working directory"));
+    r->pending_workdir = 0;
 }
 
 /* ---- stages ---- */
@@ -40,7 +51,7 @@ static void end_stage(struct reader *r) {
     create_workdir(r);
     if (n && n <= r->unseen.n && *r->unseen.v[n - 1]) {
         dockerfile__put(r, "ARG ORLOP_END=1\n");
-        record_history(r, "ARG", "ORLOP_END=1");
+        record_history(r, "ARG ORLOP_END=1", record_steps(r, r->first_line, "finish the stage"));
     }
     r->stage = NULL;
 }
@@ -123,16 +134,18 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
                     : files ? image
                             : base,
                     *name ? " AS " : "", name);
-    r->recorded = r->out->text.len;
     struct stage stage = parent ? stage_from_parent(parent) : stage_from_image(document);
     stage.config = json_object_get(stage.image, "config");
     ensure(array_grow(&r->states, &r->states_cap, r->stages.n + 1) == 0);
     r->stage = &r->states[r->stages.n];
     *r->stage = stage;
     ensure(strv_add(&r->stages, name) == 0);
+    auto_free char *text = need(mem_printf("FROM %s%s%s", base, *name ? " AS " : "", name));
+    if (r->asks->origins) ensure(json_array_append_new(r->asks->origins, json_array()) == 0);
+    (void) record_steps(r, r->first_line, text); /* FROM is not in the history */
     if (files) {
         dockerfile__put(r, "COPY --from=%s --chown=0:0 . /\n", base);
-        record_history(r, "FROM", base);
+        record_history(r, text, record_steps(r, r->first_line, text));
     }
     return run_triggers(r, document != NULL, err);
 }
@@ -214,8 +227,9 @@ static int translate(struct reader *r, const struct instruction *in, struct err 
                    : dockerfile__error(r, err, "only ARG can precede the first FROM");
     if (handlers[i].after_workdir) create_workdir(r);
     int e = handlers[i].handler(r, in, err);
-    auto_free char *arguments = dockerfile__with_heredocs(in, in->rest);
-    record_history(r, in->keyword, arguments);
+    auto_free char *arguments = dockerfile__with_heredocs(in, in->rest),
+                   *text = need(mem_printf("%s %s", in->keyword, arguments));
+    record_history(r, text, record_steps(r, r->first_line, text));
     return e;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Evaluates a Dockerfile as BuildKit does. The result is the image's configuration, and a simpler Dockerfile from which Buildah makes
  * the layers. That has no variables, heredocs, triggers or volumes, which Buildah's versions all treat differently.
- * - RUN names a file with its command and environment (step.h). Its text is only for the log.
+ * - RUN names a file with its command and environment (step.h). Its text is only a description.
  * - COPY reads a view (view.h) named DOCKERFILE_CONTEXT, since Buildah drops setuid bits from the real context.
  *   Names with brackets, --exclude and --parents get separate views, since Buildah treats names as patterns.
  * - RUN mounts get encoded targets (step.h), to support relative paths and secrets as variables. A bind mount's
@@ -61,6 +61,8 @@ struct dockerfile_ops {
     char *const *labels;      /* "NAME=VALUE" of --label; NULL: none */
     struct strv
         *optional; /* receives the steps to skip if their patterns match nothing; may be NULL */
+    /* Receives an array for each stage, with the "position" and "text" of the instruction behind each step; may be NULL. */
+    json_t *origins;
     /* Computes a content digest of SOURCE in FROM: "" (the context), an additional context, an image, or a stage of
      * TEXT. TEXT is NULL except for a stage. -ENOENT: SOURCE is not in the context. */
     int (*digest)(void *ctx, const char *from, const char *text, const char *source,
@@ -97,8 +99,5 @@ bool dockerfile_is_safe_trigger(const char *trigger);
 
 /* Adds the proxy settings among ARGUMENTS to RET, in upper and lower case. They apply without an ARG. */
 void dockerfile_proxy_variables(char *const *arguments, struct strv *ret);
-
-/* Removes the translator's additions from a LINE of Buildah's output. */
-void dockerfile_clean_output(char *line);
 
 #endif

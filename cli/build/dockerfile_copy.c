@@ -20,6 +20,15 @@ static const char *target_of(const struct copy *c) {
     return c->words.v[c->words.n - 1];
 }
 
+/* False if only the image can tell. BuildKit then copies the sources one by one, so that a file may replace the previous one.
+ * Buildah would create a directory for several sources. */
+static bool targets_directory(const struct reader *r, const struct copy *c) {
+    const char *target = target_of(c),
+               *workdir = json_string_value(json_object_get(r->stage->config, "WorkingDir"));
+    return str_ends(target, "/") || str_ends(target, "/.") || str_eq(target, ".") ||
+           (workdir && str_eq(target, workdir));
+}
+
 /* ---- options and words ---- */
 
 /* An image must not set a variable in NAME: to Buildah, "tarball:/path" is a file of this machine. */
@@ -251,6 +260,8 @@ static int copy_parents(struct reader *r, const struct copy *c, const char *sour
 static int copy_found(struct reader *r, const struct copy *c, const struct strv *found,
                       struct err *err) {
     int e = 0;
+    if (!targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found->v[0]))
+        return dockerfile__error(r, err, "several files match: end the target with /");
     for (size_t i = 0; e == 0 && i < found->n; i++)
         e = r->asks->is_dir(r->asks->ctx, found->v[i]) ? copy_dir(r, c, found->v[i], err)
                                                        : copy_files(r, c, found, i, err);
@@ -286,8 +297,8 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
                        : copy_parents(r, c, source, err);
     }
     for (size_t i = 0; i < found.n; i++) odd |= is_pattern(found.v[i]);
-    bool renames = found.n == 1 && !str_ends(target, "/") && !str_eq(target, ".") &&
-                   !str_ends(target, "/.") && !r->asks->is_dir(r->asks->ctx, found.v[0]);
+    bool renames =
+        found.n == 1 && !targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found.v[0]);
     if (e == 0 && renames && odd && is_pattern(found.v[0]))
         e = copy_renamed(r, c, found.v[0], err);
     else if (e == 0 && odd && !renames && found.n)
@@ -301,7 +312,7 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
 /* Whether Buildah does all of it as Docker does. */
 static int is_plain(const struct reader *r, const struct copy *c, bool *ret, struct err *err) {
     size_t nothing = 0; /* Buildah wants one of them to mean something */
-    *ret = !c->less.n && !c->parents;
+    *ret = !c->less.n && !c->parents && targets_directory(r, c);
     for (size_t i = 0; *ret && i + 1 < c->words.n; i++) {
         struct strv found = {0};
         if (!is_pattern(c->words.v[i])) continue;
@@ -329,22 +340,32 @@ static int copy_context(struct reader *r, const struct copy *c, struct err *err)
 
 /* ---- other sources ---- */
 
-static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
+/* WORDS are the sources and the target. */
+static void put_copy_from(struct reader *r, const struct copy *c, const char *const *words,
+                          size_t n) {
     const char *context = dockerfile__context(r, c->from);
     const size_t start = r->out->text.len;
     bool optional = r->asks->optional;
-    if (c->less.n || (c->parents && r->asks->buildah < BUILDAH_PARENTS))
-        return dockerfile__error(r, err,
-                                 "--exclude and --parents are not supported with --from; arrange "
-                                 "the files with RUN in the other stage");
     put_head(r, c, c->from, context && *context == '/');
     if (c->parents) dockerfile__put(r, " --parents");
-    put_words(r, (const char *const *) c->words.v, c->words.n);
-    for (size_t i = 0; i + 1 < c->words.n; i++) optional &= strpbrk(c->words.v[i], "*?[") != NULL;
+    put_words(r, words, n);
+    for (size_t i = 0; i + 1 < n; i++) optional &= strpbrk(words[i], "*?[") != NULL;
     if (optional) {
         const char *line = buf_str(&r->out->text) + start;
         ensure(strv_take(r->asks->optional, need(mem_strndup(line, strcspn(line, "\n")))) == 0);
     }
+}
+
+static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
+    if (c->less.n || (c->parents && r->asks->buildah < BUILDAH_PARENTS))
+        return dockerfile__error(r, err,
+                                 "--exclude and --parents are not supported with --from; arrange "
+                                 "the files with RUN in the other stage");
+    if (targets_directory(r, c))
+        put_copy_from(r, c, (const char *const *) c->words.v, c->words.n);
+    else
+        for (size_t i = 0; i + 1 < c->words.n; i++)
+            put_copy_from(r, c, (const char *[]){c->words.v[i], target_of(c)}, 2);
     return 0;
 }
 

@@ -12,8 +12,10 @@
 #include "variables.h"
 
 enum { HEREDOCS_MAX = 16, LONGEST = DOCKERFILE_MAX, STAGES_MAX = 1000 };
+/* The first versions of Buildah that do so. */
 enum {
-    BUILDAH_SEES_MOUNTS = 133,
+    BUILDAH_SEES_MOUNTS = 129,
+    BUILDAH_RELEASES_LOCKS = 129,
     BUILDAH_CHECKSUMS = 133,
     BUILDAH_CLONES = 138,
     BUILDAH_DISCARDS_WRITES = 139,
@@ -50,7 +52,7 @@ struct reader {
     struct strv unseen; /* stages that mounts read (dockerfile__indirect_uses) */
     bool past_directives;
     bool in_trigger, untrusted; /* the instruction comes from ONBUILD; from that of a base image */
-    bool workdir_pending;       /* WORKDIR has not been created yet */
+    unsigned pending_workdir;   /* the line of a WORKDIR that has not been created yet, or 0 */
     size_t recorded;            /* the length of the output that the history covers */
     unsigned n_files, n_ports;
     unsigned first_line, first_column; /* of the current instruction */

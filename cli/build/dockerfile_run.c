@@ -12,7 +12,7 @@
 
 #define STEP_OPTION " --mount=type=tmpfs,target=" STEP_FILE
 
-enum { SHOWN_MAX = 2000 };
+enum { SHOWN_MAX = 200 };
 
 struct mount {
     const char *type, *target, *source, *from, *id, *env, *uid, *gid, *mode, *size,
@@ -24,6 +24,7 @@ struct run {
     struct buf binds, others; /* Buildah's options */
     struct strv secrets;      /* "ID,UID,GID,MODE" */
     bool no_network;
+    bool one_lock, locked; /* see put_lock */
 };
 
 static bool is_type(const struct mount *m, const char *type) {
@@ -137,9 +138,34 @@ static void put_attributes(struct buf *to, const struct mount *m) {
     if (m->required) buf_puts(to, ",required=true");
 }
 
+/* Buildah 1.28 releases only the lock of a step's last cache, so the next step that needs another one hangs. There, all
+ * steps with locked caches share the lock of one extra cache. */
+#define COMMON_LOCK " --mount=type=cache,target=" STEP_UPPER ".lock,id=lock,sharing=locked"
+
+static void put_lock(struct run *run) {
+    run->locked = true;
+    if (!run->one_lock) buf_puts(&run->others, ",sharing=locked");
+}
+
+/* A cache with `from` is an overlay on its source. As with BuildKit, a changed source starts a new cache. The lock keeps
+ * two overlays from sharing an upper directory. */
+static void put_cache_layer(const struct mount *m, const char *digest, struct run *run) {
+    struct buf *to = &run->others;
+    char sum[FILES_HEX];
+    auto_free char *id = ignore_clean(m->id ? m->id : m->target),
+                   *source = ignore_clean(m->source ? m->source : ""),
+                   *all = need(mem_printf("%s,%s,%s", digest, source, id));
+    files_sha256(all, strlen(all), sum);
+    put_field(to, " --mount=type=cache,target", STEP_UPPER, m->target);
+    buf_printf(to, ",id=%.16s", sum);
+    put_lock(run);
+}
+
 /* Only the text of a step counts for Buildah's cache, so the target includes a digest. The type is omitted, or Buildah 1.39
  * would add its own digest, which depends on times. */
-static int put_bind(struct reader *r, const struct mount *m, struct buf *to, struct err *err) {
+static int put_bind(struct reader *r, const struct mount *m, struct run *run, struct err *err) {
+    struct buf *to = &run->binds;
+    const bool cache = is_type(m, "cache");
     const char *given = m->from ? m->from : "", *source = m->source ? m->source : "";
     const char *context = m->from ? dockerfile__context(r, given) : "/";
     auto_free char *from = dockerfile__stage(r, given);
@@ -151,19 +177,27 @@ static int put_bind(struct reader *r, const struct mount *m, struct buf *to, str
     if (e == 0 && m->writes && !m->from)
         e = r->asks->show(r->asks->ctx, &(struct dockerfile_part){.root = ""}, &from, err);
     if (e < 0) return e;
+    const bool overlay =
+        cache || (m->writes && m->from && r->asks->buildah < BUILDAH_DISCARDS_WRITES);
     snprintf(mark, sizeof mark, "%s%s%s", context && *context == '/' ? STEP_CHOWN : "",
-             m->writes && m->from && r->asks->buildah < BUILDAH_DISCARDS_WRITES ? STEP_DISCARD : "",
+             !overlay       ? ""
+             : m->read_only ? STEP_OVERLAY_RO
+                            : STEP_OVERLAY,
              digest);
     put_target(to, " --mount=target", mark, m->target);
     put_field(to, ",source", "", m->source);
     put_field(to, ",from", "", from ? from : m->from);
-    if (m->writes) buf_puts(to, ",rw");
+    if (cache)
+        put_cache_layer(m, digest, run);
+    else if (m->writes)
+        buf_puts(to, ",rw");
     return 0;
 }
 
 /* An old Buildah uses the ID as a path, so that one cache could contain another. With BuildKit, another owner or mode
  * selects another cache. Buildah applies its umask to the mode, so the step sets it again. */
-static void put_cache(const struct mount *m, struct buf *to) {
+static void put_cache(const struct mount *m, struct run *run) {
+    struct buf *to = &run->others;
     char sum[FILES_HEX], mark[32] = STEP_FROM_NOTHING;
     unsigned long uid = m->uid ? strtoul(m->uid, NULL, 10) : 0,
                   gid = m->gid ? strtoul(m->gid, NULL, 10) : 0,
@@ -174,8 +208,10 @@ static void put_cache(const struct mount *m, struct buf *to) {
     if (m->mode) snprintf(mark, sizeof mark, STEP_MODE "%lo", mode);
     put_target(to, " --mount=type=cache,target", mark, m->target);
     buf_printf(to, ",id=%.16s%s", sum, m->read_only ? ",ro" : "");
-    put_field(to, ",sharing", "",
-              m->sharing && str_eq(m->sharing, "private") ? "locked" : m->sharing);
+    if (m->sharing && (str_eq(m->sharing, "locked") || str_eq(m->sharing, "private")))
+        put_lock(run);
+    else
+        put_field(to, ",sharing", "", m->sharing);
     put_attributes(to, m);
 }
 
@@ -216,15 +252,10 @@ static int put_mount(struct reader *r, const char *option, struct run *run, stru
     struct mount m = {0};
     int e = text ? read_mount(r, text, &m, err) : -EINVAL;
     if (e < 0) return e;
-    if (is_type(&m, "cache") &&
-        m.from) { /* Buildah cannot keep such a cache apart from its source */
-        m.writes = !m.read_only;
-        m.type = NULL;
-    }
-    if (is_type(&m, "bind")) return put_bind(r, &m, &run->binds, err);
+    if (is_type(&m, "bind") || (is_type(&m, "cache") && m.from)) return put_bind(r, &m, run, err);
     if (is_type(&m, "secret")) return put_secret(r, &m, run, err);
     if (is_type(&m, "cache")) {
-        put_cache(&m, &run->others);
+        put_cache(&m, run);
         return 0;
     }
     buf_printf(&run->others, " --mount=type=%s", m.type);
@@ -286,7 +317,7 @@ static int put_step_file(const struct reader *r, json_t *command, bool no_networ
     return r->asks->put_file(r->asks->ctx, path, text, err);
 }
 
-/* For the log. Buildah must not see an option, a heredoc, a continuation or an overlong line. */
+/* For errors that progress.h cannot place. Buildah must not see an option, a heredoc, a continuation or an overlong line. */
 static void put_shown_command(struct reader *r, const char *text) {
     size_t n = strnlen(text, SHOWN_MAX);
     if (!isgraph((unsigned char) *text)) dockerfile__put(r, "?");
@@ -301,7 +332,7 @@ static void put_shown_command(struct reader *r, const char *text) {
 int dockerfile__run(struct reader *r, const struct instruction *in, struct err *err) {
     const char *s = in->rest, *next;
     char name[FILES_HEX];
-    struct run run = {0};
+    struct run run = {.one_lock = r->asks->buildah < BUILDAH_RELEASES_LOCKS};
     int e = 0;
     buf_init(&run.binds, LONGEST);
     buf_init(&run.others, LONGEST);
@@ -309,6 +340,7 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
         e = read_run_option(r, option, &run, err);
         mem_free(option);
     }
+    if (run.one_lock && run.locked) buf_puts(&run.others, COMMON_LOCK);
     if (e == 0 && !*s) e = dockerfile__error(r, err, "RUN needs a command");
     if (e == 0) e = put_step_file(r, run_command(r, in, s), run.no_network, name, err);
     if (e == 0) {
@@ -316,31 +348,9 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
                         buf_str(&run.others), name);
         put_shown_command(r, s);
     }
-    r->workdir_pending = false; /* the step creates it */
+    r->pending_workdir = 0; /* the step creates it */
     buf_fini(&run.binds);
     buf_fini(&run.others);
     strv_fini(&run.secrets);
     return e;
-}
-
-/* FROM of LINE goes, up to the end of UNTIL; TO takes its place, which is no longer. */
-static void cut(char *line, const char *from, const char *until, const char *to) {
-    for (char *at = line; (at = strstr(at, from)) != NULL;) {
-        char *end = strstr(at, until);
-        if (!end) return;
-        memcpy(at, to, strlen(to));
-        at += strlen(to);
-        memmove(at, end + strlen(until), strlen(end + strlen(until)) + 1);
-    }
-}
-
-void dockerfile_clean_output(char *line) {
-    static const char owned[] = " --from=" DOCKERFILE_CONTEXT " --chown=0:0",
-                      taken[] = " --from=" DOCKERFILE_CONTEXT;
-    cut(line, STEP_OPTION, ".json", "");
-    if (strstr(line, "STEP ")) cut(line, "<\\<", "<\\<", "<<");
-    cut(line, "target=" STEP_MOUNT "0/e=", "e=", "env=");
-    cut(line, STEP_MOUNT, "/t=", "");
-    cut(line, owned, owned, "");
-    cut(line, taken, taken, "");
 }

@@ -123,7 +123,7 @@ int dockerfile__workdir(struct reader *r, const struct instruction *in, struct e
     if (e < 0) return e;
     auto_free char *joined = need(mem_printf("/%s/%s", old && *given != '/' ? old : "", given)),
                    *clean = ignore_clean(joined), *path = need(mem_printf("/%s", clean));
-    r->workdir_pending = *clean;
+    r->pending_workdir = *clean ? r->first_line : 0;
     return share_setting(r, "WORKDIR", "WorkingDir", path, err);
 }
 

@@ -189,8 +189,22 @@ static int load_command(json_t *config, struct err *err) {
     return err_say(err, -EBADMSG, "Buildah ran a step that is not in the Dockerfile");
 }
 
+/* Moves the STEP_UPPER mounts to a new object: {TARGET: directory}. */
+static json_t *take_upper_dirs(json_t *mounts) {
+    json_t *dirs = need(json_object());
+    for (size_t i = json_array_size(mounts); i-- > 0;) {
+        const json_t *m = json_array_get(mounts, i);
+        const char *to = text(m, "destination");
+        if (!str_starts(to, STEP_UPPER)) continue;
+        ensure(json_object_set_new(dirs, to + strlen(STEP_UPPER), json_string(text(m, "source"))) ==
+               0);
+        ensure(json_array_remove(mounts, i) == 0);
+    }
+    return dirs;
+}
+
 /* What Buildah has put at the source of a marked mount becomes what the Dockerfile means. */
-static int finish_source(json_t *mount, const char *bundle, struct err *err) {
+static int finish_source(json_t *mount, const char *bundle, const char *cache, struct err *err) {
     static const char has_mode[] = STEP_MOUNT STEP_MODE;
     const char *source = text(mount, "source"), *to = text(mount, "destination");
     auto_free char *secret = NULL;
@@ -202,8 +216,9 @@ static int finish_source(json_t *mount, const char *bundle, struct err *err) {
     const bool of_context = str_starts(flags, STEP_CHOWN);
     int r = of_context ? step_source_chown(source, err) : 0;
     if (r < 0) return r;
-    if (str_starts(flags + of_context, STEP_DISCARD))
-        return step_source_discard_writes(mount, bundle, err);
+    const bool read_only = str_starts(flags + of_context, STEP_OVERLAY_RO);
+    if (read_only || str_starts(flags + of_context, STEP_OVERLAY))
+        return step_source_overlay(mount, bundle, cache, read_only, err);
     r = piped_secret_swap(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
@@ -214,12 +229,13 @@ static int place_mounts(json_t *config, const char *bundle, int root, struct buf
     json_t *process = json_object_get(config, "process"), *env = json_object_get(process, "env"),
            *mounts = json_object_get(config, "mounts");
     const char *cwd = text(process, "cwd");
+    json_auto_t *caches = take_upper_dirs(mounts);
     int r = 0;
     for (size_t i = json_array_size(mounts); r == 0 && i-- > 0;) {
         json_t *m = json_array_get(mounts, i);
         const char *was = text(m, "destination"), *mark = marked(was);
         if (!mark) continue;
-        r = finish_source(m, bundle, err);
+        r = finish_source(m, bundle, text(caches, mark + 2), err);
         if (r < 0) break;
         if (*mark == 'e') {
             r = take_secret(env, mark + 2, text(m, "source"), err);

@@ -13,7 +13,10 @@
 #define STEP_FROM_NOTHING "0" /* as DIGEST: the source is no image or context */
 #define STEP_MODE "m"         /* plus octal digits, as DIGEST: a cache's mode */
 #define STEP_CHOWN "o"        /* before a DIGEST: root owns the files (step_source.h) */
-#define STEP_DISCARD "w"      /* likewise: writes are discarded */
+#define STEP_OVERLAY "w"      /* likewise: writes go to an overlay */
+#define STEP_OVERLAY_RO "r"   /* or the overlay is read-only */
+/* As a target, plus the TARGET of an overlay: the cache that keeps its writes. Without one, they are discarded. */
+#define STEP_UPPER STEP_MOUNT STEP_FROM_NOTHING "/u="
 /* As a target, plus a name: the file in $BUILD_STEPS_DIR with the step's "args", "env" and "no_network". */
 #define STEP_FILE STEP_MOUNT "step/"
 #define STEP_FLAG "--as-runtime"

@@ -37,19 +37,31 @@ int step_source_chown(const char *path, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot make root the owner of the mounted context") : 0;
 }
 
-int step_source_discard_writes(json_t *mount, const char *bundle, struct err *err) {
+static int make_dir_like(const char *path, const struct stat *st) {
+    if (mkdir(path, 0700) < 0) return errno == EEXIST ? 0 : -errno;
+    return chown(path, st->st_uid, st->st_gid) < 0 || chmod(path, st->st_mode & 07777) < 0 ? -errno
+                                                                                           : 0;
+}
+
+int step_source_overlay(json_t *mount, const char *bundle, const char *cache, bool read_only,
+                        struct err *err) {
     const char *source = json_string_value(json_object_get(mount, "source"));
-    auto_free char *upper = need(mem_printf("%s/upper-XXXXXX", bundle)),
-                   *work = need(mem_printf("%s/work-XXXXXX", bundle));
+    auto_free char *temporary = need(mem_printf("%s/overlay-XXXXXX", bundle));
     struct stat st;
     if (!source || strpbrk(source, ",:\\") || stat(source, &st) < 0 || !S_ISDIR(st.st_mode))
         return err_say(err, -ENOTDIR, "a writable mount of a stage or image must be a directory");
-    if (!mkdtemp(upper) || !mkdtemp(work) || chown(upper, st.st_uid, st.st_gid) < 0 ||
-        chmod(upper, st.st_mode & 07777) < 0)
-        return err_set(err, -errno, "cannot prepare a writable mount");
+    const char *dir = *cache ? cache : mkdtemp(temporary);
+    if (!dir) return err_set(err, -errno, "cannot create %s", temporary);
+    auto_free char *upper = need(mem_printf("%s/upper", dir)),
+                   *work = need(mem_printf("%s/work", dir));
+    int r = make_dir_like(upper, &st);
+    if (r == 0) r = make_dir_like(work, &st);
+    if (r < 0) return err_set(err, r, "cannot prepare a writable mount");
+    /* With an index, the kernel would tie the upper directory to this mount of the source. */
     json_auto_t *overlay =
-        need(json_pack("{s:s, s:s, s:[s+, s+, s+]}", "type", "overlay", "source", "overlay",
-                       "options", "lowerdir=", source, "upperdir=", upper, "workdir=", work));
+        need(json_pack("{s:s, s:s, s:[s+, s+, s+, s, s]}", "type", "overlay", "source", "overlay",
+                       "options", "lowerdir=", source, "upperdir=", upper, "workdir=", work,
+                       "index=off", read_only ? "ro" : "rw"));
     ensure(json_object_update(mount, overlay) == 0);
     return 0;
 }

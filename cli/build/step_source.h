@@ -5,13 +5,15 @@
 #define ORLOP_CLI_BUILD_STEP_SOURCE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "proto/base/err.h"
 
 /* Makes root the owner of everything at PATH, which is in a view (view.h). The user's files do not change. */
 must_use int step_source_chown(const char *path, struct err *err);
 
-/* Turns MOUNT, a bind mount of a directory in config.json, into an overlay whose writes go to a new directory in BUNDLE. */
-must_use int step_source_discard_writes(json_t *mount, const char *bundle, struct err *err);
+/* Turns MOUNT into an overlay on its source. The writes go to the directory CACHE, or if that is "", are discarded with BUNDLE. */
+must_use int step_source_overlay(json_t *mount, const char *bundle, const char *cache,
+                                 bool read_only, struct err *err);
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/build/dockerfile.h"
+#include "cli/build/progress.h"
 #include "cli/core/cli.h"
 #include "cli/images/ignore.h"
 #include "proto/base/mem.h"
@@ -57,7 +58,9 @@ static int put_file(void *ctx, const char *path, const char *content, struct err
 static void dockerfile(const char *text, bool recent) {
     char *const contexts[] = {(char[]){"a=/dir"}, (char[]){"b=docker-image://c"}, NULL};
     char *const arguments[] = {(char[]){"V=1.2.3"}, NULL};
-    const struct dockerfile_ops asks = {.buildah = recent ? 139 : 128,
+    json_auto_t *origins = need(json_array());
+    const struct dockerfile_ops asks = {.origins = origins,
+                                        .buildah = recent ? 139 : 128,
                                         .target = recent ? "a" : NULL,
                                         .image = image,
                                         .put_file = put_file,
@@ -76,9 +79,10 @@ static void dockerfile(const char *text, bool recent) {
     int r = dockerfile_translate(pruned ? needed : text, &asks, &d, &err);
     ensure(r < 0 ? *err.text != 0 : d.image != NULL);
     if (r < 0) return;
-    auto_free char *plain = need(mem_strdup(buf_str(&d.text)));
-    dockerfile_clean_output(plain);
-    ensure(strlen(plain) <= d.text.len);
+    struct build_progress progress = {.origins = origins};
+    mem_free(build_progress_line(&progress, "STEP 2/2: "));
+    mem_free(build_progress_line(&progress, text));
+    mem_free(build_progress_error(&progress, text));
     dockerfile_fini(&d);
 }
 

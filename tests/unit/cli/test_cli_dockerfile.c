@@ -14,6 +14,7 @@
 #include <sys/xattr.h>
 
 #include "cli/build/dockerfile.h"
+#include "cli/build/progress.h"
 #include "cli/images/files.h"
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
@@ -130,8 +131,8 @@ static void test_dockerfile_is_translated(void **state) {
          "FROM a AS Build\nFROM Build\nCOPY --from=BUILD --chown=A:B /x /Y\n",
          "FROM a AS build\nFROM build\nCOPY --from=build --chown=A:B /x /Y\n"},
         {"--link goes, and the context is a view",
-         "FROM a\nCOPY --link x \\\n  # why\n\n  y /z\nCOPY --chown=A x /\n",
-         "FROM a\nCOPY --from=orlop-context --chown=0:0 x y /z\n"
+         "FROM a\nCOPY --link x \\\n  # why\n\n  y /z/\nCOPY --chown=A x /\n",
+         "FROM a\nCOPY --from=orlop-context --chown=0:0 x y /z/\n"
          "COPY --from=orlop-context --chown=A x /\n"},
         {"what is no pattern to Docker",
          "FROM a\nCOPY app/[[]id]/a.ts /v/\nCOPY app/* /w\nCOPY *.ts /y/\n",
@@ -150,8 +151,9 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=from=b,target=/b --mount=type=secret,id=s,env=S,required \\\n x\n",
          "FROM a AS b\nRUN --mount=target=/.orlop/o:f/t=f,source=f "
          "--mount=target=/.orlop/b*:/t=/b,from=b "
-         "--mount=type=cache,target=/.orlop/0/t=/c,id=0660172a19c0c97a,sharing=locked "
-         "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true x\n"},
+         "--mount=type=cache,target=/.orlop/0/t=/c,id=0660172a19c0c97a "
+         "--mount=type=secret,target=/.orlop/0/e=S,id=s,required=true "
+         "--mount=type=cache,target=/.orlop/0/u=.lock,id=lock,sharing=locked x\n"},
         {"variables of a mount are written out",
          "ARG S=b\nFROM a AS b\nENV Q=$P/q\nFROM b\nARG R=$Q/r\n"
          "RUN --mount=type=cache,target=$R$NONE --mount=type=cache,id=$UP,target=/u x\n"
@@ -161,8 +163,10 @@ static void test_dockerfile_is_translated(void **state) {
          "--mount=type=cache,target=/.orlop/0/t=/u,id=7423822645863952 x\nCOPY --from=b / /\n"},
         {"no cache lies within another, and one of a stage is not taken for Buildah's own",
          "FROM a AS b\nRUN --mount=type=cache,target=/c/ --mount=type=cache,from=b,target=/c/d x\n",
-         "FROM a AS b\nRUN --mount=target=/.orlop/wb*:/t=/c/d,from=b,rw "
-         "--mount=type=cache,target=/.orlop/0/t=/c/,id=0660172a19c0c97a x\n"},
+         "FROM a AS b\nRUN --mount=target=/.orlop/wb*:/t=/c/d,from=b "
+         "--mount=type=cache,target=/.orlop/0/t=/c/,id=0660172a19c0c97a "
+         "--mount=type=cache,target=/.orlop/0/u=/c/d,id=c87464ad5c0cc35f "
+         "--mount=type=cache,target=/.orlop/0/u=.lock,id=lock,sharing=locked x\n"},
         {"a pattern may mean nothing", "FROM a\nCOPY .npmrc* app/*.md .en[v] ./\nCOPY none/* /\n",
          "FROM a\nCOPY --from=orlop-context --chown=0:0 none/* /\n"},
         {"a mount that is written to, and a step without a network",
@@ -291,6 +295,8 @@ static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
         {"FROM a\nADD https://h/x.git#main /\n", "needs Buildah 1.38"},
         {"FROM a\nCOPY app/[[]id].ts /x.ts\n",
          "Dockerfile:2:1: app/[id].ts can only be copied into a directory"},
+        {"FROM a\nCOPY app/*.ts /x\n",
+         "Dockerfile:2:1: several files match: end the target with /"},
         {"FROM a\nRUN --mount=type=cache,id=x true\n", "lacks a target"},
         {"FROM a\nRUN --mount=source=missing,target=m true\n",
          "Dockerfile:2:1: missing is not in the context"},
@@ -309,14 +315,35 @@ static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
     }
 }
 
-static void test_what_is_said_for_buildah_is_not_shown(void **state) {
-    char line[] = "STEP 2: RUN --mount=target=/.orlop/12/t=f,source=f "
-                  "--mount=type=secret,target=/.orlop/0/e=S,id=s x; COPY --from=orlop-context "
-                  "--chown=0:0 . /";
+static void test_output_refers_to_the_users_instructions(void **state) {
+    static const char text[] =
+        "FROM a\nWORKDIR /w\nCOPY <<E f\nx\nE\nFROM a\nENV A=b\nRUN x\nFROM a\nUSER u\n";
+    static const char *const lines[][2] = {
+        {"[1/3] STEP 3/4: COPY --from=orlop-workdir . /\n",
+         "[1/3] STEP 3/4: create the working directory\n"},
+        {"[1/3] STEP 4/4: COPY --from=orlop-inlined 0/E f\n", "[1/3] STEP 4/4: COPY <<E f\n"},
+        {"no newline--> 0123456789a\n"},
+        {"[2/3] STEP 2/2: RUN --mount=internal x\n", "[2/3] STEP 2/2: RUN x\n"},
+        {"STEP 2/9: the command's own output\n"},
+        {" --> add.rs:1:1\n"},
+        /* Buildah may start another stage before it reports the failure. */
+        {"[3/3] STEP 2/2: USER u\n"},
+        {"--> 0123456789a\n"}};
+    json_auto_t *origins = json_array();
+    struct build_progress progress = {.origins = origins};
+    struct dockerfile_ops with = asks;
+    struct dockerfile d;
     (void) state;
-    dockerfile_clean_output(line);
-    assert_string_equal(
-        line, "STEP 2: RUN --mount=target=f,source=f --mount=type=secret,env=S,id=s x; COPY . /");
+    with.origins = origins;
+    assert_int_equal(dockerfile_translate(text, &with, &d, NULL), 0);
+    dockerfile_fini(&d);
+    for (size_t i = 0; i < array_len(lines); i++) {
+        auto_free char *shown = build_progress_line(&progress, lines[i][0]);
+        assert_string_equal(shown, lines[i][lines[i][1] != NULL]);
+    }
+    auto_free char *error =
+        build_progress_error(&progress, "building at STEP \"RUN --mount=internal x\": failed");
+    assert_string_equal(error, "Dockerfile:8: RUN x: failed");
 }
 
 /* ---- .dockerignore ---- */
@@ -486,7 +513,7 @@ int main(void) {
         cmocka_unit_test(test_files_have_the_text),
         cmocka_unit_test(test_only_declared_arguments_affect_the_cache),
         cmocka_unit_test(test_dockerfile_refuses_what_would_be_wrong),
-        cmocka_unit_test(test_what_is_said_for_buildah_is_not_shown),
+        cmocka_unit_test(test_output_refers_to_the_users_instructions),
         cmocka_unit_test(test_ignore_matches_as_docker_does),
         cmocka_unit_test(test_stages_that_are_not_needed_are_empty),
         cmocka_unit_test(test_platforms_as_docker_takes_them),

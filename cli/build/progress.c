@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "progress.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/core/cli.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+
+enum { SHORT_ID_LEN = 11 };
+
+static const char *field(const json_t *origin, const char *key) {
+    return json_string_value(json_object_get(origin, key));
+}
+
+/* "--> ID" follows the step's own output, which need not end with a newline. */
+static bool ends_step(const char *line) {
+    const char *id = strrchr(line, '>');
+    return id && id - line >= 2 && str_starts(id - 2, "--> ") &&
+           strspn(id + 2, "0123456789abcdef") >= SHORT_ID_LEN;
+}
+
+/* A step starts with "[STAGE/STAGES] STEP NUMBER/STEPS: ". A single stage has no brackets. */
+char *build_progress_line(struct build_progress *p, const char *line) {
+    size_t stage_number = 1, number = 0, steps = 0;
+    int brackets = 0, heading = 0;
+    (void) sscanf(line, "[%9zu/%*9u] %n", &stage_number, &brackets);
+    (void) sscanf(line + brackets, "STEP %9zu/%9zu: %n", &number, &steps, &heading);
+    const json_t *stage = json_array_get(p->origins, stage_number - 1),
+                 *step = json_array_get(stage, number - 1);
+    if (!heading || !step || steps != json_array_size(stage)) {
+        if (!p->failed && ends_step(line)) p->step = NULL;
+        return need(mem_strdup(line));
+    }
+    p->failed |= p->step && stage != p->stage;
+    if (!p->failed) {
+        p->stage = stage;
+        p->step = number > 1 ? step : NULL; /* nothing marks the end of FROM */
+    }
+    return need(mem_printf("%.*s%s\n", brackets + heading, line, field(step, "text")));
+}
+
+/* Buildah quotes the translated step without escaping it, and a command can contain anything. */
+static const char *reason_of(const char *error) {
+    static const char end[] = "\": ";
+    if (!str_starts(error, "building at STEP \"")) return error;
+    const char *at = strstr(error, "\": while running runtime");
+    if (!at) at = strstr(error, end);
+    return at ? at + strlen(end) : error;
+}
+
+char *build_progress_error(const struct build_progress *p, const char *error) {
+    if (!p->step) return need(mem_strdup(error));
+    return need(mem_printf("%s: %.200s: %s", field(p->step, "position"), field(p->step, "text"),
+                           reason_of(error)));
+}
