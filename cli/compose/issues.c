@@ -40,6 +40,19 @@ static char *printable(struct compose_project *c, const char *text) {
     return copy;
 }
 
+/* An ignored setting is reported at its first use. Other warnings, such as those about access, matter for each service. */
+static bool merge_repeat(struct compose_project *c, const struct cf_node *at, const char *text) {
+    static const char note[] = " (also used elsewhere)";
+    for (struct compose_issue *i = c->issues; i < c->issues + c->n_issues; i++) {
+        const char *rest = i->warning && str_starts(i->text, text) ? i->text + strlen(text) : NULL;
+        if (!rest || (*rest && !str_eq(rest, note))) continue;
+        if (!*rest && at && (at->line != i->line || at->column != i->column))
+            i->text = cf_printf(c, "%s%s", text, note);
+        return true;
+    }
+    return false;
+}
+
 static void add(struct compose_project *c, const struct cf_node *at, bool warning, const char *kind,
                 char *text) {
     if (!warning) c->n_errors++;
@@ -83,7 +96,7 @@ void cf_warn(struct compose_project *c, const struct cf_node *at, const char *ki
     va_start(ap, fmt);
     char *text = vtext(c, fmt, ap);
     va_end(ap);
-    add(c, at, true, kind, text);
+    if (!str_eq(kind, "ignored") || !merge_repeat(c, at, text)) add(c, at, true, kind, text);
 }
 
 void cf_issue_at(struct compose_project *c, uint32_t file, uint32_t line, uint32_t column,

@@ -7,12 +7,13 @@
 
 enum { KEY_PATH = 256 };
 
-enum section { DIFFERENT, REFUSED, NO_EFFECT, OWN, NOWHERE };
+enum section { DIFFERENT, REFUSED, NO_EFFECT, QUIET, OWN, NOWHERE };
 
 static const char *const headings[] = {
     [DIFFERENT] = "## Different\n\n| key | how |",
     [REFUSED] = "## Refused\n\n| key | why |",
     [NO_EFFECT] = "## Without effect, with a warning\n\n| key | why |",
+    [QUIET] = "## Not needed, and ignored\n\n| key | why |",
     [OWN] = "## Orlop's own keys\n\n| key of a service | means |",
 };
 
@@ -27,6 +28,7 @@ static void walk_table(struct walk *w, const struct cf_table *t, const char *pat
 static enum section section_of(const struct cf_key *k, const char *path) {
     if (!k->why || k->flags & CF_ALL_WORDS) return NOWHERE;
     if (strstr(path, "x-orlop")) return OWN;
+    if (k->flags & CF_QUIET) return QUIET;
     return k->use == CF_REFUSES ? REFUSED : k->use == CF_WARNS ? NO_EFFECT : DIFFERENT;
 }
 

@@ -75,13 +75,6 @@ struct cf_node *cf_load_source(struct compose_project *c, struct cf_source *s) {
     return model;
 }
 
-static void warn_obsolete(struct compose_project *c, const struct cf_node *raw) {
-    const struct cf_node *version = cf_get(raw, "version");
-    size_t mark = cf_enter(c, "version");
-    if (version) cf_warn(c, version, "obsolete", "`version` is obsolete and has no effect");
-    cf_leave(c, mark);
-}
-
 /* The project's own files are read once, before its name is known, which one of them may give. */
 static struct cf_node *read_files(struct compose_project *c, const struct cf_node *paths) {
     struct cf_node *files = cf_new(c, CF_SEQ, NULL);
@@ -138,7 +131,6 @@ static void load(struct compose_project *c, void *arg) {
     if (c->variables) cf_list_variables(c);
     if (!raw || c->variables) return;
     if (c->n_errors) cf_drop_bad(raw);
-    warn_obsolete(c, raw);
     if (!cf_get(raw, "services")) cf_put(c, raw, "services", cf_new(c, CF_MAP, raw));
     add_contexts(c, cf_get(raw, "services"));
     struct cf_node *model = cf_canon_object(c, raw, &cf_root);

@@ -94,6 +94,11 @@ const char *compose_relative_bind(const struct compose_project *p, const char *s
     return cf_get_str(cf_get(p->relative_binds, service), target);
 }
 
+/* The short syntax files `:z` under `bind`, also for a volume. */
+static bool has_options(const struct cf_node *options) {
+    return options && options->n > (cf_get(options, "selinux") ? 1U : 0U);
+}
+
 static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *v) {
     static const struct {
         const char *type;
@@ -109,7 +114,7 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
         return;
     }
     for (size_t i = 0; i < array_len(kinds); i++)
-        if (i != k && cf_get(v, kinds[i].type))
+        if (i != k && has_options(cf_get(v, kinds[i].type)))
             cf_warn(m->c, cf_get(v, kinds[i].type), "ignored",
                     "a mount of type %s ignores %s options", type, kinds[i].type);
     Orlop__Mount *mount = new_mount(m, s, v, cf_get_str(v, "target"));

@@ -34,11 +34,21 @@ static char *apparmor_profile(struct cf_manifest *m, const struct cf_node *n, co
     return cf_m_text(m, name);
 }
 
+/* Containers get no SELinux label, which is what most of these options are for. */
+static void selinux_label(struct cf_manifest *m, const struct cf_node *n, const char *label) {
+    static const char *const unconfined[] = {"disable", "type:spc_t", "type:container_runtime_t",
+                                             "type:unconfined_t", NULL};
+    if (!cf_is_word(label, unconfined))
+        cf_warn(m->c, n, "ignored", "`label` has no effect: containers get no SELinux label");
+}
+
 static void security(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
+    static const char *const yes[] = {"true", "True", "TRUE", "t", "T", "1", NULL};
+    static const char *const no[] = {"false", "False", "FALSE", "f", "F", "0", NULL};
     const char *privileges = option(n->s, "no-new-privileges"), *seccomp = option(n->s, "seccomp"),
                *apparmor = option(n->s, "apparmor"), *label = option(n->s, "label"),
                *paths = option(n->s, "systempaths");
-    if (privileges && str_eq(privileges, "false"))
+    if (privileges && cf_is_word(privileges, no))
         s->new_privileges = true;
     else if (seccomp && str_eq(seccomp, "unconfined"))
         s->seccomp_unconfined = true;
@@ -50,8 +60,9 @@ static void security(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
         s->apparmor_unconfined = true;
     else if (apparmor)
         s->apparmor = apparmor_profile(m, n, apparmor);
-    else if (!(privileges && str_eq(privileges, "true")) && /* these are so anyway */
-             !seccomp && !(label && str_eq(label, "disable")))
+    else if (label)
+        selinux_label(m, n, label);
+    else if (!(privileges && cf_is_word(privileges, yes)) && !seccomp) /* these are the defaults */
         cf_refuse(m->c, n, "security option \"%.100s\" is not supported", n->s);
 }
 

@@ -21,7 +21,7 @@ static const struct cf_key i_option = {
 /* ---- ports, volumes, secrets and configs of a service ---- */
 
 static const struct cf_key port_keys[] = {
-    {"name", TEXT, WARNS("port names are only documentation")},
+    {"name", TEXT, HARMLESS("port names are only documentation")},
     {"mode", TEXT,
      ONLY("host needs `published`, and allows one container per node; others stay pending",
           "ingress", "host")},
@@ -31,7 +31,7 @@ static const struct cf_key port_keys[] = {
      .why = "with a range, each container gets a port that no service publishes, and waits if a "
             "host process uses it"},
     {"protocol", TEXT, ONLY("other protocols are not forwarded", "tcp", "udp")},
-    {"app_protocol", TEXT, WARNS("Orlop does not use this hint")},
+    {"app_protocol", TEXT, HARMLESS("Orlop does not use this hint")},
 };
 static const struct cf_table port_table = {KEYS(port_keys), .finish = cf_finish_port};
 static const struct cf_key i_port = {"", .type = &t_port, .table = &port_table};
@@ -41,7 +41,8 @@ static const struct cf_key bind_keys[] = {
      ALL("unknown value", "private", "rprivate", "slave", "rslave", "shared", "rshared")},
     {"create_host_path", FLAG, .flags = CF_KEEP, DOES},
     {"recursive", TEXT, .words = WORDS("enabled", "disabled", "writable", "readonly"), DOES},
-    {"selinux", TEXT, .words = WORDS("z", "Z"), WARNS("files are not relabelled")},
+    {"selinux", TEXT, .words = WORDS("z", "Z"),
+     HARMLESS("containers have no SELinux label, so files need none")},
 };
 static const struct cf_table bind_table = {KEYS(bind_keys)};
 static const struct cf_key mount_volume_keys[] = {
@@ -63,7 +64,7 @@ static const struct cf_key volume_keys[] = {
     {"source", TEXT, DOES},
     {"target", TEXT, DOES},
     {"read_only", FLAG, DOES},
-    {"consistency", TEXT, WARNS("it is a hint for other systems")},
+    {"consistency", TEXT, HARMLESS("it is a hint for other systems")},
     {"bind", OBJECT(bind_table), DOES},
     {"volume", OBJECT(mount_volume_table), DOES},
     {"tmpfs", OBJECT(tmpfs_table), DOES},
@@ -482,7 +483,7 @@ static const struct cf_key service_keys[] = {
     {"security_opt", LIST, .flags = CF_UNIQUE,
      PARTLY("no-new-privileges (default true); seccomp: unconfined or a file (system calls of "
             "other architectures are always denied); apparmor: unconfined or a profile loaded on "
-            "the node; systempaths=unconfined")},
+            "the node; systempaths=unconfined; label has no effect")},
     {"stop_grace_period", DURATION, DOES},
     {"stop_signal", TEXT, DOES, .fine = value_signal},
     {"storage_opt", OPTIONS,
@@ -539,7 +540,7 @@ static const struct cf_key network_keys[] = {
     {"internal", FLAG, DOES},
     {"enable_ipv4", FLAG, .flags = CF_KEEP, PARTLY("always on")},
     {"enable_ipv6", FLAG, .flags = CF_KEEP, DOES},
-    {"attachable", FLAG, WARNS("only containers are attached")},
+    {"attachable", FLAG, HARMLESS("containers can join any network")},
     {"labels", KEYVALUE, DOES},
 };
 static const struct cf_table network_table = {KEYS(network_keys), .finish = cf_finish_resource};
@@ -608,7 +609,7 @@ static const struct cf_key i_include = {"", .type = &t_text_object, .table = &in
 
 static const struct cf_key root_keys[] = {
     {"version", .type = &(const struct cf_type){K(CF_STR), .canon = cf_canon_none},
-     WARNS("it is obsolete")},
+     HARMLESS("it is obsolete")},
     {"name", TEXT, DOES},
     {"include", .type = &t_include, .item = &i_include, DOES},
     {"services", RESOURCES(cf_service), .flags = CF_NAMES | CF_KEEP, DOES, .fine = value_service},

@@ -48,6 +48,7 @@ enum {
     CF_NOT_EMPTY = 32,  /* list: empty strings are dropped */
     CF_NAMES = 64,      /* mapping: keys are names of services and resources */
     CF_ALL_WORDS = 128, /* `done` lists every value of the specification */
+    CF_QUIET = 256,     /* CF_WARNS without the warning: the app behaves as it does with Docker */
 };
 
 struct cf_key {

@@ -18,6 +18,7 @@
 #define ONLY(text, ...) PARTLY(text), .done = WORDS(__VA_ARGS__)
 #define ALL(...) ONLY(__VA_ARGS__), .flags = CF_ALL_WORDS
 #define WARNS(text) .use = CF_WARNS, .why = (text)
+#define HARMLESS(text) WARNS(text), .flags = CF_QUIET
 #define REFUSES(text) .use = CF_REFUSES, .why = (text)
 
 #define TEXT .type = &t_text

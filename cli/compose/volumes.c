@@ -35,6 +35,7 @@ static void option(struct compose_project *c, struct cf_node *o, const char *wor
                    const char **ret_ignored) {
     static const char *const modes[] = {"rprivate", "private", "rshared",
                                         "shared",   "rslave",  "slave"};
+    static const char *const hints[] = {"cached", "delegated", "consistent", NULL}; /* for macOS */
     if (str_eq(word, "ro") || str_eq(word, "rw")) {
         cf_put(c, o, "read_only", cf_new_bool(c, str_eq(word, "ro"), o));
         return;
@@ -52,7 +53,7 @@ static void option(struct compose_project *c, struct cf_node *o, const char *wor
             cf_put(c, child(c, o, "bind"), "propagation", cf_new_str(c, word, o));
             return;
         }
-    *ret_ignored = word;
+    if (!cf_is_word(word, hints)) *ret_ignored = word;
 }
 
 static void options(struct compose_project *c, struct cf_node *o, const char *list,

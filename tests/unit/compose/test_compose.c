@@ -174,6 +174,7 @@ static const struct test_case cases[] = {
     {"app-wordpress", .manifest = true},
     {"app-monitoring", .manifest = true},
     {.name = "syntax"},
+    {"quiet", .manifest = true},
     {"habits", .manifest = true},
     {"habits", .manifest = true, .permissive = true},
     {.name = "unset", .manifest = true},

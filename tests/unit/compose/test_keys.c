@@ -214,8 +214,7 @@ static struct cf_node *some_value(struct compose_project *c, const struct cf_key
 
 static void add_refused(struct sample *s, struct cf_node *map, const struct cf_key *k,
                         const char *path) {
-    bool is_version = str_eq(k->name, "version");
-    const char *kind = is_version ? "obsolete" : k->use == CF_WARNS ? "ignored" : "unsupported";
+    const char *kind = k->use == CF_WARNS ? "ignored" : "unsupported";
     struct rows *rows = k->use == CF_WARNS ? &warned : &refused;
     for (unsigned nth = 0; !has(rows, k); nth++) {
         struct cf_node *v = some_value(s->c, k, nth);
@@ -347,7 +346,9 @@ static unsigned judge_row(const struct cf_key *k, const char *path) {
     if (does && !has(&changed, k)) missing = "taking it out of a sample changes nothing";
     if (k->use == CF_PARTLY && !has(&refused, k)) missing = "no value of it was seen refused";
     if (k->use == CF_REFUSES && !has(&refused, k)) missing = "it was not refused";
-    if (k->use == CF_WARNS && !has(&warned, k)) missing = "nothing was said of it";
+    bool quiet = k->flags & CF_QUIET;
+    if (k->use == CF_WARNS && has(&warned, k) == quiet)
+        missing = quiet ? "it caused a warning" : "nothing was said of it";
     if (missing) print_error("%s: %s\n", path, missing);
     return (missing != NULL) + (k->use == CF_REFUSES || k->use == CF_WARNS ? 0 : judge(k, path));
 }

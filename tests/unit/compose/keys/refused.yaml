@@ -9,7 +9,7 @@ services: {a: {image: x, logging: {options: {other: x}}}}
 ---
 services: {a: {image: x, storage_opt: {inodes: 5}}}
 ---
-services: {a: {image: x, security_opt: ["label=type:x"], sysctls: {kernel.hostname: x}, devices: [{source: vendor.com/gpu=0, target: /dev/x}], uts: host, hostname: x}}
+services: {a: {image: x, security_opt: ["mask=/proc/mine"], sysctls: {kernel.hostname: x}, devices: [{source: vendor.com/gpu=0, target: /dev/x}], uts: host, hostname: x}}
 ---
 services: {a: {image: x, volumes: [{type: cluster, source: x, target: /x}]}}
 ---

@@ -12,8 +12,8 @@ services:
       placement: {constraints: [node.role == manager]}
       update_config: {parallelism: 2, order: start-first, failure_action: rollback}
       rollback_config: {failure_action: rollback}
-    security_opt: ["no-new-privileges:true", "label=type:mine"]
-    volumes: [{type: cluster, source: x, target: /x}, "logs:/logs:cached"]
+    security_opt: ["no-new-privileges:true", "mask=/proc/mine"]
+    volumes: [{type: cluster, source: x, target: /x}, "logs:/logs:cachde"]
     ports: ["8000-8010:80", "53:53/sctp", "8080:80"]
     links: [other, "other:later"]
     volumes_from: ["container:x"]
