@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/prepare/apparmor.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "proto/model/tenant.h"
 #include "proto/platform/program.h"
 
+#define DOCKER_PROFILE "docker-default" /* means PROFILE, unless Docker has loaded it */
 #define PROFILE "orlop-default"
 
 enum { LIST_MAX = 4 << 20, PARSER_TIMEOUT_MS = 60000 };
@@ -40,11 +42,13 @@ static const char profile_text[] =
 enum profile_state { NO_APPARMOR, MISSING, LOADED };
 
 /* Not cached: aa-remove-unknown and aa-teardown unload the profile. */
-static enum profile_state profile_state(void) {
+static enum profile_state profile_state(const char *name) {
     auto_free char *list = NULL;
     if (fd_read_file(AT_FDCWD, "/sys/kernel/security/apparmor/profiles", LIST_MAX, &list, NULL) < 0)
         return NO_APPARMOR;
-    return str_starts(list, PROFILE " (") || strstr(list, "\n" PROFILE " (") ? LOADED : MISSING;
+    for (char *rest = list, *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (str_starts(line, name) && str_starts(line + strlen(name), " (")) return LOADED;
+    return MISSING;
 }
 
 static bool run_parser(void) {
@@ -65,14 +69,25 @@ void apparmor_load_default(void) {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static bool failed;
     pthread_mutex_lock(&lock);
-    if (!failed && profile_state() == MISSING) failed = !run_parser();
+    if (!failed && profile_state(PROFILE) == MISSING) failed = !run_parser();
     pthread_mutex_unlock(&lock);
 }
 
 char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
     static char name[] = PROFILE;
+    static char none[] = "";
+    if (str_eq(s->apparmor, DOCKER_PROFILE) && profile_state(DOCKER_PROFILE) != LOADED)
+        return profile_state(PROFILE) == LOADED ? name : none;
     /* The profiles of host processes accept signals and tracing only from unconfined peers. */
     bool exempt = s->privileged || str_eq(s->pid_mode, "host") || microvm_wanted(s) ||
                   (s->apparmor_unconfined && !tenant_of(app).set);
-    return *s->apparmor || exempt || profile_state() != LOADED ? s->apparmor : name;
+    return *s->apparmor || exempt || profile_state(PROFILE) != LOADED ? s->apparmor : name;
+}
+
+int apparmor_check(const char *name, struct err *err) {
+    if (!*name || str_eq(name, DOCKER_PROFILE)) return 0;
+    enum profile_state state = profile_state(name);
+    if (state == NO_APPARMOR) return err_say(err, -EOPNOTSUPP, "this node has no AppArmor");
+    if (state == LOADED || str_eq(name, PROFILE)) return 0; /* a start loads the default */
+    return err_say(err, -ENOENT, "this node has not loaded the profile %s", name);
 }

@@ -5,11 +5,14 @@
 #define ORLOP_AGENT_PREPARE_APPARMOR_H
 
 #include "manifest.pb-c.h"
+#include "proto/base/err.h"
 
 /* Loads the profile if AppArmor is on and lacks it; blocks. After a failure, which is logged, containers start
  * without it. */
 void apparmor_load_default(void);
 /* The profile for the processes of APP's service S; "": none. Borrowed from S, or static. */
 char *apparmor_profile_of(const char *app, const Orlop__Service *s);
+/* Fails if a container that asks for the profile NAME would not start. */
+must_use int apparmor_check(const char *name, struct err *err);
 
 #endif

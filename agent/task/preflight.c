@@ -59,7 +59,9 @@ static void try_next_mount(void *ctx) {
         const Orlop__Service *s = p->request->services[p->service];
         if (p->errors[p->service].code || p->mount == s->n_mounts) continue;
         const Orlop__Mount *m = s->mounts[p->mount++];
-        p->may_be_missing = m->create_host_path;
+        /* Nobody can create a directory in procfs or sysfs. Other file systems are mounted in /sys/fs. */
+        p->may_be_missing = m->create_host_path && !str_starts(m->source, "/proc/") &&
+                            (!str_starts(m->source, "/sys/") || str_starts(m->source, "/sys/fs/"));
         p->trial = (struct prepared_mount){.name = m->source,
                                            .how = {.type = "",
                                                    .source = m->source,

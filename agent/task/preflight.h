@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Serves NODE_PREFLIGHT for dry runs: checks ports, subnets, devices, sysctls and host paths as a start would, and
+/* Serves NODE_PREFLIGHT for dry runs: checks ports, subnets, devices, sysctls, limits, security options and host paths as a start would, and
  * changes nothing. Event loop only. */
 #ifndef ORLOP_AGENT_TASK_PREFLIGHT_H
 #define ORLOP_AGENT_TASK_PREFLIGHT_H

@@ -8,12 +8,18 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
+#include "agent/prepare/apparmor.h"
+#include "agent/prepare/confine.h"
 #include "agent/prepare/devices.h"
 #include "agent/prepare/resources.h"
 #include "proto/base/fd.h"
 #include "proto/base/sysctl.h"
 #include "proto/model/ipv6.h"
+#include "proto/platform/os_names.h"
+#include "proto/platform/program.h"
 #include "runtime/net/iproute.h"
 #include "runtime/net/ipv6_routes.h"
 
@@ -81,6 +87,33 @@ static int check_devices(char *app, Orlop__Service *s, struct err *err) {
     return r;
 }
 
+static int check_confinement(const char *app, const Orlop__Service *s, struct err *err) {
+    uint64_t capabilities;
+    auto_fd int filter = -1;
+    int r = confine_caps(s, &capabilities, err);
+    if (r == 0 && s->seccomp_profile) r = confine_filter(app, s, capabilities, &filter, err);
+    return r < 0 ? r : apparmor_check(s->apparmor, err);
+}
+
+/* Whether a limit can be raised depends on capabilities, the user namespace and fs.nr_open, so a child process tries it. */
+static int check_ulimit(const Orlop__Ulimit *u, bool for_tenant, struct err *err) {
+    const struct rlimit wanted = {u->hard, u->hard};
+    struct rlimit own;
+    int number = os_rlimit(u->name, err);
+    if (number < 0) return number;
+    const __rlimit_resource_t resource = (__rlimit_resource_t) number;
+    if (resource == RLIMIT_NPROC && for_tenant) return 0; /* it becomes a cgroup limit */
+    if (getrlimit(resource, &own) < 0) return err_set(err, -errno, "ulimit %s", u->name);
+    if (u->hard <= own.rlim_max) return 0;
+    pid_t pid = fork();
+    if (pid < 0) return err_set(err, -errno, "cannot check the ulimits");
+    if (pid == 0) _exit(setrlimit(resource, &wanted) < 0);
+    if (program_wait(pid) == 0) return 0;
+    return err_say(err, -EPERM, "cannot set %s to %lld:%lld (the node's own limit is %llu)",
+                   u->name, (long long) u->soft, (long long) u->hard,
+                   (unsigned long long) own.rlim_max);
+}
+
 /* --- sysctls --- */
 
 static int try_sysctl(const Orlop__KeyValue *sysctl, struct err *err) {
@@ -140,5 +173,8 @@ int preflight_host_check(const Orlop__PreflightRequest *q, Orlop__Service *s,
             if (str_eq(s->networks[i]->network, q->networks[k]->key))
                 r = check_subnet(q->networks[k], err);
     if (r == 0) r = check_devices(q->app, s, err);
+    if (r == 0) r = check_confinement(q->app, s, err);
+    for (size_t i = 0; r == 0 && i < s->n_ulimits; i++)
+        r = check_ulimit(s->ulimits[i], tenant_of(q->app).set, err);
     return r < 0 ? r : check_sysctls(s, err);
 }

@@ -111,6 +111,8 @@ int rootfs__pivot(struct child *c, struct err *err);
 int mounts__apply(struct child *c, struct err *err);
 int mounts__workdir(struct child *c, struct err *err);
 int mounts__set_nodev(const struct child *c, int mount, struct err *err); /* with guard_proc */
+/* Whether FD is in the container's own /proc, /sys or /dev/pts. */
+bool mounts__is_kernel_fs(const struct child *c, int fd);
 /* Checks that TARGET (NAME in the spec) is an allowed mount point. */
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err);
 

@@ -14,6 +14,7 @@
 #include "mounts.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/platform/sys.h"
 
 enum { CPUS_MAX = 8192 };
@@ -59,6 +60,8 @@ static int cover(const struct child *c, int *empty, int target, struct err *err)
 static int mask(const struct child *c, int *empty, int target, const char *path, struct err *err) {
     if (target == -ENOENT) return 0;
     auto_fd int fd = target;
+    /* On a shared mount of the host's /sys, a mask would propagate to the host. */
+    if (fd >= 0 && str_starts(path, "sys/") && !mounts__is_kernel_fs(c, fd)) return 0;
     int r = fd < 0 ? err_set(err, fd, "cannot open it") : cover(c, empty, fd, err);
     return r < 0 ? err_wrap(err, r, "cannot mask %s", path) : 0;
 }

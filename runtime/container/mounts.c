@@ -5,10 +5,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <linux/mount.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "child.h"
@@ -198,16 +200,31 @@ int mounts__set_nodev(const struct child *c, int mount, struct err *err) {
 
 /* --- the spec's list --- */
 
+bool mounts__is_kernel_fs(const struct child *c, int fd) {
+    uint64_t id = mounts__id(fd);
+    for (size_t i = 0; i < c->n_kernels; i++)
+        if (c->kernels[i] == id) return true;
+    return false;
+}
+
+/* Monitoring agents mount the host's /sys, or parts of it. The spec must name /sys itself, so that no symlink in an image can
+ * redirect a mount there. */
+static bool may_cover_sys(const struct child *c, const Orlop__SandboxMount *m, int target) {
+    struct statfs fs;
+    return !c->spec->guard_proc && m->kind == ORLOP__SANDBOX_MOUNT__KIND__DETACHED &&
+           (str_eq(m->target, "/sys") || str_starts(m->target, "/sys/")) &&
+           mounts__is_kernel_fs(c, target) && fstatfs(target, &fs) == 0 &&
+           fs.f_type != PROC_SUPER_MAGIC && fs.f_type != DEVPTS_SUPER_MAGIC;
+}
+
 /* Whatever way the target was written or linked: what counts is where it ended. The host's own /proc
  * below a folder of it is a folder like any other. */
 int mounts__check_target(const struct child *c, int target, const char *name, struct err *err) {
     struct stat here, root;
     if (fstat(target, &here) < 0 || fstat(c->root, &root) < 0)
         return err_set(err, -errno, "cannot stat %s", name);
-    uint64_t id = mounts__id(target);
-    for (size_t i = 0; i < c->n_kernels; i++)
-        if (c->kernels[i] == id)
-            return err_say(err, -EPERM, "cannot mount on %s: it is a kernel file system", name);
+    if (mounts__is_kernel_fs(c, target))
+        return err_say(err, -EPERM, "cannot mount on %s: it is a kernel file system", name);
     if (here.st_dev == root.st_dev && here.st_ino == root.st_ino)
         return err_say(err, -EPERM, "cannot mount on the container's root");
     return 0;
@@ -241,7 +258,7 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     if (m->target[0] != '/') return err_say(err, -EINVAL, "target %s is not absolute", m->target);
     auto_fd int target = mounts__open_or_make(c->root, m->target, m->file, err);
     if (target < 0) return target;
-    int r = mounts__check_target(c, target, m->target, err);
+    int r = may_cover_sys(c, m, target) ? 0 : mounts__check_target(c, target, m->target, err);
     if (r < 0) return r;
     auto_fd int tmpfs = -1;
     int source = m->kind == ORLOP__SANDBOX_MOUNT__KIND__DETACHED

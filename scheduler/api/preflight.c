@@ -2,6 +2,7 @@
 #include "preflight.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "bus.pb-c.h"
 #include "describe.h"
@@ -120,6 +121,45 @@ static void on_done(void *ctx, const struct node_call *call, const struct err *e
     if (--n->of->pending == 0) finish(n->of);
 }
 
+/* --- findings that are the same on every node --- */
+
+static bool is_within(const char *path, const char *dir) {
+    return str_starts(path, dir) && strchr("/", path[strlen(dir)]);
+}
+
+/* The rule of runtime/container/mounts.c, except for symlinks in the image. */
+static bool covers_kernel_fs(const Orlop__Service *s, const Orlop__Mount *m, bool of_tenant) {
+    bool sys_allowed = m->kind != ORLOP__MOUNT__KIND__TMPFS && (!of_tenant || microvm_wanted(s));
+    bool covers = is_within(m->target, "/proc") || is_within(m->target, "/dev/pts") ||
+                  (is_within(m->target, "/sys") && !sys_allowed);
+    for (size_t i = 0; covers && i < s->n_mounts; i++)
+        if (s->mounts[i] != m && is_within(m->target, s->mounts[i]->target)) return false;
+    return covers;
+}
+
+/* C is the first container of its service that starts. */
+static void check_mount_targets(struct preflight *p, const struct spec *spec,
+                                Orlop__DryRunChange *c) {
+    const Orlop__Service *s = spec_find(spec, c->service)->def;
+    struct err finding;
+    for (size_t i = 0; !*c->error && i < s->n_mounts; i++) {
+        if (!covers_kernel_fs(s, s->mounts[i], *spec->app->tenant)) continue;
+        (void) err_say(
+            &finding, -EPERM,
+            "cannot mount on %s: it is a kernel file system; choose a target below /host",
+            s->mounts[i]->target);
+        c->error = keep_text(p, finding.text);
+    }
+}
+
+static void note_unread_labels(struct preflight *p, const Orlop__Service *s,
+                               Orlop__DryRunChange *c) {
+    if (!*s->unread_labels) return;
+    auto_free char *note = mem_printf("%s%sits Traefik labels get no route: %s", c->text,
+                                      *c->text ? "; " : "", s->unread_labels);
+    if (note) c->text = keep_text(p, note);
+}
+
 /* --- requests --- */
 
 static char *volume_option(const Orlop__Volume *v, const char *key) {
@@ -152,7 +192,14 @@ static Orlop__Service *reduce(const struct spec *spec, const Orlop__Service *fro
     s->ports = from->ports, s->n_ports = from->n_ports;
     s->networks = from->networks, s->n_networks = from->n_networks;
     s->devices = from->devices, s->n_devices = from->n_devices;
-    if (!microvm_wanted(from)) s->sysctls = from->sysctls, s->n_sysctls = from->n_sysctls;
+    if (!microvm_wanted(from)) {
+        s->sysctls = from->sysctls, s->n_sysctls = from->n_sysctls;
+        s->ulimits = from->ulimits, s->n_ulimits = from->n_ulimits;
+        s->cap_add = from->cap_add, s->n_cap_add = from->n_cap_add;
+        s->cap_drop = from->cap_drop, s->n_cap_drop = from->n_cap_drop;
+        s->seccomp_profile = from->seccomp_profile;
+        s->apparmor = from->apparmor;
+    }
     s->mounts = list;
     for (size_t i = 0; i < from->n_mounts; i++) {
         mounts[i] = *from->mounts[i];
@@ -258,6 +305,8 @@ static void choose_checks(struct preflight *p, const struct state *after, const 
         const Orlop__DryRunChange *c = p->plan->changes[i];
         if (!starts(c) || str_eq(c->service, previous) || !spec_find(spec, c->service)) continue;
         previous = c->service;
+        check_mount_targets(p, spec, p->plan->changes[i]);
+        note_unread_labels(p, spec_find(spec, c->service)->def, p->plan->changes[i]);
         add_publishers(p, after, spec_find(spec, c->service)->def);
     }
 }

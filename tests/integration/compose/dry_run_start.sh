@@ -1,5 +1,6 @@
 #!/bin/bash
 # `up --dry-run` reports what the node would refuse, as the start itself does, and changes nothing.
+[ -n "${LACKS_WAKE_ALARM-}" ] || [ "$UID" != 0 ] || LACKS_WAKE_ALARM=1 exec setpriv --bounding-set -wake_alarm --inh-caps -wake_alarm "$0" "$@"
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
 # First, because a new address makes the agent reconnect.
@@ -43,6 +44,12 @@ refused "Not a directory" "volumes: ['./file/below:/x']"
 refused "missing.*No such file" "volumes: ['vol:/x']" "volumes: {vol: {driver_opts: {type: none, o: bind, device: $PWD/missing}}}"
 refused "sysctl net.ipv4.missing" "sysctls: {net.ipv4.missing: 1}"
 refused "rejected the value many" "sysctls: {net.core.somaxconn: many}"
+refused "cannot set nofile to 4000000000" "ulimits: {nofile: 4000000000}"
+refused "capability WAKE_ALARM is not available" "cap_add: [WAKE_ALARM]"
+refused "this node has (no AppArmor|not loaded the profile missing)" "security_opt: [apparmor=missing]"
+refused "cannot mount on /proc: it is a kernel" "volumes: ['/proc:/proc:ro']"
+refused "cannot mount on /sys/kernel: it is a kernel" "tmpfs: [/sys/kernel]"
+refused "/sys/missing" "volumes: ['/sys/missing:/x:ro']"
 refused "network p_default: .*lan" "" "networks: {default: {ipam: {config: [{subnet: 192.0.2.0/25}]}}}"
 ip address add 2001:db8::1/64 dev lan nodad || fail "cannot add an IPv6 address"
 refused "2001:db8::/64 is taken" "" "networks: {default: {enable_ipv6: true, ipam: {config: [{subnet: '2001:db8::/64'}]}}}"
@@ -70,3 +77,15 @@ expect_code 0 orlop up
 service "$fine, ports: ['53:53/tcp', '127.0.0.1:8080:80']" "$subnet"
 dry_run 0
 expect_match "the plan" "Recreated" "$out"
+
+# What monitoring agents ask for.
+service "volumes: ['/sys:/sys:ro', '/sys/fs/cgroup:/sys/fs/cgroup:ro', '/proc:/host/proc:ro'], cap_add: [SYS_PTRACE], ulimits: {nofile: 512},
+  security_opt: ['apparmor:docker-default', 'label:type:spc_t', 'no-new-privileges=True']" "$subnet"
+dry_run 0
+expect_code 0 orlop up
+expect "the host's /sys" "$(stat -c %d /sys /sys/fs/cgroup)" "$(orlop exec -T a stat -c %d /sys /sys/fs/cgroup)"
+
+expect_code 0 orlop network create proxy
+service "networks: [proxy], labels: [traefik.enable=true]" "networks: {proxy: {external: true}}"
+dry_run 0
+expect_match "the plan" "its Traefik labels get no route: a Traefik on its external network" "$out"

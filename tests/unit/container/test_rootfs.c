@@ -320,6 +320,26 @@ static void test_spawn_mounts_on_the_hosts_proc_are_like_others(void **state) {
     assert_string_equal(res.out, "Linux\n/host/sys/kernel\n");
 }
 
+static void test_spawn_binds_on_sys_only_by_name(void **state) {
+    (void) state;
+    need_rig();
+    struct {
+        char target[24];
+        bool allowed;
+    } cases[] = {{"/sys", true},          {"/sys/kernel", true},      {"/link", false},
+                 {"/sys/../proc", false}, {"/sys/../dev/pts", false}, {"/sys/..", false}};
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct rig_spec s;
+        Orlop__SandboxMount m, *list[1];
+        rig_spec_init(&rig, &s, SH("test ! -e /sys/kernel/mm && echo covered"));
+        assert_int_equal(symlinkat("/sys", s.fds[0], "link"), 0);
+        rig_mount(&s, &m, list, cases[i].target, mounts__new_fs("tmpfs", NULL, 0, NULL));
+        run(&s);
+        assert_string_equal(res.out, cases[i].allowed ? "covered\n" : "");
+        if (!cases[i].allowed) assert_has(res.text, "cannot mount on");
+    }
+}
+
 static void test_spawn_targets_cannot_leave_the_root_r8(void **state) {
     (void) state;
     need_rig();
@@ -420,6 +440,7 @@ int main(void) {
         cmocka_unit_test(test_made_targets_keep_to_quotas),
         cmocka_unit_test(test_spawn_mounts_on_kernel_places_are_refused_r5),
         cmocka_unit_test(test_spawn_mounts_on_the_hosts_proc_are_like_others),
+        cmocka_unit_test(test_spawn_binds_on_sys_only_by_name),
         cmocka_unit_test(test_spawn_targets_cannot_leave_the_root_r8),
         cmocka_unit_test(test_spawn_races_on_a_volume_stay_inside_r7),
     };
