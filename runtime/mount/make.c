@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -53,11 +56,23 @@ static int ensure_bind_source(const struct mount_how *how, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot make %s for a bind mount", how->source) : 0;
 }
 
+/* /proc/mounts, /proc/net and /etc/mtab resolve through /proc/self, which disappears when this process exits. The host's
+ * view is that of PID 1. Returns SOURCE or BUFFER. */
+static const char *without_proc_self(const char *source, char buffer[static PATH_MAX]) {
+    char real[PATH_MAX], self[PATH_MAX];
+    if (!realpath(source, real) || !realpath("/proc/self", self) || !str_starts(real, self) ||
+        real[strlen(self)] != '/')
+        return source;
+    snprintf(buffer, PATH_MAX, "/proc/1%s", real + strlen(self));
+    return buffer;
+}
+
 int mount_make(const struct mount_how *how, int root, bool *ret_file, struct err *err) {
     *ret_file = false;
     if (*how->type)
         return prepare_filesystem(how->type, how->source, how->options, how->read_only, err);
-    struct prepare_bind bind = {.source = how->source,
+    char path[PATH_MAX];
+    struct prepare_bind bind = {.source = without_proc_self(how->source, path),
                                 .subpath = how->subpath,
                                 .recursive = how->recursive,
                                 .writable_below = how->writable_below,

@@ -79,11 +79,13 @@ dry_run 0
 expect_match "the plan" "Recreated" "$out"
 
 # What monitoring agents ask for.
-service "volumes: ['/sys:/sys:ro', '/sys/fs/cgroup:/sys/fs/cgroup:ro', '/proc:/host/proc:ro'], cap_add: [SYS_PTRACE], ulimits: {nofile: 512},
+service "volumes: ['/sys:/sys:ro', '/sys/fs/cgroup:/sys/fs/cgroup:ro', '/proc:/host/proc:ro', '/proc/mounts:/host/mounts:ro'],
+  cap_add: [SYS_PTRACE], ulimits: {nofile: 512},
   security_opt: ['apparmor:docker-default', 'label:type:spc_t', 'no-new-privileges=True']" "$subnet"
 dry_run 0
 expect_code 0 orlop up
 expect "the host's /sys" "$(stat -c %d /sys /sys/fs/cgroup)" "$(orlop exec -T a stat -c %d /sys /sys/fs/cgroup)"
+expect "the host's root mount" "$(grep ' / ' /proc/1/mounts)" "$(orlop exec -T a grep ' / ' /host/mounts)"
 
 expect_code 0 orlop network create proxy
 service "networks: [proxy], labels: [traefik.enable=true]" "networks: {proxy: {external: true}}"
