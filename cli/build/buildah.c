@@ -162,7 +162,7 @@ char *buildah_missing_image(const char *line) {
     return NULL;
 }
 
-/* Of a file that COPY lacks Buildah names the view, which is nobody's folder. */
+/* For a missing source of COPY, Buildah names an internal directory. */
 char *buildah_error(const char *line) {
     static const char under[] = "checking on sources under",
                       lacks[] = "copier: stat: ", end[] = ": no such file or directory";
@@ -179,9 +179,10 @@ char *buildah_error(const char *line) {
             mem_printf("%s; if the name has brackets, copy its directory without a wildcard", s));
     if (strstr(s, "could not find \"netavark\""))
         return need(mem_strdup("Buildah needs netavark: install the package netavark"));
-    if (!name || !view || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)
+    if (!name || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)
         return need(mem_strdup(s));
     name += sizeof lacks - 1;
-    return need(mem_printf("%.*s%.*s " DOCKERFILE_MISSING, (int) (from - s), s,
-                           (int) (strlen(name) - (sizeof end - 1)), name));
+    return need(mem_printf("%.*s%.*s %s", (int) (from - s), s,
+                           (int) (strlen(name) - (sizeof end - 1)), name,
+                           view ? DOCKERFILE_MISSING : "does not exist in the source"));
 }

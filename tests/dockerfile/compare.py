@@ -99,9 +99,9 @@ def check(builder, cases):
     for name, (options, text) in cases.items():
         lines, output = builder.build(name, options, text.split("--- equivalent\n")[0])
         found = [line for line in difflib.ndiff(recorded[name][1].splitlines(), lines) if line[0] in "+-"]
-        refusal = re.search(r"Dockerfile:\d+:.*", output) if found and lines == FAILS else None
+        refusal = re.search(r"Dockerfile:\d+:\d+:.*", output) if found and lines == FAILS else None
         if found and lines == FAILS:
-            found = [refusal[0]] if refusal else FAILS
+            found = [refusal[0]] if refusal else [f"fails in line {n}" for n in re.findall(r"Dockerfile:(\d+): ", output)] or FAILS
         versions, entry = listed.get(name, ("", ""))
         expected = [line for line in entry.splitlines() if not line.startswith("#")] if not versions or version in versions.split() else []
         counts["wrong" if found != expected else "refused" if refusal else "listed" if found else "same"] += 1

@@ -89,6 +89,9 @@ expect_match "the step before" "Using cache" "$out"
 expect "what is left of builds" "cache lock made tmp" "$(echo $(ls "$ORLOP_STATE_DIR/build"))"
 expect_code 0 orlop -f killed.yaml build
 
+expect_code 1 orlop build -t missing --network none -f - other <<<$'FROM busybox\nENV A=b\nCOPY --from=busybox /none /'
+expect_match "Buildah's error" ':3: COPY --from=busybox /none /: "/none" does not exist in the source' "$out"
+
 # A step gets nothing of this machine: no cgroup to write to or to mount, no folder by a link, or by what an image has others do.
 mkdir outside linked && echo ours >outside/file && ln -s "$test_dir/outside" linked/link
 folder() { orlop build -t "$1" --network none -f - linked <<<"$2"; }
