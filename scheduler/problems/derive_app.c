@@ -8,6 +8,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
@@ -153,6 +154,12 @@ static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *s
         f.kind = PROBLEM_ROLLOUT_FAILED;
         problem_report(x->to, f, "%s", st->update_text);
         return;
+    }
+    const char *reason = app_history_revert_reason(svc);
+    if (reason) {
+        struct finding reverted = finding_of(x, PROBLEM_ROLLOUT_FAILED);
+        reverted.remedy = "deploy a fix, or the previous Compose file, with `orlop up`";
+        problem_report(x->to, reverted, "its whole release was reverted: %s", reason);
     }
     if (update_is_blocked(svc)) {
         enum gate g = gate_check_with(x->gates, svc->app->state, svc, update_target(svc), &why);

@@ -133,6 +133,7 @@ static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *
 void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r) {
     const bool goes_back = app_history_cause(a, r) != SPEC_DEPLOY;
     void *value;
+    *a->spec->revert_reason = '\0'; /* the user has asked for what the revert deployed */
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         if (svc->acceptance.spec)

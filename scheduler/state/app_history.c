@@ -146,6 +146,17 @@ void app_history_record_revert(const struct service *svc, enum spec_cause cause,
     mark_update_failed(a, spec_find(a->history[0], svc->name));
 }
 
+const char *app_history_revert_reason(const struct service *svc) {
+    const struct app *a = svc->app;
+    const struct spec *rejected = *a->spec->revert_reason ? app_history_at(a, 1) : NULL;
+    for (size_t i = 0; rejected && i < rejected->app->n_services; i++) {
+        const struct spec_service *def = &rejected->services[i];
+        if (def->failed && !def->once && spec_find(a->spec, def->def->name))
+            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
+    }
+    return NULL;
+}
+
 int app_history_record_revision(struct app *a) {
     const struct state *s = a->state;
     if (s->rules < RULES_HISTORY) return 0;

@@ -27,6 +27,8 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
 struct spec *app_history_rollback_target(const struct app *a);
 /* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
 bool app_history_passes_over(const struct app *a, const struct spec *p);
+/* Why the whole release was reverted, until the next deployment. NULL for all but the first of its rejected services. */
+const char *app_history_revert_reason(const struct service *svc);
 
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
 struct spec *app_history_at(const struct app *a, size_t index);

@@ -62,6 +62,11 @@ expect_code 0 ask up
 await_serves good
 echo "== IPv6 is enabled"
 fails_and_rolls_back '{enable_ipv6: true}'
+reports_revert() { [[ $(ask status) == *"whole release was reverted"* ]]; }
+wait_until 60 reports_revert || fail "status does not report the revert: $(ask status)"
+release good '{}'
+expect_code 0 ask up
+wait_until 60 eval '! reports_revert' || fail "status still reports the revert"
 echo "== a network is added"
 fails_and_rolls_back '{}' '{added: {priority: 1}, default: {}}'
 
