@@ -13,6 +13,7 @@
 #include "cli/client/pools.h"
 #include "cli/client/token_create.h"
 #include "cli/core/args.h"
+#include "cli/linux/agent_restart.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -146,6 +147,7 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
     void *answer = NULL;
     q.address = (char *) (uintptr_t) address;
     q.given = given;
+    const pid_t agent = agent_restart_prepare(cli);
     int r = pools_set(c, pools);
     if (!r)
         r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
@@ -156,6 +158,7 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
                         "announced automatically\n");
     if (!r && !cluster->was_there && given) warn_if_not_local(address);
     if (!r && given) r = save_endpoint(cli, cluster, address);
+    if (!r) r = agent_restart_wait(cli, c, agent);
     if (!r) {
         puts(cluster->was_there ? "The cluster is already initialized."
                                 : "Cluster initialized. Existing apps keep running.");

@@ -15,6 +15,7 @@
 #include "cli/client/enroll.h"
 #include "cli/client/open.h"
 #include "cli/client/token_create.h"
+#include "cli/linux/agent_restart.h"
 #include "cli/linux/anchor.h"
 #include "cli/linux/ip_batch.h"
 #include "cli/linux/signals.h"
@@ -121,6 +122,7 @@ static int init_cluster(struct cli *cli, void *ctx) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     q.address = (char *) (uintptr_t) address_full(t->first, address);
+    const pid_t agent = agent_restart_prepare(cli);
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, &t->pools);
     if (!r)
@@ -128,7 +130,7 @@ static int init_cluster(struct cli *cli, void *ctx) {
                         &answer);
     if (!r) r = client_create_token(c, answer, &scheduler, t->scheduler);
     if (!r) r = client_create_token(c, answer, &node, t->node);
-    return r;
+    return r ? r : agent_restart_wait(cli, c, agent);
 }
 
 struct joining {

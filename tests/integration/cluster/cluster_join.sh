@@ -16,6 +16,7 @@ members() { on 1 orlop ca ls | awk 'NR > 1 {print $1 ":" $2}' | xargs; }
 
 says "run 'orlop init' first" 5 on 1 orlop token create
 join=$(on 1 orlop init | grep -m1 'orlop join') || fail "init"
+expect "sessions before init returns" 2 "$(grep -m2 -c ev=session.welcome "$test_dir/1/run/logs/agent.log")"
 token=${join##* }
 # The request arrives although its first two packets are lost.
 on 1 nft 'table ip lossy { chain in { type filter hook input priority 0; iifname eth0 tcp flags == syn numgen inc mod 1000 < 2 drop; }; }' || fail nft
