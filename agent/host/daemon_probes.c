@@ -3,25 +3,28 @@
  * connection. This needs no message, so it also works with a daemon of an older release. */
 #include "agent/host/daemon_probes.h"
 
+#include <signal.h>
 #include <sys/socket.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/platform/sys.h"
 #include "runtime/keeper/client.h"
 
 /* Probes are counted instead of time, so that a pause of the agent or of the machine is not blamed on a daemon. */
-enum { PROBE_INTERVAL_MS = 5000, PROBE_MISSES_MAX = 2 };
+enum { PROBE_INTERVAL_MS = 5000, MISSES_TO_REPORT = 2, MISSES_TO_RESTART = 6 };
 
 static const struct daemon_def {
-    const char *socket, *fault;
+    const char *socket, *lock, *fault;
     bool only_for_ports;
 } daemon_defs[] = {
-    {"keeper.sock",
+    {"keeper.sock", "keeper.lock",
      "its node's container monitor (orlop-keeper) does not respond, so writing logs can block the "
      "container",
      false},
-    {"proxy.sock",
+    {"proxy.sock", "proxy.lock",
      "its node's port proxy (orlop-proxy) does not respond, so loopback and IPv6 connections to "
      "published ports can fail",
      true},
@@ -32,6 +35,7 @@ struct daemon {
     const struct daemon_def *def;
     struct probe *pending;
     unsigned unanswered;
+    pid_t responder; /* of the last response */
     bool failed;
 };
 
@@ -74,6 +78,21 @@ static void end_probe(struct daemon *d) {
     if (probe) uv_close((uv_handle_t *) &probe->poll, free_probe);
 }
 
+static pid_t current_pid(const struct daemon *d) {
+    char path[PATHS_FULL_MAX];
+    return fd_lock_holder(paths_run(&d->owner->core->paths, d->def->lock, path));
+}
+
+/* The supervisor starts a new process. One that has never responded is spared: it may still be recovering its containers. */
+static void kill_hung_process(struct daemon *d) {
+    const pid_t pid = d->responder;
+    d->responder = 0;
+    auto_fd int fd = pid > 0 ? sys_pidfd_open(pid, 0) : -1;
+    if (fd < 0 || current_pid(d) != pid) return;
+    int r = sys_pidfd_send_signal(fd, SIGKILL);
+    log_warn("daemon.kill", "socket=%s pid=%d error=%d", d->def->socket, (int) pid, r);
+}
+
 /* An error means that the daemon has exited without accepting the connection. */
 static void on_response(uv_poll_t *poll, int status, int events) {
     struct daemon *d = poll->data;
@@ -81,6 +100,7 @@ static void on_response(uv_poll_t *poll, int status, int events) {
     end_probe(d);
     if (status < 0) return;
     d->unanswered = 0;
+    d->responder = current_pid(d);
     set_failed(d, false);
 }
 
@@ -108,7 +128,8 @@ static void on_timer(void *ctx) {
     for (size_t i = 0; i < array_len(p->daemons); i++) {
         struct daemon *d = &p->daemons[i];
         end_probe(d);
-        if (d->unanswered >= PROBE_MISSES_MAX) set_failed(d, true);
+        if (d->unanswered >= MISSES_TO_REPORT) set_failed(d, true);
+        if (d->unanswered >= MISSES_TO_RESTART) kill_hung_process(d);
         start_probe(d);
     }
 }
@@ -125,7 +146,7 @@ struct daemon_probes *daemon_probes_new(struct core *core,
     *p = (struct daemon_probes){.core = core, .changed = changed, .ctx = ctx};
     for (size_t i = 0; i < array_len(p->daemons); i++)
         p->daemons[i] = (struct daemon){.owner = p, .def = &daemon_defs[i]};
-    timer_repeat(&p->timer, core->loop, PROBE_INTERVAL_MS, PROBE_INTERVAL_MS, on_timer, p);
+    timer_repeat(&p->timer, core->loop, 0, PROBE_INTERVAL_MS, on_timer, p);
     return p;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Detects a container monitor (keeper) or port proxy that hangs or cannot start. Containers keep running then, but
- * their clients can fail. Event loop only. */
+ * their clients can fail, so a hung process is killed. Event loop only. */
 #ifndef ORLOP_AGENT_HOST_DAEMON_PROBES_H
 #define ORLOP_AGENT_HOST_DAEMON_PROBES_H
 

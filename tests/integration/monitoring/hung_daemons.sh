@@ -1,5 +1,6 @@
 #!/bin/bash
-# Clients fail while a node's port proxy or container monitor hangs. `why` and `status` report the affected services.
+# Clients fail while a node's port proxy or container monitor hangs. `why` and `status` report the affected services,
+# and the agent restarts the daemon.
 . "$(dirname "$0")/../../lib/node.sh"
 node_start
 import busybox
@@ -17,10 +18,12 @@ expect_code 0 orlop stop stopped
 problems() { nap 1 && orlop status --format json | jq -r '[.problems[] | "\(.code):\(.service)"] | sort | join(" ")'; }
 why() { nap 0.5 && orlop why "$@"; }
 
+# The new agent has never had a response from this process, and leaves it alone.
 case_port_proxy() {
     proxy=$(holder proxy)
     trap 'kill -CONT "$proxy"' EXIT
     kill -STOP "$proxy"
+    kill -KILL "$(holder agent)"
     eventually "^service.impaired:published$" problems
     expect_output 8 "port proxy .* does not respond" orlop status
     expect_absent "a service without ports" "does not respond" why internal
@@ -34,8 +37,9 @@ case_container_monitor() {
     kill -STOP "$keeper"
     eventually "container monitor .* does not respond" why internal
     expect_absent "a stopped service" "does not respond" why stopped
-    trap - EXIT
-    kill -KILL "$keeper"
     eventually '"healthy": *true' why --format json internal
+    trap - EXIT
+    [ "$(holder keeper)" != "$keeper" ] || fail "the container monitor was not restarted"
+    expect_code 0 orlop exec -T internal true
 }
 run_cases "$@"
