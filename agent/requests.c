@@ -12,6 +12,7 @@
 #include "agent/core/process.h"
 #include "agent/exec/exec.h"
 #include "agent/exec/port_forward.h"
+#include "agent/host/programs.h"
 #include "agent/images/images.h"
 #include "agent/logs/archive.h"
 #include "agent/logs/forward.h"
@@ -35,6 +36,7 @@
 #include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "data.pb-c.h"
+#include "programs.pb-c.h"
 #include "proto/base/fd.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
@@ -503,6 +505,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__NODE_PREFLIGHT:
         preflight_serve(&a->core, a->ports, a->places, s, body, len);
+        return;
+    case ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS:
+        programs_serve(&a->core, s, body, len);
         return;
     case ORLOP__METHOD__PORT_FORWARD:
         port_forward_open(&a->core, &a->port_forwards, s, body, len);

@@ -14,7 +14,8 @@ Usage: install.sh [OPTIONS] FILE|URL     install or upgrade; containers keep run
 
   --prefix DIR     default: /usr/local for root, otherwise ~/.local
   --sha256 HEX     the archive's checksum (default: from SHA256SUMS beside it)
-  --dependencies   install the distribution's packages for networking and builds
+  --dependencies   install the distribution's packages for builds, routes and backups
+  --microvm        also install QEMU, and the guest kernel from beside the archive
   --no-start       do not enable, start or restart the service
   --purge          also delete /var/lib/orlop, including all volumes
 
@@ -37,13 +38,14 @@ system_files='systemd/system/orlop.service systemd/system/orlop-drain.service sy
     systemd/networkd.conf.d/50-orlop.conf NetworkManager/conf.d/50-orlop.conf'
 
 parse_arguments() {
-    prefix='' source='' checksum='' remove='' purge='' dependencies='' start=1
+    prefix='' source='' checksum='' remove='' purge='' dependencies='' microvm='' start=1
     while [ $# -gt 0 ]; do
         case $1 in --prefix | --sha256) [ -n "${2-}" ] || fail 2 "$1 needs a value" ;; esac
         case $1 in
         --prefix) prefix=$2 && shift ;;
         --sha256) checksum=$2 && shift ;;
         --dependencies) dependencies=1 ;;
+        --microvm) dependencies=1 microvm=1 ;;
         --no-start) start= ;;
         --remove) remove=1 ;;
         --purge) purge=1 ;;
@@ -56,6 +58,7 @@ parse_arguments() {
     case $remove,$purge,$source in 1,, | 1,1, | ,,?*) ;; *) usage >&2 && exit 2 ;; esac
     if is_root; then : "${prefix:=/usr/local}"; else : "${prefix:=$HOME/.local}"; fi
     case $prefix in /?*) prefix=${prefix%/} ;; *) fail 2 "--prefix must be an absolute path other than /" ;; esac
+    case $microvm,$prefix in ,* | 1,/usr/local | 1,/usr) ;; *) fail 2 "--microvm needs the prefix /usr/local or /usr" ;; esac
     record=$prefix/share/orlop/installed work=$prefix/.orlop-install new=$prefix/.orlop-install/new
 }
 
@@ -86,21 +89,49 @@ fetch() { # FILE|URL DESTINATION
     esac
 }
 
+fetch_checksums() { # as lines "HEX NAME"
+    fetch "${location%"$name"}SHA256SUMS" "$work/raw" && { tr -d '*\r\357\273\277' <"$work/raw" && echo; } >"$work/sums"
+}
+
+verify() { # FILE NAME CHECKSUM
+    actual=$(sha256sum <"$1" | cut -d ' ' -f 1)
+    [ "$actual" = "$(echo "$3" | tr A-F a-f)" ] || fail 3 "wrong checksum: $2 has $actual, expected $3; nothing was installed"
+}
+
 fetch_and_verify() {
     location=${source%%\?*}
     name=${location##*/}
     case $checksum,$source in ,http://*) fail 3 "a checksum from an http:// URL cannot be trusted: use https:// or --sha256" ;; esac
+    case $microvm,$source in 1,http://*) fail 3 "the guest kernel's checksum from an http:// URL cannot be trusted: use https://" ;; esac
     fetch "$source" "$work/archive" || fail 1 "cannot read $name"
     if [ -z "$checksum" ]; then
-        fetch "${location%"$name"}SHA256SUMS" "$work/sums" || fail 3 "cannot verify $name: put SHA256SUMS beside it, or use --sha256"
-        checksum=$({ tr -d '\r\357\273\277' <"$work/sums" && echo; } | while read -r sum file; do
-            if [ "${file#\*}" = "$name" ]; then echo "$sum"; fi
-        done)
+        fetch_checksums || fail 3 "cannot verify $name: put SHA256SUMS beside it, or use --sha256"
+        checksum=$(while read -r sum file; do [ "$file" != "$name" ] || echo "$sum"; done <"$work/sums")
         [ -n "$checksum" ] || fail 3 "cannot verify $name: SHA256SUMS does not list it"
     fi
-    checksum=$(echo "$checksum" | tr A-F a-f)
-    actual=$(sha256sum <"$work/archive" | cut -d ' ' -f 1)
-    [ "$actual" = "$checksum" ] || fail 3 "wrong checksum: $name has $actual, expected $checksum; nothing was installed"
+    verify "$work/archive" "$name" "$checksum"
+    checksum=$actual
+}
+
+# The kernel joins the archive's files, so that it is recorded, replaced and removed with them.
+unpack_kernel() {
+    [ "$(uname -m)" = x86_64 ] || fail 4 "micro-VMs need an x86-64 host"
+    fetch_checksums || fail 3 "cannot verify the guest kernel: put SHA256SUMS beside $name"
+    line=$(grep -E ' orlop-kernel_[^ /]*_amd64\.tar\.gz$' "$work/sums") && [ "$(echo "$line" | wc -l)" = 1 ] ||
+        fail 3 "SHA256SUMS must list one guest kernel, orlop-kernel_VERSION_amd64.tar.gz"
+    fetch "${location%"$name"}${line##* }" "$work/kernel" || fail 1 "cannot read ${line##* }"
+    verify "$work/kernel" "${line##* }" "${line%% *}"
+    tar -xzof "$work/kernel" -C "$new" --strip-components=1 || fail 1 "cannot unpack ${line##* }"
+}
+
+keep_kernel() {
+    grep -sE '^\./(lib/orlop/|share/doc/orlop-)kernel/' "$record.files" >"$work/kept" || return 0
+    echo "keeping the installed guest kernel; --microvm upgrades it"
+    while read -r file; do
+        [ -e "$prefix/$file" ] || continue
+        mkdir -p "$new/${file%/*}"
+        cp -p "$prefix/$file" "$new/$file"
+    done <"$work/kept"
 }
 
 unpack() {
@@ -115,50 +146,71 @@ unpack() {
 
 # --- The host
 
-any_exists() {
-    for path; do [ ! -e "$path" ] || return 0; done
+has_any() { # NAME|PATH...
+    for file; do
+        case $file in /*) [ ! -e "$file" ] ;; *) ! has "$file" ;; esac || return 0
+    done
     return 1
 }
-has_libnftables() { any_exists /usr/lib*/libnftables.so.1 /usr/lib/*/libnftables.so.1 || ldconfig -p 2>/dev/null | grep -qF libnftables.so.1; }
+has_libnftables() { has_any /usr/lib*/libnftables.so.1 /usr/lib/*/libnftables.so.1 || ldconfig -p 2>/dev/null | grep -qF libnftables.so.1; }
 
-# Since 1.35, Buildah needs netavark even for the host's network, but Debian's package accepts the CNI plugins instead.
-# Distributions with an older Buildah may not have that package.
-lacks_netavark() {
-    ! any_exists /usr/lib*/podman/netavark /usr/local/lib*/podman/netavark || return 1
-    case $(buildah --version 2>/dev/null) in
-    "" | "buildah version 1."[12][0-9].* | "buildah version 1.3"[0-4].*) return 1 ;;
+is_wanted() { # PROGRAM that is missing
+    case $1 in
+    netavark) # Buildah needs it from 1.35. Distributions with an older one may not have the package.
+        case $(buildah --version 2>/dev/null) in "" | "buildah version 1."[12][0-9].* | "buildah version 1.3"[0-4].*) return 1 ;; esac
+        ;;
+    haproxy) # The package would restart an HAProxy that was installed elsewhere by hand.
+        ! has_any /etc/haproxy/haproxy.cfg /etc/systemd/system/haproxy.service
+        ;;
     esac
 }
 
-install_dependencies() {
-    set --
-    has_libnftables || set -- nftables
-    any_exists /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem || set -- "$@" ca-certificates
-    for program in kmod buildah crun slirp4netns git; do has $program || set -- "$@" $program; done
-    if ! has ip; then
-        if has dnf && ! has apt-get; then set -- "$@" iproute; else set -- "$@" iproute2; fi
-    fi
-    install_packages "$@"
-    if lacks_netavark; then install_packages netavark; fi
+missing_packages() {
+    sed '/^#/d; s/ *| */|/g' "$new/share/orlop/programs" | while IFS='|' read -r program _ group _ _ apt dnf zypper pacman _ files; do
+        case $group,$microvm in required,* | default,* | microvm,1) ;; *) continue ;; esac
+        # shellcheck disable=SC2086 # a list of patterns
+        if has_any $files || ! is_wanted "$program"; then continue; fi
+        case $manager in dnf) echo "$dnf" ;; zypper) echo "$zypper" ;; pacman) echo "$pacman" ;; *) echo "$apt" ;; esac
+    done
 }
 
 install_packages() {
     [ $# -gt 0 ] || return 0
     echo "installing packages: $*"
-    if has apt-get; then
+    case $manager in
+    apt-get)
         export DEBIAN_FRONTEND=noninteractive
         # dpkg first completes an installation that was interrupted.
         dpkg --configure -a || true
         apt-get -qq update && apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@"
-    elif has dnf; then
-        dnf -qy --setopt=strict=0 install "$@"
-    elif has zypper; then
-        zypper -qn install "$@"
-    elif has pacman; then
-        pacman -S --needed --noconfirm "$@"
-    else
-        fail 4 "no known package manager; install these packages yourself: $*"
-    fi </dev/null 9<&- || fail 1 "cannot install these packages: $*"
+        ;;
+    dnf) dnf -qy --setopt=strict=0 install "$@" ;;
+    zypper) zypper -qn install "$@" ;;
+    pacman) pacman -S --needed --noconfirm "$@" ;;
+    *) false ;;
+    esac </dev/null 9<&- && return
+    # A node without access to a mirror must still be able to upgrade.
+    if [ -e "$record.files" ]; then
+        echo "install.sh: warning: cannot install these packages: $*" >&2
+        return 1
+    fi
+    [ -n "$manager" ] || fail 4 "no known package manager; install these packages yourself: $*"
+    fail 1 "cannot install these packages: $*"
+}
+
+install_dependencies() {
+    [ -e "$new/share/orlop/programs" ] || { echo "install.sh: warning: $name lists no dependencies; its own install.sh knows them" >&2 && return; }
+    # zypper can come with an apt-get wrapper.
+    for manager in zypper apt-get dnf pacman ''; do ! has "$manager" || break; done
+    had_haproxy=$(command -v haproxy || true)
+    # The second pass knows the version of Buildah.
+    # shellcheck disable=SC2046 # a list of words
+    for _ in 1 2; do install_packages $(missing_packages) || break; done
+    # Orlop runs its own HAProxy processes, so the service that came with the package is not needed.
+    if [ -z "$had_haproxy" ] && has haproxy && has systemctl; then
+        systemctl --quiet disable haproxy.service || true
+        if systemd_runs; then systemctl stop haproxy.service || true; fi
+    fi
 }
 
 refuse_package() {
@@ -171,6 +223,7 @@ prepare_node() {
     is_root || fail 7 "installing a node needs root; the orlop-client archive does not"
     case $prefix in *[!A-Za-z0-9/._+-]*) fail 2 "a node's prefix may contain only letters, digits and /._+-" ;; esac
     refuse_package
+    if [ -n "$microvm" ]; then unpack_kernel; else keep_kernel; fi
     [ -z "$dependencies" ] || install_dependencies
     has_libnftables || fail 4 "libnftables.so.1 is missing: install the package nftables, or use --dependencies"
     sed -i "s|\([=: ]\)/usr/|\1$prefix/|g" "$new"/lib/systemd/system/*.service
@@ -229,10 +282,13 @@ install_orlop() {
     unpack
     if is_node "$new"; then
         prepare_node
+    elif [ -n "$microvm" ]; then
+        fail 2 "--microvm needs the full archive"
     elif is_node "$prefix"; then
         fail 1 "$prefix has a node's installation, which includes the client; use the full archive or another --prefix"
     fi
     version=$(release_field version) action=start
+    [ -z "$microvm" ] || action=restart # Orlop looks for QEMU only when it starts
     if [ "$(cat "$record.sha256" 2>/dev/null)" != "$checksum" ] || ! is_intact; then
         install_files
         action=restart
@@ -243,7 +299,7 @@ install_orlop() {
     fi
     echo "$checksum" >"$record.sha256"
     echo "Orlop $version is installed in $prefix"
-    case :$user_path: in *:"$prefix/bin":*) ;; *) echo "add $prefix/bin to your PATH" ;; esac
+    case :$user_path: in *:"$prefix/bin":*) ;; *) echo "add $prefix/bin to your PATH${SUDO_USER:+, and to secure_path in /etc/sudoers}" ;; esac
 }
 
 is_intact() {
@@ -281,8 +337,8 @@ remove_orlop() {
     rm -f "$record.sha256" "$prefix/bin/orlop"
     grep -vxF ./share/orlop/install.sh "$record.files" | delete_files
     rm -f "$record.files" "$prefix/share/orlop/install.sh"
-    for dir in lib libexec share share/doc; do
-        find "$prefix/$dir/orlop" -depth -type d -exec rmdir {} + 2>/dev/null || true # keeps files that others have added
+    for dir in lib/orlop libexec/orlop share/orlop share/doc/orlop share/doc/orlop-kernel; do
+        find "$prefix/$dir" -depth -type d -exec rmdir {} + 2>/dev/null || true # keeps files that others have added
     done
     echo "Orlop is removed from $prefix"
 }

@@ -12,6 +12,7 @@
 #include "scheduler/cluster/members.h"
 #include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
+#include "scheduler/fanout/fanout.h"
 #include "scheduler/listeners/http_port.h"
 #include "scheduler/session/agents.h"
 
@@ -23,6 +24,12 @@ static void answer_version(struct sched *s, struct bus_stream *stream,
     a.role = (char *) (uintptr_t) "scheduler";
     a.state_version = s->state.rules;
     bus_respond_pb(stream, &a.base);
+}
+
+static void forward_programs(struct sched *s, struct bus_stream *stream,
+                             const ProtobufCMessage *req) {
+    const Orlop__ProgramsRequest *q = (const void *) req;
+    forward_to_node(s, stream, q->node, ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, req);
 }
 
 static void open_session(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -75,6 +82,7 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__NODE_MODE, .entry = ORLOP__ENTRY__WHAT_NODE_MODE},
     {ORLOP__METHOD__NODE_LIST, .handler = api__node_list},
     {ORLOP__METHOD__NODE_INSPECT, .handler = api__node_inspect},
+    {ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, .handler = forward_programs},
     {ORLOP__METHOD__MEMBER_LIST, .handler = cluster_list},
     {ORLOP__METHOD__MEMBER_REMOVE, .handler = cluster_remove},
     {ORLOP__METHOD__CLUSTER_INIT, .handler = ca_init},

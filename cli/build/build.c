@@ -17,6 +17,7 @@
 #include "build_net.h"
 #include "build_sandbox.h"
 #include "builder.h"
+#include "cli/client/node_programs.h"
 #include "cli/images/files.h"
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
@@ -430,6 +431,7 @@ int build_local(struct cli *cli, struct client *c, const struct compose_build *w
                 bool print_digest) {
     static char digest[IMPORT_DIGEST_MAX];
     int r = build__image(cli, c, what, quiet, NULL, digest);
+    if (r) node_programs_warn(c, "", PROGRAMS_FOR_BUILDS);
     if (!r && print_digest) puts(digest);
     if (!r && !quiet) fprintf(stderr, "%s: built\n", what->image);
     return r;

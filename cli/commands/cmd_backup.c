@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/client/node_programs.h"
 #include "cli/client/open.h"
 #include "cli/commands/backup_commands.h"
 #include "cli/commands/backup_request.h"
@@ -167,6 +168,7 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
     if (!r) r = get_status(c, a, &status);
     if (r) return r;
     complete_retention(settings->retention, status->retention);
+    node_programs_warn_backups(c);
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
     if (!r) r = get_status(c, a, &status);
     if (r) return r;

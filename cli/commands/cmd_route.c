@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "cli/client/node_programs.h"
 #include "cli/client/open.h"
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
@@ -205,6 +206,7 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
                           &answer);
     if (!r) r = route_acme_confirm(c, q.wanted, a);
     if (!r) say_routing_losses(w, &was, q.wanted);
+    if (!r) node_programs_warn_routes(c, q.wanted);
     return r;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/client/context.h"
 #include "cli/client/enroll.h"
+#include "cli/client/node_programs.h"
 #include "cli/client/open.h"
 #include "cli/client/token_create.h"
 #include "cli/core/args.h"
@@ -28,6 +29,7 @@ static const struct usage usage = {
 struct add {
     const char *release, *role, *address;
     char context[CONTEXT_NAME_MAX];
+    bool microvm;
     bool selects; /* the context becomes the default */
     struct host host;
 };
@@ -65,11 +67,47 @@ static int choose_context(struct cli *cli, struct add *add, bool *ret_first) {
                     "' to join that one, or --context with a new name to start another");
 }
 
-static int install_if_missing(const struct add *add) {
+static int install_if_missing(struct add *add) {
     auto_release struct release_files release = {0};
-    if (add->host.packaged || *add->host.installed) return 0;
-    int r = host_load_release(&add->host, add->release, &release);
-    return r ? r : host_install(&add->host, &release);
+    struct host *h = &add->host;
+    if (h->packaged || (*h->installed && (h->microvm || !add->microvm))) return 0;
+    h->microvm |= add->microvm;
+    int r = host_load_release(h, add->release, &release);
+    if (!r && *h->installed && !str_eq(h->installed, release.archive.sha256))
+        return cli_fail(EXIT_FAILED,
+                        "%s has another release; name that one with --release, or run 'orlop node "
+                        "upgrade' first",
+                        host_label(h));
+    if (!r) r = host_install(h, &release);
+    if (!r) memcpy(h->installed, release.archive.sha256, sizeof h->installed);
+    return r;
+}
+
+static int check_microvm_host(const struct host *h) {
+    if (!str_eq(h->arch, "amd64"))
+        return cli_fail(EXIT_FAILED, "%s is %s, but micro-VMs need amd64", host_label(h), h->arch);
+    if (!h->packaged) return 0;
+    return cli_fail(
+        EXIT_FAILED,
+        "%s has Orlop as a package, so --microvm cannot add to it; see 'orlop help microvms'",
+        host_label(h));
+}
+
+/* A distribution may lack a package, or have too old a version. */
+static int warn_about_features(struct client *c, const struct add *add) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const char *name = add->host.identity.name;
+    const Orlop__NodeListAnswer *nodes;
+    node_programs_warn(c, name, "");
+    if (!add->microvm) return 0;
+    node_programs_warn(c, name, PROGRAMS_FOR_MICROVMS);
+    int r = membership_nodes(c, &a, &nodes);
+    const Orlop__NodeInfo *n = r ? NULL : membership_find(nodes, name);
+    if (!n || !n->inventory || *n->inventory->microvms) return r;
+    str_make_printable(n->inventory->no_microvms, "");
+    fprintf(stderr, "orlop: warning: node %s cannot run micro-VMs: %s\n", name,
+            n->inventory->no_microvms);
+    return 0;
 }
 
 /* A machine that has lost its disk must not replace the cluster that the context is for. */
@@ -144,7 +182,7 @@ static int join(struct client *c, struct add *add, const Orlop__Cluster *cluster
 }
 
 /* A join that was killed may have stored the certificate without restarting Orlop. */
-static int resume(struct client *c, const struct add *add, struct arena *a) {
+static int resume(struct client *c, struct add *add, struct arena *a) {
     const struct host *h = &add->host;
     const Orlop__NodeListAnswer *nodes;
     if (add->role && role_of_name(add->role) != h->identity.role)
@@ -184,9 +222,12 @@ static int run(struct cli *cli, struct add *add) {
     bool first = false;
     int r = choose_context(cli, add, &first);
     if (!r) r = host_probe(h);
+    if (!r && add->microvm) r = check_microvm_host(h);
     if (!r) r = first ? start_cluster(cli, add, &c) : extend_cluster(cli, add, &c);
+    if (!r && add->microvm) r = install_if_missing(add); /* for an existing node */
     if (!r) r = membership_await(c, h->identity.name, NULL, NODE_SETUP_TIMEOUT_S);
     if (!r) r = membership_remember(add->context, h);
+    if (!r) r = warn_about_features(c, add);
     if (r) return r;
     if (!h->has_systemd)
         fprintf(
@@ -208,6 +249,8 @@ int node_add(struct cli *cli, int argc, char **argv) {
                                 "scheduler or node (default: scheduler until there are three)"},
                                {0, "address", "HOST[:PORT]", OPT_TEXT, &add.address,
                                 "address that a scheduler advertises to other nodes"},
+                               {0, "microvm", NULL, OPT_FLAG, &add.microvm,
+                                "also install QEMU and the guest kernel for micro-VMs"},
                                {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

@@ -9,6 +9,7 @@
 #include "cli/operations/hosts/membership.h"
 #include "node_setup.h"
 #include "proto/base/mem.h"
+#include "proto/platform/host_programs.h"
 
 static const struct usage usage = {
     .line = "node upgrade [OPTIONS] [NODE|USER@HOST...]",
@@ -67,7 +68,7 @@ static int check(const struct upgrade *u, struct target *t) {
                         h->identity.name);
     int r = host_load_release(h, u->release, &release);
     if (r) return r;
-    if (n && n->inventory && release_is_older(release.version, n->inventory->version))
+    if (n && n->inventory && version_is_older(release.version, n->inventory->version))
         return cli_fail(
             EXIT_FAILED,
             "node %s runs %s, which is newer than %s; 'orlop help install' explains downgrades",

@@ -3,7 +3,7 @@
 """bundle.py BUILD PREFIX NAME VERSION ARCH: make the programs that are installed in PREFIX relocatable.
 
 Strips them, copies their libraries to lib/orlop, and writes licence notices and an SBOM to share/doc/orlop.
-Prints the glibc version that the result needs.
+Prints the glibc version that the result needs, and a package revision.
 """
 import hashlib
 import json
@@ -100,6 +100,17 @@ def sbom(name: str, version: str, digest: str, components: list[Component]) -> d
     }
 
 
+def package_revision(libraries: set[Path]) -> str:
+    """Reproducible, and higher after an update of any library: Debian gives a package's files the date of its changelog.
+
+    The first part is the newest date. The second adds up all of them, because Debian can publish an update after a newer one.
+    """
+    year_2020 = 1577836800
+    dates = [int(os.environ["SOURCE_DATE_EPOCH"]), *(int(library.stat().st_mtime) for library in libraries)]
+    minutes = sum(max(date - year_2020, 0) // 60 for date in dates)
+    return time.strftime("%Y%m%d", time.gmtime(max(dates))) + f".{minutes}"
+
+
 def main() -> None:
     if len(sys.argv) != 6:
         sys.exit(__doc__)
@@ -121,7 +132,7 @@ def main() -> None:
     components = debian_components(build, shared | static, arch) + dashboard_components(build, prefix)
     (prefix / "share/doc/orlop/NOTICES").write_text(notices_text(components))
     (prefix / "share/doc/orlop/sbom.spdx.json").write_text(json.dumps(sbom(name, version, digest, components), indent=1) + "\n")
-    print("%d.%d" % max(read_elf(path).glibc for path in files))
+    print("%d.%d" % max(read_elf(path).glibc for path in files), package_revision(shared | static))
 
 
 if __name__ == "__main__":

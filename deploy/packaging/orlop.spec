@@ -6,16 +6,16 @@
 
 Name: orlop
 Version: @VERSION@
-Release: 1
+Release: @RPM_RELEASE@
 Summary: Deploys Compose files onto one machine or a cluster
 License: Apache-2.0
 Packager: @MAINTAINER@
 # The bundled libraries must not satisfy the dependencies of other packages.
 AutoReqProv: no
-Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libnftables.so.1()(64bit), ca-certificates, kmod
+Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libnftables.so.1()(64bit), @REQUIRED@
 Requires(post): /usr/sbin/groupadd
-Recommends: buildah, crun, netavark, slirp4netns, git-core, e2fsprogs, iproute, tzdata
-Suggests: haproxy, restic, criu
+Recommends: @DEFAULT@
+Suggests: @OPTIONAL@
 
 %description
 Orlop runs apps of several services, written as ordinary Compose files, in

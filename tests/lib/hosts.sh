@@ -7,7 +7,7 @@
 # shellcheck shell=bash disable=SC2154 # variables of cluster.sh
 sshd_files=$test_root/build/sshd
 [ -d "$sshd_files" ] || { echo "SKIP: tests/lib/sshd has not fetched sshd"; exit 77; }
-for program in ssh buildah crun slirp4netns git kmod; do
+for program in ssh buildah crun slirp4netns git kmod restic /usr/sbin/haproxy; do
     command -v $program >/dev/null || { echo "SKIP: $program is not installed"; exit 77; }
 done
 laptop_home=$test_dir/laptop laptop_uid=61001

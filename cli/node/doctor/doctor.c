@@ -13,11 +13,10 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
-#include "packages.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/platform/ca_bundle.h"
+#include "proto/platform/host_programs.h"
 
 enum { FILE_MAX = 16 << 20, WATCHES_WANTED = 65536 };
 #define FREE_WANTED (UINT64_C(2) << 30)
@@ -26,6 +25,7 @@ struct checker {
     const struct doctor_host *m;
     doctor_report_fn say;
     void *ctx;
+    enum package_manager manager;
     const char *install_kernel; /* a command */
 };
 
@@ -239,65 +239,43 @@ static void check_sysctls(const struct checker *l) {
 
 /* --- programs --------------------------------------------------------------------------------- */
 
-static void report_missing(const struct checker *l, enum doctor_severity severity, const char *name,
-                           const char *package, const char *use) {
-    auto_free char *command = doctor_install_command(l->m->root, package);
-    report(l, severity, "packages", command, "%s is not installed: %s", name, use);
-}
-
-static bool has_libnftables(const struct checker *l) {
-    return exists(l, "/usr/lib*/libnftables.so.1") || exists(l, "/usr/lib/*/libnftables.so.1") ||
-           exists(l, "/usr/local/lib*/libnftables.so.1");
-}
-
-static bool lacks_netavark(const struct checker *l) {
-    return !exists(l, "/usr/lib*/podman/netavark") &&
-           !exists(l, "/usr/local/lib*/podman/netavark") &&
-           doctor_buildah_needs_netavark(l->m->root);
-}
-
 static void check_packages(const struct checker *l) {
-    static const struct {
-        const char *program, *package, *use;
-        const char *only_with; /* a path that shows whether the host needs the program */
-    } programs[] = {
-        {"buildah", "buildah", "'build:' of a Compose file needs it", "/"},
-        {"crun", "crun", "it runs the build steps", "/"},
-        {"slirp4netns", "slirp4netns", "build steps have no network without it", "/"},
-        {"ip", "iproute2", "it sets up the network of builds", "/"},
-        {"git", "git", "builds from Git URLs need it", "/"},
-        {"haproxy", "haproxy", "HTTP routes need it", "/"},
-        {"restic", "restic", "backups to a repository need it", "/"},
-        {"modprobe", "kmod", "it loads kernel modules", "/proc/modules"},
-        {"apparmor_parser", "apparmor", "it loads the containers' AppArmor profile",
-         "/sys/kernel/security/apparmor"},
-    };
-    bool nftables = has_libnftables(l), certificates = ca_bundle_find(l->m->root);
-    bool fine = nftables && certificates;
-    if (!nftables)
-        report_missing(l, DOCTOR_ERROR, "libnftables.so.1", "libnftables1",
-                       "containers have no network");
-    if (!certificates)
-        report_missing(l, DOCTOR_NOTE, "the CA bundle", "ca-certificates",
-                       "public registries cannot be verified");
-    for (size_t i = 0; i < array_len(programs); i++) {
-        if (doctor_has_program(l->m->root, programs[i].program) ||
-            !exists(l, programs[i].only_with))
-            continue;
-        fine = false;
-        report_missing(l, DOCTOR_NOTE, programs[i].program, programs[i].package, programs[i].use);
+    /* Without systemd, Orlop inherits the PATH of the user who starts it. */
+    const struct program_search search = {l->m->root,
+                                          !*l->m->root && !exists(l, "/run/systemd/system")};
+    char version[HOST_PROGRAM_VERSION_MAX];
+    bool fine = true;
+    for (const struct host_program *p = host_programs; p->name; p++) {
+        if (!host_program_is_missing(&search, p, version)) continue;
+        const struct program_advice a = host_program_advice(p, version, l->manager);
+        fine &= host_program_is_optional(p);
+        report(l, str_eq(p->feature, PROGRAMS_FOR_CONTAINERS) ? DOCTOR_ERROR : DOCTOR_NOTE,
+               "packages", a.remedy, "%s", a.problem);
     }
-    if (lacks_netavark(l))
-        report_missing(l, DOCTOR_NOTE, "netavark", "netavark", "Buildah cannot build without it");
-    else if (fine)
+    if (fine)
         report(l, DOCTOR_OK, "packages", "",
-               "the programs for networking, builds and backups are installed");
+               "the programs for networking, builds, routes and backups are installed");
+}
+
+static char *install_command(const struct checker *l, const char *package) {
+    if (l->manager == MANAGER_UNKNOWN) return need(mem_strdup(""));
+    return need(mem_printf("%s %s", package_manager_install(l->manager), package));
+}
+
+static const char *kernel_package(const struct checker *l) {
+    static const char *const names[] = {[MANAGER_APT] = "linux-image-$(dpkg --print-architecture)",
+                                        [MANAGER_DNF] = "kernel kernel-modules-extra",
+                                        [MANAGER_ZYPPER] = "kernel-default",
+                                        [MANAGER_PACMAN] = "linux",
+                                        [MANAGER_UNKNOWN] = ""};
+    return exists(l, "/etc/dpkg/origins/ubuntu") ? "linux-image-generic" : names[l->manager];
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
 
 static void check_clock(const struct checker *l) {
-    auto_free char *command = doctor_install_command(l->m->root, "systemd-timesyncd");
+    auto_free char *command =
+        install_command(l, l->manager == MANAGER_APT ? "systemd-timesyncd" : "chrony");
     if (l->m->clock_is_set)
         report(l, DOCTOR_OK, "time", "", "the clock is synchronized");
     else
@@ -408,8 +386,9 @@ static void check_pools(const struct checker *l) {
 }
 
 void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
-    auto_free char *install_kernel = doctor_install_command(m->root, DOCTOR_KERNEL_PACKAGE);
-    const struct checker l = {m, to, ctx, install_kernel};
+    struct checker l = {m, to, ctx, package_manager_find(m->root), NULL};
+    auto_free char *install_kernel = install_command(&l, kernel_package(&l));
+    l.install_kernel = install_kernel;
     check_kernel(&l);
     check_modules(&l);
     check_cgroups(&l);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "channel.h"
+#include "cli/client/node_programs.h"
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "cli/output/render.h"
@@ -186,6 +187,7 @@ static int run(struct remote *r) {
     (void) !build_channel_send(&r->channel, &f);
     while (!code && !r->digest) code = serve_one(r);
     build_channel_close(&r->channel);
+    if (code) node_programs_warn(r->client, r->node->name, PROGRAMS_FOR_BUILDS);
     if (!code) code = record_name(r, spec.image);
     for (size_t i = 0; !code && i < spec.n_tags; i++) code = record_name(r, spec.tags[i]);
     return code;

@@ -72,6 +72,8 @@ static int open_input(const char *text, const struct release_files *files) {
     int r = fd < 0 ? fd : fd_write_all(fd, text, strlen(text));
     if (!r && files) r = fd_write_all(fd, files->installer.data, files->installer.len);
     if (!r && files) r = fd_write_all(fd, files->archive.data, files->archive.len);
+    if (!r && files && files->kernel.len)
+        r = fd_write_all(fd, files->kernel.data, files->kernel.len);
     if (!r && lseek(fd, 0, SEEK_SET) < 0) r = -errno;
     return r < 0 ? r : steal_fd(&fd);
 }
@@ -127,6 +129,7 @@ int host_probe(struct host *h) {
     read_value(output, "orlop-installed=", h->installed);
     h->packaged = strstr(output, "orlop-package=") != NULL;
     h->has_systemd = !strstr(output, "orlop-no-systemd=");
+    h->microvm = strstr(output, "orlop-microvm=") != NULL;
     h->arch = compose_arch_of(machine);
     if (!h->arch)
         return cli_fail(EXIT_FAILED, "%s: unsupported architecture '%s': nodes are amd64 or arm64",
@@ -141,14 +144,18 @@ int host_probe(struct host *h) {
 
 int host_load_release(const struct host *h, const char *dir, struct release_files *ret) {
     struct err err = {0};
-    return release_files_load(dir, h->arch, ret, &err) < 0 ? cli_fail(EXIT_FAILED, "%s", err.text)
-                                                           : 0;
+    return release_files_load(dir, h->arch, h->microvm, ret, &err) < 0
+               ? cli_fail(EXIT_FAILED, "%s", err.text)
+               : 0;
 }
 
 int host_install(const struct host *h, const struct release_files *r) {
     auto_free char *installer = need(mem_printf("%zu", r->installer.len)),
-                   *archive = need(mem_printf("%zu", r->archive.len));
+                   *archive = need(mem_printf("%zu", r->archive.len)),
+                   *kernel = need(mem_printf("%zu", r->kernel.len));
     host_report(h, "installing Orlop %s for %s", r->version, h->arch);
-    return run(h, (const char *[]){"install", installer, archive, r->archive.sha256, NULL}, r,
-               NULL);
+    return run(h,
+               (const char *[]){"install", installer, archive, kernel, r->archive.sha256,
+                                r->kernel.sha256, NULL},
+               r, NULL);
 }

@@ -13,6 +13,7 @@ struct host {
     const char *arch;
     bool packaged; /* Orlop is in /usr, where the installer does not manage it */
     bool has_systemd;
+    bool microvm; /* the installation includes the guest kernel; set it to add the kernel */
     char
         installed[FILES_HEX]; /* checksum of the archive; "": none, or an unfinished installation */
     bool is_member;           /* of some cluster, as IDENTITY */

@@ -6,7 +6,7 @@
 set -eu
 export PATH="/usr/local/bin:$PATH:/usr/sbin:/sbin" ORLOP_CONTEXT=default LC_ALL=C
 cd /
-restart_pending=/run/orlop-restart.pending
+restart_pending=/run/orlop-restart.pending kernel=orlop-kernel_upload_amd64.tar.gz
 
 fail() {
     echo "$*" >&2
@@ -19,13 +19,15 @@ step_probe() {
     [ ! -e /usr/bin/orlop ] || echo orlop-package=1
     has_systemd || echo orlop-no-systemd=1
     [ -e $restart_pending ] || echo "orlop-installed=$(cat /usr/local/share/orlop/installed.sha256 2>/dev/null)"
+    ! grep -qs ^./lib/orlop/kernel/ /usr/local/share/orlop/installed.files || echo orlop-microvm=1
     identity=${ORLOP_STATE_DIR:-/var/lib/orlop}/cluster/node.pem
     [ ! -e "$identity" ] || sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$identity"
 }
 
-step_install() { # ARCHIVE_SHA256
+step_install() { # ARCHIVE_SHA256 KERNEL_SHA256|""
     touch $restart_pending
-    sh "$work/install.sh" --prefix /usr/local --dependencies --sha256 "$1" "$work/orlop.tar.gz"
+    echo "$2  $kernel" >"$work/SHA256SUMS"
+    sh "$work/install.sh" --prefix /usr/local --dependencies ${2:+--microvm} --sha256 "$1" "$work/orlop.tar.gz"
     if ! has_systemd; then
         orlop dev --stop --keep
         step_start
@@ -68,11 +70,13 @@ shift
 work=$(mktemp -d /var/tmp/orlop-setup-XXXXXX)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP PIPE TERM
-if [ "$step" = install ]; then # INSTALLER_BYTES ARCHIVE_BYTES ARCHIVE_SHA256
+if [ "$step" = install ]; then # INSTALLER_BYTES ARCHIVE_BYTES KERNEL_BYTES ARGUMENT...
     dd bs=1 count="$1" of="$work/install.sh" 2>/dev/null
-    cat >"$work/orlop.tar.gz"
-    [ "$(wc -c <"$work/orlop.tar.gz")" -eq "$2" ] || fail "the upload is incomplete"
-    shift 2
+    cat >"$work/upload"
+    [ "$(wc -c <"$work/upload")" -eq $(($2 + $3)) ] || fail "the upload is incomplete"
+    head -c "$2" "$work/upload" >"$work/orlop.tar.gz"
+    tail -c "$3" "$work/upload" >"$work/$kernel"
+    shift 3
 fi
 (umask 077 && touch /run/orlop-setup.lock)
 exec 9</run/orlop-setup.lock

@@ -77,10 +77,13 @@ int membership_await(struct client *c, const char *node, const char *version, ui
 
 int membership_remember(const char *context, const struct host *h) {
     auto_free char *line = need(mem_printf("%s %s", h->identity.name, h->url));
-    auto_strv struct strv urls = {0};
-    int r = context_list_add(context, CONTEXT_HOSTS, line);
+    auto_strv struct strv urls = {0}, hosts = {0};
     context_list_read(context, CONTEXT_SSH, &urls);
-    return !r && urls.n && h->identity.role == ROLE_SCHEDULER
-               ? context_list_add(context, CONTEXT_SSH, h->url)
-               : r;
+    context_list_read(context, CONTEXT_HOSTS, &hosts);
+    int r = urls.n && h->identity.role == ROLE_SCHEDULER
+                ? context_list_add(context, CONTEXT_SSH, h->url)
+                : 0;
+    if (r || strv_has(&hosts, line)) return r;
+    if (hosts.n) context_forget_node(context, h->identity.name); /* its previous address */
+    return context_list_add(context, CONTEXT_HOSTS, line);
 }

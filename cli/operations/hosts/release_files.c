@@ -41,8 +41,8 @@ static int read_verified(const char *dir, const char *line, struct release_file 
                    path);
 }
 
-int release_files_load(const char *dir, const char *arch, struct release_files *ret,
-                       struct err *err) {
+int release_files_load(const char *dir, const char *arch, bool with_kernel,
+                       struct release_files *ret, struct err *err) {
     if (!dir) dir = ".";
     auto_free char *path = need(mem_printf("%s/SHA256SUMS", dir)), *text = NULL,
                    *pattern = need(mem_printf("orlop-[0-9]*-linux-%s.tar.gz", arch)),
@@ -61,6 +61,12 @@ int release_files_load(const char *dir, const char *arch, struct release_files *
     const char *archive = find_line(&lines, pattern, what, err);
     const char *installer = archive ? find_line(&lines, "install.sh", "install.sh", err) : NULL;
     if (!installer) return -EINVAL;
+    if (with_kernel) {
+        const char *kernel =
+            find_line(&lines, "orlop-kernel_*_amd64.tar.gz", "guest kernel for micro-VMs", err);
+        r = kernel ? read_verified(dir, kernel, &ret->kernel, err) : -EINVAL;
+        if (r < 0) return r;
+    }
     const char *version = archive + NAME_AT + strlen("orlop-");
     snprintf(ret->version, sizeof ret->version, "%.*s", (int) strspn(version, "0123456789."),
              version);
@@ -71,15 +77,5 @@ int release_files_load(const char *dir, const char *arch, struct release_files *
 void release_files_fini(struct release_files *r) {
     mem_free(r->installer.data);
     mem_free(r->archive.data);
-}
-
-bool release_is_older(const char *version, const char *than) {
-    for (int part = 0; part < 3; part++) {
-        char *a, *b;
-        unsigned long x = strtoul(version, &a, 10), y = strtoul(than, &b, 10);
-        if (x != y) return x < y;
-        version = a + (*a == '.');
-        than = b + (*b == '.');
-    }
-    return false;
+    mem_free(r->kernel.data);
 }

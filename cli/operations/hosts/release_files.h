@@ -16,13 +16,13 @@ struct release_file {
 struct release_files {
     char version[64];
     struct release_file installer, archive;
+    struct release_file kernel; /* empty unless it was requested */
 };
 
 /* DIR NULL: the current directory. -EBADMSG: a checksum is wrong. Call release_files_fini afterwards, also after a failure. */
-must_use int release_files_load(const char *dir, const char *arch, struct release_files *ret,
-                                struct err *err);
+must_use int release_files_load(const char *dir, const char *arch, bool with_kernel,
+                                struct release_files *ret, struct err *err);
 void release_files_fini(struct release_files *r);
 #define auto_release __attribute__((cleanup(release_files_fini)))
-bool release_is_older(const char *version, const char *than);
 
 #endif

@@ -24,7 +24,8 @@
 #include "trial.h"
 
 static const char ok[] = "ok", note[] = "note", lacks[] = "lacks";
-static const char install_kernel[] = "apt-get install ./orlop-kernel_*.deb";
+static const char install_kernel[] = "install the release's orlop-kernel (see 'orlop help "
+                                     "microvms'), or Debian's linux-image-cloud-amd64";
 
 /* Returns false for a finding that prevents micro-VMs. */
 static printf_like(3, 4) bool print_finding(const char *grade, const char *remedy, const char *fmt,

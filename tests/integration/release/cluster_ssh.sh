@@ -43,6 +43,26 @@ agent=$(as 1 holder agent)
 expect_code 0 laptop orlop node add --release none ann@192.0.2.1
 expect "the agent after a second run" "$agent" "$(as 1 holder agent)"
 
+echo "== --microvm adds the guest kernel to a node; a missing program is named"
+add_kernel() { # RELEASE-DIRECTORY VERSION
+    echo "$2" | install -D /dev/stdin "kernel$2/usr/lib/orlop/kernel/boot/vmlinuz-$2"
+    tar -C "kernel$2" -czf "$1/orlop-kernel_$2_amd64.tar.gz" usr/lib/orlop/kernel
+    (cd "$1" && sha256sum orlop-kernel_* >>SHA256SUMS)
+}
+expect_kernel() { [ "$(uname -m)" != x86_64 ] || expect "guest kernels" "vmlinuz-$1" "$(on 3 ls /usr/local/lib/orlop/kernel/boot)"; }
+if [ "$(uname -m)" = x86_64 ]; then
+    refused 1 "lists no guest kernel" laptop orlop node add --microvm ann@192.0.2.3
+    add_kernel . 1
+    expect_code 0 laptop orlop node add --microvm ann@192.0.2.3
+    wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
+fi
+expect_kernel 1
+on 1 chmod -x /usr/bin/buildah
+expect_output 0 "node m1: buildah is not installed.*apt-get install buildah" laptop orlop node add ann@192.0.2.1
+mkdir empty && echo 'FROM scratch' >empty/Dockerfile
+refused 1 "node m1: buildah is not installed" laptop orlop build -t empty empty
+on 1 chmod +x /usr/bin/buildah
+
 echo "== up --build"
 site_new
 expect_code 0 laptop orlop -f site/compose.yaml up --build
@@ -66,6 +86,7 @@ containers() { for m in 1 2 3; do as $m node_processes | xargs ps -o pid=,comm= 
 agents=$(agents) containers=$(containers)
 [ -n "$containers" ] || fail "no containers"
 (cd next && sha256sum install.sh "$archive" | sed 's/$/\r/' >SHA256SUMS)
+add_kernel next 2
 on 2 mount -o remount,ro,bind /usr/local
 refused 1 "stopped at node m2" laptop orlop node upgrade --release next m2 m"$(leader)"
 on 2 mount -o remount,rw,bind /usr/local
@@ -82,6 +103,7 @@ exec {lock}<&-
 expect "the exit code" 4 $code
 expect_code 0 laptop orlop node upgrade --release next
 expect_match "the interrupted step" "m3 already runs" "$out"
+expect_kernel 2
 expect_empty "agents that were not restarted" eval 'agents | grep -Fx "$agents"'
 expect "containers" "$containers" "$(containers)"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"

@@ -141,6 +141,37 @@ expect files "$root$prefix/lib/orlop/foreign" "$(find "$root$prefix" -type f && 
 [ -n "$(ls "$root/var/lib/orlop/volumes")" ] || fail "the volumes were deleted"
 [ "$system" = glibc-2.34 ] || exit 0
 
+echo "== --dependencies and --microvm, with a mock package manager"
+prefix=/usr/local
+mock() { printf '#!/bin/sh\necho "%s $*" >>/calls\n%s\n' "$1" "${2-}" | install /dev/stdin "$root/fault/$1"; }
+install_node() { : >"$root/calls" && expect_code 0 installer "$@" "$archive"; }
+refuses 4 "yourself: .*buildah.*haproxy restic" --dependencies "$archive"
+mock systemctl
+mock dnf 'case $* in *haproxy*) cp /fault/systemctl /fault/haproxy ;; esac'
+sed -i /orlop-kernel/d "$root/release/SHA256SUMS"
+refuses 3 "must list one guest kernel" --microvm "$archive"
+kernel=lib/orlop/kernel/boot/vmlinuz-1 kernel_archive=orlop-kernel_1_amd64.tar.gz
+echo kernel | install -D /dev/stdin "$root/kernel/usr/$kernel"
+tar -C "$root/kernel" -czf "$root/$kernel_archive" usr/lib/orlop/kernel
+echo "$(checksum /$kernel_archive)  $kernel_archive" >>"$root/release/SHA256SUMS"
+echo damaged >"$root/release/$kernel_archive"
+refuses 3 "wrong checksum: orlop-kernel" --microvm "$archive"
+mv "$root/$kernel_archive" "$root/release"
+install_node --microvm
+expect_match "packages" "^dnf .*git-core haproxy restic.*qemu" "$(<"$root/calls")"
+expect_match "a new HAProxy" "disable haproxy" "$(<"$root/calls")"
+install_node --dependencies
+expect_absent "the host's HAProxy" 'haproxy|qemu' cat "$root/calls"
+rm "$root/fault/haproxy" "$root$prefix/share/orlop/installed.sha256"
+install -D /dev/null "$root/etc/haproxy/haproxy.cfg"
+mock dnf 'exit 1'
+install_node --dependencies
+expect_match "an upgrade without a mirror" "warning: cannot install" "$out"
+expect_absent "the host's HAProxy outside PATH" haproxy cat "$root/calls"
+expect "the guest kernel after an upgrade" kernel "$(<"$root$prefix/$kernel")"
+expect_code 0 installer --remove
+rm "$root"/fault/{dnf,systemctl}
+
 echo "== the .rpm takes over the state"
 prefix=/usr
 # --nodeps: the root has glibc and libnftables, but no package database.

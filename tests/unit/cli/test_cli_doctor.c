@@ -16,6 +16,8 @@
 #include "cli/node/doctor/doctor.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/platform/host_programs.h"
 
 static const struct file {
     const char *path, *text;
@@ -43,6 +45,16 @@ static const struct file {
     {"/usr/lib64/libnftables.so.1", ""},
     {"/etc/pki/tls/certs/ca-bundle.crt", ""},
     {"/usr/bin/slirp4netns", ""},
+    {"/usr/lib/podman/netavark", ""},
+    {"/usr/bin/setpriv", ""},
+    {"/usr/bin/ssh", ""},
+    {"/usr/share/zoneinfo/Europe", ""},
+    {"/sbin/mke2fs", ""},
+    {"/usr/bin/qemu-system-x86_64", ""},
+    {"/usr/bin/lego", ""},
+    {"/usr/sbin/criu", ""},
+    {"/usr/sbin/apparmor_parser", ""},
+    {"/sys/kernel/security/apparmor", ""},
 };
 
 static void write_file(const char *root, const struct file *f) {
@@ -52,7 +64,7 @@ static void write_file(const char *root, const struct file *f) {
     *slash = 0;
     assert_int_equal(fd_mkdirs(AT_FDCWD, path, 0700), 0);
     *slash = '/';
-    assert_int_equal(fd_replace_file(AT_FDCWD, path, f->text, strlen(f->text), 0600), 0);
+    assert_int_equal(fd_replace_file(AT_FDCWD, path, f->text, strlen(f->text), 0700), 0);
 }
 
 static void say(void *ctx, enum doctor_severity grade, const char *what, const char *text,
@@ -184,40 +196,93 @@ static void test_packages_have_the_hosts_names(void **state) {
     remove_file(*state, "/usr/lib64/libnftables.so.1");
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char expected[256];
-        snprintf(
-            expected, sizeof expected,
-            "lacks packages: libnftables.so.1 is not installed: containers have no network [%s]\n",
-            cases[i][1]);
+        snprintf(expected, sizeof expected,
+                 "lacks packages: libnftables is not installed: containers need it [%s]\n",
+                 cases[i][1]);
         write_file(*state, &(struct file){cases[i][0], ""});
         look(&m, expected);
         remove_file(*state, cases[i][0]);
     }
 }
 
-static void install_buildah(const char *root, const char *version) {
-    char path[256], script[128];
-    snprintf(path, sizeof path, "%s/usr/bin/buildah", root);
-    snprintf(script, sizeof script, "#!/bin/sh\necho 'buildah version %s (image-spec 1.1.0)'\n",
-             version);
-    assert_int_equal(fd_replace_file(AT_FDCWD, path, script, strlen(script), 0700), 0);
+static void install_program(const char *root, const char *path, const char *argument,
+                            const char *output) {
+    auto_free char *script =
+        mem_printf("#!/bin/sh\n[ \"$*\" = %s ] && echo '%s'\n", argument, output);
+    write_file(root, &(struct file){path, script});
 }
 
-static void test_missing_build_dependencies_are_named(void **state) {
+static void test_only_a_recent_buildah_needs_netavark(void **state) {
     struct doctor_host m = machine(*state);
-    install_buildah(*state, "1.28.2");
+    remove_file(*state, "/usr/lib/podman/netavark");
+    install_program(*state, "/usr/bin/buildah", "--version", "buildah version 1.28.2");
     look(&m, "");
-    install_buildah(*state, "1.39.3");
-    look(&m, "note packages: netavark is not installed: Buildah cannot build without it [apt-get "
-             "install netavark]\n");
+    install_program(*state, "/usr/bin/buildah", "--version", "buildah version 1.39.3");
+    look(&m,
+         "note packages: netavark is not installed: builds need it [apt-get install netavark]\n");
     write_file(*state, &(struct file){"/usr/libexec/podman/netavark", ""});
-    remove_file(*state, "/usr/sbin/ip");
-    look(&m, "note packages: ip is not installed: it sets up the network of builds [apt-get "
-             "install iproute2]\n");
+    look(&m, "");
+}
+
+static void test_each_missing_program_is_named(void **state) {
+    const struct program_search search = {.root = *state};
+    struct doctor_host m = machine(*state);
+    char path[PROGRAM_PATH_MAX];
+    for (const struct host_program *p = host_programs; p->name; p++) {
+        if (strcmp(p->only_with, p->files) == 0) continue; /* only its version matters */
+        install_program(*state, "/usr/bin/buildah", "--version", "buildah version 1.39.3");
+        assert_true(host_program_find(&search, p, path));
+        assert_int_equal(unlink(path), 0);
+        auto_free char *version = mem_printf("version %s or later", p->minimum);
+        auto_free char *expected =
+            mem_printf("%s packages: %s is not installed: %s need %s [apt-get install %s]\n",
+                       p == host_programs ? "lacks" : "note", p->name, p->feature,
+                       *p->minimum ? version : "it", p->packages[MANAGER_APT]);
+        look(&m, expected);
+        assert_int_equal(fd_replace_file(AT_FDCWD, path, "", 0, 0700), 0);
+    }
+}
+
+static void test_each_old_program_is_named(void **state) {
+    static const struct {
+        const char *name, *path, *argument, *old, *current, *expected;
+    } cases[] = {
+        {"buildah", "/usr/bin/buildah", "--version", "buildah version 1.23.1 (image-spec 1.0.1)",
+         "buildah version 1.28.2 (image-spec 1.1.0)",
+         "1.23.1 is too old: builds need version 1.28"},
+        {"haproxy", "/usr/sbin/haproxy", "-v", "HA-Proxy version 2.2.9-2+deb11u6 2023/12/23",
+         "HAProxy version 3.0.11-1", "2.2.9 is too old: routes need version 2.6"},
+        {"restic", "/usr/local/bin/restic", "version", "restic 0.9.6 compiled with go1.15.9",
+         "restic 0.14.0 compiled with go1.19.8", "0.9.6 is too old: backups need version 0.14"},
+        {"QEMU", "/usr/bin/qemu-system-x86_64", "--version", "QEMU emulator version 6.2.0",
+         "QEMU emulator version 10.0.2", "6.2.0 is too old: micro-VMs need version 7.2"},
+        {"lego", "/usr/bin/lego", "--version", "lego version 4.1.3 linux/amd64",
+         "lego version dev linux/amd64", "4.1.3 is too old: DNS challenges need version 4.9"},
+        {"criu", "/usr/sbin/criu", "--version", "Version: 3.16.1", "Version: 4.2",
+         "3.16.1 is too old: container memory snapshots need version 3.17"},
+        {"nftables", "/usr/sbin/nft", "--version", "nftables v1.0.2 (Lester Gooch)",
+         "nftables v1.0.6 (Lester Gooch #5)", "1.0.2 is too old: clusters need version 1.0.3"},
+    };
+    struct doctor_host m = machine(*state);
+    size_t n = 0;
+    for (const struct host_program *p = host_programs; p->name; p++) n += *p->minimum != 0;
+    assert_int_equal(n, array_len(cases));
+    for (size_t i = 0; i < array_len(cases); i++) {
+        auto_free char *expected = mem_printf(
+            "note packages: %s %s or later [install a newer %s, or upgrade the distribution]\n",
+            cases[i].name, cases[i].expected, cases[i].name);
+        install_program(*state, cases[i].path, cases[i].argument, cases[i].old);
+        look(&m, expected);
+        install_program(*state, cases[i].path, cases[i].argument, cases[i].current);
+        look(&m, "");
+    }
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_missing_build_dependencies_are_named, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_only_a_recent_buildah_needs_netavark, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_each_missing_program_is_named, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_each_old_program_is_named, setup, teardown),
         cmocka_unit_test_setup_teardown(test_healthy, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ill, setup, teardown),
         cmocka_unit_test_setup_teardown(test_missing_kernel_features_are_named, setup, teardown),

@@ -21,6 +21,7 @@
 #include "cli/operations/hosts/release_files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/host_programs.h"
 #include "scheduler/features/images/builds.h"
 
 static char dir[] = "/tmp/orlop-remote-XXXXXX";
@@ -194,7 +195,7 @@ static void test_damaged_deploy_token_writes_nothing(void **state) {
 static int load_release(const char *sums, const char *arch) {
     auto_release struct release_files r = {0};
     assert_int_equal(files_put(".", sums, strlen(sums), NULL, "SHA256SUMS"), 0);
-    int result = release_files_load(NULL, arch, &r, NULL);
+    int result = release_files_load(NULL, arch, false, &r, NULL);
     if (result == 0) assert_string_equal(r.version, "1.10.0");
     return result;
 }
@@ -215,8 +216,8 @@ static void test_release_is_chosen_by_architecture_and_verified(void **state) {
         sums[strlen(sums) - 1] = 0;
         assert_int_equal(load_release(sums, "arm64"), -EINVAL);
     }
-    assert_true(release_is_older("1.9.5", "1.10.0"));
-    assert_false(release_is_older("1.10.0", "1.10.0"));
+    assert_true(version_is_older("1.9.5", "1.10.0"));
+    assert_false(version_is_older("1.10.0", "1.10.0"));
 }
 
 int main(void) {

@@ -21,7 +21,8 @@ static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__pack_method__descriptor,     &orlop__backup_method__descriptor,
     &orlop__images_method__descriptor,   &orlop__build_method__descriptor,
     &orlop__problems_method__descriptor, &orlop__traffic_method__descriptor,
-    &orlop__history_method__descriptor,  &orlop__data_method__descriptor};
+    &orlop__history_method__descriptor,  &orlop__data_method__descriptor,
+    &orlop__programs_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {
@@ -61,6 +62,8 @@ static bool is_for_people(const struct method *m) {
     /* Only the CLI speaks the protocol of builds. */
     if (protobuf_c_enum_descriptor_get_value(&orlop__build_method__descriptor, (int) m->number))
         return false;
+    /* Its response refers to the table of programs that the CLI has. */
+    if (m->number == ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS) return false;
     return (m->need == NEED_READ || m->need == NEED_WRITE) &&
            m->number != ORLOP__METHOD__FOR_TENANT;
 }
