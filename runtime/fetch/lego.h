@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Publishes the TXT record of a DNS challenge with lego 4, which implements the DNS providers' APIs.
+/* Publishes the TXT record of a DNS challenge with lego 4 or 5, which implements the DNS providers' APIs.
  *
  * lego never contacts the CA. The version in Debian 12 and 13 (4.9.1) gives up at the first 503, even if that loses an
  * issued certificate, has no renewal information, and takes the external account key only as an argument. It also has no

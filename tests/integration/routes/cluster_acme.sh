@@ -98,7 +98,7 @@ route set --eab-id shop --eab-key eab.key
 await is_listed "lego failed: unrecognized DNS provider: nonesuch"
 echo "RFC2136_NAMESERVER=secret:with:colons" >dns.env
 route set --dns rfc2136 --dns-credentials dns.env
-await is_listed 'lego failed: rfc2136: .*address \*\*\*: too many colons'
+await is_listed 'lego failed: (rfc2136|dnsupdate): .*address \*\*\*: too many colons'
 expect_code 1 on 1 orlop route set --dns-credentials knot.conf
 expect_match "a wrong file" "knot.conf:1: expected NAME=VALUE" "$out"
 
