@@ -36,14 +36,14 @@ static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
     return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
 }
 
-/* Its row, if it is a micro-VM; else NULL. */
-static struct task *in_machine(const struct agent *a, const char *task) {
+/* Returns the task if it is a micro-VM, or NULL. */
+static struct task *find_vm_task(const struct agent *a, const char *task) {
     struct task *t = rec_task(&a->core.rec, task);
     return t && t->st && microvm_wanted(t->st->spec->spec) ? t : NULL;
 }
 
-/* More than its exit code does. */
-static void explain_end(const struct agent *a, const char *task, struct rec_entry *ret) {
+/* Adds the OOM flag and the error from the micro-VM's report. */
+static void add_vm_exit_details(const struct agent *a, const char *task, struct rec_entry *ret) {
     struct microvm_state s;
     microvm_read_state(&a->core.paths, task, &s);
     ret->oom = ret->oom || s.oom;
@@ -53,7 +53,7 @@ static void explain_end(const struct agent *a, const char *task, struct rec_entr
 /* QEMU limits a micro-VM's disk rate, unless release 0.3 started it. */
 static bool has_cgroup_rate(const struct agent *a, const char *task) {
     struct microvm_state s;
-    if (!in_machine(a, task)) return true;
+    if (!find_vm_task(a, task)) return true;
     microvm_read_state(&a->core.paths, task, &s);
     return s.runs && !s.limits_disk_rate;
 }
@@ -86,16 +86,16 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
                           .started_unix_ms = e->started_unix_ns / 1000000,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
     if (e->resumed) prepare_memory_record(&a->core.paths, e->task, NULL);
-    /* A clean end is none by OOM, whatever happened to children of it. */
+    /* A successful exit is not an OOM kill, even if child processes were killed. */
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
-    if (e->ended && in_machine(a, e->task)) explain_end(a, e->task, &r);
+    if (e->ended && find_vm_task(a, e->task)) add_vm_exit_details(a, e->task, &r);
     if (e->ended && e->relay_lost)
         snprintf(r.why, sizeof r.why,
                  "killed: its orlop-relay process exited, so its output was lost");
     return r;
 }
 
-/* What an earlier agent had not sent yet. */
+/* Resumes the log forwarding that a previous agent left unfinished. */
 static void forward_logs(struct agent *a) {
     void *t;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_forward_log(a, t);
@@ -116,7 +116,7 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
     mem_free(list);
     forward_logs(a);
     actions_sweep(a);
-    relink_check(&a->core, a->view); /* deleted while no agent was there */
+    relink_check(&a->core, a->view); /* interfaces deleted while no agent ran */
 }
 
 static void on_lost(void *ctx, const struct err *why) {
@@ -129,10 +129,10 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
     note_disk_rate(a, m);
     struct rec_entry e = to_entry(a, m);
-    struct task *t = in_machine(a, e.task);
+    struct task *t = find_vm_task(a, e.task);
     if (!e.ended && t && vm_startup_watch(&a->core, t, &e)) return;
     core_entry_event(&a->core, REC_EV_STARTED, &e);
-    if (e.ended) /* a repeated start of what has ended meanwhile */
+    if (e.ended) /* a repeated start of a container that has since exited */
         core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
@@ -152,7 +152,7 @@ static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
     note_disk_rate(a, m);
     struct rec_entry e = to_entry(a, m);
-    struct task *t = in_machine(a, e.task);
+    struct task *t = find_vm_task(a, e.task);
     if (!t || !vm_startup_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
@@ -165,10 +165,11 @@ static char *app_of(void *ctx, const char *id) {
     return core_app_of(&((const struct agent *) ctx)->core, id);
 }
 
-static int way(void *ctx, const Orlop__KeeperExec *e, size_t n_fds, struct klink_way *ret) {
+static int route_vm_exec(void *ctx, const Orlop__KeeperExec *e, size_t n_fds,
+                         struct klink_way *ret) {
     struct agent *a = ctx;
     char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
-    const struct task *t = in_machine(a, e->task);
+    const struct task *t = find_vm_task(a, e->task);
     if (!t) return 0;
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     int r = microvm_enter(prepare_private_dir(&a->core.paths, sandbox, dir), e, &ret->exec,
@@ -189,10 +190,10 @@ static const struct klink_ops klink_ops = {
     .exited = on_exited,
     .closed = on_closed,
     .app = app_of,
-    .way = way,
+    .way = route_vm_exec,
 };
 
-/* ---- the others' ---- */
+/* --- callbacks of the other components -------------------------------------------------------- */
 
 static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
@@ -205,7 +206,8 @@ static void view_applied(void *ctx, uint64_t idx) {
     aroutes_view(a->routes, idx);
 }
 
-/* Only now: a task that leaves is stopped once all nodes have said so. */
+/* Acknowledges the view only once HAProxy has it too, because a draining task is stopped when all
+ * nodes have acknowledged. */
 static void routes_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     if (a->session) asession_applied(a->session, idx);

@@ -43,7 +43,7 @@ struct backup_job {
     atomic_bool cancel;
     _Atomic uint64_t progress_bytes;
     _Atomic(char *) progress_error; /* owned by the thread that takes it out */
-    struct backup_step step;        /* the thread's, like the rest */
+    struct backup_step step;        /* owned by the thread, as are the fields below */
     char cache[PATHS_FULL_MAX], temp[PATHS_FULL_MAX];
     int result;
 };

@@ -46,7 +46,7 @@ static int read_one_keyring(struct backup_step *s, const char *id, struct strv *
     size_t len = 0;
     int r = backup_restic_dump(s, id, KEYRING_FILE);
     if (r == 0) r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &data, &len);
-    if (r == -EACCES) return 0; /* it is from another change */
+    if (r == -EACCES) return 0; /* encrypted with a different passphrase */
     if (r < 0) return err_wrap(&s->err, r, "cannot read the keyring in restic snapshot %.8s", id);
     char *rest = arena_strndup(&s->arena, (const char *) data, len);
     for (r = rest ? 0 : -ENOMEM; r == 0 && rest;) {

@@ -11,7 +11,7 @@
 #include "proto/model/backup.h"
 #include "proto/model/zone.h"
 
-enum { TAGS_MAX_BYTES = 100 << 10, TAGS_APPS_MAX = 500 }; /* they are one argument */
+enum { TAGS_MAX_BYTES = 100 << 10, TAGS_APPS_MAX = 500 }; /* all tags form one argument */
 
 char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
     if (app) return mem_printf(BACKUP_TAG ",backup=%" PRIu64 ",app=%s", info->number, app);

@@ -80,7 +80,7 @@ static void set_tick(struct core *c) {
     timer_start(&c->tick, c->loop, next > now ? next - now : 1, on_tick, c);
 }
 
-static void step(struct core *c, struct event *e) {
+static void dispatch_event(struct core *c, struct event *e) {
     e->ev.now_ms = clock_mono_ms();
     e->ev.more = !list_empty(&c->events);
     int r = rec_step(&c->rec, &e->ev, &c->actions);
@@ -98,7 +98,7 @@ void core_event(struct core *c, const struct rec_event *ev) {
     while (!list_empty(&c->events)) {
         e = list_entry(c->events.next, struct event, node);
         list_del(&e->node);
-        step(c, e);
+        dispatch_event(c, e);
         event_free(e);
     }
     c->stepping = false;
@@ -158,8 +158,8 @@ void core_init_threads(struct core *c) {
 
 /* ---- */
 
-static void trace(void *ctx, const struct task *t, const char *from, const char *to,
-                  const char *why) {
+static void log_transition(void *ctx, const struct task *t, const char *from, const char *to,
+                           const char *why) {
     (void) ctx;
     char name[SPEC_NAME_MAX] = "";
     if (t->st) spec_task_name(t->st->spec, name);
@@ -179,7 +179,7 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
                            .facts = astore_facts(c->store),
                            .volumes_gone = astore_volumes_gone(c->store),
                            .boot = astore_info(c->store)->boot};
-    rec_init(&c->rec, &in, trace, c);
+    rec_init(&c->rec, &in, log_transition, c);
 }
 
 void core_close(struct core *c) {

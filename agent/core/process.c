@@ -23,7 +23,7 @@ int process_open_first(pid_t pid, uint64_t start_ticks) {
     auto_fd int proc = open_any(pid);
     auto_free char *stat = NULL;
     if (proc < 0 || fd_read_file(proc, "stat", TEXT_MAX, &stat, NULL) < 0) return -ESRCH;
-    const char *p = strrchr(stat, ')'); /* the end of the second field, which may hold anything */
+    const char *p = strrchr(stat, ')'); /* end of comm, which may contain any character */
     for (int field = 2; p && field < START_TICKS_FIELD; field++) p = strchr(p + 1, ' ');
     return p && strtoull(p, NULL, 10) == start_ticks ? steal_fd(&proc) : -ESRCH;
 }
@@ -40,7 +40,8 @@ int process_open(pid_t pid, const char *sandbox) {
     auto_free char *cgroup = NULL;
     size_t n;
     if (proc < 0 || fd_read_file(proc, "cgroup", TEXT_MAX, &cgroup, &n) < 0) return -ESRCH;
-    /* Its cgroup is named after it (prepare/cgroup_name.h). A whole name: that of 1.2 is in that of 11.2, too. */
+    /* The cgroup is named after the sandbox (prepare/cgroup_name.h). Match a whole path component,
+     * because "1.2" is a substring of "11.2". */
     char *rest;
     size_t len = strlen(sandbox);
     for (const char *name = strtok_r(cgroup, "/\n", &rest); name;

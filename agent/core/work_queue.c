@@ -20,8 +20,8 @@ void workq_init(struct workq *t, uv_loop_t *loop, size_t most) {
     list_init(&t->taken);
 }
 
-/* NULL: nobody who waits may have another thread. */
-static struct workq_job *next(const struct workq *t) {
+/* Prefers the owner with the fewest running jobs. NULL if no waiting job may start. */
+static struct workq_job *pick_next_job(const struct workq *t) {
     struct workq_job *best = NULL;
     size_t fewest = SIZE_MAX;
     list_each (it, &t->waiting) {
@@ -54,7 +54,7 @@ static void job_done(uv_work_t *w, int status) {
 }
 
 static void dispatch(struct workq *t) {
-    for (struct workq_job *j; (j = next(t)) != NULL;) {
+    for (struct workq_job *j; (j = pick_next_job(t)) != NULL;) {
         list_del(&j->share.node);
         list_add_tail(&t->taken, &j->share.node);
         int r = uv_queue_work(t->loop, &j->work, run_job, job_done);

@@ -16,7 +16,7 @@ struct prefetch {
     bool missing;
 };
 
-static int run(struct images_call *call) {
+static int resolve_image(struct images_call *call) {
     struct prefetch *p = container_of(call, struct prefetch, call);
     char found[IMAGE_DIGEST_MAX];
     int r = image_resolve(call->owner->store, p->digest, found, &call->err);
@@ -52,7 +52,7 @@ static void prefetch_free(struct images_call *call) {
     mem_free(p);
 }
 
-static int parse(struct prefetch *p, const Orlop__ImageRef *m, struct err *err) {
+static int parse_request(struct prefetch *p, const Orlop__ImageRef *m, struct err *err) {
     char hex[IMAGE_HEX_MAX];
     arena_init(&p->arena, AGENT_IMAGES_REQUEST_MAX * 2);
     p->request = arena_copy(&p->arena, &m->base);
@@ -65,13 +65,13 @@ static int parse(struct prefetch *p, const Orlop__ImageRef *m, struct err *err) 
 
 void agent_images__prefetch(struct agent_images *a, struct bus_stream *s,
                             const Orlop__ImageRef *m) {
-    static const struct images_call_ops ops = {run, respond, prefetch_free};
+    static const struct images_call_ops ops = {resolve_image, respond, prefetch_free};
     char owner[TENANT_FULL_MAX];
     struct err err = {0};
     struct prefetch *p = mem_zalloc(sizeof *p);
     if (!p) {
         bus_fail(s, -ENOMEM, "out of memory");
-    } else if (parse(p, m, &err) < 0) {
+    } else if (parse_request(p, m, &err) < 0) {
         bus_fail(s, err.code, "%s", err.text);
         prefetch_free(&p->call);
     } else {

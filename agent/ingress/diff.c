@@ -28,26 +28,26 @@ unsigned route_diff_backend_kind(uint32_t backend) {
     return kind;
 }
 
-/* What the proxy has. Values of the maps point into its answers. */
+/* HAProxy's current state. The map values point into its responses. */
 struct planner {
     const struct route_table *t;
     struct route_diff *out;
     struct map entries; /* key -> value */
-    struct map
-        servers; /* "b7/<name>" -> its admin state, "0" while it serves; taken out once it is found wanted */
+    /* "b7/<name>" -> admin state ("0": enabled). Wanted servers are removed from the map. */
+    struct map servers;
     struct map weights;      /* by the same key */
     struct map used_options; /* the IDs in `entries` */
     struct map maps[TABLE_MAPS];
-    struct map stored, listed; /* names of certificates; "*<name>": a change of it was begun */
+    struct map stored, listed; /* certificate names; "*<name>": uncommitted change */
     bool busy[ROUTE_DIFF_BACKENDS], wanted[ROUTE_DIFF_BACKENDS];
-    bool full; /* a route has found no backend */
+    bool full; /* no backend was free for some route */
     uint32_t next_free[TABLE_BACKEND_KINDS];
     int error;
 };
 
-/* --- answers --------------------------------------------------------------------------------- */
+/* --- responses -------------------------------------------------------------------------------- */
 
-/* The first words of the next line that is no comment: how many. -1: there is none. */
+/* Splits the next non-comment line. Returns the number of words, or -1 at the end. */
 static int next_words(char **text, char *ret[static STEPS_WORDS]) {
     char *line;
     int n = 0;
@@ -58,7 +58,7 @@ static int next_words(char **text, char *ret[static STEPS_WORDS]) {
     return n;
 }
 
-/* Of "b7", "b7:tls", "b7/<server>"; ROUTE_DIFF_BACKENDS: none. */
+/* Parses the number in "b7", "b7:tls" or "b7/<server>". ROUTE_DIFF_BACKENDS if invalid. */
 static uint32_t backend_of(const char *text) {
     char digits[VALUE_MAX];
     uint32_t n = ROUTE_DIFF_BACKENDS;
@@ -82,7 +82,7 @@ static void read_map(struct planner *p, char *text, struct map *ret) {
         if (n == 3) keep_word(p, ret, w[1], w[2]);
 }
 
-static void read_answers(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
+static void parse_responses(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
     char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[ROUTE_DIFF_MAP];
     for (int n; (n = next_words(&at, w)) >= 0;) {
         if (n != 3) continue;
@@ -131,7 +131,7 @@ static void put_map(struct planner *p, size_t map) {
     }
 }
 
-/* Without pool-max-conn HAProxy 2.6 keeps no connection to a server that was added. */
+/* Without pool-max-conn, HAProxy 2.6 does not reuse connections to a dynamic server. */
 static void put_server(struct planner *p, uint32_t backend, const struct table_server *v) {
     char key[SERVER_KEY_MAX], ip[STR_IPV4_MAX], weight[VALUE_MAX];
     snprintf(weight, sizeof weight, "%u", v->weight);
@@ -181,7 +181,8 @@ static void put_route(struct planner *p, const char *key, const struct table_rou
     put_entry(p, key, value);
 }
 
-/* Its text is OpenSSL's own: an empty line in what people gave would end it, and begin commands. */
+/* Sends the PEM as re-encoded by OpenSSL. An empty line in user input would end the payload, and
+ * HAProxy would run the rest as commands. */
 static void put_certificate(struct planner *p, const char *host,
                             const struct table_certificate *c) {
     struct site_times times;
@@ -202,7 +203,7 @@ static void put_certificate(struct planner *p, const char *host,
     buf_fini(&pem);
 }
 
-/* --- what is to go --------------------------------------------------------------------------- */
+/* --- removal ---------------------------------------------------------------------------------- */
 
 /* Replaced options wait for a later round, because a request may just have matched the route that referred to them. */
 static void prune_map(struct planner *p, size_t map) {
@@ -230,29 +231,31 @@ static bool is_on_lost_node(const struct route_table *t, const char *key) {
     return false;
 }
 
-/* Else one tenant, who changes its routes and keeps a connection to each, would have all backends. */
-static bool is_in_the_way(const struct planner *p, const char *key) {
+/* When backends run out, connections to removed routes are closed. Otherwise a tenant could hold
+ * all backends by changing its routes and keeping a connection to each. */
+static bool holds_needed_backend(const struct planner *p, const char *key) {
     uint32_t backend = backend_of(key);
     return p->full && backend < ROUTE_DIFF_BACKENDS && !p->wanted[backend];
 }
 
-/* One that has connections is not deleted, and is found again. Those to a dead machine would wait for a quarter of an hour.
- * A tenant can keep tens of thousands, and views wait for a turn: so each turn tries a part of them. */
+/* HAProxy does not delete a server that has connections, so later rounds retry. Connections to a
+ * lost node are closed, because they take 15 minutes to time out. A tenant can pin tens of
+ * thousands of servers and views wait for the round, so each round tries only a subset. */
 static void drop_servers(struct planner *p) {
     size_t parts = (map_len(&p->servers) + ROUTE_DIFF_DELETIONS - 1) / ROUTE_DIFF_DELETIONS;
     const char *key;
     void *state;
     for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
-        bool cut = is_on_lost_node(p->t, key) || is_in_the_way(p, key);
+        bool cut = is_on_lost_node(p->t, key) || holds_needed_backend(p, key);
         bool due = n % parts == p->t->turn % parts;
         if (str_eq(state, "0")) NEED(p, "disable server %s", key);
         if (cut) TIDY(p, "shutdown sessions server %s", key);
-        /* Not at once: another thread of the proxy may just have chosen it. */
+        /* Delete a round after disabling: an HAProxy thread may just have selected the server. */
         if (!str_eq(state, "0") && (cut || due)) TIDY(p, "del server %s", key);
     }
 }
 
-/* An older one serves until its successor is seen in the list. */
+/* An old certificate stays in use until its replacement appears in the crt-list. */
 static void drop_certificates(struct planner *p) {
     char host[TABLE_CERTIFICATE_MAX];
     const char *name;
@@ -267,7 +270,7 @@ static void drop_certificates(struct planner *p) {
     }
 }
 
-/* --- all of it ------------------------------------------------------------------------------- */
+/* --- the whole plan --------------------------------------------------------------------------- */
 
 static int by_precedence(const void *a, const void *b) {
     const char *x = *(const char *const *) a, *y = *(const char *const *) b;
@@ -301,8 +304,9 @@ static void plan_routes(struct planner *p) {
 static void plan_all(struct planner *p) {
     const char *key;
     void *value;
+    /* HAProxy allows one certificate transaction at a time. */
     for (size_t i = 0; map_next(&p->stored, &i, &key, NULL);)
-        if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1); /* there is one change at a time */
+        if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1);
     for (size_t i = 0; i < TABLE_MAPS; i++) put_map(p, i);
     plan_routes(p);
     drop_servers(p);
@@ -319,7 +323,7 @@ int route_diff_plan(const struct route_table *t, char *const answers[static ROUT
     memcpy(p.next_free, pool_start, sizeof p.next_free);
     *ret = (struct route_diff){0};
     buf_init(&ret->commands, STEPS_BYTES);
-    read_answers(&p, answers);
+    parse_responses(&p, answers);
     for (size_t i = 0; i < TABLE_MAPS; i++)
         read_map(&p, answers[ROUTE_DIFF_OTHER_MAPS + i], &p.maps[i]);
     if (!p.error) plan_all(&p);

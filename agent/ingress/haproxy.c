@@ -59,7 +59,7 @@ bool haproxy_lives(const struct haproxy *h) {
     return h->pidfd >= 0 && !ends_within(h->pidfd, 0);
 }
 
-/* One that an earlier agent started is another's to reap. */
+/* waitid fails harmlessly if a previous agent started the process. */
 static void end_process(int *pidfd) {
     siginfo_t info;
     if (*pidfd < 0) return;
@@ -104,9 +104,9 @@ int haproxy_command(const struct haproxy *h, const char *command, struct buf *an
     return r < 0 ? err_set(err, r == -EAGAIN ? -ETIMEDOUT : r, "HAProxy is not responding") : 0;
 }
 
-/* --- one that is there ----------------------------------------------------------------------- */
+/* --- adopting a running HAProxy --------------------------------------------------------------- */
 
-/* The kernel says who listens, not the proxy: it may have been taken over, and we send signals. */
+/* Takes the PID from SO_PEERCRED: a compromised HAProxy must not choose whom we signal. */
 static void adopt_proxy(struct haproxy *h) {
     struct ucred who;
     socklen_t len = sizeof who;
@@ -141,7 +141,7 @@ void haproxy_kill(struct haproxy *h) {
     (void) !fd_remove_tree(AT_FDCWD, h->dir);
 }
 
-/* --- a new one ------------------------------------------------------------------------------- */
+/* --- starting HAProxy ------------------------------------------------------------------------- */
 
 static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
     if (program_in_path("haproxy", path) == 0) return 0;
@@ -151,7 +151,7 @@ static int find_haproxy(char path[static PROGRAM_PATH_MAX], struct err *err) {
                    "HAProxy is not installed on the node: install the package haproxy");
 }
 
-static int say_taken(uint32_t port, struct err *err) {
+static int port_in_use_error(uint32_t port, struct err *err) {
     char holder[PORTS_HOLDER_MAX] = "", at[PORTS_AT_MAX];
     struct port_owners all = {0};
     (void) port_owner_find(&all, IPPROTO_TCP, "", port, holder, at);
@@ -162,7 +162,8 @@ static int say_taken(uint32_t port, struct err *err) {
                    port, *holder ? holder : "another program");
 }
 
-/* Not by HAProxy, which would share the port with another of its kind. *RET stays -1 on a machine without IPv6. */
+/* The agent binds the port, because HAProxy would share it with another HAProxy (SO_REUSEPORT).
+ * *RET is -1 on a host without IPv6. */
 static int listen_on(int family, uint32_t port, int *ret, struct err *err) {
     const int yes = 1;
     const struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons((uint16_t) port)};
@@ -175,7 +176,7 @@ static int listen_on(int family, uint32_t port, int *ret, struct err *err) {
         bind(fd, six ? (const void *) &v6 : (const void *) &v4, six ? sizeof v6 : sizeof v4) == 0 &&
         listen(fd, HAPROXY_BACKLOG) == 0)
         return 0;
-    return errno == EADDRINUSE ? say_taken(port, err)
+    return errno == EADDRINUSE ? port_in_use_error(port, err)
                                : err_set(err, -errno, "cannot listen on port %u", port);
 }
 
@@ -231,7 +232,7 @@ static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, in
     return err_set(err, r, "cannot watch %s", path);
 }
 
-static int say_start_failed(int output, struct err *err) {
+static int startup_error(int output, struct err *err) {
     char text[HAPROXY_OUTPUT_MAX + 1] = "";
     const char *alert =
         pread(output, text, HAPROXY_OUTPUT_MAX, 0) > 0 ? strstr(text, "[ALERT]") : NULL;
@@ -251,7 +252,7 @@ static int await_proxy(struct haproxy *h, int output, struct err *err) {
     buf_fini(&answer);
     if (answers) return 0;
     end_process(&h->pidfd);
-    return say_start_failed(output, err);
+    return startup_error(output, err);
 }
 
 static int start_proxy(struct haproxy *h, struct err *err) {
@@ -282,7 +283,8 @@ int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port, stru
     if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port) return 0;
     if (h->pidfd >= 0) {
         haproxy_retire(h);
-        (void) ends_within(h->leaving, 10 * HAPROXY_LOOK_MS); /* it lets go of its ports */
+        /* Wait for it to release its ports. */
+        (void) ends_within(h->leaving, 10 * HAPROXY_LOOK_MS);
     }
     h->http_port = http_port;
     h->https_port = https_port;

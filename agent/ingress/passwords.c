@@ -60,7 +60,7 @@ int passwords_run(const struct haproxy *h, struct err *err) {
                    "cannot start the password verifier, so basic authentication returns 503");
 }
 
-/* --- in the process -------------------------------------------------------------------------- */
+/* --- in the verifier process ------------------------------------------------------------------ */
 
 static void serve_connection(int fd) {
     char request[REQUEST_MAX] = "", *password = request, *end = NULL;

@@ -23,8 +23,8 @@ enum {
     ROUTES_ANSWER_MAX = 128 << 20
 };
 
-/* The store's messages, which stay as they are while they are held. */
-struct routes_wish {
+/* The desired state: references to store objects, which are immutable while held. */
+struct desired_routes {
     struct astore_proxy proxy;
     struct astore_object **held; /* the services, then networks */
     Orlop__ViewService **services;
@@ -39,29 +39,29 @@ struct aroutes {
     const struct aroutes_ops *ops;
     void *ctx;
     struct timer timer;
-    struct work_thread *lane; /* NULL: this node has never run one */
+    struct work_thread *lane; /* NULL: this node has never run HAProxy */
     uint64_t view_idx;
-    bool behind; /* a view has come while the lane was busy */
-    bool owed;   /* the lane has a view that is not told as applied yet */
+    bool behind; /* a view arrived while the worker was busy */
+    bool owed;   /* the worker's view is not yet reported as applied */
     Orlop__ProxyStatus status;
     struct err fault;
-    int64_t again_ms; /* 0: nothing is left to do */
+    int64_t again_ms; /* time of the next retry; 0: none */
     bool busy, halted;
 
-    /* The lane's, while it is busy. */
+    /* Owned by the worker thread while `busy` is set. */
     struct haproxy haproxy;
-    struct routes_wish wish;
+    struct desired_routes wish;
     uint64_t wish_idx;
     size_t turns;
     struct err outcome;
     bool serves, untidy, verifies_passwords;
 };
 
-/* ---- [lane] ---- */
+/* --- worker thread ---------------------------------------------------------------------------- */
 
-/* REFUSAL: the first words of the proxy that are no "done". */
-static int take_steps(struct aroutes *r, const struct route_diff *s, struct buf *answer,
-                      struct err *refusal) {
+/* REFUSAL receives the first command that HAProxy rejected, with its response. */
+static int run_commands(struct aroutes *r, const struct route_diff *s, struct buf *answer,
+                        struct err *refusal) {
     int e = 0;
     for (size_t at = 0; !e && at < s->commands.len; at += strlen(s->commands.data + at) + 1) {
         const char *command = s->commands.data + at;
@@ -91,8 +91,9 @@ static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf
     return e;
 }
 
-/* Its answers are not believed, but what it has afterwards. What is only to be tidied up waits for a later turn. */
-static void serve_table(struct aroutes *r, const struct route_table *t) {
+/* Success is judged by reading HAProxy's state back, not by its responses. Remaining cleanup
+ * commands wait for a later round. */
+static void apply_table(struct aroutes *r, const struct route_table *t) {
     struct err refusal = {0};
     struct buf answer;
     bool done = false;
@@ -103,7 +104,7 @@ static void serve_table(struct aroutes *r, const struct route_table *t) {
         e = plan_steps(r, t, &answer, &s);
         done = !s.needed;
         r->untidy = s.commands.len > 0;
-        if (!e && (!pass || !done)) e = take_steps(r, &s, &answer, &refusal);
+        if (!e && (!pass || !done)) e = run_commands(r, &s, &answer, &refusal);
         if (!e) r->outcome = s.fault;
         route_diff_fini(&s);
     }
@@ -114,9 +115,9 @@ static void serve_table(struct aroutes *r, const struct route_table *t) {
                        refusal.code ? refusal.text : "HAProxy did not apply the routes");
 }
 
-static void tend_proxy(void *ctx) {
+static void sync_proxy(void *ctx) {
     struct aroutes *r = ctx;
-    const struct routes_wish *w = &r->wish;
+    const struct desired_routes *w = &r->wish;
     struct astore_proxy_message proxy;
     struct route_table t;
     struct err verifier = {0};
@@ -134,24 +135,25 @@ static void tend_proxy(void *ctx) {
     t.n_lost = w->n_lost;
     t.turn = r->turns++;
     r->verifies_passwords = t.has_passwords && passwords_run(&r->haproxy, &verifier) == 0;
-    serve_table(r, &t);
+    apply_table(r, &t);
     if (!r->outcome.code) r->outcome = verifier;
     r->untidy |= r->haproxy.leaving >= 0;
     table_fini(&t);
 }
 
-/* ---- [loop] ---- */
+/* --- event loop ------------------------------------------------------------------------------- */
 
-static void wish_fini(struct routes_wish *w) {
+static void desired_fini(struct desired_routes *w) {
     for (size_t i = 0; i < w->n_held; i++) astore_release(w->held[i]);
     mem_free(w->held);
     mem_free(w->services);
     mem_free(w->lost);
     arena_fini(&w->avoided);
-    *w = (struct routes_wish){0};
+    *w = (struct desired_routes){0};
 }
 
-static void wish_lost(struct routes_wish *w, const struct astore *s, struct astore_object *o) {
+static void collect_lost_routes(struct desired_routes *w, const struct astore *s,
+                                struct astore_object *o) {
     const Orlop__ViewNetwork *n = o->message;
     size_t before = w->n_lost;
     for (size_t i = 0; i < n->n_routes; i++) {
@@ -170,7 +172,7 @@ static const char *service_key(const Orlop__ViewService *v, char buf[static SERV
 }
 
 /* Forward authentication resolves names on every network of a service, and only one entry has the route ports. */
-static void wish_services(struct routes_wish *w, const struct astore *s) {
+static void collect_services(struct desired_routes *w, const struct astore *s) {
     struct map routed = {0};
     char key[SERVICE_KEY_MAX];
     void *value;
@@ -188,58 +190,60 @@ static void wish_services(struct routes_wish *w, const struct astore *s) {
     map_fini(&routed);
 }
 
-static struct routes_wish wish_now(const struct astore *s) {
-    struct routes_wish w = {.proxy = astore_info(s)->proxy};
+static struct desired_routes collect_desired(const struct astore *s) {
+    struct desired_routes w = {.proxy = astore_info(s)->proxy};
     size_t most = map_len(astore_services(s)) + 1;
     void *value;
     if (!w.proxy.http_port) return w;
     w.services = core_must(mem_array(most, sizeof *w.services));
     w.held = core_must(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
-    wish_services(&w, s);
+    collect_services(&w, s);
     for (size_t i = 0; w.n_services && map_next(astore_networks(s), &i, NULL, &value);)
-        wish_lost(&w, s, value);
+        collect_lost_routes(&w, s, value);
     return w;
 }
 
-static bool wish_same(const struct routes_wish *a, const struct routes_wish *b) {
+static bool desired_equal(const struct desired_routes *a, const struct desired_routes *b) {
     if (!astore_proxy_equal(&a->proxy, &b->proxy) || a->n_held != b->n_held ||
         a->n_lost != b->n_lost)
         return false;
     return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
 }
 
-static void tell_applied(struct aroutes *r, uint64_t idx) {
+static void report_applied(struct aroutes *r, uint64_t idx) {
     r->owed = false;
     r->ops->applied(r->ctx, idx);
 }
 
-/* Views do not wait for a proxy that is not there. One that serves, and lacks only a certificate, has everybody's requests. */
-static bool is_out_of_order(const struct aroutes *r) {
+/* Views do not wait for an HAProxy that is down. They do wait for one that only lacks a
+ * certificate, because it still serves requests. */
+static bool is_proxy_down(const struct aroutes *r) {
     return r->fault.code && !r->status.idx;
 }
 
-static void go_tend(struct aroutes *r) {
+static void start_sync(struct aroutes *r) {
     r->busy = true;
     r->core->jobs++;
     r->wish_idx = r->view_idx;
     work_thread_run(r->lane);
 }
 
-/* The store may be ahead of the kernel, as the proxy then is: who connects too early tries again. */
+/* The store, and thus HAProxy, may be ahead of the kernel's network state. A connection that is
+ * attempted too early is retried. */
 static void follow_view(struct aroutes *r) {
-    struct routes_wish w = wish_now(r->core->store);
+    struct desired_routes w = collect_desired(r->core->store);
     w.avoids = avoid_unreachable_backends(r->core, w.services, w.n_services, &w.avoided);
-    bool same = !w.avoids && !r->wish.avoids && wish_same(&w, &r->wish);
-    wish_fini(&r->wish);
+    bool same = !w.avoids && !r->wish.avoids && desired_equal(&w, &r->wish);
+    desired_fini(&r->wish);
     r->wish = w;
     r->behind = false;
     r->owed = true;
-    if (!same) go_tend(r);
+    if (!same) start_sync(r);
     if (same && r->status.idx) r->status.idx = r->view_idx;
-    if (same || is_out_of_order(r)) tell_applied(r, r->view_idx);
+    if (same || is_proxy_down(r)) report_applied(r, r->view_idx);
 }
 
-static void proxy_tended(void *ctx) {
+static void on_proxy_synced(void *ctx) {
     struct aroutes *r = ctx;
     bool news = !str_eq(r->fault.text, r->outcome.text) || !r->status.idx == r->serves;
     r->busy = false;
@@ -250,18 +254,18 @@ static void proxy_tended(void *ctx) {
     r->status.idx = r->serves ? r->wish_idx : 0;
     r->again_ms = r->fault.code || r->untidy ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
     if (news) r->ops->news(r->ctx);
-    if (r->owed) tell_applied(r, r->wish_idx);
+    if (r->owed) report_applied(r, r->wish_idx);
     if (r->behind) follow_view(r);
     if (!r->wish.proxy.http_port && !r->again_ms && !r->busy) timer_stop(&r->timer);
 }
 
-static void on_routes_look(void *ctx) {
+static void on_routes_timer(void *ctx) {
     struct aroutes *r = ctx;
     if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
     if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
         (r->status.idx && !haproxy_lives(&r->haproxy)) ||
         (r->verifies_passwords && !passwords_is_running(&r->haproxy)))
-        go_tend(r);
+        start_sync(r);
 }
 
 void aroutes_view(struct aroutes *r, uint64_t idx) {
@@ -269,19 +273,19 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
     bool left = first && !wanted && haproxy_may_be_there(&r->haproxy);
     r->view_idx = idx;
     if (r->halted || (!r->lane && !wanted && !left)) {
-        tell_applied(r, idx);
+        report_applied(r, idx);
         return;
     }
-    if (!r->lane && work_thread_new(r->core->loop, tend_proxy, proxy_tended, r, &r->lane) < 0)
+    if (!r->lane && work_thread_new(r->core->loop, sync_proxy, on_proxy_synced, r, &r->lane) < 0)
         core_fatal("cannot start the ingress thread", -ENOMEM);
     if ((wanted || left) && !timer_active(&r->timer))
-        timer_repeat(&r->timer, r->core->loop, ROUTES_LOOK_MS, ROUTES_LOOK_MS, on_routes_look, r);
-    if (left) go_tend(r);
+        timer_repeat(&r->timer, r->core->loop, ROUTES_LOOK_MS, ROUTES_LOOK_MS, on_routes_timer, r);
+    if (left) start_sync(r);
     r->behind = true;
     if (!r->busy)
         follow_view(r);
-    else if (is_out_of_order(r))
-        tell_applied(r, idx);
+    else if (is_proxy_down(r))
+        report_applied(r, idx);
 }
 
 Orlop__ProxyStatus *aroutes_status(struct aroutes *r) {
@@ -308,7 +312,7 @@ void aroutes_halt(struct aroutes *r) {
 void aroutes_close(struct aroutes *r) {
     ensure(!r->busy);
     work_thread_close(r->lane);
-    wish_fini(&r->wish);
+    desired_fini(&r->wish);
     haproxy_fini(&r->haproxy);
     timer_stop(&r->timer);
     mem_free(r);

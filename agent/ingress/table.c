@@ -93,7 +93,8 @@ static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
     return e ? e : map_set(&t->routes, route_key(route, key), r);
 }
 
-/* Routes of one host have one certificate: a given one before ACME's, and the same on each node. */
+/* A host has one certificate. A user-supplied one wins over ACME's, and the name breaks ties so
+ * that all nodes agree. */
 static int table_add_certificate(struct route_table *t, const Orlop__ViewRouteName *m) {
     const Orlop__Route *route = view_route(m);
     if (!m->pem.len) return 0;

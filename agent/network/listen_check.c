@@ -23,33 +23,33 @@ struct listen_check {
     Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
     int64_t waited_ms;             /* the sum of the intervals so far */
     struct timer timer;
-    bool looking; /* the pool has PORTS, and what follows */
+    bool looking; /* a pool job owns `ports` and the fields below */
     int pid;
     bool had_closed_ports;
     uint32_t found_ipv4_only;
     struct err err;
 };
 
-static size_t find(const uint32_t *v, uint32_t n, uint32_t port) {
+static size_t port_index(const uint32_t *v, uint32_t n, uint32_t port) {
     size_t i = 0;
     while (i < n && v[i] != port) i++;
     return i;
 }
 
-/* In order, so that the same sockets are told in the same words. */
-static void add_heard(struct task_ports *p, uint32_t port) {
+/* Keeps the list sorted, so that the same sockets always produce the same status. */
+static void add_listening_port(struct task_ports *p, uint32_t port) {
     uint32_t i = p->n_heard;
-    if (find(p->heard, p->n_heard, port) < p->n_heard || i == LIMIT_STATUS_PORTS) return;
+    if (port_index(p->heard, p->n_heard, port) < p->n_heard || i == LIMIT_STATUS_PORTS) return;
     for (; i > 0 && p->heard[i - 1] > port; i--) p->heard[i] = p->heard[i - 1];
     p->heard[i] = port;
     p->n_heard++;
 }
 
-/* What else listens on loopback is the container's own affair. */
+/* A loopback listener is reported only if it is on an expected port. */
 void listen_check__found(struct task_ports *p, uint32_t port, bool loopback) {
-    size_t at = find(p->silent, p->n_silent, port);
+    size_t at = port_index(p->silent, p->n_silent, port);
     bool silent = at < p->n_silent;
-    if (!loopback || silent) add_heard(p, port);
+    if (!loopback || silent) add_listening_port(p, port);
     if (loopback || !silent) return;
     p->silent[at] = p->silent[--p->n_silent];
     p->silent[p->n_silent] = 0;
@@ -65,16 +65,16 @@ static void on_listener(const struct listener *l, void *arg) {
     struct scan *s = arg;
     listen_check__found(&s->ports, l->port, l->loopback);
     if (l->loopback) return;
-    size_t at = find(s->ipv4_only, s->n_ipv4_only, l->port);
+    size_t at = port_index(s->ipv4_only, s->n_ipv4_only, l->port);
     if (l->ipv6 && at < s->n_ipv4_only)
         s->ipv4_only[at] = s->ipv4_only[--s->n_ipv4_only];
     else if (!l->ipv6 && at == s->n_ipv4_only && at < LIMIT_STATUS_PORTS)
         s->ipv4_only[s->n_ipv4_only++] = l->port;
 }
 
-/* A process that has ended meanwhile is told of by the keeper, and its attempt is over then: what was
- * seen in the namespace of another that has its number now goes with it. */
-static void look(void *ctx) {
+/* PID reuse is harmless: the keeper reports the exit, which ends the attempt and discards whatever
+ * was read from the wrong namespace. */
+static void scan_listeners(void *ctx) {
     struct listen_check *w = ctx;
     char path[64];
     struct scan now = {.ports = w->ports};
@@ -87,7 +87,7 @@ static void look(void *ctx) {
     w->found_ipv4_only = now.n_ipv4_only ? now.ipv4_only[0] : 0;
     /* Only one port is reported, and a published one matters most. */
     for (uint32_t i = w->published.n_silent; i-- > 0;)
-        if (find(now.ipv4_only, now.n_ipv4_only, w->published.silent[i]) < now.n_ipv4_only)
+        if (port_index(now.ipv4_only, now.n_ipv4_only, w->published.silent[i]) < now.n_ipv4_only)
             w->found_ipv4_only = w->published.silent[i];
 }
 
@@ -107,7 +107,7 @@ static void schedule_poll(struct listen_check *w) {
     timer_start(&w->timer, w->core->loop, interval_ms, on_timer, w);
 }
 
-static void looked(void *ctx) {
+static void on_scan_done(void *ctx) {
     struct listen_check *w = ctx;
     struct core *core = w->core;
     struct task *t = w->task;
@@ -117,9 +117,11 @@ static void looked(void *ctx) {
         mem_free(w);
         return;
     }
-    /* Who is not known to be silent gets requests, and takes its predecessor's place: so not for what passes. */
-    bool passes = r == -ENOMEM || r == -EMFILE || r == -ENFILE || r == -ENOBUFS || r == -ETIMEDOUT;
-    if (r < 0 && !passes) {
+    /* Skipping the check lets the task get requests and replace its predecessor, so transient
+     * errors are retried instead. */
+    bool transient =
+        r == -ENOMEM || r == -EMFILE || r == -ENFILE || r == -ENOBUFS || r == -ETIMEDOUT;
+    if (r < 0 && !transient) {
         log_warn("task.ports", "task=%s err=\"%s\" next=\"skip the listening port check\"", t->id,
                  w->err.text);
         w->ports = (struct task_ports){0};
@@ -140,12 +142,12 @@ static void looked(void *ctx) {
 
 static void on_timer(void *ctx) {
     struct listen_check *w = ctx;
-    ensure(w->task->state == TASK_RUNNING); /* else it is not watched */
+    ensure(w->task->state == TASK_RUNNING); /* only running tasks are watched */
     w->pid = w->task->run.pid;
     w->err = (struct err){0};
     w->had_closed_ports = w->ports.n_silent > 0;
     w->looking = true;
-    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, look, looked, w);
+    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, scan_listeners, on_scan_done, w);
 }
 
 /* The sockets of a micro-VM are not visible from the host. */

@@ -17,7 +17,8 @@ static void admit_end(struct rec *r, struct task *t) {
     t->restarts = e->restarts;
     rec__set_reason(t, "%s", e->reason);
     t->dirty = e->gone ? 0 : e->attempt;
-    /* It may have ended while it waited for the links of the attempt before to go: who shares its network keeps them. */
+    /* The previous attempt may need cleanup too: its interfaces remain while another container
+     * shares its network namespace. */
     t->dirty_too = t->dirty ? t->dirty - 1 : 0;
     rec__move(r, t, e->gone ? TASK_GONE : TASK_FINAL, "stored");
 }
@@ -71,7 +72,7 @@ void rec__admit(struct rec *r, struct task *t, const struct rec_entry *e) {
     if (!t->st) {
         t->boot = e->boot;
         t->attempt = t->dirty = e->attempt;
-        t->closed = false; /* it may live: an earlier agent's CLOSE is not answered yet */
+        t->closed = false; /* it may still run: a previous agent's CLOSE is unconfirmed */
         rec__move(r, t, TASK_CLOSING, "stray");
         return;
     }
@@ -82,7 +83,7 @@ void rec__admit(struct rec *r, struct task *t, const struct rec_entry *e) {
     t->boot = r->in.boot;
     t->ran = t->st->last.boot != 0;
     const struct rec_entry *now = e && e->boot == r->in.boot ? e : NULL;
-    if (t->closed) { /* the end of a stop that an earlier agent began; CLOSE is asked again */
+    if (t->closed) { /* a previous agent began the stop; repeat CLOSE */
         t->closed = false;
         t->attempt = t->dirty = now ? now->attempt : t->st->last.attempt;
         if (now && now->ended) rec__note_exit(t, now);

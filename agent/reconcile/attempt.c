@@ -22,12 +22,12 @@ static int64_t deadline_of(const struct rec *r, const struct task *t) {
         return r->now_ms + REC_KILL_MS;
     case TASK_NEW:     /* the anchor restarts the keeper */
     case TASK_WAITING: /* has not_before_ms and deps_deadline_ms; its blockers have deadlines */
-    case TASK_RUNNING: /* that is its purpose */
+    case TASK_RUNNING: /* may run indefinitely */
     case TASK_SAVING:  /* the store repeats a failed write */
     case TASK_RELEASING:
     case TASK_FINAL:    /* cleaning is repeated */
-    case TASK_GONE:     /* until the scheduler says so */
-    case TASK_DELETING: /* has one after a failure */
+    case TASK_GONE:     /* until the scheduler deletes it */
+    case TASK_DELETING: /* gets a deadline after a failure */
     case TASK_HALTED:
     case TASK__COUNT:
         return INT64_MAX;
@@ -41,8 +41,8 @@ uint32_t rec__links(const struct task *t) {
 
 uint32_t *rec__starting(struct rec *r, const struct task *t) {
     const char *app = t->st->spec->app;
-    uint32_t tenant =
-        tenant_index(t->st->spec->app); /* it chooses the names of its apps, and so their hashes */
+    /* A tenant has its own bucket, because it could choose app names that hash to any other. */
+    uint32_t tenant = tenant_index(t->st->spec->app);
     return tenant ? &r->starting[REC_APP_BUCKETS + tenant]
                   : &r->starting[str_hash(app, strlen(app)) % REC_APP_BUCKETS];
 }
@@ -67,7 +67,7 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     t->deadline_ms = deadline_of(r, t);
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||
                    to == TASK_STOPPING || to == TASK_CLOSING;
-    ensure(!bounded || t->deadline_ms != INT64_MAX); /* I30 */
+    ensure(!bounded || t->deadline_ms != INT64_MAX); /* invariant I30 in tests/sim */
     if (to == TASK_FINAL) t->run.clean_after_ms = 0;
     if (was_running) rec__act(r, REC_UNWATCH, t, 0);
     if (was_running) rec__thaw(r, t);
@@ -132,7 +132,7 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
                              .ended_unix_ms = t->run.ended_unix_ms};
     t->failures = failures;
     rec__set_reason(t, "%s", how);
-    snprintf(last.how, sizeof last.how, "%s", t->reason); /* as text that may be told */
+    snprintf(last.how, sizeof last.how, "%s", t->reason); /* the sanitized text */
     rec__set_reason(t, "%.180s; starts again in %lld ms", how, (long long) v.delay_ms);
     rec__again(r, t, v.delay_ms);
     t->run.last = last;
@@ -158,8 +158,8 @@ void rec__note_exit(struct task *t, const struct rec_entry *e) {
     if (t->run.explained) rec__set_reason(t, "%s", e->why);
 }
 
-/* It was told to end, its work done or not: no exit code, not even 0, makes that a completion, and
- * the restart policy says only whether there is another attempt at all. */
+/* A task stopped with its node may not have finished its work, so even exit code 0 is not a
+ * completion. The restart policy only decides whether it runs again. */
 void rec__halted_exit(struct rec *r, struct task *t) {
     rec__set_reason(t, "the node was stopped");
     if (rec__never_again(t)) {
@@ -168,13 +168,13 @@ void rec__halted_exit(struct rec *r, struct task *t) {
         t->run.halted = true;
         rec__move(r, t, TASK_HALTED, "node stopping");
         rec__act(r, REC_NOTE, t, 0);
-    } else { /* by an earlier agent */
+    } else { /* stopped by a previous agent */
         rec__set_reason(t, "restarting after the node was stopped");
         rec__again(r, t, 0);
     }
 }
 
-/* As a node that is stopped: it did not end by itself. */
+/* Treated like a node shutdown, because the task did not exit on its own. */
 void rec__fenced_exit(struct rec *r, struct task *t) {
     rec__set_reason(
         t,
@@ -185,8 +185,9 @@ void rec__fenced_exit(struct rec *r, struct task *t) {
         rec__again(r, t, 0);
 }
 
-/* A keeper that lives answers a failed start with `failed`. So it was killed between its record and
- * the go byte: nothing has run, the restart policy is not asked and nothing is counted. */
+/* A running keeper reports a failed start as `failed`, so it was killed between recording the
+ * attempt and releasing the child. The command never ran: retry without consulting the restart
+ * policy or counting a restart. */
 static void start_lost(struct rec *r, struct task *t) {
     rec__set_reason(t, "interrupted before its command ran; starts again");
     rec__next_attempt(r, t, 0);
@@ -217,7 +218,7 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
             rec__halted_exit(r, t);
         else if (t->run.fenced)
             rec__fenced_exit(r, t);
-        else /* whose namespace it shares has ended */
+        else /* the owner of its shared namespace has exited */
             rec__again(r, t, 0);
         return;
     case TASK_CLOSING:
@@ -233,7 +234,7 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
     case TASK_DELETING:
     case TASK_HALTED:
     case TASK__COUNT:
-        return; /* of an attempt that is over already */
+        return; /* a late exit of a finished attempt */
     }
 }
 
@@ -245,7 +246,7 @@ void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e) {
     t->ran = true;
     if (t->state == TASK_STARTING) t->run.made = MADE_DESCRIBED;
     t->reason[0] = 0;
-    /* Of one that ran before this agent nobody remembers what had been listened on. */
+    /* Adopted tasks skip the listening port check, because its earlier results are lost. */
     if (t->state == TASK_STARTING) task_published_ports(t, &t->run.ports);
     t->pending &= ~(unsigned) TASK_PENDING_START;
     rec__move(r, t, TASK_RUNNING, "");

@@ -21,13 +21,13 @@ void assignments_drop(struct asession *s) {
     s->sets.bytes = 0;
 }
 
-static struct down *head(const struct asession *s) {
+static struct down *first_waiting(const struct asession *s) {
     ensure(!list_empty(&s->sets.waiting));
     return list_entry(s->sets.waiting.next, struct down, node);
 }
 
 static void drop_head(struct asession *s) {
-    struct down *x = head(s);
+    struct down *x = first_waiting(s);
     list_del(&x->node);
     s->sets.bytes -= x->bytes;
     session__drop(x);
@@ -41,12 +41,12 @@ static bool whole_set_waits(const struct asession *s) {
 
 static void drop_whole_set(struct asession *s) {
     for (bool more = true; more;) {
-        more = head(s)->message->wanted->more;
+        more = first_waiting(s)->message->wanted->more;
         drop_head(s);
     }
 }
 
-static void stored(void *ctx) {
+static void on_stored(void *ctx) {
     struct asession *s = ctx;
     struct core *core = s->core;
     bool full = s->sets.storing_full;
@@ -55,33 +55,33 @@ static void stored(void *ctx) {
     bool synced = full && s->stage == S_REPORTED;
     if (synced) s->stage = S_SYNCED;
     log_info("wanted.stored", "idx=%" PRIu64 " full=%d", astore_info(core->store)->idx, full);
-    aview_changed(s->view); /* first: what may start now starts with the set at once */
+    aview_changed(s->view); /* first, so that the event can start tasks at once */
     core_event(core, &(struct rec_event){.kind = REC_EV_SET});
-    /* The lease may be short: the last leader has gone. */
+    /* Renew now: the lease may be close to expiry after a leader change. */
     if (synced) session_send_heartbeat(s);
     next_set(s);
 }
 
 static int stage_whole_set(struct asession *s, uint64_t *idx, struct err *err) {
     int r = 0;
-    *idx = head(s)->message->wanted->to->idx;
+    *idx = first_waiting(s)->message->wanted->to->idx;
     for (bool more = true; r == 0 && more;) {
-        more = head(s)->message->wanted->more;
-        r = astore_stage_wanted(s->core->store, head(s)->message->wanted, err);
+        more = first_waiting(s)->message->wanted->more;
+        r = astore_stage_wanted(s->core->store, first_waiting(s)->message->wanted, err);
         drop_head(s);
     }
     return r;
 }
 
-/* Deltas, each made for what the one before leaves. */
-static int stage_followers(struct asession *s, uint64_t idx, struct err *err) {
+/* Adds the queued deltas that continue from IDX without a gap to the same write. */
+static int stage_consecutive_deltas(struct asession *s, uint64_t idx, struct err *err) {
     int r = 0;
     while (r == 0 && s->sets.bytes <= TOGETHER_BYTES && whole_set_waits(s)) {
-        const Orlop__AgentDown *d = head(s)->message;
+        const Orlop__AgentDown *d = first_waiting(s)->message;
         const Orlop__Version *from = d->wanted->from, *to = d->wanted->to;
         if (d->wanted->full || !from || !to || from->inc != d->inc || to->inc != d->inc ||
             from->idx != idx || to->idx <= idx)
-            break; /* looked at once the others are stored */
+            break; /* handled after this batch is stored */
         r = stage_whole_set(s, &idx, err);
     }
     return r;
@@ -90,7 +90,7 @@ static int stage_followers(struct asession *s, uint64_t idx, struct err *err) {
 static void next_set(struct asession *s) {
     struct err err = {0};
     while (!s->sets.storing && whole_set_waits(s)) {
-        const Orlop__AgentDown *d = head(s)->message;
+        const Orlop__AgentDown *d = first_waiting(s)->message;
         int r = astore_check_wanted(s->core->store, d->inc, d->wanted);
         if (r < 0) {
             log_info("wanted.refused", "why=\"%s\" full=%d to=%" PRIu64 " have=%" PRIu64,
@@ -104,8 +104,8 @@ static void next_set(struct asession *s) {
         s->sets.storing_full = d->wanted->full;
         uint64_t idx;
         r = stage_whole_set(s, &idx, &err);
-        if (r == 0) r = stage_followers(s, idx, &err);
-        if (r == 0) r = writer_kick(s->core->writer, stored, s);
+        if (r == 0) r = stage_consecutive_deltas(s, idx, &err);
+        if (r == 0) r = writer_kick(s->core->writer, on_stored, s);
         if (r < 0) core_fatal(err.code ? err.text : "cannot store the assigned tasks", r);
     }
     session__flush(s);

@@ -7,7 +7,7 @@
 #include "proto/base/log.h"
 #include "proto/model/node_files.h"
 
-static void look(struct inventory_net *ret) {
+static void scan_host_network(struct inventory_net *ret) {
     struct err err = {0};
     if (host_subnets_scan(&ret->reaches, &err) < 0)
         log_warn("session.routes", "err=\"%s\"", err.text);
@@ -23,10 +23,10 @@ static uint64_t hash_of(const struct inventory_net *n) {
 
 static void survey_run(void *ctx) {
     struct asession *s = ctx;
-    look(&s->survey.found);
+    scan_host_network(&s->survey.found);
 }
 
-static void say_anew(struct asession *s, const char *event, const char *what) {
+static void restart_session(struct asession *s, const char *event, const char *what) {
     log_info(event, "what=\"this node's %s changed\" next=\"a new session\"", what);
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++)
         if (s->links[i].stream) bus_cancel(s->links[i].stream);
@@ -44,7 +44,7 @@ static void survey_done(void *ctx) {
     bool again = v->state == SURVEY_OUTDATED, changed = hash_of(&v->found) != hash_of(&v->known);
     v->state = SURVEY_NONE;
     v->known = v->found;
-    if (changed && !s->closing) say_anew(s, "session.routes", "addresses or IP routes");
+    if (changed && !s->closing) restart_session(s, "session.routes", "addresses or IP routes");
     if (again) asession_rescan(s);
     session__unref(s);
 }
@@ -74,17 +74,17 @@ static struct node_nat load_endpoint(const struct asession *s) {
 /* Polled, because the CDI directories often do not exist until a driver creates them. */
 void host_scan_files(struct asession *s) {
     uint64_t now = fingerprint_devices();
-    if (now != s->survey.devices) say_anew(s, "session.devices", "CDI files");
+    if (now != s->survey.devices) restart_session(s, "session.devices", "CDI files");
     s->survey.devices = now;
     if (!host_is_known(&s->core->address)) return;
     struct node_nat endpoint = load_endpoint(s);
     if (memcmp(&endpoint, &s->survey.endpoint, sizeof endpoint) == 0) return;
     s->survey.endpoint = endpoint;
-    say_anew(s, "session.endpoint", "public endpoint");
+    restart_session(s, "session.endpoint", "public endpoint");
 }
 
 void host_scan_initial(struct asession *s) {
     s->survey.devices = fingerprint_devices();
     s->survey.endpoint = load_endpoint(s);
-    look(&s->survey.known);
+    scan_host_network(&s->survey.known);
 }

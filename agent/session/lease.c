@@ -11,7 +11,7 @@
 struct alease {
     struct core *core;
     struct lease *page;
-    struct timer timer; /* when it is about to end */
+    struct timer timer; /* fires shortly before expiry */
     bool held;
 };
 
@@ -43,9 +43,9 @@ int alease_new(struct core *core, struct alease **ret, struct err *err) {
     if (!l) return err_set(err, -ENOMEM, "cannot set up the node's lease");
     l->core = core;
     int r = lease_open(paths_run(&core->paths, "lease", path), &l->page, err);
-    if (r < 0) return r; /* the process ends */
+    if (r < 0) return r; /* the agent exits, so L is not freed */
     *ret = l;
-    check_expiry(l); /* an earlier agent's may last */
+    check_expiry(l); /* a previous agent's lease may still be valid */
     return 0;
 }
 

@@ -21,30 +21,30 @@
 enum { MEMBERS_BUDGET = 1 << 20, ADDRESS_MAX = 256 };
 
 struct place {
-    char node[CERT_NAME_MAX + 1]; /* "": it is free */
+    char node[CERT_NAME_MAX + 1]; /* "": unused slot */
     char address[ADDRESS_MAX];
     struct bus_conn *conn;
-    int64_t since_ms; /* of the dial */
+    int64_t since_ms; /* start of the connection attempt */
     bool up, wanted;
 };
 
 struct schedulers {
     struct core *core;
     struct bus *bus;
-    struct identity *identity; /* NULL: in no cluster */
-    struct renewal *renewal;   /* the same */
+    struct identity *identity; /* NULL: not in a cluster */
+    struct renewal *renewal;   /* NULL: not in a cluster */
     const struct schedulers_ops *ops;
     void *ctx;
     char dir[PATHS_FULL_MAX]; /* STATE/cluster */
-    struct bus_conn *own;     /* api.sock; NULL: no scheduler lives here */
+    struct bus_conn *own;     /* api.sock; NULL: no local scheduler */
     struct place places[SCHEDULERS_MAX];
-    uint64_t idx;       /* of the newest members */
-    bool demoted;       /* we have a scheduler's certificate, and are none of them */
-    struct timer again; /* runs while somebody is not reached */
+    uint64_t idx;       /* log index of the member list */
+    bool demoted;       /* has a scheduler certificate but is not a member */
+    struct timer again; /* active while a scheduler is unreachable */
     bool closing;
 };
 
-static bool is_here(const struct schedulers *s, const char *node) {
+static bool is_local_node(const struct schedulers *s, const char *node) {
     return s->identity && str_eq(identity_info(s->identity)->name, node);
 }
 
@@ -56,17 +56,18 @@ static struct place *place_of(struct schedulers *s, const struct bus_conn *c) {
     return NULL;
 }
 
-static void on_again(void *ctx);
+static void on_retry_timer(void *ctx);
 
-static void look_after(struct schedulers *s) {
+static void start_retry_timer(struct schedulers *s) {
     if (!s->closing && !timer_active(&s->again))
-        timer_repeat(&s->again, s->core->loop, SCHEDULERS_DIAL_MS, SCHEDULERS_DIAL_MS, on_again, s);
+        timer_repeat(&s->again, s->core->loop, SCHEDULERS_DIAL_MS, SCHEDULERS_DIAL_MS,
+                     on_retry_timer, s);
 }
 
 static void on_up(void *ctx, struct bus_conn *c) {
     struct schedulers *s = ctx;
     struct place *p = place_of(s, c);
-    if (c != s->own && !p) return; /* hung up meanwhile */
+    if (c != s->own && !p) return; /* already disconnected */
     if (p) {
         struct bus_peer who = bus_conn_peer(c);
         if (who.role != ROLE_SCHEDULER || !str_eq(who.name, p->node)) {
@@ -91,7 +92,7 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     if (p) {
         p->up = false;
         p->since_ms = clock_mono_ms();
-        look_after(s);
+        start_retry_timer(s);
     }
     if (s->renewal) renewal_down(s->renewal, c);
     s->ops->down(s->ctx, c);
@@ -102,7 +103,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     struct schedulers *s = ctx;
     const struct place *p = place_of(s, c);
     if (s->renewal && (c == s->own || (p && p->up)) && method == ORLOP__METHOD__RENEW) {
-        renewal_up(s->renewal, c); /* there is another CA */
+        renewal_up(s->renewal, c); /* the CA has changed */
         const Orlop__Empty yes = ORLOP__EMPTY__INIT;
         bus_respond_pb(stream, &yes.base);
     } else if (c == s->own || (p && p->up)) {
@@ -114,7 +115,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
     struct place *p = place_of(ctx, c);
     (void) why;
-    if (p) p->since_ms = clock_mono_ms(); /* the next attempt has all its time */
+    if (p) p->since_ms = clock_mono_ms(); /* restart the timeout for the next attempt */
 }
 
 static const struct bus_conn_ops conn_ops = {
@@ -141,17 +142,18 @@ static void hang_up(struct schedulers *s, struct place *p) {
     bus_conn_close(c);
 }
 
-/* Any of the others may sign a node's one; who does not know yet is asked again. */
-static void ask_for_another_role(struct schedulers *s) {
+/* A demoted scheduler asks all others for a worker certificate. The request is repeated, because
+ * they may not have applied the demotion yet. */
+static void request_worker_certificate(struct schedulers *s) {
     for (size_t i = 0; i < SCHEDULERS_MAX && s->demoted && s->renewal; i++)
         if (s->places[i].up) renewal_up(s->renewal, s->places[i].conn);
 }
 
-static void on_again(void *ctx) {
+static void on_retry_timer(void *ctx) {
     struct schedulers *s = ctx;
     int64_t now = clock_mono_ms();
     bool missing = s->demoted;
-    ask_for_another_role(s);
+    request_worker_certificate(s);
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
         struct place *p = &s->places[i];
         if (!*p->node || p->up) continue;
@@ -163,23 +165,24 @@ static void on_again(void *ctx) {
     if (!missing) timer_stop(&s->again);
 }
 
-/* ---- who there is ---- */
+/* --- membership ------------------------------------------------------------------------------- */
 
-/* A scheduler's own address is in the list; another machine's is that of its way to one of them. */
+/* A scheduler's own address is in the member list. A worker uses the source address of its route to
+ * a scheduler. */
 static void find_address(struct schedulers *s, const Orlop__Members *m) {
     bool found = false;
     for (size_t i = 0; i < m->n_members; i++) {
         char host[HOST_MAX];
         struct host_ip ip;
         if (!host_source_ip(host_of(m->members[i]->address, host, NULL), &ip)) continue;
-        if (!found || is_here(s, m->members[i]->node)) s->core->address = ip;
+        if (!found || is_local_node(s, m->members[i]->node)) s->core->address = ip;
         found = true;
     }
 }
 
-static void keep(struct schedulers *s, const Orlop__Member *m) {
+static void keep_member(struct schedulers *s, const Orlop__Member *m) {
     struct place *place = NULL;
-    if (!*m->address || is_here(s, m->node)) return;
+    if (!*m->address || is_local_node(s, m->node)) return;
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
         struct place *p = &s->places[i];
         if (str_eq(p->node, m->node) && str_eq(p->address, m->address)) {
@@ -199,15 +202,15 @@ static void keep(struct schedulers *s, const Orlop__Member *m) {
     dial(s, place);
 }
 
-/* First the new ones: who has moved is not lost from sight meanwhile. */
-static void take(struct schedulers *s, const Orlop__Members *m) {
+/* Connects to new addresses before closing old ones, so a moved scheduler stays reachable. */
+static void apply_members(struct schedulers *s, const Orlop__Members *m) {
     s->idx = m->idx;
     find_address(s, m);
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) s->places[i].wanted = false;
     s->demoted = identity_info(s->identity)->role == ROLE_SCHEDULER;
     for (size_t i = 0; i < m->n_members; i++) {
-        keep(s, m->members[i]);
-        if (is_here(s, m->members[i]->node)) s->demoted = false;
+        keep_member(s, m->members[i]);
+        if (is_local_node(s, m->members[i]->node)) s->demoted = false;
     }
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
         struct place *p = &s->places[i];
@@ -215,22 +218,22 @@ static void take(struct schedulers *s, const Orlop__Members *m) {
         hang_up(s, p);
         *p = (struct place){0};
     }
-    look_after(s);
+    start_retry_timer(s);
 }
 
 /* A scheduler writes the file itself. */
-static void save(const struct schedulers *s, const Orlop__Members *m) {
+static void save_members(const struct schedulers *s, const Orlop__Members *m) {
     struct err err = {0};
     if (identity_info(s->identity)->role == ROLE_SCHEDULER) return;
     if (members_save(s->dir, m, &err) < 0)
         log_warn("scheduler.members", "err=\"%s\" next=\"a restart loads the old list\"", err.text);
 }
 
-/* Nobody has let us in with the old certificate. */
+/* Reconnects if the old certificate had expired, because no scheduler accepted it. */
 static void on_renewed(void *ctx, bool expired, bool demoted) {
     struct schedulers *s = ctx;
     s->core->cert_until_s = renewal_expiry_s(s->renewal);
-    if (demoted) { /* its own scheduler ends by itself, and is nobody's from then on */
+    if (demoted) { /* the local scheduler exits on its own */
         log_info("agent.demoted", "next=\"restart as a worker node\"");
         (void) kill(getpid(), SIGTERM);
         return;
@@ -250,9 +253,9 @@ static int use_identity(struct schedulers *s, struct err *err) {
     return r;
 }
 
-/* `orlop init` was run here while we were. The next agent is of the cluster from its start on: its
- * name, its address and its key are what Hello says. */
-static bool begin_anew(struct schedulers *s) {
+/* Restarts the agent if `orlop init` ran after it started, so that Hello carries the node's cluster
+ * name, address and key. */
+static bool restart_if_joined(struct schedulers *s) {
     struct identity *id;
     if (s->identity || identity_load(s->dir, &id, NULL) < 0) return false;
     identity_free(id);
@@ -261,19 +264,20 @@ static bool begin_anew(struct schedulers *s) {
 }
 
 void schedulers_set_members(struct schedulers *s, const Orlop__Members *m) {
-    if (begin_anew(s) || !s->identity || s->closing || m->idx <= s->idx || !m->n_members) return;
-    take(s, m);
-    save(s, m);
+    if (restart_if_joined(s) || !s->identity || s->closing || m->idx <= s->idx || !m->n_members)
+        return;
+    apply_members(s, m);
+    save_members(s, m);
 }
 
-static int load(struct schedulers *s, struct err *err) {
+static int load_membership(struct schedulers *s, struct err *err) {
     struct arena a;
     const Orlop__Members *m;
     int r = use_identity(s, err);
     if (r < 0) return r;
     arena_init(&a, MEMBERS_BUDGET);
     r = members_load(s->dir, &a, &m, err);
-    if (r == 0) take(s, m);
+    if (r == 0) apply_members(s, m);
     arena_fini(&a);
     return r == -ENOENT ? 0 : r;
 }
@@ -297,7 +301,7 @@ int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
     paths_state(&core->paths, "cluster", s->dir);
     *ret = s;
     int r = dial_own(s, err);
-    return r == 0 && id ? load(s, err) : r;
+    return r == 0 && id ? load_membership(s, err) : r;
 }
 
 void schedulers_close(struct schedulers *s) {

@@ -28,8 +28,9 @@ static bool send_up(const struct asession *s, Orlop__AgentUp *m) {
     return send_on(s->leader, m);
 }
 
-/* Who is reached by IPv6 may ask others' published ports by IPv4 nevertheless: they have to know him. */
-static void say_address(const struct core *core, Orlop__Inventory *inv) {
+/* A node with an IPv6 cluster address also reports an IPv4 one: peers must recognize it when it
+ * connects to their published ports over IPv4. */
+static void fill_address(const struct core *core, Orlop__Inventory *inv) {
     inv->address = core->address.v4;
     if (!host_is_v6(&core->address)) return;
     if (inv->n_addresses && str_to_ipv4(inv->addresses[0], &inv->address) < 0) inv->address = 0;
@@ -59,7 +60,7 @@ bool session_send_hello(struct link *l) {
         inventory_fill(&a, &l->session->survey.known, &inv) < 0)
         core_fatal("cannot build the node's registration message", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
-    say_address(core, &inv);
+    fill_address(core, &inv);
     Orlop__NodeNat nat;
     inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.answers_probes = true;
@@ -74,23 +75,24 @@ bool session_send_hello(struct link *l) {
     up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     up.hello = &h;
     bool sent = send_on(l, &up);
-    if (sent) asession_rescan(l->session); /* of resolv.conf the kernel tells nothing */
+    if (sent) asession_rescan(l->session); /* netlink does not report resolv.conf changes */
     arena_fini(&a);
     return sent;
 }
 
-/* A tenant's statuses change as often as it likes, and a node that says too much loses its session. So beyond a share
- * they stay untold, in their order. A plain node may say about a byte each microsecond. */
-enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* beside its own */ };
+/* Rate limits for tenants' statuses. A tenant can cause any number of changes, and a worker that
+ * exceeds about one byte per microsecond loses its session. Excess statuses stay queued in
+ * order. */
+enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* overhead */ };
 
-/* NULL: T is of no tenant. */
+/* NULL if T has no tenant. */
 static struct ratelimit *status_limit(struct asession *s, const struct task *t) {
     return t->st && t->st->owner.set ? &s->tenant_limits[tenant_index(t->st->spec->app)] : NULL;
 }
 
-/* Of the tasks that are untold; SHARED: as far as their tenants may. */
-static Orlop__TaskStatus **statuses(struct asession *s, bool shared, struct arena *a,
-                                    size_t *ret_n) {
+/* Collects the unreported statuses. SHARED applies the tenants' rate limits. */
+static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, struct arena *a,
+                                            size_t *ret_n) {
     const int64_t now_us = clock_mono_ms() * 1000;
     Orlop__TaskStatus **v = arena_alloc(a, (map_len(&s->core->rec.tasks) + 1) * sizeof *v);
     char why_not[ERR_TEXT_MAX];
@@ -128,7 +130,7 @@ static void forget_changed(struct asession *s) {
     s->status_due = false;
 }
 
-static void mark_all_untold(struct asession *s) {
+static void mark_all_unreported(struct asession *s) {
     void *value;
     forget_changed(s);
     for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &value);) {
@@ -146,8 +148,8 @@ bool session_send_report(struct asession *s) {
     acked.inc = astore_info(s->core->store)->inc;
     acked.idx = astore_info(s->core->store)->idx;
     r.acked = &acked;
-    mark_all_untold(s);
-    r.tasks = statuses(s, false, &a, &r.n_tasks);
+    mark_all_unreported(s);
+    r.tasks = collect_statuses(s, false, &a, &r.n_tasks);
     if (!r.tasks) core_fatal("cannot build the task report", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
     up.report = &r;
@@ -165,7 +167,7 @@ bool session_send_statuses(struct asession *s) {
     arena_init(&a, SESSION__BUDGET);
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
-    b.tasks = statuses(s, true, &a, &b.n_tasks);
+    b.tasks = collect_statuses(s, true, &a, &b.n_tasks);
     if (!b.tasks) core_fatal("cannot build a status batch", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
     up.status = &b;
@@ -229,6 +231,6 @@ void session_send_heartbeat(struct asession *s) {
     uint64_t serial = 0;
     h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
     if (s->images_told == serial) h.images = NULL;
-    /* One that does not fit is not worth to be sent later. */
+    /* A heartbeat that cannot be sent now is dropped, not queued. */
     if (send_up(s, &up) && h.images) s->images_told = serial;
 }

@@ -17,7 +17,7 @@
 
 /* ---- sending ---- */
 
-static void say_hellos(struct asession *s) {
+static void send_hellos(struct asession *s) {
     for (size_t i = 0; i < SESSION_LINKS_MAX; i++) {
         struct link *l = &s->links[i];
         if (l->stream && l->hello_due) l->hello_due = !session_send_hello(l);
@@ -30,16 +30,16 @@ static void on_status_timer(void *ctx) {
     session__flush(s);
 }
 
-static void tell_soon(struct asession *s) {
+static void schedule_status(struct asession *s) {
     if (!timer_active(&s->status))
         timer_start(&s->status, s->core->loop, SESSION_BATCH_MS, on_status_timer, s);
 }
 
 void session__flush(struct asession *s) {
     if (s->closing) return;
-    say_hellos(s);
+    send_hellos(s);
     if (s->stage < S_WELCOMED) return;
-    /* A set of the session before that is on its way to disk belongs to the report. */
+    /* The report must include any assignment of the previous session that is being written. */
     if (s->report_due && !s->sets.storing) {
         s->report_due = !session_send_report(s);
         asession_heartbeat(s); /* before the node is up */
@@ -47,7 +47,8 @@ void session__flush(struct asession *s) {
     if (s->report_due || s->stage < S_REPORTED) return;
     if (s->resync_due) s->resync_due = !session_send_resync(s);
     if (s->status_due) s->status_due = !session_send_statuses(s);
-    if (!s->status_due && !list_empty(&s->untold)) tell_soon(s); /* beyond their tenants' shares */
+    /* The remaining statuses were rate limited. */
+    if (!s->status_due && !list_empty(&s->untold)) schedule_status(s);
     if (s->applied_due && s->stage == S_SYNCED) s->applied_due = !session_send_applied(s);
 }
 
@@ -58,16 +59,16 @@ static bool is_awaited(const struct task *t) {
     return (oneoff && oneoff->attached) || t->st->orders.client != ORLOP__CLIENT__CLIENT_NONE;
 }
 
-/* At once, that is with what else this loop turn brings. What comes while the scheduler writes that
- * down it takes together. */
+/* An awaited status is sent right after this loop iteration. The scheduler batches those that
+ * arrive while it commits. */
 void asession_status(struct asession *s, struct task *t) {
-    if (!t->st) return; /* no scheduler knows a stray */
+    if (!t->st) return; /* a stray container has no assignment */
     if (list_empty(&t->parts.untold)) list_add_tail(&s->untold, &t->parts.untold);
     if (s->closing) return;
     if (is_awaited(t))
         timer_start(&s->status, s->core->loop, 0, on_status_timer, s);
     else
-        tell_soon(s);
+        schedule_status(s);
 }
 
 void asession_applied(struct asession *s, uint64_t idx) {
@@ -97,7 +98,7 @@ void session__drop(struct down *d) {
     mem_free(d);
 }
 
-static void forget(struct asession *s) {
+static void reset_session(struct asession *s) {
     s->stage = S_DOWN;
     s->leader = NULL;
     s->inc = s->number = 0;
@@ -106,13 +107,13 @@ static void forget(struct asession *s) {
 }
 
 void session__lost(struct asession *s) {
-    forget(s);
+    reset_session(s);
     if (!s->closing) session__again(s);
 }
 
 static void inc_stored(void *ctx) {
     struct asession *s = ctx;
-    bool newer = s->inc != astore_info(s->core->store)->inc; /* is on its way to disk */
+    bool newer = s->inc != astore_info(s->core->store)->inc; /* still being written */
     if (s->closing || s->stage != S_WELCOMED || newer) return;
     s->report_due = true;
     session__flush(s);
@@ -123,11 +124,12 @@ static bool is_newer(const struct asession *s, const Orlop__Welcome *w) {
     return w->inc != s->inc ? w->inc > s->inc : w->session > s->number;
 }
 
-static void follow(struct asession *s, struct link *l, const Orlop__Welcome *w) {
+static void follow_leader(struct asession *s, struct link *l, const Orlop__Welcome *w) {
     struct link *old = s->leader;
-    forget(s);
+    reset_session(s);
     if (old && old != l && old->stream) bus_cancel(old->stream);
-    if (w->inc != astore_info(s->core->store)->inc) s->applied_idx = 0; /* says nothing there */
+    /* Log indexes of different incarnations are not comparable. */
+    if (w->inc != astore_info(s->core->store)->inc) s->applied_idx = 0;
     s->leader = l;
     s->inc = w->inc;
     s->number = w->session;
@@ -148,19 +150,20 @@ static void on_welcome(struct link *l, const Orlop__Welcome *w) {
     }
     l->passed_over = !is_newer(s, w);
     if (l->passed_over) return;
-    follow(s, l, w);
+    follow_leader(s, l, w);
     if (w->inc == i->inc) {
         inc_stored(s);
         return;
     }
-    int r = astore_stage_inc(s->core->store, w->inc, &err); /* before the report */
+    int r = astore_stage_inc(s->core->store, w->inc, &err); /* must be durable before the report */
     if (r == 0) r = writer_kick(s->core->writer, inc_stored, s);
     if (r < 0) core_fatal("cannot store the incarnation", r);
 }
 
-static void on_answer(struct asession *s, const Orlop__HeartbeatAnswer *h) {
+static void on_heartbeat_response(struct asession *s, const Orlop__HeartbeatAnswer *h) {
     bool known = h->n <= s->n_heartbeat && s->n_heartbeat - h->n < SESSION__SENT;
-    /* Before its set is stored, ours may have what runs on another machine by now. */
+    /* Renew the lease only once synced: stale assignments may include tasks that now run on another
+     * node. */
     if (s->ops->answered && s->stage == S_SYNCED && !h->unleased && known) {
         s->ops->answered(s->ctx, s->sent_ms[h->n % SESSION__SENT], h->fence);
         s->leased = h->fence;
@@ -169,7 +172,7 @@ static void on_answer(struct asession *s, const Orlop__HeartbeatAnswer *h) {
     uint64_t idx = astore_info(s->core->store)->idx;
     bool busy = s->sets.storing || !list_empty(&s->sets.waiting) || s->stage != S_SYNCED;
     if (busy || h->n != s->n_heartbeat) return;
-    if (h->last_idx <= idx) return; /* less: an answer that the last set overtook */
+    if (h->last_idx <= idx) return; /* lower: an assignment overtook this response */
     s->resync_due = true;
     session__flush(s);
 }
@@ -184,8 +187,9 @@ static void on_committed(struct asession *s, const Orlop__Committed *c) {
                                                 .gone = c->tasks[i]->gone});
 }
 
-/* Of the session; Welcome makes one, and the schedulers' addresses are true whoever says them. */
-static bool is_mine(const struct link *l, const Orlop__AgentDown *d) {
+/* Welcome starts a session, and Members is valid from any scheduler. Other messages must belong to
+ * the current session. */
+static bool is_for_session(const struct link *l, const Orlop__AgentDown *d) {
     const struct asession *s = l->session;
     if (d->what_case == ORLOP__AGENT_DOWN__WHAT_WELCOME ||
         d->what_case == ORLOP__AGENT_DOWN__WHAT_MEMBERS)
@@ -196,12 +200,12 @@ static bool is_mine(const struct link *l, const Orlop__AgentDown *d) {
 void session__receive(struct link *l, struct down *d) {
     struct asession *s = l->session;
     const Orlop__AgentDown *m = d->message;
-    switch (is_mine(l, m) ? m->what_case : ORLOP__AGENT_DOWN__WHAT__NOT_SET) {
+    switch (is_for_session(l, m) ? m->what_case : ORLOP__AGENT_DOWN__WHAT__NOT_SET) {
     case ORLOP__AGENT_DOWN__WHAT_WELCOME:
         on_welcome(l, m->welcome);
         break;
     case ORLOP__AGENT_DOWN__WHAT_ANSWER:
-        on_answer(s, m->answer);
+        on_heartbeat_response(s, m->answer);
         break;
     case ORLOP__AGENT_DOWN__WHAT_COMMITTED:
         on_committed(s, m->committed);
@@ -214,7 +218,7 @@ void session__receive(struct link *l, struct down *d) {
         break;
     case ORLOP__AGENT_DOWN__WHAT__NOT_SET:
     case _ORLOP__AGENT_DOWN__WHAT__CASE_IS_INT_SIZE:
-        break; /* of another session, or from a later version */
+        break; /* from another session or a newer release */
     }
     session__drop(d);
 }
@@ -223,7 +227,7 @@ struct bus_conn *asession_conn(const struct asession *s) {
     return s && s->leader ? s->leader->conn : NULL;
 }
 
-/* ---- life ---- */
+/* --- lifetime --------------------------------------------------------------------------------- */
 
 int asession_new(struct core *core, struct aview *view, struct afirewall *firewall,
                  const struct asession_ops *ops, void *ctx, struct asession **ret) {

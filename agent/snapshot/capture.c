@@ -50,7 +50,7 @@ struct capture_place {
     int folder;
 };
 
-/* Of SNAP_TENANT_MEMORY, by all captures of one tenant. */
+/* The part of SNAP_TENANT_MEMORY in use, shared by all captures of one tenant. */
 struct capture_spent {
     _Atomic uint64_t bytes;
     unsigned users;
@@ -65,33 +65,33 @@ struct capture {
     struct tenant_id owner;
     enum capture_step step;
     bool working, may_go_on;
-    struct quiesce **stills; /* one for each task of the request; NULL: not begun, or ended */
-    size_t awaited;          /* of them */
+    struct quiesce **stills; /* one per requested task; NULL: not active */
+    size_t awaited;          /* how many of them are pending */
     int64_t frozen_ns;
     struct timer timer;
     Orlop__CaptureNews sealed;
-    struct capture_place *places; /* one for each of the request */
-    uint64_t memory_bytes;        /* a guess */
+    struct capture_place *places; /* one per requested place */
+    uint64_t memory_bytes;        /* an estimate */
     struct capture_spent *spent;
 
-    /* The job's, while there is one. */
+    /* Owned by the pool job while one runs. */
     enum capture_step job;
     atomic_bool cancel;
     struct snap_sources files;
-    struct snapstore_capture *taking; /* of the files */
+    struct snapstore_capture *taking; /* the capture of `files` */
     struct memory_sources memories;
-    uint64_t room_bytes; /* that both need in the store */
+    uint64_t room_bytes; /* store space for files and memory */
     struct err err;
 };
 
 /* ---- in the pool ---- */
 
-static int begin_taking(struct capture *c, const struct snapstore_source *sources, size_t n,
-                        struct snapstore_capture **ret) {
+static int begin_store_capture(struct capture *c, const struct snapstore_source *sources, size_t n,
+                               struct snapstore_capture **ret) {
     char path[SNAPDIR_PATH_MAX];
     struct snapstore store =
         snapdir_store(&c->part->core->paths, c->request->app, &c->cancel, path);
-    /* Twice: what is written meanwhile is stored again. */
+    /* Doubled, because data that changes during the capture is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
     if (c->request->for_backup) store.references = c->request->app;
@@ -108,7 +108,7 @@ static int begin_taking(struct capture *c, const struct snapstore_source *source
 
 static int take_memories(struct capture *c) {
     struct snapstore_capture *taking = NULL;
-    int r = begin_taking(c, c->memories.v, c->memories.n, &taking);
+    int r = begin_store_capture(c, c->memories.v, c->memories.n, &taking);
     if (r == 0) r = snapstore_settle(taking, &c->err);
     if (r == 0) r = snapstore_seal(taking, c->memories.trees, &c->err);
     snapstore_capture_free(taking);
@@ -121,7 +121,7 @@ static void run_capture_job(void *ctx) {
     int r =
         c->job == CAPTURE_WARMS ? snap_sources_open_binds(s, &c->part->core->paths, &c->err) : 0;
     if (r < 0 || !s->n) return;
-    if (c->job == CAPTURE_WARMS) r = begin_taking(c, s->v, s->n, &c->taking);
+    if (c->job == CAPTURE_WARMS) r = begin_store_capture(c, s->v, s->n, &c->taking);
     if (r == 0 && !c->request->at_rest &&
         (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
         r = snapstore_warm(c->taking, &c->err);
@@ -141,10 +141,10 @@ static void queue_capture_job(struct capture *c, enum capture_step step) {
                c->request->app, run_capture_job, capture_job_done, c);
 }
 
-/* ---- the end ---- */
+/* --- cleanup ---------------------------------------------------------------------------------- */
 
-/* It is over: what is left goes, as far as nobody has it. */
-static void clear_up_capture(struct capture *c) {
+/* Frees a finished capture once neither a job nor the stream refers to it. */
+static void release_capture(struct capture *c) {
     if (!c->working && c->taking) queue_capture_job(c, CAPTURE_OVER);
     if (c->working || c->stream) return;
     for (size_t i = 0; i < c->sealed.n_trees; i++)
@@ -175,12 +175,12 @@ static void fail_with(struct capture *c, int code, const char *text) {
     struct err err;
     err_say(&err, code, "%s", text);
     fail_capture(c, &err);
-    clear_up_capture(c);
+    release_capture(c);
 }
 
 /* ---- the steps ---- */
 
-static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
+static void report_step(struct capture *c, Orlop__CaptureNews__Step step) {
     Orlop__CaptureNews m = ORLOP__CAPTURE_NEWS__INIT;
     m.step = step;
     if (step == ORLOP__CAPTURE_NEWS__STEP__READY)
@@ -191,7 +191,7 @@ static void tell_leader(struct capture *c, Orlop__CaptureNews__Step step) {
         fail_with(c, -EIO, "cannot report progress to the leader");
 }
 
-static void on_capture_late(void *ctx) {
+static void on_capture_timeout(void *ctx) {
     struct capture *c = ctx;
     fail_with(c, -ETIMEDOUT,
               c->may_go_on
@@ -206,7 +206,7 @@ static void add_capture_note(struct capture *c, const struct err *err) {
         c->sealed.notes[c->sealed.n_notes++] = core_must(arena_strdup(&c->arena, err->text));
 }
 
-static void on_still_ready(void *ctx, const struct err *err) {
+static void on_quiesce_ready(void *ctx, const struct err *err) {
     struct capture *c = ctx;
     if (err->code) {
         fail_with(c, err->code, err->text);
@@ -214,11 +214,11 @@ static void on_still_ready(void *ctx, const struct err *err) {
     }
     add_capture_note(c, err);
     if (--c->awaited) return;
-    /* Hooks write, and other nodes were waited for. */
+    /* Files may have changed while the hooks ran or other nodes caught up. */
     queue_capture_job(c, c->step == CAPTURE_SAVES ? CAPTURE_SETTLES : CAPTURE_WARMS_AGAIN);
 }
 
-/* Those run that ran at the beginning, and no others. */
+/* Fails if a container has started or stopped since the capture began. */
 static int keep_memories(struct capture *c, struct err *err) {
     const Orlop__CaptureRequest *q = c->request;
     for (size_t i = 0; i < q->n_places; i++) {
@@ -233,14 +233,14 @@ static int keep_memories(struct capture *c, struct err *err) {
     return 0;
 }
 
-static void run_before(struct capture *c) {
+static void run_before_hooks(struct capture *c) {
     struct err err = {0};
     c->step = CAPTURE_HOOKS;
     c->awaited = c->request->n_tasks;
-    timer_start(&c->timer, c->part->core->loop, CAPTURE_READY_MS, on_capture_late, c);
+    timer_start(&c->timer, c->part->core->loop, CAPTURE_READY_MS, on_capture_timeout, c);
     for (size_t i = 0; i < c->request->n_tasks; i++) {
-        if (quiesce_begin(c->part, c->request->tasks[i], on_still_ready, c, &c->stills[i], &err) ==
-            0)
+        if (quiesce_begin(c->part, c->request->tasks[i], on_quiesce_ready, c, &c->stills[i],
+                          &err) == 0)
             continue;
         fail_with(c, err.code, err.text);
         return;
@@ -262,14 +262,14 @@ static void save_all(struct capture *c) {
         return;
     }
     if (!c->awaited) queue_capture_job(c, CAPTURE_SETTLES);
-    timer_start(&c->timer, c->part->core->loop, CAPTURE_SILENT_MS, on_capture_late, c);
-    tell_leader(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
+    timer_start(&c->timer, c->part->core->loop, CAPTURE_SILENT_MS, on_capture_timeout, c);
+    report_step(c, ORLOP__CAPTURE_NEWS__STEP__FROZEN);
 }
 
 static void freeze_all(void *ctx) {
     struct capture *c = ctx;
     struct err err = {0};
-    bool all = true, only_guests = true; /* are waited for */
+    bool all = true, only_guests = true; /* only_guests: all pending tasks are VMs */
     for (size_t i = 0; i < c->request->n_tasks; i++) {
         int r = quiesce_freeze(c->stills[i], &err);
         all = all && r == 1;
@@ -279,7 +279,7 @@ static void freeze_all(void *ctx) {
         return;
     }
     uv_update_time(c->part->core->loop);
-    /* A guest has to get its turn and answer; the kernel need not. */
+    /* A VM must be scheduled before it can respond, so it gets longer than a cgroup freeze. */
     int64_t limit_ms = only_guests ? CAPTURE_FROZEN_MS : CAPTURE_SILENT_MS;
     if (all) {
         save_all(c);
@@ -303,7 +303,7 @@ static void answer_sealed(struct capture *c) {
     bus_respond_pb(c->stream, &c->sealed.base);
 }
 
-static void on_still_ended(void *ctx, const struct err *err) {
+static void on_quiesce_ended(void *ctx, const struct err *err) {
     struct capture *c = ctx;
     add_capture_note(c, err);
     c->awaited--;
@@ -321,7 +321,7 @@ static void thaw_all(struct capture *c) {
     timer_stop(&c->timer);
     c->awaited = c->request->n_tasks;
     for (size_t i = 0; i < c->request->n_tasks; i++)
-        quiesce_end(steal_ptr(&c->stills[i]), on_still_ended, c);
+        quiesce_end(steal_ptr(&c->stills[i]), on_quiesce_ended, c);
     if (c->awaited) c->sealed.still_us = (uint32_t) ((clock_mono_ns() - c->frozen_ns) / 1000);
     queue_capture_job(c, CAPTURE_SEALS);
 }
@@ -331,13 +331,13 @@ static void capture_job_done(void *ctx) {
     c->working = false;
     if (c->err.code) fail_capture(c, &c->err);
     if (c->step == CAPTURE_OVER) {
-        clear_up_capture(c);
+        release_capture(c);
     } else if (c->step == CAPTURE_SEALS) {
         answer_sealed(c);
     } else if (c->step++ == CAPTURE_SETTLES) {
         thaw_all(c);
     } else {
-        tell_leader(c, c->step == CAPTURE_WARM ? ORLOP__CAPTURE_NEWS__STEP__WARM
+        report_step(c, c->step == CAPTURE_WARM ? ORLOP__CAPTURE_NEWS__STEP__WARM
                                                : ORLOP__CAPTURE_NEWS__STEP__READY);
     }
 }
@@ -353,7 +353,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
     Orlop__CaptureOrder__Step order = m ? m->step : ORLOP__CAPTURE_ORDER__STEP__STEP_UNSET;
     arena_fini(&a);
     if (order == ORLOP__CAPTURE_ORDER__STEP__HOOKS && c->step == CAPTURE_WARM) {
-        run_before(c);
+        run_before_hooks(c);
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__FREEZE && c->step == CAPTURE_READY) {
         c->step = CAPTURE_FREEZES;
         c->frozen_ns = clock_mono_ns();
@@ -361,8 +361,8 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
     } else if (order == ORLOP__CAPTURE_ORDER__STEP__GO_ON && !c->may_go_on &&
                c->step >= CAPTURE_SAVES && c->step <= CAPTURE_SETTLED) {
         c->may_go_on = true;
-        timer_start(&c->timer, c->part->core->loop, CAPTURE_FROZEN_MS, on_capture_late, c);
-        if (!c->request->n_tasks) timer_stop(&c->timer); /* nobody stands still for it */
+        timer_start(&c->timer, c->part->core->loop, CAPTURE_FROZEN_MS, on_capture_timeout, c);
+        if (!c->request->n_tasks) timer_stop(&c->timer); /* nothing is frozen */
         thaw_all(c);
     } else {
         fail_with(c, -EPROTO, "the leader sent a snapshot step out of order");
@@ -377,7 +377,7 @@ static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *e
     fail_with(c, -ECANCELED, "the operation was cancelled");
 }
 
-/* ---- the beginning ---- */
+/* --- setup ------------------------------------------------------------------------------------ */
 
 static int open_memory(struct capture *c, size_t i, struct err *err) {
     const struct task *t = rec_task(&c->part->core->rec, c->request->places[i]->task);
@@ -401,7 +401,7 @@ static void *capture_array(struct capture *c, size_t n, size_t size) {
 
 static int open_places(struct capture *c, struct err *err) {
     size_t n = c->request->n_places;
-    c->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
+    c->arena.budget = SIZE_MAX / 2; /* further allocations are proportional to the request */
     orlop__capture_news__init(&c->sealed);
     c->sealed.step = ORLOP__CAPTURE_NEWS__STEP__SEALED;
     c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);

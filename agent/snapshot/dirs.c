@@ -114,7 +114,7 @@ struct swapped {
     char from[SNAPDIR_PATH_MAX + 8], to[SNAPDIR_PATH_MAX];
 };
 
-/* False: T has that part already, or there is none. */
+/* False if T already has this part, or none is staged. */
 static bool find_part(const struct paths *p, const struct task *t, Orlop__SnapPlace__Kind kind,
                       struct swapped *ret) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
@@ -129,7 +129,8 @@ static bool find_part(const struct paths *p, const struct task *t, Orlop__SnapPl
     return access(part_path(p, t, &place, ret->to), F_OK) < 0 && access(ret->from, F_OK) == 0;
 }
 
-/* Noted by the name that it loses: so it counts as remains until a start has made it the task's own. */
+/* The orphan record uses the staging path, so the files count as leftovers until the task
+ * starts. */
 static int take_part(const struct paths *p, const struct task *t, const struct swapped *s,
                      struct err *err) {
     char dir[PREPARE_PATH_MAX];
@@ -140,7 +141,7 @@ static int take_part(const struct paths *p, const struct task *t, const struct s
     return r < 0 ? err_set(err, r, "cannot move the restored files into place") : 0;
 }
 
-/* The app may have been updated since they were staged, and a quota counts T as it is now. */
+/* Checks the quota against T's current spec: the app may have been updated since staging. */
 int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
     static const Orlop__SnapPlace__Kind kinds[] = {ORLOP__SNAP_PLACE__KIND__ANONYMOUS,
                                                    ORLOP__SNAP_PLACE__KIND__ROOT,

@@ -25,11 +25,11 @@ struct trees_sweep {
     struct pending_call call;
     struct arena arena;
     const Orlop__NodeSweepRequest *request;
-    struct strv swaps;   /* that go */
+    struct strv swaps;   /* to be removed */
     struct strv unswept; /* tenants */
     int64_t since_unix_ms;
     uint64_t freed_bytes;
-    struct err err; /* the last thing that failed */
+    struct err err; /* the last error */
 };
 
 static void free_sweep(struct trees_sweep *j) {
@@ -111,7 +111,7 @@ static bool is_named_swap(const Orlop__NodeSweepRequest *q, uint64_t id) {
     return false;
 }
 
-/* Here and not in the pool: the next request may be of a new one. */
+/* Runs on the loop: a pool job could see, and remove, a swap that a later request creates. */
 static void choose_swaps(struct trees_sweep *j) {
     const struct paths *p = &j->part->core->paths;
     char path[SNAPDIR_PATH_MAX];

@@ -18,7 +18,7 @@ const struct memory_ops *memory_ops_of(const struct task *t) {
     return microvm_wanted(t->st->spec->spec) ? &memory_of_vms : &memory_of_containers;
 }
 
-/* It lies in its folder and in the store at once. */
+/* The dump needs twice its size: it is in a temporary directory and in the store at once. */
 static int check_room(const struct paths *p, const struct task *t, uint64_t *bytes,
                       struct err *err) {
     char cgroup[CGROUP_NAME_MAX];
@@ -48,7 +48,7 @@ int memory_check(struct asnapshots *p, const struct task *t, const Orlop__Captur
     return r < 0 ? err_wrap(err, r, "%s", spec_task_name(t->st->spec, name)) : 0;
 }
 
-/* ---- folders ---- */
+/* --- temporary directories -------------------------------------------------------------------- */
 
 int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], struct err *err) {
     int n = snprintf(ret, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_MEMORY, p->state);

@@ -26,7 +26,7 @@ struct criu_saving {
     void *ctx;
 };
 
-/* Those count that run or are about to. */
+/* Fails if another task that is running or about to start can write T's volumes. */
 static int check_alone(const struct rec *rec, const struct task *t, struct err *err) {
     char name[SPEC_NAME_MAX];
     void *value;
@@ -65,7 +65,7 @@ void memory_container_before_start(const struct core *c, const struct task *t) {
         prepare_memory_record(&c->paths, t->id, why.text);
 }
 
-/* In the attempt's private folder, which no container sees: on its cgroup it could take the lock itself. */
+/* The lock is in the attempt's private directory. A container could take a lock on its cgroup. */
 static int open_lock(const struct paths *paths, const struct task *t, int flags) {
     char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
@@ -80,7 +80,7 @@ static int take_lock(const struct paths *paths, const struct task *t) {
     return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) < 0 ? -errno : steal_fd(&fd);
 }
 
-/* A machine's jail may write into its folder. */
+/* Ignores micro-VMs, whose sandbox can write to that directory and forge the lock. */
 bool memory_container_is_held(const struct paths *paths, const struct task *t) {
     struct flock lock = {.l_type = F_WRLCK};
     auto_fd int fd = t->st && !microvm_wanted(t->st->spec->spec) ? open_lock(paths, t, 0) : -1;
@@ -115,7 +115,7 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     pid_t helper;
     r = program_spawn(programs.helper, argv, fds, array_len(fds), true, &helper);
     if (r < 0) return err_set(err, r, "cannot start %s", programs.helper);
-    (void) program_wait(helper); /* a moment: it goes to the background */
+    (void) program_wait(helper); /* brief, because the helper detaches */
     return 0;
 }
 
@@ -153,7 +153,8 @@ static void on_saving_closed(uv_handle_t *h) {
     mem_free(container_of(h, struct criu_saving, poll));
 }
 
-/* The pipe is closed before the cgroup is thawed: so one of us two thaws last. */
+/* Closes the pipe before the thaw, so that whichever of agent and helper acts last thaws the
+ * cgroup. */
 static void end_saving(void *saving) {
     struct criu_saving *s = saving;
     uv_close((uv_handle_t *) &s->poll, on_saving_closed);

@@ -22,7 +22,7 @@ struct saving {
     void *ctx;
 };
 
-/* O_PATH. */
+/* Returns an O_PATH descriptor. */
 static int find_socket(const struct task *t, struct err *err) {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/root", t->run.pid);
@@ -44,7 +44,7 @@ static int check_machine(struct asnapshots *p, const struct task *t, const Orlop
     return fd < 0 ? fd : 0;
 }
 
-/* Its pid may be another's by now; its user is not. */
+/* Verifies the peer by the VM's unique UID, because its PID may have been reused. */
 static int connect_machine(const struct paths *p, const struct task *t, struct err *err) {
     char path[32], sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
     struct ucred peer;
@@ -62,8 +62,8 @@ static int connect_machine(const struct paths *p, const struct task *t, struct e
     return steal_fd(&fd);
 }
 
-/* 1: yes; 0: none yet. */
-static int read_answer(int socket, struct err *err) {
+/* Returns 1 on success, 0 if there is no response yet, or a negative errno. */
+static int read_response(int socket, struct err *err) {
     struct vm_save_response a;
     ssize_t n = recv(socket, &a, sizeof a, MSG_DONTWAIT);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
@@ -74,7 +74,7 @@ static int read_answer(int socket, struct err *err) {
     return err_say(err, -EIO, "%s", a.why);
 }
 
-static int stand_machine(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
+static int pause_machine(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
     struct saving *s = *saving;
     if (!s) {
         auto_fd int fd = connect_machine(&p->core->paths, t, err);
@@ -88,16 +88,16 @@ static int stand_machine(struct asnapshots *p, struct task *t, void **saving, st
         s->socket = steal_fd(&fd);
         *saving = s->poll.data = s;
     }
-    int r = s->stands ? 1 : read_answer(s->socket, err);
+    int r = s->stands ? 1 : read_response(s->socket, err);
     s->stands = r == 1;
     return r;
 }
 
-static void on_machine_answer(uv_poll_t *h, int status, int events) {
+static void on_machine_response(uv_poll_t *h, int status, int events) {
     struct saving *s = h->data;
     struct err err = {0};
     (void) events;
-    int r = read_answer(s->socket, &err);
+    int r = read_response(s->socket, &err);
     if (r == 0 && status == 0) return;
     if (r == 0) err_set(&err, status, "cannot poll the micro-VM's socket");
     uv_poll_stop(h);
@@ -119,7 +119,7 @@ static int save_machine(struct asnapshots *p, struct task *t, int folder, memory
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) fd_close(&files[i]);
     s->done = done;
     s->ctx = ctx;
-    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_machine_answer);
+    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_machine_response);
     return r < 0 ? err_set(err, r, "cannot pass the memory files to the micro-VM") : 0;
 }
 
@@ -127,7 +127,7 @@ static void on_saving_closed(uv_handle_t *h) {
     mem_free(h->data);
 }
 
-/* A child that is being made may have the socket for a moment. */
+/* close alone is not enough: a child between fork and exec may hold the socket. */
 static void end_saving(void *saving) {
     struct saving *s = saving;
     uv_close((uv_handle_t *) &s->poll, on_saving_closed);
@@ -136,4 +136,4 @@ static void end_saving(void *saving) {
 }
 
 const struct memory_ops memory_of_vms = {
-    .check = check_machine, .stand = stand_machine, .save = save_machine, .end = end_saving};
+    .check = check_machine, .stand = pause_machine, .save = save_machine, .end = end_saving};

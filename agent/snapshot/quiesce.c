@@ -38,12 +38,12 @@ struct quiesce {
     struct list link;
     struct arena arena;
     Orlop__CaptureTask *what;
-    char cgroup[CGROUP_NAME_MAX]; /* "": it did not run */
+    char cgroup[CGROUP_NAME_MAX]; /* "": the task was not running */
     char name[SPEC_NAME_MAX];
     uint32_t attempt;
     bool had_ended, frozen, executing;
-    bool if_resumed;                 /* `after` is for a task that goes on from its memory */
-    const struct memory_ops *memory; /* NULL: none is kept */
+    bool if_resumed;                 /* run `after` only if resumed from saved memory */
+    const struct memory_ops *memory; /* NULL: memory is not saved */
     void *saving;
     int folder;
     enum still_step step;
@@ -55,7 +55,7 @@ struct quiesce {
     void *ctx;
 };
 
-static struct task *still_task(const struct quiesce *s) {
+static struct task *quiesced_task(const struct quiesce *s) {
     struct task *t = rec_task(&s->part->core->rec, s->what->task);
     return t && t->st ? t : NULL;
 }
@@ -68,14 +68,14 @@ static bool is_starting(const struct task *t) {
     return t && (t->state == TASK_NEW || t->state == TASK_PREPARING || t->state == TASK_STARTING);
 }
 
-static const char *note_path(const struct quiesce *s, char buf[static STILL_PATH_MAX]) {
+static const char *recovery_record_path(const struct quiesce *s, char buf[static STILL_PATH_MAX]) {
     snprintf(buf, STILL_PATH_MAX, "%s/" STILL_NOTES "/%s", s->part->core->paths.run, s->cgroup);
     return buf;
 }
 
 /* ---- the steps ---- */
 
-static void on_still_timer(void *ctx);
+static void on_quiesce_timer(void *ctx);
 
 static void end_command(struct quiesce *s) {
     if (s->executing) klink_exec_abandon(s->part->klink, s->exec.id);
@@ -83,7 +83,7 @@ static void end_command(struct quiesce *s) {
     tail_free(steal_ptr(&s->exec.output));
 }
 
-static void drop_still(struct quiesce *s) {
+static void drop_quiesce(struct quiesce *s) {
     end_command(s);
     list_del(&s->link);
     timer_stop(&s->timer);
@@ -95,7 +95,7 @@ static void begin_step(struct quiesce *s, enum still_step step) {
     end_command(s);
     s->step = step;
     s->until_ms = clock_mono_ms() + QUIESCE_HOOK_MS;
-    timer_start(&s->timer, s->part->core->loop, 0, on_still_timer, s);
+    timer_start(&s->timer, s->part->core->loop, 0, on_quiesce_timer, s);
 }
 
 static void end_step(struct quiesce *s, const char *failure) {
@@ -113,8 +113,8 @@ static void end_step(struct quiesce *s, const char *failure) {
     const struct err result = s->result;
     if (s->step == STILL_AFTER) {
         if (failure) log_warn("snapshot.hook", "task=%s err=\"%s\"", s->what->task, s->result.text);
-        if (*s->cgroup) (void) unlink(note_path(s, path));
-        drop_still(s);
+        if (*s->cgroup) (void) unlink(recovery_record_path(s, path));
+        drop_quiesce(s);
     } else {
         end_command(s);
         timer_stop(&s->timer);
@@ -127,7 +127,7 @@ static void on_command_closed(void *ctx, int status, int32_t wait_status, const 
     struct quiesce *s = container_of((struct hooks_exec *) ctx, struct quiesce, exec);
     s->executing = false;
     if (klink_exec_is_retryable(status))
-        timer_start(&s->timer, s->part->core->loop, STILL_AGAIN_MS, on_still_timer, s);
+        timer_start(&s->timer, s->part->core->loop, STILL_AGAIN_MS, on_quiesce_timer, s);
     else
         end_step(s, status < 0    ? err->text
                     : wait_status ? tail_summary(s->exec.output, wait_status)
@@ -136,7 +136,7 @@ static void on_command_closed(void *ctx, int status, int32_t wait_status, const 
 
 static const struct klink_exec_ops command_ops = {.closed = on_command_closed};
 
-/* A guest of an older release copies that file instead. */
+/* A guest of an older release ignores `sync` and harmlessly copies PATH instead. */
 static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
     static char path[] = "/etc/hostname";
     Orlop__KeeperCopy copy = ORLOP__KEEPER_COPY__INIT;
@@ -156,9 +156,9 @@ static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot send a request to the container monitor") : 0;
 }
 
-/* 1: it runs; 0: this step has none. */
+/* Returns 1 if a command started, 0 if this step has none, or a negative errno. */
 static int start_command(struct quiesce *s, struct err *err) {
-    struct task *t = still_task(s);
+    struct task *t = quiesced_task(s);
     const Orlop__Hook *hook = s->step == STILL_BEFORE ? s->what->before : s->what->after;
     if (!*s->cgroup || !t || (s->step == STILL_SYNC ? !microvm_wanted(t->st->spec->spec) : !hook))
         return 0;
@@ -187,7 +187,7 @@ static int start_command(struct quiesce *s, struct err *err) {
     return r < 0 ? r : 1;
 }
 
-static void on_still_timer(void *ctx) {
+static void on_quiesce_timer(void *ctx) {
     struct quiesce *s = ctx;
     struct err err = {0};
     int64_t left_ms = s->until_ms - clock_mono_ms();
@@ -199,14 +199,14 @@ static void on_still_timer(void *ctx) {
     s->executing = r == 1;
     if (r == 1 || r == -EAGAIN || r == -ENOTCONN)
         timer_start(&s->timer, s->part->core->loop, r == 1 ? left_ms : STILL_AGAIN_MS,
-                    on_still_timer, s);
+                    on_quiesce_timer, s);
     else
         end_step(s, r < 0 ? err.text : NULL);
 }
 
 /* ---- for the capture ---- */
 
-static struct quiesce *new_still(struct asnapshots *p, const void *what, size_t len) {
+static struct quiesce *new_quiesce(struct asnapshots *p, const void *what, size_t len) {
     struct quiesce *s = core_must(mem_zalloc(sizeof *s));
     s->part = p;
     s->exec.ops = &command_ops;
@@ -216,12 +216,14 @@ static struct quiesce *new_still(struct asnapshots *p, const void *what, size_t 
     return s;
 }
 
-/* It need not survive the machine. */
-static int write_note(const struct quiesce *s, const uint8_t *what, size_t len, struct err *err) {
+/* Lets the next agent resume the task after a crash. No fsync: a reboot makes it obsolete. */
+static int write_recovery_record(const struct quiesce *s, const uint8_t *what, size_t len,
+                                 struct err *err) {
     char path[STILL_PATH_MAX];
     int r = fd_mkdirs(AT_FDCWD, paths_run(&s->part->core->paths, STILL_NOTES, path), 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
-    auto_fd int fd = open(note_path(s, path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    auto_fd int fd =
+        open(recovery_record_path(s, path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 && errno == EEXIST)
         return err_say(err, -EBUSY, "%s is still busy with the previous snapshot", s->name);
     r = fd < 0 ? -errno : fd_write_all(fd, what, len);
@@ -233,18 +235,18 @@ int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_
                   void *ctx, struct quiesce **ret, struct err *err) {
     size_t len;
     auto_free uint8_t *packed = core_must(pb_pack(&what->base, &len));
-    struct quiesce *s = new_still(p, packed, len);
+    struct quiesce *s = new_quiesce(p, packed, len);
     core_must(s->what);
-    const struct task *t = still_task(s);
+    const struct task *t = quiesced_task(s);
     snprintf(s->name, sizeof s->name, "task %.64s", what->task);
     if (t) spec_task_name(t->st->spec, s->name);
     s->attempt = t ? t->attempt : 0;
     s->had_ended = t && t->state > TASK_CLOSING;
     if (has_processes(t)) cgroup_name_of_task(&p->core->paths, t, s->cgroup);
     int r = quiesce_check(s, err);
-    if (r == 0 && *s->cgroup) r = write_note(s, packed, len, err);
+    if (r == 0 && *s->cgroup) r = write_recovery_record(s, packed, len, err);
     if (r < 0) {
-        drop_still(s);
+        drop_quiesce(s);
         return r;
     }
     s->done = done;
@@ -255,7 +257,7 @@ int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_
 }
 
 int quiesce_check(const struct quiesce *s, struct err *err) {
-    const struct task *t = still_task(s);
+    const struct task *t = quiesced_task(s);
     bool ended = t && t->state > TASK_CLOSING;
     bool same = !t || (t->attempt == s->attempt && !is_starting(t) &&
                        (*s->cgroup || (!has_processes(t) && ended == s->had_ended)));
@@ -263,13 +265,13 @@ int quiesce_check(const struct quiesce *s, struct err *err) {
 }
 
 bool quiesce_keep_memory(struct quiesce *s, int folder) {
-    s->memory = *s->cgroup ? memory_ops_of(still_task(s)) : NULL;
+    s->memory = *s->cgroup ? memory_ops_of(quiesced_task(s)) : NULL;
     s->folder = folder;
     return s->memory != NULL;
 }
 
 static int check_has_memory(const struct quiesce *s, struct err *err) {
-    const struct task *t = still_task(s);
+    const struct task *t = quiesced_task(s);
     int r = quiesce_check(s, err);
     if (r < 0 || !s->memory || (t && t->state == TASK_RUNNING && !t->run.freezing)) return r;
     return err_say(err, -EBUSY, "%s was stopped or paused meanwhile: try again", s->name);
@@ -280,7 +282,7 @@ bool quiesce_asks_guest(const struct quiesce *s) {
 }
 
 int quiesce_freeze(struct quiesce *s, struct err *err) {
-    struct task *t = still_task(s);
+    struct task *t = quiesced_task(s);
     int r = check_has_memory(s, err);
     if (r < 0 || !has_processes(t)) return r < 0 ? r : 1;
     if (memory_container_is_held(&s->part->core->paths, t)) return 0;
@@ -301,7 +303,7 @@ static void on_memory_saved(void *ctx, const struct err *err) {
 int quiesce_save(struct quiesce *s, struct err *err) {
     int r = check_has_memory(s, err);
     if (r < 0 || !s->memory) return r;
-    r = s->memory->save(s->part, still_task(s), s->folder, on_memory_saved, s, &s->saving, err);
+    r = s->memory->save(s->part, quiesced_task(s), s->folder, on_memory_saved, s, &s->saving, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : 1;
 }
 
@@ -346,15 +348,15 @@ void quiesce_after_resume(struct asnapshots *p, struct task *t) {
     begin_step(s, STILL_AFTER);
 }
 
-/* ---- between agents ---- */
+/* --- recovery after an agent restart ---------------------------------------------------------- */
 
-/* What people have paused is the reconciler's. */
-static void resume_still(struct asnapshots *p, int dir, const char *cgroup) {
+/* A container that the user paused stays frozen; the reconciler manages it. */
+static void recover_quiesce(struct asnapshots *p, int dir, const char *cgroup) {
     auto_free char *packed = NULL;
     char id[TASK_ID_MAX], sandbox[TASK_SANDBOX_MAX];
     size_t len = 0;
     if (fd_read_file(dir, cgroup, STILL_NOTE_BYTES, &packed, &len) < 0) len = 0;
-    struct quiesce *s = new_still(p, packed ? packed : "", len);
+    struct quiesce *s = new_quiesce(p, packed ? packed : "", len);
     snprintf(s->cgroup, sizeof s->cgroup, "%.*s", (int) sizeof s->cgroup - 1, cgroup);
     snprintf(id, sizeof id, "%.*s", (int) strcspn(cgroup, "-"), cgroup);
     snprintf(s->name, sizeof s->name, "task %s", id);
@@ -367,7 +369,7 @@ static void resume_still(struct asnapshots *p, int dir, const char *cgroup) {
         begin_step(s, STILL_AFTER);
     } else {
         (void) unlinkat(dir, cgroup, 0);
-        drop_still(s);
+        drop_quiesce(s);
     }
 }
 
@@ -376,10 +378,10 @@ void quiesce_all_resume(struct asnapshots *p) {
     DIR *d = opendir(paths_run(&p->core->paths, STILL_NOTES, path));
     if (!d) return;
     for (struct dirent *e; (e = readdir(d)) != NULL;)
-        if (*e->d_name != '.') resume_still(p, dirfd(d), e->d_name);
+        if (*e->d_name != '.') recover_quiesce(p, dirfd(d), e->d_name);
     closedir(d);
 }
 
 void quiesce_all_close(struct asnapshots *p) {
-    list_each_safe (it, &p->stills) drop_still(list_entry(it, struct quiesce, link));
+    list_each_safe (it, &p->stills) drop_quiesce(list_entry(it, struct quiesce, link));
 }

@@ -31,26 +31,26 @@ static bool is_volume_fill(const struct restore_dir *f) {
     return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
 }
 
-static bool is_there(int dir, const char *name) {
+static bool entry_exists(int dir, const char *name) {
     return faccessat(dir, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-static int sync_folder(int dir, const char *path) {
+static int sync_directory(int dir, const char *path) {
     auto_fd int fd = openat(dir, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
-static int sync_above(int dir, const char *path) {
+static int sync_parent(int dir, const char *path) {
     char above[SNAPDIR_PATH_MAX];
     const char *last = strrchr(path, '/');
     snprintf(above, sizeof above, "%.*s", last ? (int) (last - path) : 1, last ? path : ".");
-    return sync_folder(dir, above);
+    return sync_directory(dir, above);
 }
 
 static int move_durably(int dir, const char *from, const char *to) {
     if (renameat(dir, from, dir, to) < 0) return -errno;
-    int r = sync_above(dir, to);
-    return r < 0 ? r : sync_above(dir, from);
+    int r = sync_parent(dir, to);
+    return r < 0 ? r : sync_parent(dir, from);
 }
 
 static int open_fill(const struct restore_dir *f) {
@@ -62,22 +62,22 @@ static int open_fill(const struct restore_dir *f) {
 
 /* ---- stage ---- */
 
-/* By a second name, in `_data`, a container could change a disk's size. */
+/* Rejects hard links: through one in `_data`, a container could resize a disk image. */
 static bool is_of_kind(int dir, const char *name, mode_t kind) {
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return errno == ENOENT;
     return (st.st_mode & S_IFMT) == kind && (kind == S_IFDIR || st.st_nlink == 1);
 }
 
-/* The agent itself opens these, and a tree may come from anywhere: no link, and no device. */
+/* The agent opens these names and the tree is untrusted, so they must not be links or devices. */
 static bool has_plain_names(int dir, const char *name) {
     auto_fd int fd = openat(dir, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return fd >= 0 && is_of_kind(fd, "_data", S_IFDIR) && is_of_kind(fd, "disk", S_IFREG) &&
            is_of_kind(fd, "disk.new", S_IFREG);
 }
 
-/* A micro-VM's memory may come from another node, and an update may make its service a container before it is taken:
- * it has nothing that CRIU would believe. */
+/* Allows only a micro-VM's files. The tree may come from another node, and an update may turn the
+ * service into a container, so it must contain nothing that CRIU would restore. */
 static bool is_machines_memory(int tree) {
     static const char *const names[] = VM_SAVED_FILES;
     DIR *d = fd_entries(tree);
@@ -97,7 +97,7 @@ static bool has_shape(const struct restore_dir *f, int tree) {
         return !f->what->place->machine || is_machines_memory(tree);
     if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
         return !f->what->place->machine ||
-               (has_plain_names(tree, ".") && (!is_volume_fill(f) || is_there(tree, "disk")));
+               (has_plain_names(tree, ".") && (!is_volume_fill(f) || entry_exists(tree, "disk")));
     DIR *d = fd_entries(tree);
     bool ok = d != NULL;
     for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
@@ -117,7 +117,8 @@ static bool has_quota(const struct restore_dir *f) {
     return tenant_of(f->app).set && f->what->limit_bytes;
 }
 
-/* Only a container's root has a project, and its /disk is whatever it has written there. */
+/* A root with a quota project belongs to a container, so its /disk is an untrusted ordinary
+ * file. */
 static uint64_t size_of_present_disk(const struct restore_dir *f, const char *folder) {
     uint32_t project = 0;
     if (!f->present || quota_project_at(f->present, &project) < 0) return 0;
@@ -126,8 +127,9 @@ static uint64_t size_of_present_disk(const struct restore_dir *f, const char *fo
     return size_of_disk(present, folder);
 }
 
-/* A guest can fill its disk. The one that is there may be of before the quota, and only in its place may one seem so: it
- * would stay under any later `size`, also after it has come with a container's volumes. */
+/* A guest can fill its disk, so the size must be within the limit, or that of the current disk,
+ * which may predate the quota. An unlimited disk may only replace an unlimited one, because no
+ * later `size` would shrink it. */
 static bool disk_fits(const struct restore_dir *f, int tree, const char *folder) {
     uint64_t bytes = size_of_disk(tree, folder);
     if (bytes == MICROVM_UNLIMITED_BYTES && !is_volume_fill(f))
@@ -157,8 +159,8 @@ static uint64_t taken_by_disk(int dir, const char *folder) {
     return (uint64_t) st.st_blocks * 512 / st.st_nlink;
 }
 
-/* A micro-VM's tree is in no project. Beside its disks it has the anonymous volumes of a container that it has replaced.
- * Nothing counts what a root has beside its disk. */
+/* No project quota covers a micro-VM's tree, so the files beside its disks are measured here. They
+ * may be anonymous volumes of a container that it replaced. A root may contain only its disk. */
 static int check_beside_disks(const struct restore_dir *f, int tree, struct err *err) {
     enum { FOLDERS_BYTES = 2 << 20 };
     uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
@@ -182,9 +184,10 @@ static int check_beside_disks(const struct restore_dir *f, int tree, struct err 
                    (unsigned long long) (f->what->limit_bytes >> 20));
 }
 
-/* No project stops the restore of a micro-VM's tree, and a name in an imported one costs next to nothing: they are counted first. */
-static int admit_files(const struct restore_dir *f, const struct snapstore *store,
-                       const struct snapstore_id *id, struct err *err) {
+/* Counts the files before restoring: no project quota limits a micro-VM's tree, and a small
+ * imported snapshot can list very many files. */
+static int check_file_count(const struct restore_dir *f, const struct snapstore *store,
+                            const struct snapstore_id *id, struct err *err) {
     enum { ROOT_FILES = 16, OF_DISKS = 1024 };
     struct snapstore_tree tree;
     bool is_memory = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
@@ -199,13 +202,14 @@ static int admit_files(const struct restore_dir *f, const struct snapstore *stor
     uint64_t most = f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT
                         ? ROOT_FILES
                         : OF_DISKS + quota_files(f->what->limit_bytes);
-    if (tree.files <= 1 + most) return 0; /* with its top */
+    if (tree.files <= 1 + most) return 0; /* 1 for the root directory */
     return err_say(err, -EDQUOT, "the snapshot has more than %llu files beside a micro-VM's disks",
                    (unsigned long long) most);
 }
 
-/* Files that no task has room for count once a task has them. To refuse its start would not end the copying. */
-static int admit_more(const struct restore_dir *f, struct err *err) {
+/* Checks the quota for leftover files before copying more. Refusing only the task's start would
+ * still let repeated restores fill the disk. */
+static int check_orphan_quota(const struct restore_dir *f, struct err *err) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     if (is_volume_fill(f)) return 0;
     task.app = (char *) (uintptr_t) f->app;
@@ -213,7 +217,7 @@ static int admit_more(const struct restore_dir *f, struct err *err) {
     return orphans_admit(f->paths, &task, err);
 }
 
-/* Before anything is in it, so that all counts. */
+/* Sets the quota while the directory is empty, so that all files count. */
 static int make_part(const struct restore_dir *f, int dir, struct err *err) {
     char path[SNAPDIR_PATH_MAX + 8];
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
@@ -225,8 +229,8 @@ static int make_part(const struct restore_dir *f, int dir, struct err *err) {
     return bytes ? quota_limit_volume(f->paths, path, bytes, files, err) : 0;
 }
 
-/* A micro-VM gets one at each start. */
-static int give_own_id(const struct restore_dir *f, int tree, struct err *err) {
+/* Gives a cloned container a new machine-id. A micro-VM gets one at each start. */
+static int renew_machine_id(const struct restore_dir *f, int tree, struct err *err) {
     char id[MACHINE_ID_DIGITS + 1];
     const Orlop__SnapPlace *p = f->what->place;
     if (!f->of_clone || p->kind != ORLOP__SNAP_PLACE__KIND__ROOT || p->machine) return 0;
@@ -240,7 +244,7 @@ static int restore_part(const struct restore_dir *f, int dir, const struct snaps
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (part < 0) return err_set(err, -errno, "cannot open a directory in %s", f->dir);
     int r = snapstore_restore(store, how, part, err);
-    if (r == 0) r = give_own_id(f, part, err);
+    if (r == 0) r = renew_machine_id(f, part, err);
     if (r < 0) return r;
     if (!has_shape(f, part))
         return err_say(err, -EBADMSG,
@@ -254,13 +258,13 @@ static int restore_part(const struct restore_dir *f, int dir, const struct snaps
     if ((r = check_beside_disks(f, part, err)) < 0) return r;
     r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
-    if (r == 0) r = sync_folder(dir, "..");
-    if (r == 0) r = sync_folder(dir, "../..");
-    if (r == 0) r = sync_folder(dir, "../../..");
+    if (r == 0) r = sync_directory(dir, "..");
+    if (r == 0) r = sync_directory(dir, "../..");
+    if (r == 0) r = sync_directory(dir, "../../..");
     return r < 0 ? err_set(err, r, "cannot write to %s", f->dir) : 0;
 }
 
-/* One that is staged with another tree gets the difference. */
+/* If a different tree is already staged, only the difference is restored. */
 int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
     struct snapstore_restore how = {.obey_quotas = has_quota(f), .take_loose = f->last_of_tree};
     struct snapstore_id has;
@@ -276,13 +280,13 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
     auto_fd int dir = open_fill(f);
     if (dir < 0) return err_set(err, dir, "cannot create %s", f->dir);
-    bool is_staged =
-        is_there(dir, "new") && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
-    if (is_there(dir, "begun") || is_there(dir, "whole") ||
+    bool is_staged = entry_exists(dir, "new") &&
+                     fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
+    if (entry_exists(dir, "begun") || entry_exists(dir, "whole") ||
         (is_staged && str_eq(staged, f->what->tree)))
         return 0;
-    int r = is_staged ? 0 : admit_more(f, err);
-    if (r == 0) r = admit_files(f, store, &how.tree, err);
+    int r = is_staged ? 0 : check_orphan_quota(f, err);
+    if (r == 0) r = check_file_count(f, store, &how.tree, err);
     if (r < 0) return r;
     r = fd_remove_tree(dir, "part");
     if (r == 0 && is_staged && snapstore_id_parse(staged, &has) == 0 &&
@@ -304,72 +308,72 @@ static int link_from_present(const struct restore_dir *f, int dir, const char *n
                                                                                          : -errno;
 }
 
-/* Whose it is, and how it was made, stay as the node has them. */
-static int make_whole(const struct restore_dir *f, int dir) {
+/* Keeps the existing volume's metadata: its owner (`app`) and creation record (`made`). */
+static int assemble_volume(const struct restore_dir *f, int dir) {
     bool machine = f->what->place->machine;
     const char *from = machine ? "new/disk" : "new", *to = machine ? "whole/disk" : "whole/_data";
-    if (!is_there(dir, from) && !is_there(dir, to)) return -ENODATA;
+    if (!entry_exists(dir, from) && !entry_exists(dir, to)) return -ENODATA;
     int r = fd_mkdirs(dir, "whole", 0711);
     if (r == 0 && machine) r = fd_mkdirs(dir, "whole/_data", 0755);
     if (r == 0) r = link_from_present(f, dir, "made");
     if (r == 0)
-        r = is_there(dir, f->present)
+        r = entry_exists(dir, f->present)
                 ? link_from_present(f, dir, "app")
                 : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
-    return r < 0 || is_there(dir, to) ? r : move_durably(dir, from, to);
+    return r < 0 || entry_exists(dir, to) ? r : move_durably(dir, from, to);
 }
 
 static int make_volumes_folder(const struct restore_dir *f) {
     char all[SNAPDIR_PATH_MAX];
     snprintf(all, sizeof all, "%.*s", (int) (strrchr(f->present, '/') - f->present), f->present);
     int r = volumes_make_home(all);
-    return r < 0 ? r : sync_above(AT_FDCWD, all);
+    return r < 0 ? r : sync_parent(AT_FDCWD, all);
 }
 
 static int swap_volume(const struct restore_dir *f, int dir) {
     bool has_tree = *f->what->tree != 0;
     int r = 0;
-    if (!is_there(dir, "begun")) {
-        if (has_tree) r = make_whole(f, dir);
+    if (!entry_exists(dir, "begun")) {
+        if (has_tree) r = assemble_volume(f, dir);
         if (r == 0) r = make_volumes_folder(f);
         if (r == 0) r = fd_replace_file(dir, "begun", "", 0, 0600);
     }
-    if (r < 0 || (has_tree && !is_there(dir, "whole"))) return r;
-    if (!is_there(dir, "old") && is_there(dir, f->present))
+    if (r < 0 || (has_tree && !entry_exists(dir, "whole"))) return r;
+    if (!entry_exists(dir, "old") && entry_exists(dir, f->present))
         r = move_durably(dir, f->present, "old");
     return r < 0 || !has_tree ? r : move_durably(dir, "whole", f->present);
 }
 
-/* `new` waits for the next task. */
+/* `new` stays staged until the next task takes it. */
 static int swap_container(const struct restore_dir *f, int dir) {
-    if (is_there(dir, "begun")) return 0;
-    if (*f->what->tree && !is_there(dir, "new")) return -ENODATA;
-    int r = f->present && !is_there(dir, "old") ? move_durably(dir, f->present, "old") : 0;
+    if (entry_exists(dir, "begun")) return 0;
+    if (*f->what->tree && !entry_exists(dir, "new")) return -ENODATA;
+    int r = f->present && !entry_exists(dir, "old") ? move_durably(dir, f->present, "old") : 0;
     return r < 0 ? r : fd_replace_file(dir, "begun", "", 0, 0600);
 }
 
 int restore_dir_swap(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open_fill(f);
-    int r = dir < 0 ? dir : sync_folder(dir, "..");
+    int r = dir < 0 ? dir : sync_directory(dir, "..");
     if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
     if (r == -ENODATA) return err_say(err, r, "the files staged for the restore no longer exist");
     return r < 0 ? err_set(err, r, "cannot swap in the restored files in %s", f->dir) : 0;
 }
 
-/* ---- back ---- */
+/* --- undo ------------------------------------------------------------------------------------- */
 
 int restore_dir_undo(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", f->dir);
-    if (!is_there(dir, "begun")) return 0;
-    bool replaced =
-        !is_volume_fill(f) || (*f->what->tree ? !is_there(dir, "whole") : is_there(dir, "old"));
+    if (!entry_exists(dir, "begun")) return 0;
+    bool replaced = !is_volume_fill(f) ||
+                    (*f->what->tree ? !entry_exists(dir, "whole") : entry_exists(dir, "old"));
     int r = 0;
-    if (!is_there(dir, "undone"))
-        r = replaced && f->present && is_there(dir, f->present)
+    if (!entry_exists(dir, "undone"))
+        r = replaced && f->present && entry_exists(dir, f->present)
                 ? move_durably(dir, f->present, "undone")
                 : fd_replace_file(dir, "undone", "", 0, 0600);
-    if (r == 0 && is_volume_fill(f) && is_there(dir, "old"))
+    if (r == 0 && is_volume_fill(f) && entry_exists(dir, "old"))
         r = move_durably(dir, "old", f->present);
     return r < 0 ? err_set(err, r, "cannot restore the previous files in %s", f->dir) : 0;
 }

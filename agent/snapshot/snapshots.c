@@ -31,7 +31,8 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     return 0;
 }
 
-/* One that does not know yet that it was replaced would sweep what it has not heard of. */
+/* Accepts requests only from the current leader. A deposed one would garbage-collect snapshots that
+ * were created after it lost contact. */
 bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
                         uint32_t method, const uint8_t *body, size_t len) {
     void (*handler)(struct asnapshots *, struct bus_stream *, const uint8_t *, size_t) =
@@ -63,7 +64,7 @@ bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
         quiesce_after_resume(p, t);
     auto_fd int folder = memory_make_dir(paths, spent, NULL);
     if (folder >= 0) {
-        (void) rename(own, spent); /* else it goes with the task */
+        (void) rename(own, spent); /* on failure it is removed with the task */
         memory_remove_dir(p->core, t->st->spec->app, spent);
     }
     return known == PREPARE_MEMORY_RESUMED;

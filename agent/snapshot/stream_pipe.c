@@ -23,7 +23,7 @@ struct stream_pipe {
     struct job_thread *thread;
     atomic_bool cancel;
 
-    struct buf reading, writing; /* the thread's */
+    struct buf reading, writing; /* owned by the thread */
     size_t read_at;
     int64_t patience_ms;
     struct err result;
@@ -38,17 +38,17 @@ struct stream_pipe {
 
 /* ---- the thread ---- */
 
-static void exchange(struct buf *a, struct buf *b) {
+static void swap_buffers(struct buf *a, struct buf *b) {
     const struct buf was = *a;
     *a = *b;
     *b = was;
 }
 
-static bool has_come(const struct stream_pipe *c) {
+static bool has_input(const struct stream_pipe *c) {
     return c->come.len || c->ended;
 }
 
-static bool has_gone(const struct stream_pipe *c) {
+static bool is_output_sent(const struct stream_pipe *c) {
     return !c->going.len;
 }
 
@@ -59,16 +59,16 @@ int64_t stream_pipe_timeout_ms(int64_t patience_ms, int64_t waited_ms, size_t by
     return patience_ms < most_ms ? patience_ms : most_ms;
 }
 
-/* With the lock. */
-static int await(struct stream_pipe *c, bool (*is_so)(const struct stream_pipe *),
-                 struct err *err) {
+/* The caller holds the lock. */
+static int wait_until(struct stream_pipe *c, bool (*condition)(const struct stream_pipe *),
+                      struct err *err) {
     bool is_slow = c->patience_ms < STREAM_PIPE_STALL_S * 1000 / 2;
     int64_t began_ms = clock_mono_ms(),
             until_ms = began_ms + (c->patience_ms < STREAM_PIPE_STALL_S * 1000
                                        ? c->patience_ms
                                        : STREAM_PIPE_STALL_S * 1000);
     const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
-    while (!c->broken.code && !is_so(c))
+    while (!c->broken.code && !condition(c))
         if (pthread_cond_clockwait(&c->changed, &c->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
             return is_slow
                        ? err_say(err, -ETIMEDOUT, "the snapshot transfer is slower than %d KiB/s",
@@ -76,15 +76,15 @@ static int await(struct stream_pipe *c, bool (*is_so)(const struct stream_pipe *
                        : err_say(err, -ETIMEDOUT, "the snapshot transfer stalled for %d s",
                                  (int) ((until_ms - began_ms) / 1000));
     c->patience_ms = stream_pipe_timeout_ms(c->patience_ms, clock_mono_ms() - began_ms,
-                                            is_so == has_come ? c->come.len : c->writing.len);
+                                            condition == has_input ? c->come.len : c->writing.len);
     return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
 }
 
 static int hand_over(struct stream_pipe *c, struct err *err) {
     if (!c->writing.len) return 0;
     pthread_mutex_lock(&c->lock);
-    int r = await(c, has_gone, err);
-    if (r == 0) exchange(&c->writing, &c->going);
+    int r = wait_until(c, is_output_sent, err);
+    if (r == 0) swap_buffers(&c->writing, &c->going);
     pthread_mutex_unlock(&c->lock);
     job_thread_notify(c->thread);
     return r;
@@ -94,8 +94,8 @@ static int take_over(struct stream_pipe *c, struct err *err) {
     buf_reset(&c->reading);
     c->read_at = 0;
     pthread_mutex_lock(&c->lock);
-    int r = await(c, has_come, err);
-    if (r == 0) exchange(&c->reading, &c->come);
+    int r = wait_until(c, has_input, err);
+    if (r == 0) swap_buffers(&c->reading, &c->come);
     c->credit += c->reading.len;
     pthread_mutex_unlock(&c->lock);
     job_thread_notify(c->thread);
@@ -135,7 +135,7 @@ static void run_pipe(void *arg) {
     int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
     if (r == 0) r = hand_over(c, &c->result);
     pthread_mutex_lock(&c->lock);
-    if (r == 0 && c->going.len) r = await(c, has_gone, &c->result);
+    if (r == 0 && c->going.len) r = wait_until(c, is_output_sent, &c->result);
     c->result.code = r;
     if (r == -ECANCELED && c->broken.code) c->result = c->broken;
     pthread_mutex_unlock(&c->lock);
@@ -143,13 +143,13 @@ static void run_pipe(void *arg) {
 
 /* ---- the loop ---- */
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void set_broken(struct stream_pipe *c, int code, const char *text) {
     if (!c->broken.code) err_say(&c->broken, code, "%s", text);
     c->cancel = true;
 }
 
-static void unlock_and_tell(struct stream_pipe *c) {
+static void unlock_and_signal(struct stream_pipe *c) {
     pthread_cond_signal(&c->changed);
     pthread_mutex_unlock(&c->lock);
 }
@@ -157,7 +157,7 @@ static void unlock_and_tell(struct stream_pipe *c) {
 void stream_pipe_cancel(struct stream_pipe *c, int code, const char *text) {
     pthread_mutex_lock(&c->lock);
     set_broken(c, code, text);
-    unlock_and_tell(c);
+    unlock_and_signal(c);
 }
 
 static void free_pipe(struct stream_pipe *c) {
@@ -192,7 +192,7 @@ static void flush(void *ctx) {
     if (c->going.len) r = c->stream ? bus_send(c->stream, c->going.data, c->going.len) : -EPIPE;
     if (r == 0) buf_reset(&c->going);
     if (r < 0 && r != -EAGAIN) set_broken(c, r, "the snapshot cannot be sent");
-    unlock_and_tell(c);
+    unlock_and_signal(c);
 }
 
 static void on_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -201,7 +201,7 @@ static void on_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
     bus_stream_hold(s);
     pthread_mutex_lock(&c->lock);
     if (buf_add(&c->come, body, len) < 0) set_broken(c, -ENOMEM, "out of memory");
-    unlock_and_tell(c);
+    unlock_and_signal(c);
 }
 
 static void on_stream_end(void *ctx, struct bus_stream *s) {
@@ -209,7 +209,7 @@ static void on_stream_end(void *ctx, struct bus_stream *s) {
     (void) s;
     pthread_mutex_lock(&c->lock);
     c->ended = true;
-    unlock_and_tell(c);
+    unlock_and_signal(c);
 }
 
 static void on_stream_writable(void *ctx, struct bus_stream *s) {

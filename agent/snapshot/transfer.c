@@ -33,10 +33,10 @@ struct pack_job {
     struct snapstore_id *trees;
     struct snap_sources sources; /* of a live sender */
     uint64_t lacking_bytes;
-    struct bus_stream *asked; /* NULL: closed, or the conduit's */
+    struct bus_stream *asked; /* NULL: closed, or owned by `conduit` */
     struct stream_pipe *conduit;
     struct agent_images_peer guest;
-    struct bus_conn *source; /* NULL: none is dialed */
+    struct bus_conn *source; /* NULL: not connecting or connected */
     struct timer timer;
 };
 
@@ -54,7 +54,7 @@ static void hang_up_source(struct pack_job *j) {
     timer_stop(&j->timer);
 }
 
-/* ---- the bytes ---- */
+/* --- data transfer ---------------------------------------------------------------------------- */
 
 static bool is_sender(const Orlop__PackOrder *o) {
     return o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER;
@@ -83,7 +83,7 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
     return r;
 }
 
-static void on_pack_over(void *ctx, const struct err *err) {
+static void on_pack_done(void *ctx, const struct err *err) {
     struct pack_job *j = ctx;
     const Orlop__PackOrder *o = j->order;
     log_info("snapshot.pack", "app=%s kind=%d trees=%zu node=%s new_bytes=%llu err=\"%s\"", o->app,
@@ -99,8 +99,8 @@ static void on_pack_over(void *ctx, const struct err *err) {
     release_job(j);
 }
 
-static void begin_conduit(struct pack_job *j, struct bus_stream *s) {
-    static const struct stream_pipe_ops ops = {run_pack, on_pack_over};
+static void start_pipe(struct pack_job *j, struct bus_stream *s) {
+    static const struct stream_pipe_ops ops = {run_pack, on_pack_done};
     int r = j->part->core->stop == CORE_RUNS
                 ? stream_pipe_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
                 : -ESHUTDOWN;
@@ -136,7 +136,7 @@ static void keep_order(struct pack_job *j, struct bus_stream *s) {
 static void on_guest(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
     (void) from;
     agent_images_cancel_expect(g);
-    begin_conduit(container_of(g, struct pack_job, guest), s);
+    start_pipe(container_of(g, struct pack_job, guest), s);
 }
 
 static int offer_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
@@ -166,7 +166,7 @@ static void on_source_up(void *ctx, struct bus_conn *c) {
     else if (bus_request_pb(c, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, &nobody, NULL, &s) < 0)
         source_not_reached(j, "cannot send the request");
     else
-        begin_conduit(j, s);
+        start_pipe(j, s);
 }
 
 static void on_source_failed(void *ctx, struct bus_conn *c, const struct err *why) {
@@ -176,12 +176,12 @@ static void on_source_failed(void *ctx, struct bus_conn *c, const struct err *wh
 static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct pack_job *j = ctx;
     if (c == j->source)
-        source_not_reached(j, why->text); /* and comes back here */
+        source_not_reached(j, why->text); /* calls this function again */
     else
         release_job(j);
 }
 
-static void on_source_late(void *ctx) {
+static void on_source_timeout(void *ctx) {
     source_not_reached(ctx, "no response");
 }
 
@@ -196,11 +196,11 @@ static int fetch_pack(struct pack_job *j, struct agent_images *images, struct er
         return err_say(err, -EHOSTUNREACH, "cannot connect to node %s", j->order->node);
     }
     j->users++;
-    timer_start(&j->timer, j->part->core->loop, PACK_DIAL_MS, on_source_late, j);
+    timer_start(&j->timer, j->part->core->loop, PACK_DIAL_MS, on_source_timeout, j);
     return 0;
 }
 
-/* ---- the order ---- */
+/* --- the request ------------------------------------------------------------------------------ */
 
 static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struct err *err) {
     const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
@@ -246,7 +246,7 @@ static int begin_job(struct pack_job *j, struct agent_images *images, struct bus
     if (r < 0) return r;
     fair_share_take(&j->part->packs, &j->slot, j->order->app);
     if (!offers && j->order->kind != ORLOP__PACK_ORDER__KIND__FETCH) {
-        begin_conduit(j, s);
+        start_pipe(j, s);
         return 0;
     }
     keep_order(j, s);

@@ -20,7 +20,7 @@
 
 enum {
     SHIP_PART_BYTES = 16 << 20,
-    SHIP_ENTRY_BYTES = 256, /* of a listing, roughly */
+    SHIP_ENTRY_BYTES = 256, /* approximate size of a listing entry */
     SHIP_LOOK_MS = 100,
     SHIP_ABORT_MS = 20000,
     SHIP_SILENT_MS = 3600000,
@@ -44,7 +44,7 @@ static int await_fetcher(const struct shipment *s, struct err *err) {
     return image__fetcher_recv(&s->fetcher, &answer, err);
 }
 
-/* One without bytes completes the object. */
+/* An empty part completes the upload. */
 static int ship_part(struct shipment *s, struct err *err) {
     struct fetch_blob b = {.size = s->len};
     int r = image__hash_end(&s->hash, b.hex);

@@ -33,7 +33,7 @@ struct job {
     char sandbox[TASK_SANDBOX_MAX];
     int32_t pid;
     uint64_t start_ticks;
-    uint32_t *others; /* networks of the view that it is not in */
+    uint32_t *others; /* networks in the view that the task is not on */
     size_t n_others;
     int status;
     struct err err;
@@ -41,7 +41,7 @@ struct job {
 
 /* ---- [pool] ---- */
 
-static int cut(const struct job *j, uint32_t network, struct err *err) {
+static int remove_interface(const struct job *j, uint32_t network, struct err *err) {
     char name[NET_IFNAME_MAX];
     net_link_name(j->sandbox, network, name);
     unsigned index = ifname_index(name);
@@ -49,8 +49,9 @@ static int cut(const struct job *j, uint32_t network, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot delete network interface %s", name) : 0;
 }
 
-/* When the link with the way out has gone, the next one is made anew, with that. Its connections go on. */
-static int cut_unrouted(struct job *j, int proc) {
+/* If the default route went with a removed interface, deletes the first external interface so that
+ * it is recreated with that route. Its connections survive. */
+static int relink_if_unrouted(struct job *j, int proc) {
     auto_free char *routes = NULL;
     size_t i = 0;
     while (i < j->in.n_networks && j->in.networks[i].internal) i++;
@@ -58,16 +59,16 @@ static int cut_unrouted(struct job *j, int proc) {
         return 0;
     for (const char *line = routes; (line = strchr(line + 1, '\n'));)
         if (str_starts(line + strcspn(line, "\t"), "\t00000000\t")) return 0;
-    return cut(j, j->in.networks[i].id, &j->err);
+    return remove_interface(j, j->in.networks[i].id, &j->err);
 }
 
 static bool is_same(const struct stat *a, const struct stat *b) {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* ITS is what the sandbox has at PATH. False: that is no file of ours. */
-static bool find_ours(const struct job *j, const char *path, const struct stat *its,
-                      char ret[static PREPARE_PATH_MAX + 16]) {
+/* Finds the agent's file that is mounted at PATH in the container, by the inode in ITS. */
+static bool find_generated_file(const struct job *j, const char *path, const struct stat *its,
+                                char ret[static PREPARE_PATH_MAX + 16]) {
     char dir[PREPARE_PATH_MAX];
     struct stat ours;
     prepare_etc_file(j->in.paths, j->in.task->task, path, ret);
@@ -80,12 +81,15 @@ static bool find_ours(const struct job *j, const char *path, const struct stat *
     }
 }
 
-/* The sandbox has a file of ours at PATH, unless something else is mounted there. It may hold a lease of it. */
-static int rewrite(struct job *j, int root, const char *path, const struct buf *text) {
+/* Skips PATH if the user has mounted something else there. O_NONBLOCK, because the container may
+ * hold a file lease. */
+static int rewrite_generated_file(struct job *j, int root, const char *path,
+                                  const struct buf *text) {
     char name[PREPARE_PATH_MAX + 16];
     struct stat its;
     auto_fd int seen = sys_open_in_root(root, path, O_PATH | O_CLOEXEC, 0);
-    if (seen < 0 || fstat(seen, &its) < 0 || buf_error(text) || !find_ours(j, path, &its, name))
+    if (seen < 0 || fstat(seen, &its) < 0 || buf_error(text) ||
+        !find_generated_file(j, path, &its, name))
         return 0;
     auto_fd int fd = open(name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int r = fd < 0 ? -errno : fd_write_all(fd, text->data, text->len);
@@ -101,11 +105,11 @@ static int rewrite_etc(struct job *j, int proc) {
     if (root < 0) return -ESRCH;
     buf_init(&b, TEXT_MAX);
     etc_hosts(&j->in, spec_hostname(j->in.task, host), &b);
-    int r = rewrite(j, root, "/etc/hosts", &b);
+    int r = rewrite_generated_file(j, root, "/etc/hosts", &b);
     buf_reset(&b);
     bool has = fd_read_file(AT_FDCWD, "/etc/resolv.conf", TEXT_MAX / 2, &of_node, NULL) == 0;
     etc_resolv_conf(&j->in, has ? of_node : "", &b);
-    if (r == 0) r = rewrite(j, root, "/etc/resolv.conf", &b);
+    if (r == 0) r = rewrite_generated_file(j, root, "/etc/resolv.conf", &b);
     buf_fini(&b);
     return r;
 }
@@ -116,13 +120,14 @@ static int follow_networks(struct job *j) {
         return 0;
     auto_fd int proc = process_open_first(j->pid, j->start_ticks);
     int r = proc < 0 ? -ESRCH : 0;
-    for (size_t i = 0; r == 0 && i < j->n_others; i++) r = cut(j, j->others[i], &j->err);
-    if (r == 0) r = cut_unrouted(j, proc);
+    for (size_t i = 0; r == 0 && i < j->n_others; i++)
+        r = remove_interface(j, j->others[i], &j->err);
+    if (r == 0) r = relink_if_unrouted(j, proc);
     if (r == 0) r = relink_make(proc, j->sandbox, j->in.networks, j->in.n_networks, &j->err);
     return r < 0 ? r : rewrite_etc(j, proc);
 }
 
-static void run(void *ctx) {
+static void apply_update(void *ctx) {
     struct job *j = ctx;
     struct cgroup_limits limits;
     char name[CGROUP_NAME_MAX];
@@ -134,7 +139,7 @@ static void run(void *ctx) {
 
 /* ---- [loop] ---- */
 
-static void done(void *ctx) {
+static void on_update_done(void *ctx) {
     struct job *j = ctx;
     struct task *t = rec_task(&j->agent->core.rec, j->in.task->task);
     bool failed = j->status < 0 && j->status != -ESRCH;
@@ -144,7 +149,7 @@ static void done(void *ctx) {
         t->parts.amended = j->in.task->revision;
         snprintf(t->parts.amend_failed, sizeof t->parts.amend_failed, "%.127s",
                  failed ? j->err.text : "");
-        live_update_task(j->agent, t); /* once more, meanwhile */
+        live_update_task(j->agent, t); /* the spec may have changed again */
     }
     arena_fini(&j->arena);
     mem_free(j);
@@ -182,7 +187,7 @@ void live_update_task(struct agent *a, struct task *t) {
     task_sandbox_name(t->id, t->boot, t->attempt, j->sandbox);
     list_others(j, t->st);
     t->parts.relinking = true;
-    core_queue(&a->core, CORE_TASKS, bare.app, run, done, j);
+    core_queue(&a->core, CORE_TASKS, bare.app, apply_update, on_update_done, j);
 }
 
 void live_update_all(struct agent *a) {

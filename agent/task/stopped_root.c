@@ -33,7 +33,7 @@ static void job_free(struct job *j) {
     mem_free(j);
 }
 
-static void finish(void *ctx) {
+static void finish_job(void *ctx) {
     struct job *j = ctx;
     j->cb(j->ctx, j->result, &j->err);
     job_free(j);
@@ -44,7 +44,7 @@ static int start_thread(struct job *j, const struct job_thread_ops *ops, struct 
     return r < 0 ? err_set(err, r, "cannot start the copy thread") : 0;
 }
 
-static void assemble(void *ctx) {
+static void assemble_fs(void *ctx) {
     struct job *j = ctx;
     j->result = stopped_fs_assemble(&j->fs, &j->err);
     prepared_trim(j->fs.out); /* releasing a mount can block */
@@ -65,7 +65,7 @@ static void on_placed(void *ctx, int fd, bool file, const struct err *err) {
 }
 
 static void place_next(void *ctx) {
-    static const struct job_thread_ops ops = {.run = assemble, .done = finish};
+    static const struct job_thread_ops ops = {.run = assemble_fs, .done = finish_job};
     struct job *j = ctx;
     const struct prepared *out = j->fs.out;
     if (j->result == 0 && j->n_placed < out->n_places) {
@@ -78,10 +78,10 @@ static void place_next(void *ctx) {
     int r = j->result < 0 ? j->result : start_thread(j, &ops, &j->err);
     if (r == 0) return;
     j->result = r;
-    finish(j);
+    finish_job(j);
 }
 
-static void prepare(void *ctx) {
+static void prepare_fs(void *ctx) {
     struct job *j = ctx;
     j->result = stopped_fs_prepare(&j->fs, &j->err);
     if (j->result < 0) prepared_trim(j->fs.out);
@@ -123,13 +123,13 @@ static int locate_files(struct job *j, struct err *err) {
 }
 
 /* `stop` returns before the cleanup is done, so a copy that follows it may have to wait. */
-static void begin(void *ctx) {
-    static const struct job_thread_ops ops = {.run = prepare, .done = place_next};
+static void start_when_ready(void *ctx) {
+    static const struct job_thread_ops ops = {.run = prepare_fs, .done = place_next};
     struct job *j = ctx;
     const struct core *core = &j->agent->core;
     int r = locate_files(j, &j->err);
     if (r == -EAGAIN && core->stop == CORE_RUNS && clock_mono_ms() < j->deadline_ms) {
-        timer_start(&j->next, core->loop, POLL_INTERVAL_MS, begin, j);
+        timer_start(&j->next, core->loop, POLL_INTERVAL_MS, start_when_ready, j);
         return;
     }
     if (r == 0) r = start_thread(j, &ops, &j->err);
@@ -156,5 +156,5 @@ void stopped_root_open(struct agent *a, const struct task *t, const Orlop__CopyR
     j->fs.out = core_must(prepared_new());
     j->deadline_ms = clock_mono_ms() + WAIT_MAX_MS;
     a->core.jobs++; /* while it needs the image store and the mount helper */
-    timer_start(&j->next, a->core.loop, 0, begin, j);
+    timer_start(&j->next, a->core.loop, 0, start_when_ready, j);
 }

@@ -25,7 +25,7 @@ void vm_startup_unwatch(struct task *t) {
     if (v) uv_close((uv_handle_t *) &v->report, on_closed);
 }
 
-static void tell_start(const char *task, const struct microvm_state *s) {
+static void log_cold_boot(const char *task, const struct microvm_state *s) {
     if (*s->booted_because)
         log_warn("vm.copy", "task=%s err=\"%s\" next=\"booted instead\"", task, s->booted_because);
 }
@@ -36,16 +36,16 @@ static void on_report(uv_fs_event_t *h, const char *name, int events, int status
     (void) name;
     (void) events;
     microvm_read_state(&v->core->paths, v->task->id, &s);
-    if (!s.runs && status == 0) return; /* its end is told by the keeper */
-    tell_start(v->task->id, &s);
-    vm_startup_unwatch(v->task); /* V lives until its watch is closed */
+    if (!s.runs && status == 0) return; /* the keeper reports an exit */
+    log_cold_boot(v->task->id, &s);
+    vm_startup_unwatch(v->task); /* V stays valid until its handle has closed */
     core_entry_event(v->core, REC_EV_STARTED, &v->entry);
 }
 
 bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e) {
     char path[MICROVM_REPORT_MAX];
     struct microvm_state s;
-    vm_startup_unwatch(t); /* of an earlier attempt */
+    vm_startup_unwatch(t); /* an earlier attempt's watch */
     struct machine *v = t->parts.booting = core_must(mem_zalloc(sizeof *v));
     *v = (struct machine){.core = core, .task = t, .entry = *e};
     v->entry.task = t->id;
@@ -53,29 +53,29 @@ bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry 
     int r = uv_fs_event_init(core->loop, &v->report);
     ensure(r == 0);
     r = uv_fs_event_start(&v->report, on_report, path, 0);
-    microvm_read_state(&core->paths, t->id, &s); /* what came before the watch */
+    microvm_read_state(&core->paths, t->id, &s); /* it may predate the watch */
     if (r == 0 && !s.runs) return true;
-    tell_start(t->id, &s);
+    log_cold_boot(t->id, &s);
     vm_startup_unwatch(t);
     return false;
 }
 
-/* Those by which the keeper speaks of itself mean nothing when a guest says them. */
-static int of_guest(int error) {
+/* Maps the codes that describe the keeper's own state to EIO, so that a guest cannot fake them. */
+static int sanitize_guest_error(int error) {
     static const int keepers[] = {EALREADY, ESHUTDOWN, EBUSY, ESRCH};
     for (size_t i = 0; i < array_len(keepers); i++)
         if (error == keepers[i]) return EIO;
     return error;
 }
 
-/* As if the keeper had said it: whatever a workload may not start for has its phase and sentence. */
+/* Reports a failed start in the guest like one from the keeper, with a phase and a message. */
 bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e) {
     const struct machine *v = t->parts.booting;
     struct microvm_state s;
     if (!v || v->entry.attempt != e->attempt) return false;
     microvm_read_state(&core->paths, e->task, &s);
     vm_startup_unwatch(t);
-    if (s.runs) { /* and has ended, before we heard of it */
+    if (s.runs) { /* it started and exited before the report was read */
         core_entry_event(core, REC_EV_STARTED, e);
         return false;
     }
@@ -90,7 +90,7 @@ bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry 
     core_event(core, &(struct rec_event){.kind = REC_EV_START_FAILED,
                                          .task = e->task,
                                          .attempt = e->attempt,
-                                         .error = -of_guest(s.error),
+                                         .error = -sanitize_guest_error(s.error),
                                          .phase = s.phase,
                                          .text = s.text});
     return true;
