@@ -19,12 +19,12 @@
 
 enum { HEX_LEN = 64, LINK_LEN = 26, PREFIX_LEN = sizeof "sha256:" - 1 };
 
-/* No time of ours: the cache compares what it was built on. */
+/* A fixed time, because Buildah's cache compares the base image's history. */
 #define LONG_AGO "2020-01-01T00:00:00Z"
 
 /* ---- layers ---- */
 
-/* A layer is where it lies in an image, too: the same files on another parent are another layer. */
+/* The ID depends on the parent: the same diff on another parent is a different layer. */
 static void layer_id(const char *parent, const char *diff, char ret[static HEX_LEN + 1]) {
     if (!*parent) {
         snprintf(ret, HEX_LEN + 1, "%s", diff + PREFIX_LEN);
@@ -34,7 +34,7 @@ static void layer_id(const char *parent, const char *diff, char ret[static HEX_L
     files_sha256(text, strlen(text), ret);
 }
 
-/* Overlayfs has room for short names only. */
+/* A short link name, because overlayfs limits the length of its mount options. */
 static void link_of(const char *id, char ret[static LINK_LEN + 1]) {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     char sum[HEX_LEN + 1];
@@ -82,7 +82,7 @@ static void push_lower(struct buf *lower, const char *id) {
     buf_printf(lower, "l/%s%s%s", link, *rest ? ":" : "", rest);
 }
 
-/* Those of an image, as far as they are here. RET: the topmost's id; "" when one is missing. */
+/* Registers IMAGE's layers. RET is the top layer's ID, or "" if a layer is not on this node. */
 static int put_layers(struct build_base *b, const Orlop__ImageInfo *image,
                       char ret[static HEX_LEN + 1], struct err *err) {
     char parent[HEX_LEN + 1] = "", id[HEX_LEN + 1], path[PATHS_FULL_MAX * 2];
@@ -132,8 +132,8 @@ json_t *build_base_document(const struct build_base *b, const char *digest, stru
     return doc;
 }
 
-/* The storage library counts the steps that made a layer; not every image has them. Volumes are left out, and put
- * into the result: what a RUN writes below one of the base image would be lost. */
+/* containers/storage needs one history entry per layer, which not every image has. Volumes are
+ * removed here and restored in the result, because Buildah discards what RUN writes to them. */
 static void amend_config(json_t *config, size_t n_layers) {
     size_t i, n = 0;
     json_t *step, *history = json_object_get(config, "history");
@@ -144,12 +144,12 @@ static void amend_config(json_t *config, size_t n_layers) {
             ensure(json_array_append_new(history, json_pack("{s:s}", "created", LONG_AGO)) == 0);
         ensure(json_object_set_new(config, "history", history) == 0);
     }
-    (void) json_object_del(json_object_get(config, "config"), "Volumes"); /* -1: it has none */
+    (void) json_object_del(json_object_get(config, "config"), "Volumes"); /* may be absent */
 }
 
-/* Buildah's cache knows a base by its layers and its history. Anybody can make an image that has those of another,
- * and variables, a shell or triggers of its own: so the history ends with the image's DIGEST. It becomes
- * the last key, which counts for Buildah among those that differ in case alone. */
+/* Prevents cache poisoning. Buildah identifies a base by its layers and history, which an image
+ * with different ENV, SHELL or ONBUILD can copy, so DIGEST is appended to the history. "history" is
+ * moved to the end, because the last of several keys that differ only in case wins. */
 static void mark_history(json_t *config, const char *digest) {
     json_t *history = json_incref(json_object_get(config, "history"));
     json_t *mark = json_pack("{s:s, s:s+, s:b}", "created", LONG_AGO, "created_by", BUILD_BASE_MARK,
@@ -170,7 +170,8 @@ static int check_list(const json_t *triggers, const char *name, struct err *err)
     return 0;
 }
 
-/* dockerfile.h runs the triggers. To Buildah keys are the same in any case. */
+/* The translator (dockerfile.h) runs ONBUILD triggers itself. Buildah's keys are
+ * case-insensitive. */
 static int remove_triggers(json_t *config, const char *name, struct err *err) {
     const char *outer, *key;
     json_t *part, *value;
@@ -179,13 +180,13 @@ static int remove_triggers(json_t *config, const char *name, struct err *err) {
         json_object_foreach(part, key, value) {
             if (r < 0 || strcasecmp(key, "OnBuild") != 0) continue;
             r = check_list(value, name, err);
-            (void) json_array_clear(value); /* -1: it is null */
+            (void) json_array_clear(value); /* fails for null */
         }
     }
     return r;
 }
 
-/* With other keys Buildah might take it for one of schema 1, which has a config in it. */
+/* Other keys could make Buildah parse it as a schema 1 manifest, which embeds a configuration. */
 static void trim_manifest(json_t *manifest) {
     const char *key;
     json_t *value;
@@ -211,7 +212,7 @@ static json_t *image_of(const char *id, const char *name, const char *layer, con
                           key));
 }
 
-/* The library's name for the file of a key that is none itself: "=" and the key in base64. */
+/* containers/storage encodes a key that is not a plain file name as "=" plus its base64. */
 static int put_config(const struct build_base *b, const char *id, const char *config,
                       struct err *err) {
     unsigned char name[128];
@@ -233,7 +234,7 @@ static int put_image(struct build_base *b, json_t *manifest, json_t *config, con
     char *m = need(json_dumps(manifest, JSON_COMPACT));
     int r = files_put(b->dir, m, strlen(m), err, "overlay-images/%s/manifest", id);
     if (r == 0) r = put_config(b, id, text, err);
-    /* One entry an image: its names come together. */
+    /* All names of an image share one entry. */
     size_t i;
     json_t *other, *same = NULL, *entry = image_of(id, name, layer, m, text);
     json_array_foreach(b->list, i,
@@ -282,13 +283,13 @@ int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const ch
     }
     json_decref(config);
     json_decref(manifest);
-    if (r == 0)
-        r = put_json(b, b->layers, "overlay-layers/layers.json", err); /* it was pulled just now */
+    /* A pull may have added layers. */
+    if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);
     return r == 0 ? put_json(b, b->list, "overlay-images/images.json", err) : r;
 }
 
-/* 1: the blob is private; 0: it is everybody's; -ENOENT. */
-static int look_at(const struct build_base *b, const char *digest) {
+/* Returns 1 for a private blob, 0 for a public one, or -ENOENT. */
+static int blob_privacy(const struct build_base *b, const char *digest) {
     char path[PATHS_FULL_MAX * 2];
     if (!str_starts(digest, "sha256:")) return -ENOENT;
     snprintf(path, sizeof path, "%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN);
@@ -297,11 +298,11 @@ static int look_at(const struct build_base *b, const char *digest) {
 }
 
 bool build_base_is_private(const struct build_base *b, const char *digest) {
-    return look_at(b, digest) == 1;
+    return blob_privacy(b, digest) == 1;
 }
 
 bool build_base_is_public(const struct build_base *b, const char *digest) {
-    return look_at(b, digest) == 0;
+    return blob_privacy(b, digest) == 0;
 }
 
 bool build_base_is_digest(const char *text) {
@@ -336,7 +337,7 @@ void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all
     for (size_t i = 0; i < all->n_images; i++) {
         Orlop__ImageInfo *m = all->images[i];
         m->n_names = 0;
-        if (m->n_layers || look_at(b, m->digest) == 0) build_base_read_layers(b, m, a);
+        if (m->n_layers || blob_privacy(b, m->digest) == 0) build_base_read_layers(b, m, a);
     }
 }
 
@@ -351,7 +352,8 @@ int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, str
     if (r == 0 && (r = fd_mkdirs(AT_FDCWD, links, 0700)) < 0)
         (void) err_set(err, r, "cannot create %s", links);
     for (size_t i = 0; r == 0 && i < all->n_images; i++)
-        if (look_at(b, all->images[i]->digest) == 0) r = put_layers(b, all->images[i], layer, err);
+        if (blob_privacy(b, all->images[i]->digest) == 0)
+            r = put_layers(b, all->images[i], layer, err);
     if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);
     if (r == 0) r = put_json(b, b->list, "overlay-images/images.json", err);
     return r;

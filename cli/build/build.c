@@ -31,12 +31,12 @@
 
 enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
 
-/* ---- the place ---- */
+/* --- the build directory ---------------------------------------------------------------------- */
 
 static int remove_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
     (void) st;
     (void) at;
-    if (type == FTW_DP) (void) rmdir(path); /* one that is used stays */
+    if (type == FTW_DP) (void) rmdir(path); /* fails if it is in use */
     return 0;
 }
 
@@ -48,7 +48,7 @@ static void remove_cgroups(void) {
     globfree(&found);
 }
 
-/* What a killed build has left: its folder, and a container that no process has. */
+/* Removes the directories, containers and cgroups that killed builds left behind. */
 static int clean_up(struct build *b, struct err *err) {
     auto_free char *containers = need(mem_printf("%s/overlay-containers", b->cache));
     char pattern[PATHS_FULL_MAX + 8];
@@ -65,7 +65,7 @@ static int clean_up(struct build *b, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot clean up %s", b->store) : 0;
 }
 
-/* Builds hold the lock together; whoever has it alone cleans up. */
+/* Builds share the lock. One that can take it exclusively cleans up first. */
 static int open_store(struct build *b, struct err *err) {
     char path[PATHS_FULL_MAX + 8];
     int r = fd_mkdirs(AT_FDCWD, b->store, 0700);
@@ -75,7 +75,8 @@ static int open_store(struct build *b, struct err *err) {
     if (b->lock < 0) return err_set(err, -errno, "cannot open %s", path);
     if (flock(b->lock, LOCK_EX | LOCK_NB) == 0) r = clean_up(b, err);
     auto_free char *chosen = need(mem_printf("%s/defaultNetworkBackend", b->cache));
-    (void) unlink(chosen); /* another version of Buildah may not know it; it is chosen again */
+    /* Buildah chooses again; another version may not support the saved backend. */
+    (void) unlink(chosen);
     if (r == 0 && flock(b->lock, LOCK_SH) < 0) r = err_set(err, -errno, "cannot lock %s", path);
     return r;
 }
@@ -97,7 +98,7 @@ static void make_names(struct build *b) {
     snprintf(b->base.dir, sizeof b->base.dir, "%.*s/base", PATHS_FULL_MAX - 8, b->dir);
     paths_state(p, "images", b->base.images);
     paths_state(p, "build/made", b->base.made);
-    (void) getrlimit(RLIMIT_NOFILE, &files); /* fail for a wrong name only */
+    (void) getrlimit(RLIMIT_NOFILE, &files); /* cannot fail */
     (void) getrlimit(RLIMIT_NPROC, &processes);
     b->places = (struct build_paths){.cache = b->cache,
                                      .run = b->run,
@@ -111,7 +112,7 @@ static void make_names(struct build *b) {
                                      .processes_max = processes.rlim_max};
 }
 
-/* Buildah calls a program without arguments of its own. */
+/* Writes a wrapper script, because Buildah's --runtime takes a program without arguments. */
 static int put_runtime(struct build *b, struct err *err) {
     char self[PROGRAM_PATH_MAX];
     struct buf script;
@@ -133,7 +134,7 @@ static int put_runtime(struct build *b, struct err *err) {
     return r;
 }
 
-static int open_place(struct build *b, struct err *err) {
+static int open_build_dir(struct build *b, struct err *err) {
     int r = open_store(b, err);
     if (r == 0)
         r = files_put(b->dir, BUILD_SANDBOX_RESOLVER, sizeof BUILD_SANDBOX_RESOLVER - 1, err,
@@ -176,8 +177,8 @@ static int list_images(struct build *b) {
     return 0;
 }
 
-/* By its digest, else by its name in full: what that means is for the scheduler to say. *RET NULL: it is to be
- * pulled. An exit code. */
+/* Looks up by digest HEX if given, or has the scheduler resolve FULL. *RET is NULL if the image
+ * must be pulled. Returns an exit code. */
 static int find_image(struct build *b, char *full, const char *hex, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
@@ -192,20 +193,20 @@ static int find_image(struct build *b, char *full, const char *hex, const Orlop_
     for (size_t i = 0; i < b->images->n_images; i++) {
         const Orlop__ImageInfo *m = b->images->images[i];
         if (!str_eq(m->digest, digest)) continue;
-        /* A list may leave out those of a tenant's. */
+        /* The list may omit the layers of a tenant's private image. */
         *ret = m->n_layers || !build_base_is_private(&b->base, digest) ? m : NULL;
     }
     return 0;
 }
 
-/* What Buildah calls it; a digest stands behind the name without a tag. */
+/* The name in Buildah's store. A digest replaces the tag. */
 static char *stored_name(const char *full, const char *hex) {
     const char *tag = strrchr(full, ':');
     return need(*hex ? mem_printf("%.*s@sha256:%s", (int) (tag - full), full, hex)
                      : mem_strdup(full));
 }
 
-/* FROM NAME from now on; it is pulled when it is not there or is wanted anew. An exit code. */
+/* Makes NAME available to FROM, pulling it if it is missing or on request. Returns an exit code. */
 int build__add_image(struct build *b, const char *name) {
     if (strv_has(&b->given, name)) return 0;
     auto_free char *full = NULL;
@@ -243,8 +244,8 @@ int build__add_image(struct build *b, const char *name) {
 /* ---- Buildah ---- */
 
 /* PROGRESS is NULL for a command that runs no steps, and so needs no network. */
-static int call(struct build *b, const struct strv *args, const struct strv *env,
-                struct build_progress *progress, char error[static BUILD_SANDBOX_LINE_MAX]) {
+static int run_buildah(struct build *b, const struct strv *args, const struct strv *env,
+                       struct build_progress *progress, char error[static BUILD_SANDBOX_LINE_MAX]) {
     struct build_progress none = {0};
     const char *network = !progress ? "none" : b->what->network ? b->what->network : "default";
     const struct build_sandbox room = {
@@ -269,7 +270,7 @@ int build__make(struct build *b, const char *text) {
         if (files_put(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
         progress = (struct build_progress){.origins = b->origins};
-        r = call(b, &args, &env, &progress, error);
+        r = run_buildah(b, &args, &env, &progress, error);
     } while (r == OWN_FAILURE && buildah_skip_unmatched(error, &b->optional, &steps));
     if (r && *error) {
         auto_free char *reason = buildah_error(error),
@@ -281,7 +282,8 @@ int build__make(struct build *b, const char *text) {
 
 /* ---- the Dockerfile ---- */
 
-static int translate(struct build *b, const char *path, struct dockerfile *ret, struct err *err) {
+static int translate_dockerfile(struct build *b, const char *path, struct dockerfile *ret,
+                                struct err *err) {
     auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
     struct dockerfile_ops asks;
@@ -296,7 +298,7 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
     asks.name = path;
     r = dockerfile_needed(text, &asks, &needed, err);
     if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);
-    bool placed = r == -EINVAL && str_starts(err->text, path); /* it says where */
+    bool placed = r == -EINVAL && str_starts(err->text, path); /* already has a location */
     return r < 0 && r != -ECANCELED && !placed ? err_wrap(err, r, "%s", path) : r;
 }
 
@@ -304,12 +306,12 @@ static int translate(struct build *b, const char *path, struct dockerfile *ret, 
 static int read_dockerfile(struct build *b, struct dockerfile *ret, struct err *err) {
     auto_free char *path = build_dockerfile_path(b->what);
     int r = build__open_views(b, path, err);
-    return r < 0 ? r : translate(b, path, ret, err);
+    return r < 0 ? r : translate_dockerfile(b, path, ret, err);
 }
 
 /* ---- the result ---- */
 
-/* The names that it gets, in full. */
+/* The result's fully qualified names. */
 static int full_names(const struct build *b, struct strv *ret) {
     struct err err = {0};
     for (size_t i = 0; i == 0 || (b->what->tags && b->what->tags[i - 1]); i++) {
@@ -322,7 +324,7 @@ static int full_names(const struct build *b, struct strv *ret) {
     return 0;
 }
 
-static int take_out(struct build *b, const json_t *image, const struct strv *names) {
+static int export_result(struct build *b, const json_t *image, const struct strv *names) {
     auto_free char *out = need(mem_printf("%s/out", b->dir)), *id = NULL,
                    *to = need(mem_printf("oci:%s/out:r", b->dir));
     char error[BUILD_SANDBOX_LINE_MAX];
@@ -338,7 +340,7 @@ static int take_out(struct build *b, const json_t *image, const struct strv *nam
     buildah_store_args(&b->places, &args);
     const char *const push[] = {"push", "--quiet", "--format", "docker", id, to};
     for (size_t i = 0; i < array_len(push); i++) ensure(strv_add(&args, push[i]) == 0);
-    r = call(b, &args, NULL, NULL, error);
+    r = run_buildah(b, &args, NULL, NULL, error);
     strv_fini(&args);
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
     if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
@@ -346,7 +348,7 @@ static int take_out(struct build *b, const json_t *image, const struct strv *nam
     return image_import_quietly(b->client, out, NULL, b->ret_digest);
 }
 
-/* The cache builds on layers of images that were removed: it is of no use any more. */
+/* Deletes the cache if it depends on layers of removed images. */
 static int drop_lost_cache(struct build *b, struct err *err) {
     if (!build_base_lost(&b->base, b->cache)) return 0;
     if (flock(b->lock, LOCK_EX) < 0) return err_set(err, -errno, "cannot lock %s", b->store);
@@ -366,12 +368,12 @@ static int add_context_images(struct build *b) {
     return r;
 }
 
-static int run(struct build *b, const struct strv *names) {
+static int run_build(struct build *b, const struct strv *names) {
     struct err err = {0};
     struct dockerfile d = {0};
     int r = list_images(b);
     if (r) return r;
-    if (open_place(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
+    if (open_build_dir(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
         build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
@@ -380,14 +382,14 @@ static int run(struct build *b, const struct strv *names) {
         r = r == -ECANCELED ? EXIT_FAILED
                             : cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (!r) r = build__make(b, buf_str(&d.text));
-    if (!r) r = take_out(b, d.image, names);
+    if (!r) r = export_result(b, d.image, names);
     dockerfile_fini(&d);
     return r;
 }
 
 int build__image(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
                  const struct build_peer *peer, char ret_digest[static IMPORT_DIGEST_MAX]) {
-    static struct build b; /* not for the stack */
+    static struct build b; /* too large for the stack */
     b = (struct build){.cli = cli,
                        .client = c,
                        .what = what,
@@ -409,7 +411,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     struct strv names = {0};
     r = full_names(&b, &names);
     if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
-    if (!r) r = run(&b, &names);
+    if (!r) r = run_build(&b, &names);
     build_base_close(&b.base);
     struct strv *const lists[] = {&b.optional, &b.given, &b.digests, &b.ignored,
                                   &b.folders,  &b.known, &names};
@@ -417,7 +419,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     mem_free(b.seen);
     json_decref(b.origins);
     arena_fini(&b.arena);
-    if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* else the next build does */
+    if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* the next build retries */
     fd_close(&b.lock);
     fd_close(&b.piped);
     return r;

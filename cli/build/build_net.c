@@ -21,42 +21,43 @@
 #include "proto/platform/program.h"
 
 enum { ROUTES_MAX = 256 << 20, BATCH_BYTES = 60000, SLIRP_NET = 0x0a000200, SLIRP_LEN = 24 };
-enum { NO_USER = 65535 }; /* -1 in 16 bits: no account has it */
+enum { NO_USER = 65535 }; /* -1 in 16 bits, so never a real account */
 
-/* 169.254.0.0/16, where a cloud tells a machine its keys. Containers do not get there either. */
+/* 169.254.0.0/16, where cloud metadata services expose credentials. Blocked as for containers. */
 #define METADATA_NET 0xa9fe0000U
 #define METADATA_LEN 16
 #define OVERLAY "olx0"
 
-/* Both in slirp4netns' network. */
-#define ROOM "10.0.2.101"
-#define GATE "10.0.2.102"
+/* The sandbox's and the gateway namespace's addresses in slirp4netns' network. */
+#define SANDBOX_IP "10.0.2.101"
+#define GATEWAY_IP "10.0.2.102"
 #define MTU "65520"
 
-/* ---- what is closed ---- */
+/* --- blocked networks ------------------------------------------------------------------------- */
 
 static bool is_within(uint32_t net, uint32_t len, uint32_t outer, uint32_t outer_len) {
     return len >= outer_len && (uint64_t) (net ^ outer) >> (32 - outer_len) == 0;
 }
 
-static void close_net(uint32_t net, uint32_t len, struct buf *to) {
+static void block_subnet(uint32_t net, uint32_t len, struct buf *to) {
     char cidr[POOLS_CIDR_MAX];
-    if (!is_within(net, len, SLIRP_NET, SLIRP_LEN)) /* nothing of that leaves slirp4netns */
+    if (!is_within(net, len, SLIRP_NET, SLIRP_LEN)) /* internal to slirp4netns */
         buf_printf(to, "route replace prohibit %s\n", pools_cidr(net, len, cidr));
 }
 
 void build_net_blocked(char *routes, const struct pools *pools, struct buf *ret) {
-    close_net(METADATA_NET, METADATA_LEN, ret);
-    if (pools) close_net(pools->networks, pools->networks_len, ret);
-    if (pools) close_net(pools->vips, pools->vips_len, ret);
-    /* A network may have a `subnet` of its own. A route leads to one container here, or to several on another node. */
+    block_subnet(METADATA_NET, METADATA_LEN, ret);
+    if (pools) block_subnet(pools->networks, pools->networks_len, ret);
+    if (pools) block_subnet(pools->vips, pools->vips_len, ret);
+    /* Custom subnets are outside the pools, so block the targets of Orlop's routes too: a local
+     * container, or a range on another node. */
     for (const char *line; (line = strsep(&routes, "\n")) != NULL;) {
         unsigned to, mask;
         if (sscanf(line, "ol%*s %x %*x %*x %*d %*d %*d %x", &to, &mask) != 2) continue;
         uint32_t len = (uint32_t) __builtin_popcount(mask);
         if ((len == 32 || str_starts(line, OVERLAY "\t")) &&
             !(pools && is_within(ntohl(to), len, pools->networks, pools->networks_len)))
-            close_net(ntohl(to), len, ret);
+            block_subnet(ntohl(to), len, ret);
     }
 }
 
@@ -73,11 +74,11 @@ int build_net_save(const struct paths *p, const char *dir, struct err *err) {
     return r;
 }
 
-/* ---- the way out ---- */
+/* --- outbound access -------------------------------------------------------------------------- */
 
-/* Root alone may send the frames of the overlay, to any container. So the sockets of slirp4netns are another's; it
- * keeps what it takes to make a tap in the gate. */
-static int leave_root(void) {
+/* The firewall lets root send overlay packets to any container, so slirp4netns runs as another
+ * user. It keeps the capabilities to create a TAP device in the gateway namespace. */
+static int drop_root(void) {
     static const unsigned kept[] = {CAP_DAC_OVERRIDE, CAP_NET_ADMIN, CAP_SYS_ADMIN};
     struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct data[2] = {0};
@@ -91,18 +92,18 @@ static int leave_root(void) {
     return 0;
 }
 
-/* By a child, which ends at once. 0 or an exit code. */
+/* Drops root in a short-lived child. Returns 0 or an exit code. */
 static int spawn_without_root(const char *path, char **argv, const struct program_fd *fds,
                               size_t n) {
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid) return program_wait(pid) == 0 ? 0 : EXIT_FAILED;
-    int r = leave_root();
+    int r = drop_root();
     if (r == 0) r = program_spawn(path, argv, fds, n, false, &pid);
     _exit(r < 0 ? cli_fail(EXIT_FAILED, "start %s: %s", path, err_text(r)) : 0);
 }
 
-/* It ends with the room, in whose pid namespace it is. */
+/* slirp4netns runs in the sandbox's PID namespace, so it is killed with the sandbox. */
 static int start_slirp(const char *path, int gate) {
     char byte;
     int ends[2];
@@ -136,7 +137,7 @@ static int set_sysctl(const char *name, const char *value) {
     return r < 0 ? cli_fail(EXIT_FAILED, "write %s: %s", path, err_text(r)) : 0;
 }
 
-static int close_noted(const char *dir) {
+static int block_recorded_subnets(const char *dir) {
     auto_free char *path = need(mem_printf("%s/closed", dir)), *text = NULL;
     int r = fd_read_file(AT_FDCWD, path, ROUTES_MAX, &text, NULL);
     if (r < 0) return cli_fail(EXIT_FAILED, "read %s: %s", path, err_text(r));
@@ -150,23 +151,23 @@ static int close_noted(const char *dir) {
     return r;
 }
 
-/* In the gate. It answers for the room's address, and at once. */
-static int route_room(const char *dir, pid_t room) {
+/* Runs in the gateway namespace, which proxies ARP for the sandbox's address without delay. */
+static int connect_sandbox(const char *dir, pid_t room) {
     auto_free char *text = need(mem_printf(
         "link add room mtu " MTU " type veth peer name eth0 mtu " MTU " netns /proc/%d/ns/net\n"
-        "address add " GATE " peer " ROOM " dev room\n"
+        "address add " GATEWAY_IP " peer " SANDBOX_IP " dev room\n"
         "link set room up\n",
         (int) room));
-    int r = close_noted(dir);
+    int r = block_recorded_subnets(dir);
     if (!r) r = ip_batch(0, text);
     if (!r) r = set_sysctl("ip_forward", "1");
     if (!r) r = set_sysctl("conf/tap0/proxy_arp", "1");
     if (!r) r = set_sysctl("neigh/tap0/proxy_delay", "0");
     return r ? r
              : ip_batch(room, "link set lo up\n"
-                              "address add " ROOM "/32 dev eth0\n"
+                              "address add " SANDBOX_IP "/32 dev eth0\n"
                               "link set eth0 up\n"
-                              "route add default via " GATE " dev eth0 onlink\n");
+                              "route add default via " GATEWAY_IP " dev eth0 onlink\n");
 }
 
 static int open_net(void) {
@@ -187,5 +188,5 @@ int build_net_open(const char *dir, pid_t room) {
     int r = start_slirp(path, gate);
     if (!r && setns(gate, CLONE_NEWNET) < 0)
         r = cli_fail(EXIT_FAILED, "cannot enter a network namespace: %s", err_text(errno));
-    return r ? r : route_room(dir, room);
+    return r ? r : connect_sandbox(dir, room);
 }

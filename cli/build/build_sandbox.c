@@ -26,14 +26,15 @@
 #include "sandbox_root.h"
 #include "view.h"
 
-/* None for cgroups: crun puts a step at the top of the tree, and systemd's `nsdelegate` lets nobody out of a namespace. */
-enum { ROOMS = CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS };
+/* No cgroup namespace: crun puts a step at the root of the hierarchy, and systemd's `nsdelegate`
+ * forbids moving a process out of its namespace. */
+enum { NAMESPACES = CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS };
 enum { PIPED_FD = STDERR_FILENO + 1 };
 
-/* ---- inside ---------------------------------------------------------------------------------- */
+/* --- in the sandbox --------------------------------------------------------------------------- */
 
-/* crun refuses a hybrid host whose v2 tree has a controller: so there is none here. */
-static int furnish(const char *network, const char *dir, struct err *err) {
+/* Hides the cgroup v2 tree of a hybrid host, because crun fails if it has a controller. */
+static int set_up_mounts(const char *network, const char *dir, struct err *err) {
     static const char unified[] = "/sys/fs/cgroup/unified";
     auto_free char *resolver = need(mem_printf("%s/resolv.conf", dir)),
                    *empty = need(mem_printf("%s/empty", dir)),
@@ -41,7 +42,7 @@ static int furnish(const char *network, const char *dir, struct err *err) {
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
     if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     if (r == 0 && access(unified, F_OK) == 0)
-        (void) sys_umount2(unified, MNT_DETACH); /* it may be a mere folder */
+        (void) sys_umount2(unified, MNT_DETACH); /* may not be a mount */
     if (r == 0 && str_eq(network, "default"))
         r = sys_mount(resolver, "/etc/resolv.conf", NULL, MS_BIND, NULL);
     if (r == 0) r = views_mount(views, err);
@@ -53,9 +54,9 @@ static int furnish(const char *network, const char *dir, struct err *err) {
 
 static int become_buildah(char **argv) {
     struct err err = {0};
-    if (furnish(argv[0], argv[1], &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    int r =
-        sys_close_range(STDERR_FILENO + 1, ~0U, 0); /* a folder of our caller's would lead out */
+    if (set_up_mounts(argv[0], argv[1], &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    /* An inherited directory descriptor would give access outside the sandbox. */
+    int r = sys_close_range(STDERR_FILENO + 1, ~0U, 0);
     if (r < 0) return cli_fail(EXIT_FAILED, "close descriptors: %s", err_text(r));
     execv(argv[2], argv + 3);
     return cli_fail(EXIT_FAILED, "%s: %s", argv[2], err_text(errno));
@@ -65,12 +66,13 @@ static int exit_code(int status) {
     return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 }
 
-/* Pid 1 of the room. OTHER gives it a network, by a process that has the machine's root. Buildah would reach that by
- * /proc/PID/root, and so is pid 1 of a namespace within. */
-static int enter(char **argv, int other) {
+/* PID 1 of the sandbox; waits on OTHER for the network. slirp4netns keeps the host's root
+ * directory, which Buildah could reach through /proc/PID/root, so Buildah gets a nested PID
+ * namespace. */
+static int run_sandbox_init(char **argv, int other) {
     char byte;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
-    if (unshare(ROOMS | (str_eq(argv[0], "host") ? 0 : CLONE_NEWNET)) < 0)
+    if (unshare(NAMESPACES | (str_eq(argv[0], "host") ? 0 : CLONE_NEWNET)) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
@@ -78,14 +80,15 @@ static int enter(char **argv, int other) {
     return pid ? exit_code(program_wait(pid)) : become_buildah(argv);
 }
 
-/* ---- between --------------------------------------------------------------------------------- */
+/* --- the supervisor process ------------------------------------------------------------------- */
 
-static int prepare(const char *network, const char *dir, pid_t pid) {
+static int set_up_network(const char *network, const char *dir, pid_t pid) {
     if (str_eq(network, "host")) return 0;
     return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : build_net_open(dir, pid);
 }
 
-/* PID's status. Its end waits for what else was in its namespace, so that has to be taken in as it comes. */
+/* Returns PID's status. Reaps all children, because a namespace's PID 1 cannot finish exiting until
+ * its other processes are reaped. */
 static int wait_for_all(pid_t pid) {
     int status = -1, one;
     for (pid_t p; (p = waitpid(-1, &one, 0)) > 0 || errno == EINTR;)
@@ -93,7 +96,7 @@ static int wait_for_all(pid_t pid) {
     return status;
 }
 
-/* What is started after pid 1 lives in its pid namespace, and ends with it. */
+/* Children forked after the first join its PID namespace, and are killed when it exits. */
 int build_sandbox_main(int argc, char **argv) {
     int ends[2];
     char byte;
@@ -105,10 +108,11 @@ int build_sandbox_main(int argc, char **argv) {
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid == 0) {
         (void) close(ends[0]);
-        _exit(enter(argv, ends[1]));
+        _exit(run_sandbox_init(argv, ends[1]));
     }
     (void) close(ends[1]);
-    int r = fd_read_full(ends[0], &byte, 1) == 1 ? prepare(argv[0], argv[1], pid) : EXIT_FAILED;
+    int r =
+        fd_read_full(ends[0], &byte, 1) == 1 ? set_up_network(argv[0], argv[1], pid) : EXIT_FAILED;
     if (r == 0) r = fd_write_all(ends[0], "+", 1);
     (void) close(ends[0]);
     int status = wait_for_all(pid);
@@ -116,38 +120,38 @@ int build_sandbox_main(int argc, char **argv) {
     return exit_code(status);
 }
 
-/* ---- outside --------------------------------------------------------------------------------- */
+/* --- in the caller ---------------------------------------------------------------------------- */
 
-/* What Buildah says, shown line by line; one that may be its last word is held back until the next. */
-struct hearing {
+/* Prints Buildah's output by line. A line that may be the final error is held until the next. */
+struct output_reader {
     struct buf line, shown;
     struct build_progress *progress;
     char *error;
     bool quiet;
 };
 
-static void show(struct hearing *h, const char *s) {
+static void print_output(struct output_reader *h, const char *s) {
     if (h->quiet)
         buf_puts(&h->shown, s);
     else
         fputs(s, stderr);
 }
 
-static void hear_line(struct hearing *h) {
+static void handle_output_line(struct output_reader *h) {
     auto_free char *line = build_progress_line(h->progress, buf_str(&h->line));
     if (*h->error) {
-        show(h, h->error);
-        show(h, "\n");
+        print_output(h, h->error);
+        print_output(h, "\n");
         *h->error = 0;
     }
     if (str_starts(line, "Error: "))
         snprintf(h->error, BUILD_SANDBOX_LINE_MAX, "%.*s", (int) strcspn(line, "\n"), line);
     else
-        show(h, line);
+        print_output(h, line);
     buf_reset(&h->line);
 }
 
-static void hear(struct hearing *h, int fd) {
+static void read_output(struct output_reader *h, int fd) {
     char piece[4096];
     for (;;) {
         ssize_t n = read(fd, piece, sizeof piece);
@@ -155,14 +159,15 @@ static void hear(struct hearing *h, int fd) {
         if (n <= 0) break;
         for (ssize_t i = 0; i < n; i++) {
             buf_putc(&h->line, piece[i]);
-            if (piece[i] == '\n' || h->line.len == BUILD_SANDBOX_LINE_MAX - 1) hear_line(h);
+            if (piece[i] == '\n' || h->line.len == BUILD_SANDBOX_LINE_MAX - 1)
+                handle_output_line(h);
         }
     }
-    if (h->line.len) hear_line(h);
+    if (h->line.len) handle_output_line(h);
 }
 
-/* What our own environment has of ENV's names: the next build may take an argument from there. */
-static void keep_environment(const struct strv *env, struct strv *ret) {
+/* Saves the current values of ENV's variables, which a later build may use as arguments. */
+static void save_environment(const struct strv *env, struct strv *ret) {
     for (size_t i = 0; env && i < env->n; i++) {
         auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
         const char *old = getenv(name);
@@ -170,7 +175,7 @@ static void keep_environment(const struct strv *env, struct strv *ret) {
     }
 }
 
-/* ENV has "NAME=VALUE", or "NAME" for one that is to go. */
+/* "NAME=VALUE" sets a variable; "NAME" unsets it. */
 static void set_environment(const struct strv *env) {
     for (size_t i = 0; env && i < env->n; i++) {
         auto_free char *name = need(mem_strndup(env->v[i], strcspn(env->v[i], "=")));
@@ -198,16 +203,16 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     for (size_t i = 0; i < args->n; i++) ensure(strv_add(&all, args->v[i]) == 0);
     const struct program_fd fds[] = {
         {null, STDIN_FILENO}, {to, STDOUT_FILENO}, {to, STDERR_FILENO}, {room->piped, PIPED_FD}};
-    /* Buildah asks no registry, and fails where these name a file that is not there. */
+    /* Buildah needs no registry credentials, and fails if these point to missing files. */
     ensure(strv_add(&logins, "DOCKER_CONFIG") == 0 &&
            strv_add(&logins, "REGISTRY_AUTH_FILE") == 0 &&
            strv_add(&logins, "XDG_RUNTIME_DIR") == 0);
-    keep_environment(env, &old);
-    keep_environment(&logins, &old);
+    save_environment(env, &old);
+    save_environment(&logins, &old);
     set_environment(env);
     set_environment(&logins);
     ensure(setenv("TMPDIR", room->own, 1) == 0);
-    /* crun makes a file at each start, in /tmp whatever TMPDIR says, and leaves it when a build is cut off just then. */
+    /* crun creates a file in /tmp at each start, ignoring TMPDIR, and leaks it if interrupted. */
     ensure(setenv("_LIBCONTAINER_STATEDIR", room->own, 1) == 0);
     int r = program_spawn(self, all.v, fds, array_len(fds), false, &pid);
     set_environment(&old);
@@ -216,10 +221,10 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     strv_fini(&all);
     if (r < 0) return cli_fail(EXIT_FAILED, "start %s: %s", self, err_text(r));
     fd_close(&to);
-    struct hearing h = {.progress = room->progress, .error = ret_error, .quiet = room->quiet};
+    struct output_reader h = {.progress = room->progress, .error = ret_error, .quiet = room->quiet};
     buf_init(&h.line, BUILD_SANDBOX_LINE_MAX);
     buf_init(&h.shown, 16 << 20);
-    hear(&h, from);
+    read_output(&h, from);
     r = exit_code(program_wait(pid));
     if (r && h.quiet) fputs(buf_str(&h.shown), stderr);
     buf_fini(&h.line);

@@ -38,7 +38,7 @@ void buildah_store_args(const struct build_paths *p, struct strv *args) {
     add_pair(args, "--root", "%s", p->cache);
     add_pair(args, "--runroot", "%s", p->run);
     add_pair(args, "--storage-opt", "overlay.imagestore=%s", p->base);
-    /* It opens files of an image, as /etc/passwd, where no cgroup keeps the machine's devices closed. */
+    /* Buildah opens image files such as /etc/passwd outside any device cgroup. */
     add_pair(args, "--storage-opt", "overlay.mountopt=nodev");
 }
 
@@ -54,7 +54,7 @@ static void add_secrets(const struct compose_build *b, struct strv *args, struct
     }
 }
 
-/* "NAME=" : the agent of the caller. */
+/* "NAME=" selects the caller's SSH agent. */
 static void add_ssh(const struct compose_build *b, struct strv *args) {
     for (size_t i = 0; b->ssh && b->ssh[i]; i++) {
         size_t n = strlen(b->ssh[i]);
@@ -62,7 +62,7 @@ static void add_ssh(const struct compose_build *b, struct strv *args) {
     }
 }
 
-/* As Docker names other images. What is none and no folder of this machine is Buildah's to fetch. */
+/* Translates Docker's docker-image:// scheme. URLs are passed on for Buildah to fetch. */
 static void add_contexts(const struct compose_build *b, const struct build_paths *p,
                          struct strv *args) {
     static const char image[] = "docker-image://";
@@ -79,7 +79,7 @@ static void add_contexts(const struct compose_build *b, const struct build_paths
         add_pair(args, "--build-context", "%s", p->folders->v[i]);
 }
 
-/* Stages have small names (dockerfile.h). */
+/* The translator lowercases stage names (dockerfile.h). */
 static void add_target(const char *target, struct strv *args) {
     auto_free char *name = need(mem_strdup(target));
     for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
@@ -94,7 +94,8 @@ static void add_limit(struct strv *args, const char *name, uint64_t max) {
 
 void buildah_build_args(const struct compose_build *b, const struct build_paths *p,
                         struct strv *args, struct strv *env) {
-    /* The capabilities complete Docker's set. The limits: raised without the right to, they end the build. */
+    /* The added capabilities complete Docker's default set. The ulimits are explicit, because
+     * Buildah fails if it may not raise them to its defaults. */
     static const char *const always[] = {"build",     "--isolation",    "oci",
                                          "--network", "host",           "--pull=never",
                                          "--layers",  "--force-rm",     "--identity-label=false",
@@ -103,7 +104,7 @@ void buildah_build_args(const struct compose_build *b, const struct build_paths 
                                          "--cap-add", "CAP_AUDIT_WRITE"};
     buildah_store_args(p, args);
     for (size_t i = 0; i < array_len(always); i++) add(args, always[i]);
-    add_pair(args, "--cgroupns", "private"); /* else a step reads the cgroups of all containers */
+    add_pair(args, "--cgroupns", "private"); /* hides other containers' cgroups */
     add_limit(args, "nofile", p->files_max);
     add_limit(args, "nproc", p->processes_max);
     add_each(args, "--ulimit", b->ulimits);

@@ -80,7 +80,7 @@ static void *forward_output(void *pipe) {
 
 /* ---- contexts ---- */
 
-static char *keep(struct builder *b, char *text) {
+static char *move_to_arena(struct builder *b, char *text) {
     auto_free char *owned = need(text);
     return need(arena_strdup(&b->arena, owned));
 }
@@ -109,7 +109,7 @@ static int fetch_contexts(void *ctx) {
     int r = fd_mkdirs(AT_FDCWD, b->mirrors, 0700);
     if (r < 0) (void) err_set(&err, r, "cannot create %s", b->mirrors);
     for (size_t i = 0; r == 0 && i < b->spec->n_trees; i++)
-        r = mirror_update(keep(b, mem_printf("%s/%zu", b->mirrors, i)),
+        r = mirror_update(move_to_arena(b, mem_printf("%s/%zu", b->mirrors, i)),
                           b->spec->trees[i]->hash.data, &source, &err);
     return r < 0 ? cli_fail(EXIT_FAILED, "%s: %s", b->spec->image, err.text) : 0;
 }
@@ -122,7 +122,8 @@ static int lock_mirrors(struct builder *b, const struct paths *p, struct err *er
     int r = image_name_parse(b->spec->image, &name, NULL, err);
     if (r < 0) return r;
     files_sha256(name, (size_t) (strrchr(name, ':') - name), key);
-    b->mirrors = keep(b, mem_printf("%s/mirrors/%.32s", paths_state(p, "build", store), key));
+    b->mirrors =
+        move_to_arena(b, mem_printf("%s/mirrors/%.32s", paths_state(p, "build", store), key));
     r = fd_mkdirs(AT_FDCWD, store, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", store);
     struct flock byte = {
@@ -141,7 +142,7 @@ static int await_image(struct builder *b, const char *name, char *digest, struct
                        void **ret, struct err *err) {
     Orlop__ImageRef local = ORLOP__IMAGE_REF__INIT, wanted = ORLOP__IMAGE_REF__INIT;
     local.name = digest;
-    wanted.name = keep(b, mem_printf("%.*s@%s", (int) strcspn(name, "@"), name, digest));
+    wanted.name = move_to_arena(b, mem_printf("%.*s@%s", (int) strcspn(name, "@"), name, digest));
     for (;;) {
         void *none;
         int r = client_try(b->agent, ORLOP__METHOD__IMAGE_RESOLVE, &local.base,
@@ -200,10 +201,10 @@ static void convert_spec(struct builder *b) {
     for (size_t i = 0; i < s->n_contexts; i++) contexts[i] = s->contexts[i];
     for (size_t i = 1; i < s->n_trees; i++)
         contexts[s->n_contexts + i - 1] =
-            keep(b, mem_printf("%s=%s/%zu", s->trees[i]->name, b->mirrors, i));
+            move_to_arena(b, mem_printf("%s=%s/%zu", s->trees[i]->name, b->mirrors, i));
     b->what = (struct compose_build){
         .image = s->image,
-        .context = keep(b, mem_printf("%s/0", b->mirrors)),
+        .context = move_to_arena(b, mem_printf("%s/0", b->mirrors)),
         .contexts = contexts,
         .dockerfile = text_of(b, s->dockerfile_path),
         .dockerfile_inline = text_of(b, s->dockerfile),
@@ -228,7 +229,7 @@ static int add_secret(struct builder *b, const Orlop__BuildSecret *s, struct err
     int r = fd < 0 ? fd : fd_write_all(fd, s->value.data, s->value.len);
     if (r < 0) return err_set(err, r, "cannot store the secret %s", s->id);
     b->what.secrets[b->what.n_secrets++] = (struct compose_build_secret){
-        .id = s->id, .file = keep(b, mem_printf("/proc/self/fd/%d", fd))};
+        .id = s->id, .file = move_to_arena(b, mem_printf("/proc/self/fd/%d", fd))};
     return 0;
 }
 
@@ -248,7 +249,8 @@ static int build(struct cli *cli, struct builder *b) {
     if (r == 0) convert_spec(b);
     for (size_t i = 0; r == 0 && i < b->spec->n_secrets; i++)
         r = add_secret(b, b->spec->secrets[i], &err);
-    const char *url = keep(b, mem_printf("ipc://%s", paths_run(&cli->paths, "build.sock", path)));
+    const char *url =
+        move_to_arena(b, mem_printf("ipc://%s", paths_run(&cli->paths, "build.sock", path)));
     if (r == 0) r = client_dial(url, NULL, CONNECT_MS, &b->agent, &err);
     if (r < 0) return cli_fail(r == -EINVAL ? EXIT_MANIFEST : EXIT_FAILED, "%s", err.text);
     peer.ctx = b;

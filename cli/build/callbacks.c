@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "view.h"
 
-/* ---- folders ---- */
+/* --- directories ------------------------------------------------------------------------------ */
 
 static struct view context_of(const struct build *b) {
     return (struct view){.context = b->what->context, .patterns = &b->ignored, .root = ""};
@@ -30,7 +30,7 @@ static int add_folder(struct build *b, const char *name, const struct view *v, c
     return 0;
 }
 
-/* The context, and what `additional_contexts` has of folders: they may have a .dockerignore, too. */
+/* Creates views of the context and of local `additional_contexts`, each with its .dockerignore. */
 int build__open_views(struct build *b, const char *dockerfile, struct err *err) {
     char **contexts = b->what->contexts;
     /* A remote client has filtered the context already. */
@@ -85,9 +85,9 @@ static int show_part(void *ctx, const struct dockerfile_part *part, char **ret_n
     return r;
 }
 
-/* ---- what changes with what a mount brings ---- */
+/* --- cache keys of mount sources -------------------------------------------------------------- */
 
-/* The stage's image. It is made now, and from the cache when its turn comes. */
+/* Builds the stage now to get its image ID. The main build then finds it in the cache. */
 static int digest_of_stage(struct build *b, const char *stage, const char *text,
                            char ret[static FILES_HEX], struct err *err) {
     const struct compose_build *whole = b->what;

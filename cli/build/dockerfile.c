@@ -150,7 +150,7 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
     return run_triggers(r, document != NULL, err);
 }
 
-/* Buildah would look for an image of that kind, and say that it knows none of this name. */
+/* Rejects a foreign platform, which Buildah would misleadingly report as an unknown image. */
 static int check_platform(const struct reader *r, const char *written, struct err *err) {
     const char *own = r->asks->architecture;
     auto_free char *platform = written ? dockerfile__value(r, &r->global, written) : NULL;
@@ -277,14 +277,15 @@ int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
 
 /* ---- ONBUILD of an image ---- */
 
-/* To Buildah "tarball:/path" is a file of this machine, and "7" or "a3" any image of its cache whose id begins so. */
+/* Buildah treats "tarball:/path" as a host file, and "7" or "a3" as a prefix of a cached image
+ * ID. */
 static bool is_plain_name(const char *s) {
     for (const char *at = s; *at; at++)
         if (!isalnum((unsigned char) *at) && !strchr("._-/", *at)) return false;
     return strspn(s, "0123456789abcdef") < strlen(s);
 }
 
-/* An owner or a mode. Buildah takes any option that has "--from" somewhere in it for that one. */
+/* Checks an owner or mode. Buildah parses any option that contains "--from" as --from. */
 static bool is_plain_value(const char *s) {
     for (const char *at = s; *at; at++)
         if (!isalnum((unsigned char) *at) && !strchr("._-+:,=${}", *at)) return false;
@@ -312,7 +313,7 @@ bool dockerfile_is_safe_trigger(const char *s) {
         n = strcspn(s, " \t");
         if (!is_plain_option(s, n)) return false;
     }
-    return *s != '\\'; /* it would go on in the next one */
+    return *s != '\\'; /* a continuation would join the next trigger */
 }
 
 void dockerfile_fini(struct dockerfile *d) {

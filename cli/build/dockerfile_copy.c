@@ -175,7 +175,7 @@ static void put_copy(struct reader *r, const struct copy *c, const char *from, c
     put_words(r, (const char *[]){source, target}, 2);
 }
 
-/* All of PART to the target, which is a folder. TAKES what PART has. */
+/* Copies all of PART into the target directory. Frees PART's patterns. */
 static int copy_part(struct reader *r, const struct copy *c, struct dockerfile_part *part,
                      struct err *err) {
     const char *target = target_of(c);
@@ -201,7 +201,7 @@ static void add_escaped(struct strv *to, const char *prefix, const char *name) {
     ensure(strv_take(to, need(buf_take(&b))) == 0);
 }
 
-/* The files of FOUND that are in one folder with number I go together. */
+/* Copies all files of FOUND that are in the same directory as entry I in one step. */
 static int copy_files(struct reader *r, const struct copy *c, const struct strv *found, size_t i,
                       struct err *err) {
     const char *slash = strrchr(found->v[i], '/');
@@ -214,7 +214,7 @@ static int copy_files(struct reader *r, const struct copy *c, const struct strv 
         if (strncmp(path, found->v[i], skip) != 0 || strchr(path + skip, '/') ||
             r->asks->is_dir(r->asks->ctx, path) || ignore_matches(&c->less, path + skip))
             continue;
-        if (k < i) { /* done with the first of them */
+        if (k < i) { /* already copied with an earlier entry */
             strv_fini(&part.more);
             return 0;
         }
@@ -231,8 +231,8 @@ static int copy_dir(struct reader *r, const struct copy *c, const char *path, st
     return copy_part(r, c, &part, err);
 }
 
-/* "yarn.lock*" and ".en[v]", which may mean nothing. Not so "[id]", by which people mean a name, nor what lies in no
- * folder. */
+/* Patterns such as "yarn.lock*" and ".en[v]" may match nothing. This excludes "[id]", which is
+ * usually a literal name, and patterns in a missing directory. */
 static bool is_optional(const struct reader *r, const char *source) {
     size_t n = strcspn(source, "*?[");
     if (!source[n] || strchr(source, '\\')) return false;
@@ -243,7 +243,7 @@ static bool is_optional(const struct reader *r, const char *source) {
     return !*folder || r->asks->is_dir(r->asks->ctx, folder);
 }
 
-/* With the folders on the way, from "/./" on if there is one. */
+/* COPY --parents: keeps the parent directories, starting at "/./" if SOURCE has it. */
 static int copy_parents(struct reader *r, const struct copy *c, const char *source,
                         struct err *err) {
     const char *pivot = strstr(source, "/./");
@@ -280,7 +280,7 @@ static int copy_renamed(struct reader *r, const struct copy *c, const char *path
     return e;
 }
 
-/* A file that gets another name is copied as it is: no part of the context can rename. */
+/* A file that the COPY renames is copied by name, because a view cannot rename it. */
 static int copy_source(struct reader *r, const struct copy *c, const char *source,
                        struct err *err) {
     const char *target = target_of(c);
@@ -309,9 +309,9 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     return e;
 }
 
-/* Whether Buildah does all of it as Docker does. */
+/* Sets *RET if Buildah handles this COPY as Docker does, so that it needs no rewriting. */
 static int is_plain(const struct reader *r, const struct copy *c, bool *ret, struct err *err) {
-    size_t nothing = 0; /* Buildah wants one of them to mean something */
+    size_t nothing = 0; /* Buildah requires at least one source to match */
     *ret = !c->less.n && !c->parents && targets_directory(r, c);
     for (size_t i = 0; *ret && i + 1 < c->words.n; i++) {
         struct strv found = {0};

@@ -20,7 +20,7 @@ int dockerfile__error(const struct reader *r, struct err *err, const char *fmt, 
     return -EINVAL;
 }
 
-/* ---- what is written ---- */
+/* --- output ----------------------------------------------------------------------------------- */
 
 void dockerfile__put(struct reader *r, const char *fmt, ...) {
     va_list ap;
@@ -152,7 +152,7 @@ size_t dockerfile__word(const struct reader *r, const char *s) {
 
 /* ---- lines ---- */
 
-/* The next line without its end; false: there is none. */
+/* Returns the next line without its terminator, or false at the end. */
 static bool next_line(struct reader *r, const char **ret, size_t *ret_n) {
     if (!*r->at) return false;
     size_t n = strcspn(r->at, "\n");
@@ -163,31 +163,31 @@ static bool next_line(struct reader *r, const char **ret, size_t *ret_n) {
     return true;
 }
 
-static size_t blanks(const char *s, size_t n) {
+static size_t count_leading_blanks(const char *s, size_t n) {
     size_t i = 0;
     while (i < n && (s[i] == ' ' || s[i] == '\t')) i++;
     return i;
 }
 
 static bool is_comment(const char *s, size_t n) {
-    size_t i = blanks(s, n);
+    size_t i = count_leading_blanks(s, n);
     return i == n || s[i] == '#';
 }
 
-/* S is a line whose end says that it goes on: without that, else N. */
+/* The length of S without its continuation character, or N if it has none. */
 static size_t without_escape(const struct reader *r, const char *s, size_t n) {
     size_t end = n;
     while (end && (s[end - 1] == ' ' || s[end - 1] == '\t')) end--;
     return end && s[end - 1] == r->escape ? end - 1 : n;
 }
 
-static void join(struct reader *r, const char *s, size_t n, struct buf *to) {
+static void join_continuations(struct reader *r, const char *s, size_t n, struct buf *to) {
     size_t kept = without_escape(r, s, n);
     buf_add(to, s, kept);
     while (kept < n && next_line(r, &s, &n)) {
         if (is_comment(s, n)) {
             kept = 0;
-            n = 1; /* it goes on behind the comment */
+            n = 1; /* the instruction continues after the comment */
             continue;
         }
         kept = without_escape(r, s, n);
@@ -197,7 +197,7 @@ static void join(struct reader *r, const char *s, size_t n, struct buf *to) {
 
 /* ---- heredocs ---- */
 
-/* WORD begins one: "<<EOF", "3<<-'EOF'". */
+/* Parses a heredoc marker such as "<<EOF" or "3<<-'EOF'". */
 static bool heredoc_word(const char *word, size_t n, struct heredoc *ret) {
     size_t i = 0;
     while (i < n && isdigit((unsigned char) word[i])) i++;
@@ -214,7 +214,7 @@ static bool heredoc_word(const char *word, size_t n, struct heredoc *ret) {
     return true;
 }
 
-/* MARKS: a line that ends as on Windows does so in the file, too. */
+/* MARKS preserves CRLF line endings. */
 static int read_body(struct reader *r, struct heredoc *d, bool marks, struct err *err) {
     const char *s;
     size_t n;
@@ -258,15 +258,15 @@ void dockerfile__free(struct instruction *in) {
     mem_free(in->keyword);
 }
 
-/* The one that begins with the line S. */
+/* Reads the instruction whose first line is S. */
 static int read_instruction(struct reader *r, const char *s, size_t n, struct instruction *in,
                             struct err *err) {
     struct buf joined;
     buf_init(&joined, LONGEST);
     in->raw = s;
     r->first_line = r->line;
-    r->first_column = (unsigned) blanks(s, n) + 1;
-    join(r, s, n, &joined);
+    r->first_column = (unsigned) count_leading_blanks(s, n) + 1;
+    join_continuations(r, s, n, &joined);
     in->joined = need(buf_take(&joined));
     for (char *end = strchr(in->joined, 0); end > in->joined && isspace((unsigned char) end[-1]);)
         *--end = 0;
@@ -282,7 +282,7 @@ static int read_instruction(struct reader *r, const char *s, size_t n, struct in
 }
 
 /* "# escape=`" on one of the first lines. */
-static void look_for_escape(struct reader *r, const char *s, size_t n) {
+static void parse_escape_directive(struct reader *r, const char *s, size_t n) {
     char word[32] = "";
     size_t len = 0;
     for (size_t i = 0; i < n && len + 1 < sizeof word; i++)
@@ -323,7 +323,7 @@ int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err)
             if (e < 0) dockerfile__free(ret);
             return e < 0 ? e : 1;
         }
-        if (!r->first_line && !r->past_directives) look_for_escape(r, s, n);
+        if (!r->first_line && !r->past_directives) parse_escape_directive(r, s, n);
     }
     return 0;
 }

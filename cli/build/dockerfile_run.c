@@ -31,8 +31,9 @@ static bool is_type(const struct mount *m, const char *type) {
     return str_eq(m->type ? m->type : "bind", type);
 }
 
-/* PART, "KEY=VALUE", without its variables; false: it cannot be. No image says what is mounted from where. */
-static bool put_filled(const struct reader *r, const char *part, struct buf *to) {
+/* Expands PART ("KEY=VALUE"), or returns false. `from` and `type` cannot use a base image's
+ * variables, which are untrusted. */
+static bool put_expanded_field(const struct reader *r, const char *part, struct buf *to) {
     size_t key = strspn(part, "abcdefghijklmnopqrstuvwxyz-");
     if (part[key] != '=') return false;
     bool seen = !str_starts(part, "from=") && !str_starts(part, "type=");
@@ -41,8 +42,9 @@ static bool put_filled(const struct reader *r, const char *part, struct buf *to)
     return value != NULL;
 }
 
-/* OPTION without quotation marks and variables: mem_free. NULL with ERR. */
-static char *fill_mount(const struct reader *r, const char *option, struct err *err) {
+/* Unquotes and expands OPTION. The caller frees the result. Returns NULL and sets ERR on
+ * failure. */
+static char *expand_mount(const struct reader *r, const char *option, struct err *err) {
     auto_free char *bare = need(mem_zalloc(strlen(option) + 1));
     char *rest = bare;
     struct buf b;
@@ -53,7 +55,7 @@ static char *fill_mount(const struct reader *r, const char *option, struct err *
     for (const char *part; e == 0 && (part = strsep(&rest, ",")) != NULL;) {
         if (!strchr(part, '$'))
             buf_puts(&b, part);
-        else if (!put_filled(r, part, &b))
+        else if (!put_expanded_field(r, part, &b))
             e = dockerfile__error(r, err, "--mount: %.100s " NO_PLAIN_VALUE, part);
         if (rest) buf_putc(&b, ',');
     }
@@ -248,7 +250,7 @@ static int put_secret(const struct reader *r, const struct mount *m, struct run 
 }
 
 static int put_mount(struct reader *r, const char *option, struct run *run, struct err *err) {
-    auto_free char *text = fill_mount(r, option, err);
+    auto_free char *text = expand_mount(r, option, err);
     struct mount m = {0};
     int e = text ? read_mount(r, text, &m, err) : -EINVAL;
     if (e < 0) return e;

@@ -10,9 +10,9 @@
 #include "proto/base/vec.h"
 
 struct stage_use {
-    const char *begin; /* of its FROM, in the text */
-    struct strv takes; /* names and numbers of what it begins with, copies from and mounts */
-    bool takes_any;    /* a variable names it, whose value is not known */
+    const char *begin; /* its FROM line */
+    struct strv takes; /* stage names or numbers in FROM, COPY --from and mounts */
+    bool takes_any;    /* a dependency is named by an unknown variable */
     bool needed;
 };
 
@@ -20,10 +20,11 @@ struct survey {
     struct reader reader; /* has the stages' names */
     struct stage_use *stages;
     size_t stages_cap;
-    bool only_unseen; /* what FROM and a plain COPY take does not count */
+    bool only_unseen; /* ignore FROM and plain COPY dependencies */
 };
 
-static void take(struct survey *s, const struct variables *v, const char *word, size_t n) {
+static void add_dependency(struct survey *s, const struct variables *v, const char *word,
+                           size_t n) {
     struct stage_use *stage = &s->stages[s->reader.stages.n - 1];
     auto_free char *text = need(mem_strndup(word, n));
     char *name = dockerfile__value(&s->reader, v, text);
@@ -38,22 +39,22 @@ static void begin_stage(struct survey *s, const struct instruction *in) {
     ensure(array_grow(&s->stages, &s->stages_cap, n + 1) == 0);
     s->stages[n] = (struct stage_use){.begin = in->raw};
     ensure(strv_add(&s->reader.stages, from.name) == 0);
-    if (!s->only_unseen) take(s, &s->reader.global, from.image, strlen(from.image));
+    if (!s->only_unseen) add_dependency(s, &s->reader.global, from.image, strlen(from.image));
     dockerfile__free_from(&from);
 }
 
 /* "--from=X" and "--mount=type=bind,from=X" among the words of REST, which may be those of ONBUILD. */
-static void look_at_options(struct survey *s, const char *rest) {
+static void scan_from_options(struct survey *s, const char *rest) {
     static const struct variables unknown = {0};
     static const char key[] = "from=";
     for (const char *at = rest; (at = strcasestr(at, key)) != NULL;) {
         at += sizeof key - 1;
-        take(s, &unknown, at, strcspn(at, ", \t"));
+        add_dependency(s, &unknown, at, strcspn(at, ", \t"));
     }
 }
 
-/* A newer Buildah sees mounts, and would not take one of a stage with an ARG from its cache. */
-static bool takes_unseen(const struct survey *s, const struct instruction *in) {
+/* A newer Buildah tracks mounts itself, and the extra ARG (end_stage) would defeat its cache. */
+static bool has_untracked_mount(const struct survey *s, const struct instruction *in) {
     return s->reader.asks->buildah < BUILDAH_SEES_MOUNTS && strstr(in->rest, "--mount=");
 }
 
@@ -67,8 +68,8 @@ static int survey(struct survey *s, struct err *err) {
             begin_stage(s, &in);
         else if (!s->reader.stages.n)
             e = str_eq(in.keyword, "ARG") ? dockerfile__global_arg(&s->reader, &in, err) : 0;
-        else if (!s->only_unseen || takes_unseen(s, &in))
-            look_at_options(s, in.rest);
+        else if (!s->only_unseen || has_untracked_mount(s, &in))
+            scan_from_options(s, in.rest);
         dockerfile__free(&in);
         if (e < 0) break;
     }
@@ -81,7 +82,7 @@ static void end_survey(struct survey *s) {
     dockerfile__end(&s->reader);
 }
 
-static bool is_taken(const struct survey *s, const struct stage_use *by, size_t i) {
+static bool depends_on(const struct survey *s, const struct stage_use *by, size_t i) {
     for (size_t k = 0; k < by->takes.n; k++) {
         const char *name = by->takes.v[k];
         uint64_t number;
@@ -91,8 +92,8 @@ static bool is_taken(const struct survey *s, const struct stage_use *by, size_t 
     return by->takes_any;
 }
 
-/* TARGET NULL: the last one. A stage takes from those before it alone. */
-static bool mark(struct survey *s, const char *target) {
+/* Marks TARGET (NULL: the last stage) and its dependencies, which are always earlier stages. */
+static bool mark_needed_stages(struct survey *s, const char *target) {
     const struct strv *names = &s->reader.stages;
     bool found = false;
     for (size_t i = names->n; i-- > 0;) {
@@ -100,12 +101,12 @@ static bool mark(struct survey *s, const char *target) {
         stage->needed |= target ? strcasecmp(names->v[i], target) == 0 : i + 1 == names->n;
         found |= stage->needed;
         for (size_t k = 0; stage->needed && k < i; k++)
-            s->stages[k].needed |= is_taken(s, stage, k);
+            s->stages[k].needed |= depends_on(s, stage, k);
     }
     return found;
 }
 
-/* The others keep their numbers and as many lines as they had. */
+/* Unneeded stages become empty ones, which preserves stage and line numbers. */
 static char *write_needed(const struct survey *s, const char *text) {
     const struct strv *names = &s->reader.stages;
     struct buf b;
@@ -133,7 +134,7 @@ int dockerfile_needed(const char *text, const struct dockerfile_ops *asks, char 
     dockerfile__begin(r, text, asks, NULL);
     int e = survey(&s, err);
     if (e == 0 && !r->stages.n) e = err_say(err, -EINVAL, "no FROM instruction");
-    if (e == 0 && !mark(&s, str_empty(target) ? NULL : target))
+    if (e == 0 && !mark_needed_stages(&s, str_empty(target) ? NULL : target))
         e = err_say(err, -EINVAL, "target stage '%.80s' not found", target);
     if (e == 0) *ret = write_needed(&s, text);
     end_survey(&s);
@@ -146,10 +147,10 @@ void dockerfile__indirect_uses(const char *text, const struct dockerfile_ops *as
     struct err err = {0};
     const struct strv *names = &s.reader.stages;
     dockerfile__begin(&s.reader, text, asks, NULL);
-    (void) survey(&s, &err); /* the translation comes to the same fault */
+    (void) survey(&s, &err); /* the translation reports the same error */
     for (size_t i = 0; i < names->n; i++) {
         size_t by = i + 1;
-        while (by < names->n && !is_taken(&s, &s.stages[by], i)) by++;
+        while (by < names->n && !depends_on(&s, &s.stages[by], i)) by++;
         ensure(strv_add(ret, by < names->n ? "taken" : "") == 0);
     }
     end_survey(&s);

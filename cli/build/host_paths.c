@@ -10,7 +10,7 @@
 #include "proto/platform/ca_bundle.h"
 #include "sandbox_root.h"
 
-/* PATHS has one of BETWEEN between each two. */
+/* Splits PATHS at the characters in BETWEEN, and prefixes each with BEFORE. */
 static void add_each(struct buf *list, enum sandbox_root_mode way, const char *before,
                      const char *paths, const char *between) {
     auto_free char *copy = need(mem_strdup(paths ? paths : ""));
@@ -26,8 +26,8 @@ static void add_kernel(struct buf *list) {
     sandbox_root_add(list, SANDBOX_ROOT_WRITE, "/proc");
     add_each(list, SANDBOX_ROOT_READ, "/proc/", "acpi bus fs irq scsi sys sysrq-trigger", " ");
     sandbox_root_add(list, SANDBOX_ROOT_READ, "/sys");
-    add_each(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security",
-             " "); /* of the steps */
+    /* Needed to confine the build steps. */
+    add_each(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " ");
     add_each(list, SANDBOX_ROOT_FILE, "/dev/", "null zero full random urandom tty shm", " ");
     add_each(list, SANDBOX_ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
 }
@@ -50,7 +50,7 @@ static void add_programs(const struct build *b, struct buf *list) {
         if (program_in_path(called[i], path) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
 }
 
-/* Not all of /etc/containers: it has logins, and keys for registries. */
+/* Not all of /etc/containers, which also has registry credentials and keys. */
 static void add_settings(struct buf *list) {
     static const char *const variables[] = {
         "CONTAINERS_CONF",         "CONTAINERS_CONF_OVERRIDE", "CONTAINERS_REGISTRIES_CONF",
@@ -83,7 +83,7 @@ static void add_settings(struct buf *list) {
         add_each(list, SANDBOX_ROOT_READ, "", getenv(variables[i]), ":");
 }
 
-/* What the administrator gives to every step: lines of "FOLDER:TARGET". */
+/* FILE is a mounts.conf: "SOURCE:TARGET" lines that Buildah mounts in every step. */
 static void add_subscriptions(struct buf *list, const char *file) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, file, DOCKERFILE_MAX, &text, NULL) < 0) return;
@@ -94,9 +94,9 @@ static void add_subscriptions(struct buf *list, const char *file) {
 /* ---- this build ---- */
 
 /* Does the build itself name a Git repository? */
-static bool clones(const struct build *b) {
+static bool uses_git_source(const struct build *b) {
     auto_free char *text = NULL;
-    if (b->open_source) return false; /* git has no protocol then */
+    if (b->open_source) return false; /* all Git protocols are disabled */
     for (char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (*value != '/' && !str_starts(value, "docker-image://") && strstr(value, "git"))
@@ -127,7 +127,7 @@ static void add_given(const struct compose_build *w, struct buf *list) {
     }
 }
 
-/* One by one: the others are tenants'. */
+/* Layers are added individually, because their directory also has tenants' private layers. */
 static void add_layers(const struct build_base *base, struct buf *list) {
     const json_t *layer;
     size_t i;
@@ -139,7 +139,8 @@ static void add_layers(const struct build_base *base, struct buf *list) {
     }
 }
 
-/* The build's folder says what the next room has, so Buildah only reads it. The contexts are mounted in it (view.h). */
+/* The build directory is read-only, because it defines the next sandbox's mounts. The contexts are
+ * mounted in it (view.h). */
 static void add_places(const struct build *b, struct buf *list) {
     auto_free char *out = need(mem_printf("%s/out", b->dir));
     const char *const written[] = {b->cache, b->own, b->run, b->id, out};
@@ -159,7 +160,7 @@ int build__write_host_paths(const struct build *b, struct err *err) {
     add_settings(&list);
     add_subscriptions(&list, "/etc/containers/mounts.conf");
     add_subscriptions(&list, "/usr/share/containers/mounts.conf");
-    if (clones(b)) add_logins_of_git(&list);
+    if (uses_git_source(b)) add_logins_of_git(&list);
     add_given(b->what, &list);
     add_layers(&b->base, &list);
     add_places(b, &list);

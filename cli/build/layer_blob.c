@@ -18,7 +18,8 @@
 #include "proto/platform/program.h"
 
 enum { PREFIX_LEN = sizeof "sha256:" - 1, PIECE = 64 << 10 };
-enum { HEADERS_BYTES = 16 << 10, SPARE_BYTES = 1 << 20 }; /* of a tar: for each file, and for all */
+/* Tar overhead per file and per archive. */
+enum { HEADERS_BYTES = 16 << 10, SPARE_BYTES = 1 << 20 };
 
 #define TAR "application/vnd.oci.image.layer.v1.tar"
 
@@ -27,9 +28,9 @@ static json_t *layer_of(const char *packing, const char *digest, off_t size) {
                           "digest", digest, "size", (json_int_t) size));
 }
 
-/* ---- what a blob is ---- */
+/* --- verifying a blob ------------------------------------------------------------------------- */
 
-static uint64_t counted; /* nftw has no room for more than the path */
+static uint64_t counted; /* nftw callbacks have no context argument */
 
 static int count_bytes(const char *path, const struct stat *st, int type, struct FTW *at) {
     (void) path;
@@ -38,11 +39,11 @@ static int count_bytes(const char *path, const struct stat *st, int type, struct
     return 0;
 }
 
-/* A blob that unpacks to more is not read to its end. */
-static uint64_t most_bytes(const struct build_base *b, const char *diff) {
+/* Bounds decompression by the size of the unpacked layer. */
+static uint64_t max_tar_bytes(const struct build_base *b, const char *diff) {
     auto_free char *path = need(mem_printf("%s/layers/%s", b->images, diff + PREFIX_LEN));
     counted = SPARE_BYTES;
-    (void) nftw(path, count_bytes, 16, FTW_PHYS); /* it is gone: little fits */
+    (void) nftw(path, count_bytes, 16, FTW_PHYS); /* a failure only lowers the limit */
     return counted;
 }
 
@@ -77,8 +78,8 @@ static bool unpacks_to(const char *packing, int blob, const char *diff, uint64_t
     return program_wait(pid) == 0 && is;
 }
 
-/* New reference. NULL: the blob DIGEST is not the layer DIFF. */
-static json_t *if_it_is(const struct build_base *b, const char *digest, const char *diff) {
+/* Returns a new descriptor if blob DIGEST unpacks to layer DIFF, or NULL. */
+static json_t *verify_blob(const struct build_base *b, const char *digest, const char *diff) {
     char first[2];
     struct stat st;
     if (!build_base_is_digest(digest)) return NULL;
@@ -89,19 +90,19 @@ static json_t *if_it_is(const struct build_base *b, const char *digest, const ch
     const char *packing = memcmp(first, "\x1f\x8b", 2) == 0   ? "gzip"
                           : memcmp(first, "\x28\xb5", 2) == 0 ? "zstd"
                                                               : NULL;
-    bool is = packing && unpacks_to(packing, blob, diff, most_bytes(b, diff));
+    bool is = packing && unpacks_to(packing, blob, diff, max_tar_bytes(b, diff));
     return is ? layer_of(packing, digest, st.st_size) : NULL;
 }
 
-/* ---- where one is looked for; each gives a new reference, or NULL ---- */
+/* --- lookups: each returns a new reference, or NULL ------------------------------------------- */
 
 void layer_blob_record(const struct build_base *b, const char *diff, const json_t *layer) {
     auto_free char *text = need(json_dumps(layer, JSON_COMPACT));
     (void) !files_put(b->made, text, strlen(text), NULL, "%s",
-                      diff + PREFIX_LEN); /* it saves time */
+                      diff + PREFIX_LEN); /* only a cache */
 }
 
-static json_t *noted(const struct build_base *b, const char *diff) {
+static json_t *find_recorded_blob(const struct build_base *b, const char *diff) {
     auto_free char *path = need(mem_printf("%s/%s", b->made, diff + PREFIX_LEN));
     json_t *layer = json_load_file(path, 0, NULL);
     const char *digest = json_string_value(json_object_get(layer, "digest"));
@@ -110,8 +111,9 @@ static json_t *noted(const struct build_base *b, const char *diff) {
     return NULL;
 }
 
-/* Everybody knows the layer without files, and could keep it in the store by a wrong blob alone. */
-static json_t *if_empty(const char *dir, const char *diff) {
+/* Generates the empty layer's blob. Its digest is well known, so an untrusted image could list it
+ * with a wrong blob, leaving no valid one in the store. */
+static json_t *make_empty_blob(const char *dir, const char *diff) {
     static const char tar[1024];
     char hex[FILES_HEX];
     files_sha256(tar, sizeof tar, hex);
@@ -120,7 +122,8 @@ static json_t *if_empty(const char *dir, const char *diff) {
     return r < 0 ? NULL : layer_of("", diff, sizeof tar);
 }
 
-static json_t *of_image(const struct build_base *b, const Orlop__ImageInfo *m, const char *diff) {
+static json_t *find_in_image(const struct build_base *b, const Orlop__ImageInfo *m,
+                             const char *diff) {
     struct err err = {0};
     size_t at = 0;
     while (at < m->n_layers && !str_eq(m->layers[at], diff)) at++;
@@ -128,15 +131,16 @@ static json_t *of_image(const struct build_base *b, const Orlop__ImageInfo *m, c
     if (!build_base_is_public(b, m->digest) && !json_object_get(b->added, m->digest)) return NULL;
     json_auto_t *manifest = build_base_document(b, m->digest, &err);
     const json_t *said = json_array_get(json_object_get(manifest, "layers"), at);
-    json_t *layer = if_it_is(b, json_string_value(json_object_get(said, "digest")), diff);
+    json_t *layer = verify_blob(b, json_string_value(json_object_get(said, "digest")), diff);
     return layer;
 }
 
 json_t *layer_blob_find(const struct build_base *b, const Orlop__ImageListAnswer *all,
                         const char *dir, const char *diff, struct err *err) {
-    json_t *layer = noted(b, diff);
-    if (layer || (layer = if_empty(dir, diff)) != NULL) return layer;
-    for (size_t i = 0; !layer && i < all->n_images; i++) layer = of_image(b, all->images[i], diff);
+    json_t *layer = find_recorded_blob(b, diff);
+    if (layer || (layer = make_empty_blob(dir, diff)) != NULL) return layer;
+    for (size_t i = 0; !layer && i < all->n_images; i++)
+        layer = find_in_image(b, all->images[i], diff);
     if (layer)
         layer_blob_record(b, diff, layer);
     else

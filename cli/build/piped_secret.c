@@ -24,7 +24,7 @@ struct head {
     size_t size;
 };
 
-/* ---- outside ---- */
+/* --- outside the sandbox ---------------------------------------------------------------------- */
 
 int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAME + 1]) {
     unsigned char random[PIPED_SECRET_NAME / 2];
@@ -40,7 +40,7 @@ int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAM
     return r < 0 ? r : fd_write_all(all, data, size);
 }
 
-/* ---- in the room ---- */
+/* --- in the sandbox --------------------------------------------------------------------------- */
 
 int piped_secret_unpack(int all, struct err *err) {
     struct head h;

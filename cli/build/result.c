@@ -38,7 +38,7 @@ static const char *marked_base(const json_t *step) {
     return by && str_starts(by, BUILD_BASE_MARK) ? by + strlen(BUILD_BASE_MARK) : NULL;
 }
 
-/* What the last mark in the history names. NULL: the result begins with nothing. */
+/* The base image's digest from the last history mark, or NULL for FROM scratch. */
 static const char *base_of(const json_t *config) {
     const json_t *history = json_object_get(config, "history");
     for (size_t i = json_array_size(history); i-- > 0;) {
@@ -58,16 +58,16 @@ static void make_oci(json_t *layer) {
     ensure(json_object_set_new(layer, "mediaType", json_string(oci)) == 0);
 }
 
-/* Buildah took our empty file for the layer. */
+/* True if the blob is missing, or is the empty placeholder that Buildah was given. */
 static bool is_left_out(const char *dir, const char *digest) {
     auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", dir, digest + PREFIX_LEN));
     struct stat st;
     return stat(path, &st) < 0 || st.st_size == 0;
 }
 
-/* Of a base image that came here for a tenant. */
-static int bring_if_private(const struct build_base *b, const char *dir, const json_t *layer,
-                            struct err *err) {
+/* Copies the blob into the layout if the base image was pulled for a tenant. */
+static int copy_if_private(const struct build_base *b, const char *dir, const json_t *layer,
+                           struct err *err) {
     const char *digest = json_string_value(json_object_get(layer, "digest"));
     if (!digest || !build_base_is_private(b, digest)) return 0;
     auto_free char *own = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN));
@@ -79,7 +79,7 @@ static int bring_if_private(const struct build_base *b, const char *dir, const j
     return n < 0 ? err_set(err, -errno, "cannot copy %s", own) : 0;
 }
 
-/* BASE: the manifest of the image that it begins with, or NULL. No other has a say in those layers. */
+/* BASE is the base image's manifest, or NULL. Only it may supply the blobs of the base's layers. */
 static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer *all,
                        const json_t *base, const char *dir, const json_t *config, json_t *manifest,
                        struct err *err) {
@@ -97,7 +97,7 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
                 of_base ? need(json_deep_copy(of_base)) : layer_blob_find(b, all, dir, diff, err);
             if (!layer) return -ENOENT;
             ensure(json_array_set_new(layers, i, layer) == 0);
-            int r = bring_if_private(b, dir, layer, err);
+            int r = copy_if_private(b, dir, layer, err);
             if (r < 0) return r;
         } else {
             layer_blob_record(b, diff, layer);
@@ -134,7 +134,7 @@ static void apply_settings(json_t *config, const json_t *image) {
     json_t *author = json_object_get(image, "author");
     ensure(json_object_set(config, "config", json_object_get(image, "config")) == 0);
     if (author) ensure(json_object_set(config, "author", author) == 0);
-    (void) json_object_del(config, "container_config"); /* -1: it has none */
+    (void) json_object_del(config, "container_config"); /* may be absent */
     rewrite_history(config, json_object_get(image, "history"));
 }
 
@@ -172,7 +172,7 @@ static json_t *index_of(const char *dir, const char **ret_digest, struct err *er
     return NULL;
 }
 
-/* One entry a name: the importer knows all of them by that. */
+/* Writes one entry per name, from which the importer tags the image. */
 static int put_index(const char *dir, json_t *descriptor, const struct strv *names,
                      struct err *err) {
     json_t *list = need(json_array());

@@ -17,7 +17,7 @@
 
 enum { LINKS_MAX = 40 };
 
-/* ---- the list: for each its way, its path and a NUL ---- */
+/* --- the list: each entry is a mode, a path and a NUL ----------------------------------------- */
 
 void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *path) {
     if (!path || *path != '/') return;
@@ -30,13 +30,13 @@ int sandbox_root_save(const struct buf *list, const char *dir, struct err *err) 
     return files_put(dir, buf_str(list), list->len, err, "shown");
 }
 
-/* ---- one path. The new root is the current folder: "/a" of the machine is "a" in it. ---- */
+/* --- one path; the new root is the working directory, so the host's "/a" is "a" --------------- */
 
-static int made(int result) {
+static int ignore_eexist(int result) {
     return result < 0 && errno != EEXIST ? -errno : 0;
 }
 
-/* REAL is a link: what it says goes before *REST. */
+/* Recreates the symlink REAL, and prepends its target to *REST. */
 static int copy_link(const char *real, char **rest) {
     char to[PATH_MAX];
     ssize_t n = readlink(real, to, sizeof to - 1);
@@ -45,11 +45,11 @@ static int copy_link(const char *real, char **rest) {
     char *both = need(mem_printf("%s/%s", to, *rest));
     mem_free(*rest);
     *rest = both;
-    return made(symlink(to, real + 1));
+    return ignore_eexist(symlink(to, real + 1));
 }
 
-/* The next name of REST leaves it, and goes to the end of REAL. False: it is "." or "..", and names nothing new. */
-static bool advance(char *rest, char **real) {
+/* Moves the next component of REST to REAL. Returns false for "", "." and "..". */
+static bool consume_component(char *rest, char **real) {
     size_t n = strcspn(rest, "/");
     auto_free char *name = need(mem_strndup(rest, n));
     const char *next = rest + n + strspn(rest + n, "/");
@@ -63,30 +63,32 @@ static bool advance(char *rest, char **real) {
     return true;
 }
 
-/* Make the folders and links on the way to PATH, and an empty likeness of it. *RET: PATH without links; mem_free. */
-static int make_way(const char *path, char **ret) {
+/* Recreates the directories and symlinks that lead to PATH, and a mount point for it. *RET is the
+ * resolved path; the caller frees it. */
+static int create_mount_point(const char *path, char **ret) {
     auto_free char *rest = need(mem_strdup(path)), *real = need(mem_strdup(""));
     int r = 0;
     for (unsigned links = 0; r == 0 && *rest;) {
         struct stat st;
-        if (!advance(rest, &real)) continue;
-        if (lstat(real, &st) < 0) return -ENOENT; /* nor could Buildah have it */
+        if (!consume_component(rest, &real)) continue;
+        if (lstat(real, &st) < 0) return -ENOENT; /* Buildah could not open it either */
         if (S_ISLNK(st.st_mode)) {
             r = ++links > LINKS_MAX ? -ENOENT : copy_link(real, &rest);
             *strrchr(real, '/') = 0;
         } else {
-            r = made(S_ISDIR(st.st_mode) ? mkdir(real + 1, 0755) : mknod(real + 1, S_IFREG, 0));
+            r = ignore_eexist(S_ISDIR(st.st_mode) ? mkdir(real + 1, 0755)
+                                                  : mknod(real + 1, S_IFREG, 0));
         }
     }
     if (r == 0) *ret = steal_ptr(&real);
     return r;
 }
 
-static int show(enum sandbox_root_mode way, const char *path) {
+static int expose_path(enum sandbox_root_mode way, const char *path) {
     static const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_free char *real = NULL;
     struct stat st;
-    int r = make_way(path, &real);
+    int r = create_mount_point(path, &real);
     if (r < 0) return r;
     auto_fd int fd = sys_openat2(AT_FDCWD, real, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0) return fd < 0 ? fd : -errno;
@@ -100,19 +102,19 @@ static int show(enum sandbox_root_mode way, const char *path) {
     return r < 0 ? r : sys_move_mount(tree, "", AT_FDCWD, real + 1, MOVE_MOUNT_F_EMPTY_PATH);
 }
 
-/* ---- all ---- */
+/* --- the whole root --------------------------------------------------------------------------- */
 
-static int show_all(const char *list, size_t n, struct err *err) {
+static int expose_paths(const char *list, size_t n, struct err *err) {
     for (const char *at = list; at < list + n; at += strlen(at) + 1) {
-        int r = show((enum sandbox_root_mode) at[0], at + 1);
+        int r = expose_path((enum sandbox_root_mode) at[0], at + 1);
         if (r < 0 && r != -ENOENT)
             return err_set(err, r, "cannot mount %s in the build sandbox", at + 1);
     }
     return 0;
 }
 
-/* What of /proc is the machine's memory. */
-static int cover(void) {
+/* Masks the /proc files that expose kernel memory. */
+static int mask_proc_files(void) {
     static const char *const all[] = {"proc/kcore", "proc/keys", "proc/kmsg"};
     for (size_t i = 0; i < array_len(all); i++) {
         int r = sys_mount("dev/null", all[i], NULL, MS_BIND, NULL);
@@ -135,11 +137,11 @@ int sandbox_root_enter(const char *dir, struct err *err) {
     int r = fd_read_file(AT_FDCWD, path, SANDBOX_ROOT_LIST_MAX, &list, &n);
     if (r < 0) return err_set(err, r, "cannot read %s", path);
     r = sys_mount("room", root, "tmpfs", MS_NOSUID | MS_NODEV, "mode=755");
-    /* Else it would come into itself with DIR. */
+    /* Otherwise the recursive bind of DIR would include the new root itself. */
     if (r == 0) r = sys_mount(NULL, root, NULL, MS_UNBINDABLE, NULL);
     if (r == 0 && chdir(root) < 0) r = -errno;
-    if (r == 0 && show_all(list, n, err) < 0) return err->code;
-    if (r == 0) r = cover();
+    if (r == 0 && expose_paths(list, n, err) < 0) return err->code;
+    if (r == 0) r = mask_proc_files();
     if (r == 0) r = change_root();
     return r < 0 ? err_set(err, r, "cannot set up the build sandbox's root") : 0;
 }

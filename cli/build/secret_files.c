@@ -15,18 +15,18 @@
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
-static char *place(struct build *b, const char *kind, size_t i) {
+static char *exposed_path(struct build *b, const char *kind, size_t i) {
     auto_free char *path = need(mem_printf("%s/given/%s%zu", b->dir, kind, i));
     return need(arena_strdup(&b->arena, path));
 }
 
-/* A link, since Buildah ends a path at a comma. */
+/* Uses a symlink, because Buildah splits paths at commas. */
 static int give_file(const char *path, const char *at) {
     return symlink(path, at) < 0 ? -errno : 0;
 }
 
 static int give_secret(struct build *b, const char *file, const char *at, struct err *err) {
-    auto_free char *real = realpath(file, NULL); /* a pipe has none, nor a file that is removed */
+    auto_free char *real = realpath(file, NULL); /* NULL for a pipe or a deleted file */
     char name[PIPED_SECRET_NAME + 1];
     struct stat st;
     int r = stat(file, &st) < 0 ? -errno : 0;
@@ -44,7 +44,7 @@ static int give_secrets(struct build *b, struct compose_build *w, struct err *er
     for (size_t i = 0; r == 0 && i < w->n_secrets; i++) {
         all[i] = w->secrets[i];
         if (!all[i].file) continue;
-        all[i].file = place(b, "secret", i);
+        all[i].file = exposed_path(b, "secret", i);
         r = give_secret(b, w->secrets[i].file, all[i].file, err);
     }
     w->secrets = all;
@@ -60,7 +60,7 @@ static int give_keys(struct build *b, struct compose_build *w, struct err *err) 
         const char *path = strchr(w->ssh[i], '=') + 1;
         all[i] = w->ssh[i];
         if (*path != '/' || !strchr(path, ',') || access(path, F_OK) < 0) continue;
-        const char *at = place(b, "ssh", i);
+        const char *at = exposed_path(b, "ssh", i);
         int r = give_file(path, at);
         if (r < 0) return err_set(err, r, "cannot create %s", at);
         auto_free char *text = need(mem_printf("%.*s%s", (int) (path - all[i]), all[i], at));
@@ -77,7 +77,7 @@ int build__add_secrets(struct build *b, struct err *err) {
     b->what = w;
     b->piped = sys_memfd_create("secrets", MFD_CLOEXEC);
     if (b->piped < 0) return err_set(err, b->piped, "cannot create a memfd for secrets");
-    (void) !fd_remove_tree(AT_FDCWD, dir); /* of a killed build that had our pid */
+    (void) !fd_remove_tree(AT_FDCWD, dir); /* left by a killed build with the same PID */
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     r = give_secrets(b, w, err);

@@ -28,22 +28,23 @@
 
 enum { SECRET_MAX = 1 << 20, CONFIG_MAX = 256 << 20, MOUNTINFO_MAX = 64 << 20, DEPTH_MAX = 256 };
 
-static const char left_file[] =
-    "orlop-left"; /* in the bundle: what a mount needed, and was not there */
+/* A file in the bundle that lists the mount points created for the step. */
+static const char left_file[] = "orlop-left";
 
-static const char *text(const json_t *o, const char *key) {
+static const char *string_field(const json_t *o, const char *key) {
     const char *s = json_string_value(json_object_get(o, key));
     return s ? s : "";
 }
 
 /* ---- config.json ---- */
 
-/* A limit that is none, as the file has it and as jansson can read it. No JSON string has these quotation marks. */
+/* jansson cannot parse RLIM_INFINITY, so it is replaced with -1 and back. The unescaped quotes
+ * ensure that no match is inside a JSON string. */
 static const char *const unlimited[][2] = {{"\"hard\":18446744073709551615", "\"hard\":-1"},
                                            {"\"soft\":18446744073709551615", "\"soft\":-1"}};
 enum spelling { OF_FILE, OF_JANSSON };
 
-/* mem_free. */
+/* The caller frees the result. */
 static char *respell(const char *json, enum spelling from, enum spelling to) {
     struct buf out;
     buf_init(&out, 2 * CONFIG_MAX);
@@ -103,8 +104,9 @@ static int set_variable(json_t *env, const char *name, const char *value) {
 
 /* ---- mounts ---- */
 
-/* Behind the digest: "t=app/x"; NULL: it is another mount. */
-static const char *marked(const char *target) {
+/* Returns the part of a STEP_MOUNT target after the digest ("t=app/x"), or NULL for other
+ * mounts. */
+static const char *mount_marker(const char *target) {
     if (strncmp(target, STEP_MOUNT, sizeof STEP_MOUNT - 1) != 0) return NULL;
     const char *slash = strchr(target + sizeof STEP_MOUNT - 1, '/');
     return slash && (str_starts(slash, "/t=") || str_starts(slash, "/e=")) ? slash + 1 : NULL;
@@ -121,7 +123,8 @@ static int take_secret(json_t *env, const char *name, const char *file, struct e
     return 0;
 }
 
-/* "SECONDS NANOSECONDS PATH", the time being that of the folder that it is in. The nearest to the root first. */
+/* Records each missing component of PATH, outermost first, as "SECONDS NANOSECONDS PATH". The time
+ * is the mtime of its nearest existing ancestor. */
 static void note_missing(int root, const char *path, struct buf *left) {
     struct stat above = {0}, st;
     if (fstat(root, &above) < 0) return;
@@ -139,12 +142,12 @@ static void note_missing(int root, const char *path, struct buf *left) {
 
 static unsigned depth_of(const json_t *mount) {
     unsigned n = 0;
-    for (const char *s = text(mount, "destination"); *s; s++) n += *s == '/' && s[1];
+    for (const char *s = string_field(mount, "destination"); *s; s++) n += *s == '/' && s[1];
     return n < DEPTH_MAX ? n : DEPTH_MAX;
 }
 
-/* What lies below another mount comes after it. */
-static json_t *in_order(const json_t *mounts) {
+/* Sorts by depth, so that a nested mount follows its parent. */
+static json_t *sort_by_depth(const json_t *mounts) {
     json_t *sorted = need(json_array()), *m;
     size_t i;
     for (unsigned depth = 0; depth <= DEPTH_MAX; depth++)
@@ -153,8 +156,8 @@ static json_t *in_order(const json_t *mounts) {
     return sorted;
 }
 
-/* Buildah has left the step in the room's network: it gets an empty one. */
-static int leave_network(json_t *config, struct err *err) {
+/* RUN --network=none: adds an empty network namespace instead of sharing the sandbox's. */
+static int isolate_network(json_t *config, struct err *err) {
     json_t *all = json_object_get(json_object_get(config, "linux"), "namespaces");
     if (json_array_append_new(all, json_pack("{s:s}", "type", "network")) == 0) return 0;
     return err_say(err, -EBADMSG, "Buildah's config.json for the step has no namespaces");
@@ -173,15 +176,16 @@ static int apply_step_file(json_t *config, const char *name, struct err *err) {
         r = set_variable(json_object_get(process, "env"), variable, value);
     }
     if (r < 0) return err_say(err, -EBADMSG, "cannot read the step's command from %s", path);
-    return json_is_true(json_object_get(step, "no_network")) ? leave_network(config, err) : 0;
+    return json_is_true(json_object_get(step, "no_network")) ? isolate_network(config, err) : 0;
 }
 
 /* Buildah's own command is only a description, and must never run. */
 static int load_command(json_t *config, struct err *err) {
     json_t *mounts = json_object_get(config, "mounts");
     for (size_t i = 0; i < json_array_size(mounts); i++) {
-        const char *to = text(json_array_get(mounts, i), "destination");
-        if (!str_starts(to, STEP_FILE) || !str_eq(text(json_array_get(mounts, i), "type"), "tmpfs"))
+        const char *to = string_field(json_array_get(mounts, i), "destination");
+        if (!str_starts(to, STEP_FILE) ||
+            !str_eq(string_field(json_array_get(mounts, i), "type"), "tmpfs"))
             continue;
         int r = apply_step_file(config, to + strlen(STEP_FILE), err);
         return r < 0 ? r : json_array_remove(mounts, i);
@@ -194,19 +198,19 @@ static json_t *take_upper_dirs(json_t *mounts) {
     json_t *dirs = need(json_object());
     for (size_t i = json_array_size(mounts); i-- > 0;) {
         const json_t *m = json_array_get(mounts, i);
-        const char *to = text(m, "destination");
+        const char *to = string_field(m, "destination");
         if (!str_starts(to, STEP_UPPER)) continue;
-        ensure(json_object_set_new(dirs, to + strlen(STEP_UPPER), json_string(text(m, "source"))) ==
-               0);
+        ensure(json_object_set_new(dirs, to + strlen(STEP_UPPER),
+                                   json_string(string_field(m, "source"))) == 0);
         ensure(json_array_remove(mounts, i) == 0);
     }
     return dirs;
 }
 
-/* What Buildah has put at the source of a marked mount becomes what the Dockerfile means. */
+/* Applies the mode, owner and overlay flags that are encoded in the mount's target. */
 static int finish_source(json_t *mount, const char *bundle, const char *cache, struct err *err) {
     static const char has_mode[] = STEP_MOUNT STEP_MODE;
-    const char *source = text(mount, "source"), *to = text(mount, "destination");
+    const char *source = string_field(mount, "source"), *to = string_field(mount, "destination");
     auto_free char *secret = NULL;
     struct stat st;
     if (str_starts(to, has_mode) && stat(source, &st) == 0 && S_ISDIR(st.st_mode) &&
@@ -228,17 +232,17 @@ static int place_mounts(json_t *config, const char *bundle, int root, struct buf
                         struct err *err) {
     json_t *process = json_object_get(config, "process"), *env = json_object_get(process, "env"),
            *mounts = json_object_get(config, "mounts");
-    const char *cwd = text(process, "cwd");
+    const char *cwd = string_field(process, "cwd");
     json_auto_t *caches = take_upper_dirs(mounts);
     int r = 0;
     for (size_t i = json_array_size(mounts); r == 0 && i-- > 0;) {
         json_t *m = json_array_get(mounts, i);
-        const char *was = text(m, "destination"), *mark = marked(was);
+        const char *was = string_field(m, "destination"), *mark = mount_marker(was);
         if (!mark) continue;
-        r = finish_source(m, bundle, text(caches, mark + 2), err);
+        r = finish_source(m, bundle, string_field(caches, mark + 2), err);
         if (r < 0) break;
         if (*mark == 'e') {
-            r = take_secret(env, mark + 2, text(m, "source"), err);
+            r = take_secret(env, mark + 2, string_field(m, "source"), err);
             if (r == 0) r = json_array_remove(mounts, i);
             continue;
         }
@@ -250,14 +254,15 @@ static int place_mounts(json_t *config, const char *bundle, int root, struct buf
         if (agent && str_eq(agent, was)) r = set_variable(env, "SSH_AUTH_SOCK", target);
         ensure(json_object_set_new(m, "destination", json_string(target)) == 0);
     }
-    if (r == 0) r = json_object_set_new(config, "mounts", in_order(mounts));
+    if (r == 0) r = json_object_set_new(config, "mounts", sort_by_depth(mounts));
     return r;
 }
 
-/* ---- nothing of this machine ---- */
+/* --- isolation from the host ------------------------------------------------------------------ */
 
-/* A way through /proc/self/fd would lead elsewhere for crun. */
-static bool is_own(const char *mountinfo, const char *bundle, const char *path, bool of_cache) {
+/* Rejects magic links such as /proc/self/fd, which would resolve differently for crun. */
+static bool is_allowed_source(const char *mountinfo, const char *bundle, const char *path,
+                              bool of_cache) {
     auto_fd int fd = sys_openat2(AT_FDCWD, path, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_MAGICLINKS);
     auto_free char *real = fd < 0 ? NULL : realpath(path, NULL);
     struct statx x;
@@ -266,24 +271,24 @@ static bool is_own(const char *mountinfo, const char *bundle, const char *path, 
     return mount_source_allowed(mountinfo, bundle, &o);
 }
 
-/* crun follows PATH again. In the stage's root nobody runs by then; outside of it a step of another build may turn a
- * link, as in a cache mount. */
+/* crun resolves PATH again. Nothing runs in the stage's root by then, but another build could swap
+ * a symlink outside it, for example in a cache mount. */
 static bool stays_in_stage(const char *path) {
     static const char merged[] = "/merged/";
     const char *layers = strstr(path, "/cache/overlay/"),
                *end = layers ? strstr(layers, merged) : NULL;
-    if (!end) return true; /* it is of no stage, so no image has chosen it */
+    if (!end) return true; /* not in a stage, so no image controls it */
     auto_free char *top = need(mem_strndup(path, (size_t) (end - path) + strlen(merged)));
     auto_fd int root = open(top, O_PATH | O_DIRECTORY | O_CLOEXEC);
     auto_fd int fd = sys_openat2(root, path + strlen(top), O_PATH, 0, RESOLVE_BENEATH);
     return fd >= 0;
 }
 
-/* A VOLUME is an overlay on its folder of the image, with any target that the image likes. A path that is mounted on
- * itself is Buildah's choice, as /sys. */
-static bool shows_own(const char *mountinfo, const char *bundle, const json_t *mount) {
+/* Also checks overlays, because Buildah mounts one for each VOLUME path of an untrusted image. A
+ * path that is mounted on itself, such as /sys, is Buildah's own choice. */
+static bool is_allowed_mount(const char *mountinfo, const char *bundle, const json_t *mount) {
     static const char lower[] = "lowerdir=";
-    const char *source = text(mount, "source"), *to = text(mount, "destination");
+    const char *source = string_field(mount, "source"), *to = string_field(mount, "destination");
     bool of_cache =
         str_starts(to, STEP_MOUNT STEP_FROM_NOTHING "/") || str_starts(to, STEP_MOUNT STEP_MODE);
     const json_t *one;
@@ -293,13 +298,15 @@ static bool shows_own(const char *mountinfo, const char *bundle, const json_t *m
         if (!s || !str_starts(s, lower)) continue;
         const char *path = s + sizeof lower - 1;
         if (strpbrk(path, ",:\\") || !stays_in_stage(path) ||
-            !is_own(mountinfo, bundle, path, false))
+            !is_allowed_source(mountinfo, bundle, path, false))
             return false;
     }
-    return *source != '/' || str_eq(source, to) || is_own(mountinfo, bundle, source, of_cache);
+    return *source != '/' || str_eq(source, to) ||
+           is_allowed_source(mountinfo, bundle, source, of_cache);
 }
 
-/* Buildah lets a step write to the cgroups that it sees, which may be those of others. */
+/* Rejects host paths, and makes cgroup mounts read-only: Buildah leaves them writable, and they may
+ * include other containers. */
 static int confine_mounts(const char *bundle, const json_t *config, struct err *err) {
     auto_free char *mountinfo = NULL, *real = realpath(bundle, NULL);
     json_t *m;
@@ -308,11 +315,11 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
     if (r < 0) return err_set(err, r, "cannot read the mount table");
     json_array_foreach(json_object_get(config, "mounts"), i, m) {
-        const char *to = text(m, "destination"), *mark = marked(to);
-        if (!shows_own(mountinfo, real, m))
+        const char *to = string_field(m, "destination"), *mark = mount_marker(to);
+        if (!is_allowed_mount(mountinfo, real, m))
             return err_say(err, -EPERM, "the mount at %s resolves to a host path outside the build",
                            mark ? mark + 2 : to);
-        if (!str_starts(text(m, "type"), "cgroup")) continue;
+        if (!str_starts(string_field(m, "type"), "cgroup")) continue;
         json_t *options =
             json_pack("[s, s, s, s, s]", "rprivate", "nosuid", "noexec", "nodev", "ro");
         ensure(json_object_set_new(m, "options", options) == 0);
@@ -320,7 +327,7 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     return 0;
 }
 
-/* Buildah leaves it empty. With Docker it is the user's, by the step's own /etc/passwd, or "/". */
+/* Buildah leaves HOME empty. As in Docker, it comes from the step's /etc/passwd, or is "/". */
 static int set_home(json_t *env, const json_t *process, int root) {
     struct user_identity user;
     const json_t *uid = json_object_get(json_object_get(process, "user"), "uid");
@@ -329,8 +336,8 @@ static int set_home(json_t *env, const json_t *process, int root) {
     return set_variable(env, "HOME", is_known ? user.home : "/");
 }
 
-/* Buildah's mount has none (buildah.c). ROOT is a copy for the step, whose cgroup lets it open the harmless ones:
- * debootstrap needs them. */
+/* Clears nodev (see buildah.c) on the step's copy of the root mount, which debootstrap needs. The
+ * device cgroup still allows only harmless devices. */
 static int allow_devices(int root, struct err *err) {
     static const struct mount_attr devices = {.attr_clr = MOUNT_ATTR_NODEV};
     int r = sys_mount_setattr(root, "", AT_EMPTY_PATH, &devices);
@@ -347,8 +354,8 @@ static bool is_privileged(const json_t *config) {
     return false;
 }
 
-/* crun allows the machine's console, and no rule of config.json takes that back. So it is done between `create` and
- * `start`, which Buildah calls in the bundle. */
+/* crun allows the host's console, and config.json cannot override that. So access is restricted
+ * between `create` and `start`, which Buildah runs in the bundle directory. */
 static int narrow_devices(const char *name, struct err *err) {
     auto_free char *file = NULL;
     uint32_t pid = 0;
@@ -364,10 +371,10 @@ static int narrow_devices(const char *name, struct err *err) {
     return r < 0 ? err_wrap(err, r, "cannot restrict the build step's device access") : 0;
 }
 
-static int prepare(const char *bundle, struct err *err) {
+static int prepare_bundle(const char *bundle, struct err *err) {
     json_auto_t *config = read_config(bundle);
     json_t *env = json_object_get(json_object_get(config, "process"), "env");
-    const char *root = text(json_object_get(config, "root"), "path");
+    const char *root = string_field(json_object_get(config, "root"), "path");
     auto_fd int fd = *root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     struct buf left;
     buf_init(&left, 1 << 20);
@@ -387,9 +394,10 @@ static int prepare(const char *bundle, struct err *err) {
     return r;
 }
 
-/* ---- what is left ---- */
+/* --- cleanup ---------------------------------------------------------------------------------- */
 
-/* LINE is of note_missing: away with it if nothing has been put there. Its folder then looks as before. */
+/* Removes the mount point in LINE (see note_missing) if it is empty, and restores its parent's
+ * mtime. */
 static void remove_empty(int root, char *line) {
     struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {0}};
     long long seconds;
@@ -405,12 +413,12 @@ static void remove_empty(int root, char *line) {
     if (fd < 0 || fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return;
     bool folder = S_ISDIR(st.st_mode);
     if (!folder && (!S_ISREG(st.st_mode) || st.st_size)) return;
-    if (unlinkat(fd, name, folder ? AT_REMOVEDIR : 0) == 0) /* one that is full stays */
-        (void) futimens(fd, times);                         /* else a time is another */
+    if (unlinkat(fd, name, folder ? AT_REMOVEDIR : 0) == 0) /* fails unless empty */
+        (void) futimens(fd, times);                         /* best effort */
 }
 
-/* Buildah is about to take the layer; the container has ended. */
-static void clean_up(void) {
+/* Runs after the step has exited and before Buildah commits the layer. */
+static void remove_mount_points(void) {
     auto_free char *list = NULL;
     size_t n;
     if (fd_read_file(AT_FDCWD, left_file, 1 << 20, &list, &n) < 0) return;
@@ -419,7 +427,7 @@ static void clean_up(void) {
     *first++ = 0;
     auto_fd int root = open(list, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0) return;
-    while (*first) { /* from the last on: what is below goes first */
+    while (*first) { /* in reverse, so that children go before parents */
         first[strlen(first) - 1] = 0;
         char *line = strrchr(first, '\n');
         line = line ? line + 1 : first;
@@ -432,13 +440,13 @@ int step_main(int argc, char **argv) {
     char path[PROGRAM_PATH_MAX];
     struct err err = {0};
     for (int i = 0; i + 1 < argc; i++)
-        if (str_eq(argv[i], "--bundle") && prepare(argv[i + 1], &err) < 0)
+        if (str_eq(argv[i], "--bundle") && prepare_bundle(argv[i + 1], &err) < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
     int verb = 0;
     while (verb < argc && str_starts(argv[verb], "-")) verb++;
     if (verb < argc && str_eq(argv[verb], "start") && narrow_devices(argv[argc - 1], &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    if (verb < argc && str_eq(argv[verb], "delete")) clean_up();
+    if (verb < argc && str_eq(argv[verb], "delete")) remove_mount_points();
     if (program_in_path("crun", path) < 0 && program_in_path("runc", path) < 0)
         return cli_fail(EXIT_FAILED, "a build needs crun or runc: install the package crun");
     struct strv all = {0};

@@ -11,7 +11,7 @@
 
 #define ALLOW "SCMP_ACT_ALLOW"
 
-/* No filter sees the flags of clone3; ENOSYS makes a C library use clone. */
+/* seccomp cannot inspect clone3's flags. ENOSYS makes the C library fall back to clone. */
 static const struct {
     const char *name;
     int error;
@@ -21,11 +21,12 @@ static const struct {
                {"syslog", EPERM},
                {"clone3", ENOSYS}};
 
-/* Every other namespace, and a mount, needs a capability that a step has in a new user namespace alone. */
+/* Blocking CLONE_NEWUSER is enough: other namespaces and mounts need CAP_SYS_ADMIN, which a step
+ * could only gain in a new user namespace. */
 static const char *const with_flags[] = {"clone", "unshare"};
 
-/* NAME leaves the RULES that allow it whatever its arguments are. True: there was one. */
-static bool take_out(json_t *rules, const char *name) {
+/* Removes NAME from the rules that allow it unconditionally. Returns whether there was one. */
+static bool remove_allow_rule(json_t *rules, const char *name) {
     bool found = false;
     for (size_t i = json_array_size(rules); i-- > 0;) {
         const json_t *rule = json_array_get(rules, i);
@@ -42,7 +43,7 @@ static bool take_out(json_t *rules, const char *name) {
     return found;
 }
 
-/* ERROR 0: it is allowed. The result belongs to RULES. */
+/* ERROR 0 allows the call. RULES owns the result. */
 static json_t *add_rule(json_t *rules, const char *name, int error) {
     json_t *rule =
         need(json_pack("{s:[s], s:s}", "names", name, "action", error ? "SCMP_ACT_ERRNO" : ALLOW));
@@ -57,8 +58,9 @@ static void only_if_new_user(json_t *rule, bool is) {
     ensure(json_object_set_new(rule, "args", args) == 0);
 }
 
-/* The families of a container: AF_VSOCK would pass by the gate (build_net.h), to the hypervisor. No filter sees the family of a
- * 32-bit socketcall; that stays open, or such programs would have no network. */
+/* Restricts socket families as for containers: AF_VSOCK would bypass the gateway (build_net.h) and
+ * reach the hypervisor. seccomp cannot inspect socketcall's arguments, but it stays allowed because
+ * 32-bit programs need it. */
 static void only_usual_families(json_t *rule) {
     json_t *args = json_pack("[{s:i, s:i, s:s}]", "index", 0, "value", AF_ALG, "op", "SCMP_CMP_LT");
     ensure(json_object_set_new(rule, "args", args) == 0);
@@ -67,12 +69,12 @@ static void only_usual_families(json_t *rule) {
 void step_seccomp_restrict(json_t *profile) {
     json_t *rules = json_object_get(profile, "syscalls");
     for (size_t i = 0; i < array_len(refused); i++)
-        if (take_out(rules, refused[i].name))
+        if (remove_allow_rule(rules, refused[i].name))
             (void) add_rule(rules, refused[i].name, refused[i].error);
     for (size_t i = 0; i < array_len(with_flags); i++) {
-        if (!take_out(rules, with_flags[i])) continue;
+        if (!remove_allow_rule(rules, with_flags[i])) continue;
         only_if_new_user(add_rule(rules, with_flags[i], 0), false);
         only_if_new_user(add_rule(rules, with_flags[i], EPERM), true);
     }
-    if (take_out(rules, "socket")) only_usual_families(add_rule(rules, "socket", 0));
+    if (remove_allow_rule(rules, "socket")) only_usual_families(add_rule(rules, "socket", 0));
 }

@@ -11,7 +11,7 @@
 
 enum { LONGEST = 4 << 20, DEPTH_MAX = 16, NAME_SHOWN = 60, CHANGED_MAX = 1024 };
 
-/* ---- what is set ---- */
+/* --- definitions ------------------------------------------------------------------------------ */
 
 static bool is_named(const char *entry, const char *name, size_t n) {
     return strncmp(entry, name, n) == 0 && (entry[n] == '=' || !entry[n]);
@@ -34,35 +34,35 @@ void variables_set(struct variables *v, const char *name, size_t n, const char *
     ensure(strv_take(&v->all, entry) == 0);
 }
 
-/* ---- patterns: `*`, `?`, and `\` before a letter that is to be itself ---- */
+/* --- patterns: `*`, `?`, and `\` to escape a character ---------------------------------------- */
 
-/* The letter at P, and what is behind it; 0 at the end. */
-static char letter(const char **p, bool *ret_itself) {
-    *ret_itself = **p == '\\' && (*p)[1];
-    *p += *ret_itself;
+/* Consumes one byte of the pattern; 0 at the end. *RET_ESCAPED: it followed a backslash. */
+static char next_pattern_byte(const char **p, bool *ret_escaped) {
+    *ret_escaped = **p == '\\' && (*p)[1];
+    *p += *ret_escaped;
     return **p ? *(*p)++ : 0;
 }
 
-static size_t character(const char *s) {
+static size_t utf8_length(const char *s) {
     size_t n = *s != 0;
     while (n && ((unsigned char) s[n] & 0xc0) == 0x80) n++;
     return n;
 }
 
-/* Does P mean just the first N bytes of S? As with file names, a star that fails is tried a letter later. */
+/* Whether P matches exactly the first N bytes of S. Backtracks to the last `*` on a mismatch. */
 static bool matches(const char *p, const char *s, size_t n) {
     const char *end = s + n, *star = NULL, *tried = NULL;
     for (;;) {
         const char *next = p;
-        bool itself;
-        char c = letter(&next, &itself);
-        if (c == '*' && !itself) {
+        bool escaped;
+        char c = next_pattern_byte(&next, &escaped);
+        if (c == '*' && !escaped) {
             star = p = next;
             tried = s;
         } else if (!c && s == end) {
             return true;
-        } else if (s < end && c && ((c == '?' && !itself) || c == *s)) {
-            s += c == '?' && !itself ? character(s) : 1;
+        } else if (s < end && c && ((c == '?' && !escaped) || c == *s)) {
+            s += c == '?' && !escaped ? utf8_length(s) : 1;
             p = next;
         } else if (star && tried < end) {
             s = ++tried;
@@ -73,12 +73,13 @@ static bool matches(const char *p, const char *s, size_t n) {
     }
 }
 
-/* How much of S, from its beginning or up to its end, P means: the least, or the most. -1: nothing. */
-static long extent(const char *p, const char *s, bool end, bool most) {
+/* The length of the shortest (MOST: longest) prefix (END: suffix) of S that P matches, or -1. */
+static long match_length(const char *p, const char *s, bool end, bool most) {
     size_t all = strlen(s);
     for (size_t i = 0; i <= all; i++) {
         size_t n = most ? all - i : i;
-        if (((unsigned char) s[end ? all - n : n] & 0xc0) == 0x80) continue; /* within a letter */
+        /* Inside a UTF-8 sequence. */
+        if (((unsigned char) s[end ? all - n : n] & 0xc0) == 0x80) continue;
         if (matches(p, end ? s + all - n : s, n)) return (long) n;
     }
     return -1;
@@ -87,7 +88,7 @@ static long extent(const char *p, const char *s, bool end, bool most) {
 static void replace(const char *p, const char *by, bool each, const char *s, struct buf *to) {
     bool done = false, empty = !*s;
     while (*s || (empty && !done)) {
-        long n = done && !each ? -1 : extent(p, s, false, true);
+        long n = done && !each ? -1 : match_length(p, s, false, true);
         if (n > 0 || (n == 0 && empty)) {
             buf_puts(to, by);
             s += n;
@@ -100,7 +101,7 @@ static void replace(const char *p, const char *by, bool each, const char *s, str
     }
 }
 
-/* ---- reading ---- */
+/* --- parsing ---------------------------------------------------------------------------------- */
 
 struct reading {
     const struct variables *v;
@@ -110,24 +111,24 @@ struct reading {
     struct err *err;
 };
 
-static int wrong(const struct reading *r, const char *from, const char *why) {
+static int syntax_error(const struct reading *r, const char *from, const char *why) {
     r->t->at = from;
     return err_say(r->err, -EINVAL, "%s", why);
 }
 
-static int dollar(struct reading *r, struct buf *to);
+static int expand_variable(struct reading *r, struct buf *to);
 
-static int quoted(struct reading *r, bool raw, struct buf *to) {
+static int expand_quoted(struct reading *r, bool raw, struct buf *to) {
     const char *from = r->t->at;
     const char quote = *r->t->at++, escape = r->t->escape;
     for (char c; (c = *r->t->at) != quote;) {
-        if (!c) return wrong(r, from, "unterminated quote");
+        if (!c) return syntax_error(r, from, "unterminated quote");
         if (quote == '"' && c == '$') {
-            int e = dollar(r, to);
+            int e = expand_variable(r, to);
             if (e < 0) return e;
             continue;
         }
-        if (quote == '"' && c == escape) { /* else it is a letter */
+        if (quote == '"' && c == escape) { /* escapes only some characters */
             char next = r->t->at[1];
             if (raw) buf_putc(to, c);
             r->t->at += next && (next == '"' || next == '$' || next == escape);
@@ -138,8 +139,8 @@ static int quoted(struct reading *r, bool raw, struct buf *to) {
     return 0;
 }
 
-/* Up to STOP, which goes; 0: to the end. RAW: escapes stay, for a pattern. */
-static int word(struct reading *r, char stop, bool raw, struct buf *to) {
+/* Expands up to STOP and consumes it (0: to the end). RAW keeps escapes, for a pattern. */
+static int expand_word(struct reading *r, char stop, bool raw, struct buf *to) {
     for (char c; (c = *r->t->at) != 0;) {
         int e = 0;
         if (stop && c == stop) {
@@ -147,9 +148,9 @@ static int word(struct reading *r, char stop, bool raw, struct buf *to) {
             return 0;
         }
         if (c == '$') {
-            e = dollar(r, to);
+            e = expand_variable(r, to);
         } else if (r->t->quotes && (c == '\'' || c == '"')) {
-            e = quoted(r, raw, to);
+            e = expand_quoted(r, raw, to);
         } else if (c == r->t->escape) {
             if (raw) buf_putc(to, c);
             if (*++r->t->at) buf_putc(to, *r->t->at++);
@@ -158,7 +159,7 @@ static int word(struct reading *r, char stop, bool raw, struct buf *to) {
         }
         if (e < 0) return e;
     }
-    return stop ? wrong(r, r->variable, "missing '}' after a variable") : 0;
+    return stop ? syntax_error(r, r->variable, "missing '}' after a variable") : 0;
 }
 
 static size_t name_length(const char *s) {
@@ -179,46 +180,47 @@ static int value_of(const struct reading *r, const char *from, const char *name,
                    n < NAME_SHOWN ? (int) n : NAME_SHOWN, name);
 }
 
-/* `${V/PATTERN/BY}`; another slash at the beginning: each one. */
-static int replaced(struct reading *r, const char *from, const char *value, struct buf *to) {
+/* `${V/PATTERN/BY}` replaces the first match, and `${V//PATTERN/BY}` all. */
+static int expand_replacement(struct reading *r, const char *from, const char *value,
+                              struct buf *to) {
     struct buf pattern, by;
     bool each = *r->t->at == '/';
     r->t->at += each;
     buf_init(&pattern, LONGEST);
     buf_init(&by, LONGEST);
-    int e = word(r, '/', true, &pattern);
-    if (e == 0) e = word(r, '}', true, &by);
+    int e = expand_word(r, '/', true, &pattern);
+    if (e == 0) e = expand_word(r, '}', true, &by);
     if (e == 0 && strchr(buf_str(&by), '$'))
-        e = wrong(r, from, "'$' in the replacement of a pattern is not supported");
+        e = syntax_error(r, from, "'$' in the replacement of a pattern is not supported");
     if (e == 0) replace(buf_str(&pattern), buf_str(&by), each, value, to);
     buf_fini(&pattern);
     buf_fini(&by);
     return e;
 }
 
-static void cut(const char *pattern, char end, const char *value, struct buf *to) {
+static void strip_match(const char *pattern, char end, const char *value, struct buf *to) {
     bool most = *pattern == end;
-    long n = extent(pattern + most, value, end == '%', most);
+    long n = match_length(pattern + most, value, end == '%', most);
     size_t all = strlen(value), gone = n < 0 ? 0 : (size_t) n;
     buf_add(to, end == '%' ? value : value + gone, all - gone);
 }
 
-/* `${V:-WORD}` and its kind, from the operator on. */
-static int modified(struct reading *r, const char *from, const char *value, struct buf *to) {
+/* Expands `${V:-WORD}` and similar forms, starting at the operator. */
+static int expand_modifier(struct reading *r, const char *from, const char *value, struct buf *to) {
     struct buf w;
     bool empty_too = *r->t->at == ':';
     r->t->at += empty_too;
     char op = *r->t->at;
-    if (!op || !strchr("+-?#%", op)) return wrong(r, from, "unsupported variable modifier");
+    if (!op || !strchr("+-?#%", op)) return syntax_error(r, from, "unsupported variable modifier");
     r->t->at++;
     buf_init(&w, LONGEST);
-    int e = word(r, '}', op == '#' || op == '%', &w);
+    int e = expand_word(r, '}', op == '#' || op == '%', &w);
     const char *text = buf_str(&w);
     bool set = value && (*value || !empty_too);
     if (e == 0 && op == '?' && !set)
-        e = wrong(r, from, *text ? text : "a required variable has no value");
+        e = syntax_error(r, from, *text ? text : "a required variable has no value");
     else if (e == 0 && (op == '#' || op == '%'))
-        cut(text, op, value ? value : "", to);
+        strip_match(text, op, value ? value : "", to);
     else if (e == 0 && op == '+')
         buf_puts(to, set ? text : "");
     else if (e == 0)
@@ -227,37 +229,38 @@ static int modified(struct reading *r, const char *from, const char *value, stru
     return e;
 }
 
-static int braced(struct reading *r, const char *from, struct buf *to) {
+static int expand_braced(struct reading *r, const char *from, struct buf *to) {
     const char *name = r->t->at += 2, *value;
     size_t n = name_length(name);
-    if (!n) return wrong(r, from, "missing variable name after '${'");
+    if (!n) return syntax_error(r, from, "missing variable name after '${'");
     int e = value_of(r, from, name, n, &value);
     if (e < 0) return e;
     r->t->at += n;
     if (value && strlen(value) > CHANGED_MAX && *r->t->at && strchr("#%/", *r->t->at))
-        return wrong(r, from, "the value is too long for a pattern modifier");
+        return syntax_error(r, from, "the value is too long for a pattern modifier");
     if (*r->t->at == '/') {
         r->t->at++;
-        return replaced(r, from, value ? value : "", to);
+        return expand_replacement(r, from, value ? value : "", to);
     }
-    if (*r->t->at != '}') return modified(r, from, value, to);
+    if (*r->t->at != '}') return expand_modifier(r, from, value, to);
     r->t->at++;
     buf_puts(to, value ? value : "");
     return 0;
 }
 
-static int dollar(struct reading *r, struct buf *to) {
+static int expand_variable(struct reading *r, struct buf *to) {
     const char *from = r->t->at, *value;
     if (!r->depth) r->variable = from;
-    if (r->depth == DEPTH_MAX) return wrong(r, from, "variables are nested too deeply");
+    if (r->depth == DEPTH_MAX) return syntax_error(r, from, "variables are nested too deeply");
     if (from[1] == '{') {
         r->depth++;
-        int e = braced(r, from, to);
+        int e = expand_braced(r, from, to);
         r->depth--;
         return e;
     }
     size_t n = name_length(from + 1);
-    if (!n && from[1] && strchr("@*#?-$!", from[1])) n = 1; /* a shell's own: no value here */
+    /* Special shell parameters are unset here. */
+    if (!n && from[1] && strchr("@*#?-$!", from[1])) n = 1;
     int e = n ? value_of(r, from, from + 1, n, &value) : 0;
     if (e < 0) return e;
     r->t->at += n + 1;
@@ -265,7 +268,7 @@ static int dollar(struct reading *r, struct buf *to) {
     return 0;
 }
 
-static int finish(int e, struct buf *b, char **ret, struct err *err) {
+static int take_result(int e, struct buf *b, char **ret, struct err *err) {
     if (e == 0 && buf_error(b)) e = err_say(err, -EFBIG, "the expanded text is too long");
     if (e == 0)
         *ret = need(buf_take(b));
@@ -279,7 +282,7 @@ int variables_expand(const struct variables *v, struct variables_text *t, char *
     struct reading r = {.v = v, .t = t, .err = err};
     struct buf b;
     buf_init(&b, LONGEST);
-    return finish(word(&r, 0, false, &b), &b, ret, err);
+    return take_result(expand_word(&r, 0, false, &b), &b, ret, err);
 }
 
 int variables_expand_one(const struct variables *v, struct variables_text *t, char **ret,
@@ -287,5 +290,5 @@ int variables_expand_one(const struct variables *v, struct variables_text *t, ch
     struct reading r = {.v = v, .t = t, .err = err};
     struct buf b;
     buf_init(&b, LONGEST);
-    return finish(dollar(&r, &b), &b, ret, err);
+    return take_result(expand_variable(&r, &b), &b, ret, err);
 }

@@ -25,9 +25,9 @@ static char *join(const char *a, const char *b) {
     return need(*a && *b ? mem_printf("%s/%s", a, b) : mem_strdup(*a ? a : b));
 }
 
-/* PATH of the view without links: mem_free. NULL: it is not there, or a link leads out of the context, to what is the
- * machine's. */
-static char *inside(const struct view *v, const char *path) {
+/* Resolves PATH of the view; the caller frees the result. NULL if it is missing, or if a symlink
+ * leads out of the context. */
+static char *resolve_in_context(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole),
                    *top = realpath(v->context, NULL), *real = realpath(full, NULL);
     if (!top || !real || !str_starts(real, top)) return NULL;
@@ -44,13 +44,13 @@ static bool has_any(const struct strv *patterns, const char *dir) {
     return !ignore_matches(patterns, dir) || ignore_may_return(patterns, dir);
 }
 
-/* Anything of a folder that is left out? */
+/* Whether a "!" pattern may re-include something below the excluded directory PATH. */
 static bool may_have_more(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path);
     return has_any(v->patterns, whole) && (!v->more || has_any(v->more, path));
 }
 
-/* Sorted: digests are of them. */
+/* Sorted, so that digests are reproducible. */
 static int names_in(const char *dir, struct strv *ret) {
     DIR *d = opendir(dir);
     if (!d) return -errno;
@@ -62,15 +62,15 @@ static int names_in(const char *dir, struct strv *ret) {
     return 0;
 }
 
-/* ---- what is hidden: whiteouts in the upper layer ---- */
+/* --- exclusions: whiteouts in the upper layer ------------------------------------------------- */
 
 struct layer {
     const struct view *view;
     const char *real; /* the view's root, without links */
-    const char *dir;  /* of all places */
+    const char *dir;  /* parent of all numbered overlay directories */
     unsigned number;
-    const char *top; /* of the view: what this layer begins with */
-    uint64_t mount;  /* whose files it has: an overlay shows no others */
+    const char *top; /* this layer's root, relative to the view */
+    uint64_t mount;  /* ID of the only mount that the overlay shows */
     struct err *err;
 };
 
@@ -82,8 +82,8 @@ static uint64_t mount_of(const char *path) {
     return x.stx_mask & STATX_MNT_ID ? x.stx_mnt_id : 0;
 }
 
-/* The next free number of DIR; -1 with ERR. */
-static int new_place(const char *dir, const char *source, struct err *err) {
+/* Creates the next numbered overlay directory in DIR. Returns its number, or a negative errno. */
+static int create_overlay_dir(const char *dir, const char *source, struct err *err) {
     for (unsigned n = 0; n < VIEWS_MAX; n++) {
         auto_free char *at = need(mem_printf("%s/%u", dir, n)), *hidden = join(at, "hidden"),
                        *work = join(at, "work"), *link = join(at, "source");
@@ -96,8 +96,8 @@ static int new_place(const char *dir, const char *source, struct err *err) {
     return err_say(err, -E2BIG, "the build mounts more than %d directories", VIEWS_MAX);
 }
 
-/* What the upper layer has of a folder stands for the folder's own. */
-static int same_attributes(const char *from, const char *to) {
+/* overlayfs shows an upper directory's attributes, so they must match the source's. */
+static int copy_attributes(const char *from, const char *to) {
     struct stat st;
     if (access(to, F_OK) < 0) return 0;
     if (stat(from, &st) < 0 || chown(to, st.st_uid, st.st_gid) < 0 ||
@@ -107,7 +107,7 @@ static int same_attributes(const char *from, const char *to) {
     return utimensat(AT_FDCWD, to, times, 0) < 0 ? -errno : 0;
 }
 
-static int hide(const struct layer *l, const char *path) {
+static int add_whiteout(const struct layer *l, const char *path) {
     auto_free char *at = need(mem_printf("%s/%u/hidden/%s", l->dir, l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
     char *slash = strrchr(at, '/');
@@ -118,13 +118,13 @@ static int hide(const struct layer *l, const char *path) {
     return r < 0 ? err_set(l->err, r, "cannot exclude %s", path) : 0;
 }
 
-static int look(const struct layer *l, const char *path, enum seen *ret);
+static int scan_directory(const struct layer *l, const char *path, enum seen *ret);
 
-/* An overlay does not show what is mounted within its folder: that gets one of its own, on top. */
-static int look_at_mount(const struct layer *l, const char *path, const char *full,
+/* An overlay does not include submounts, so each gets its own overlay on top. */
+static int scan_submount(const struct layer *l, const char *path, const char *full,
                          enum seen *ret) {
     auto_free char *source = join(l->real, path);
-    int number = new_place(l->dir, source, l->err);
+    int number = create_overlay_dir(l->dir, source, l->err);
     if (number < 0) return number;
     const struct layer inner = {l->view, l->real,        l->dir, (unsigned) number,
                                 path,    mount_of(full), l->err};
@@ -132,10 +132,10 @@ static int look_at_mount(const struct layer *l, const char *path, const char *fu
                    *to = need(mem_printf("../%u/seen/%s", l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
     if (symlink(to, seen) < 0) return err_set(l->err, -errno, "cannot create %s", seen);
-    return look(&inner, path, ret);
+    return scan_directory(&inner, path, ret);
 }
 
-static int look_at_one(const struct layer *l, const char *path, const char *full, enum seen *ret) {
+static int scan_entry(const struct layer *l, const char *path, const char *full, enum seen *ret) {
     struct stat st;
     bool out = is_hidden(l->view, path);
     *ret = out ? SEEN_NOTHING : SEEN_SOMETHING;
@@ -143,48 +143,49 @@ static int look_at_one(const struct layer *l, const char *path, const char *full
         return errno == ENOENT ? 0 : err_set(l->err, -errno, "cannot access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(l->view, path))) return 0;
     if (!S_ISLNK(st.st_mode) && mount_of(full) != l->mount)
-        return look_at_mount(l, path, full, ret);
-    return S_ISDIR(st.st_mode) ? look(l, path, ret) : 0;
+        return scan_submount(l, path, full, ret);
+    return S_ISDIR(st.st_mode) ? scan_directory(l, path, ret) : 0;
 }
 
-/* PATH of the view, a folder: hide what of it is left out. *RET: whether that is all. */
-static int look(const struct layer *l, const char *path, enum seen *ret) {
+/* Creates whiteouts for the excluded entries of directory PATH. *RET: whether any stay visible. */
+static int scan_directory(const struct layer *l, const char *path, enum seen *ret) {
     auto_strv struct strv names = {0}, out = {0};
     auto_free char *whole = join(l->view->root, path), *dir = join(l->view->context, whole);
     struct stat st;
     *ret = *path && is_hidden(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
-    if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode)) return 0; /* a file that is mounted */
+    if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode)) return 0; /* a bind-mounted file */
     int r = names_in(dir, &names);
     if (r < 0) (void) err_set(l->err, r, "cannot read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]), *full = join(dir, names.v[i]);
         enum seen one;
-        r = look_at_one(l, below, full, &one);
+        r = scan_entry(l, below, full, &one);
         if (one == SEEN_SOMETHING)
             *ret = one;
         else
             ensure(strv_add(&out, below) == 0);
     }
-    for (size_t i = 0; r == 0 && *ret == SEEN_SOMETHING && i < out.n; i++) r = hide(l, out.v[i]);
+    for (size_t i = 0; r == 0 && *ret == SEEN_SOMETHING && i < out.n; i++)
+        r = add_whiteout(l, out.v[i]);
     auto_free char *upper =
         need(mem_printf("%s/%u/hidden/%s", l->dir, l->number, path + strlen(l->top)));
-    if (r == 0 && (r = same_attributes(dir, upper)) < 0)
+    if (r == 0 && (r = copy_attributes(dir, upper)) < 0)
         (void) err_set(l->err, r, "cannot create %s", upper);
     return r;
 }
 
 int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct err *err) {
-    auto_free char *source = inside(v, "");
+    auto_free char *source = resolve_in_context(v, "");
     enum seen any;
     if (!source && !*v->root) return err_say(err, -ENOENT, "no such directory: %s", v->context);
     if (!source) return err_say(err, -ENOENT, "%s has no directory %s", v->context, v->root);
-    int number = new_place(dir, source, err);
+    int number = create_overlay_dir(dir, source, err);
     if (number < 0) return number;
     char *seen = need(mem_printf("%s/%d/seen", dir, number));
     int r = fd_mkdirs(AT_FDCWD, seen, 0755);
     if (r < 0) (void) err_set(err, r, "cannot create %s", seen);
     const struct layer l = {v, source, dir, (unsigned) number, "", mount_of(source), err};
-    if (r == 0) r = look(&l, "", &any);
+    if (r == 0) r = scan_directory(&l, "", &any);
     if (r == 0)
         *ret_seen = seen;
     else
@@ -192,9 +193,9 @@ int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct 
     return r;
 }
 
-/* ---- in the room ---- */
+/* --- in the sandbox --------------------------------------------------------------------------- */
 
-/* A place of its own, or one in another view, where a link may have come to be. */
+/* Opens the mount point. It may be inside another view, so symlinks on the way are rejected. */
 static int open_seen(void) {
     char to[4096];
     ssize_t n = readlink("seen", to, sizeof to - 1);
@@ -202,7 +203,7 @@ static int open_seen(void) {
     return sys_openat2(AT_FDCWD, n > 0 ? to : "seen", O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
 }
 
-/* Nothing stays by which the source is written to, or what is left out is read. */
+/* Leaves no mount through which the source could be written, or excluded files read. */
 static int mount_source(int source, bool folder, int seen) {
     static const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_free char *to = need(mem_printf("/proc/self/fd/%d", seen));
@@ -221,7 +222,7 @@ static int mount_source(int source, bool folder, int seen) {
     return r < 0 ? r : sys_umount2("below", MNT_DETACH);
 }
 
-/* By names relative to the place: options of an overlay have no room for every letter of a path. */
+/* Uses relative paths, because overlay options cannot contain characters such as "," and ":". */
 static int mount_one(const char *at, struct err *err) {
     char source[4096];
     struct stat st;
@@ -229,7 +230,7 @@ static int mount_one(const char *at, struct err *err) {
     if (chdir(at) == 0) n = readlink("source", source, sizeof source - 1);
     if (n < 0) return err_set(err, -errno, "cannot access %s", at);
     source[n] = 0;
-    /* It had no links when it was looked at: who may write into the context has put one there since. */
+    /* The path was resolved during the scan, so any symlink in it was planted since. */
     auto_fd int fd = sys_openat2(AT_FDCWD, source, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0)
         return err_set(err, fd < 0 ? fd : -errno, "cannot access %s", source);
@@ -263,7 +264,7 @@ static int add_file(EVP_MD_CTX *md, const char *path) {
     return (int) n;
 }
 
-static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct err *err) {
+static int hash_entry(EVP_MD_CTX *md, const struct view *v, const char *path, struct err *err) {
     struct stat st;
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
     bool out = *path && is_hidden(v, path);
@@ -289,36 +290,37 @@ static int add(EVP_MD_CTX *md, const struct view *v, const char *path, struct er
     if (r < 0) (void) err_set(err, r, "cannot read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]);
-        r = add(md, v, below, err);
+        r = hash_entry(md, v, below, err);
     }
     return r;
 }
 
-static bool has(const struct view *v, const char *path) {
+static bool is_visible(const struct view *v, const char *path) {
     struct stat st;
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
     if (lstat(full, &st) < 0) return errno != ENOENT && errno != ENOTDIR;
     return !*path || !is_hidden(v, path) || (S_ISDIR(st.st_mode) && may_have_more(v, path));
 }
 
-/* In the room there is nothing at its end, and an old Buildah would run the step without the mount. */
+/* A symlink out of the context dangles in the sandbox, and an old Buildah would then run the step
+ * without the mount. */
 static bool leads_out(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole),
-                   *real = inside(v, path);
+                   *real = resolve_in_context(v, path);
     return !real && access(full, F_OK) == 0;
 }
 
 int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                 struct err *err) {
     unsigned char sum[EVP_MAX_MD_SIZE];
-    if (!has(v, path))
+    if (!is_visible(v, path))
         return err_say(err, -ENOENT, "%s does not contain the mount source %s", v->context, path);
     if (leads_out(v, path))
         return err_say(err, -EPERM, "the mount of %s resolves to a host path outside the build",
                        path);
     EVP_MD_CTX *md = need(EVP_MD_CTX_new());
     ensure(EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1);
-    int r = add(md, v, path, err);
+    int r = hash_entry(md, v, path, err);
     ensure(EVP_DigestFinal_ex(md, sum, NULL) == 1);
     EVP_MD_CTX_free(md);
     for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
@@ -327,9 +329,9 @@ int view_digest(const struct view *v, const char *path, char ret[static FILES_HE
 
 /* ---- patterns of COPY ---- */
 
-/* What follows AT, the part that is found, by GLOB, the part that is left. */
-static int find(const struct view *v, const char *at, const char *glob, struct strv *ret,
-                struct err *err) {
+/* AT is the path matched so far, and GLOB the rest of the pattern. */
+static int match_glob(const struct view *v, const char *at, const char *glob, struct strv *ret,
+                      struct err *err) {
     size_t n = strcspn(glob, "/");
     auto_free char *part = need(mem_strndup(glob, n)), *whole = join(v->root, at),
                    *dir = join(v->context, whole);
@@ -342,7 +344,7 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
         auto_free char *below = join(at, names.v[i]);
         if (!ignore_glob(part, names.v[i])) continue;
         if (*rest)
-            r = find(v, below, rest, ret, err);
+            r = match_glob(v, below, rest, ret, err);
         else if (!is_hidden(v, below) || may_have_more(v, below))
             ensure(strv_add(ret, below) == 0);
     }
@@ -351,12 +353,12 @@ static int find(const struct view *v, const char *at, const char *glob, struct s
 
 int view_find(const struct view *v, const char *glob, struct strv *ret, struct err *err) {
     auto_free char *cleaned = ignore_clean(glob);
-    return *cleaned ? find(v, "", cleaned, ret, err) : 0;
+    return *cleaned ? match_glob(v, "", cleaned, ret, err) : 0;
 }
 
 bool view_is_dir(const struct view *v, const char *path) {
     struct stat st;
-    auto_free char *real = inside(v, path);
+    auto_free char *real = resolve_in_context(v, path);
     return real && stat(real, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
@@ -365,7 +367,7 @@ bool view_may_be_archive(const struct view *v, const char *path) {
     static const char *const compressed[] = {"\x1f\x8b", "BZh", "\3757zXZ", "\x28\xb5\x2f\xfd"};
     char head[513] = "";
     struct stat st;
-    auto_free char *real = inside(v, path);
+    auto_free char *real = resolve_in_context(v, path);
     auto_fd int found = real ? open(real, O_PATH | O_CLOEXEC) : -1;
     if (found < 0 || fstat(found, &st) < 0 || !S_ISREG(st.st_mode)) return false;
     auto_fd int fd = os_reopen_to_read(found);

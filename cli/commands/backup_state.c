@@ -26,7 +26,7 @@ static const struct usage usage = {
 
 struct output {
     int fd;
-    struct age *age; /* NULL: as it is */
+    struct age *age; /* NULL: unencrypted */
     uint64_t size;
 };
 
@@ -52,7 +52,7 @@ static int write_all(struct client *c, const struct age_keys *who, struct output
     return r;
 }
 
-/* WHO: whom it is encrypted for; NULL: it is not. */
+/* WHO has the recipients, or is NULL for no encryption. */
 static int backup(struct cli *cli, const char *path, const struct age_keys *who) {
     struct client *c = NULL;
     struct err err = {0};
@@ -66,7 +66,7 @@ static int backup(struct cli *cli, const char *path, const struct age_keys *who)
     int r = to_output ? 0 : atomic_file_open(&f, path, 0600, &err);
     struct output o = {.fd = f.fd};
     if (r == 0) {
-        client_catch_interrupt(c); /* ^C leaves no part of a file */
+        client_catch_interrupt(c); /* so that Ctrl-C removes the partial file */
         r = write_all(c, who, &o, &err);
         if (!to_output) r = atomic_file_end(&f, r, &err);
     }
@@ -85,8 +85,8 @@ struct choice {
     struct strv keys;
 };
 
-static int choose(const struct choice *choice, struct age_keys *ret,
-                  struct passphrase *passphrase) {
+static int read_encryption_keys(const struct choice *choice, struct age_keys *ret,
+                                struct passphrase *passphrase) {
     struct err err = {0};
     bool words = choice->ask || choice->file;
     if (words && choice->keys.n)
@@ -116,7 +116,7 @@ int backup_state(struct cli *cli, int argc, char **argv) {
     auto_passphrase struct passphrase passphrase = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = choose(&choice, &who, &passphrase);
+    r = read_encryption_keys(&choice, &who, &passphrase);
     if (!r)
         r = backup(cli, args.n ? args.operands[0] : "state",
                    who.passphrase || who.n_keys ? &who : NULL);

@@ -25,8 +25,8 @@ struct attach {
     struct arena arena;
 };
 
-/* The first one that runs, or that of the index. */
-static int choose(struct attach *x, char *app, char *name, const Orlop__TaskInfo **ret) {
+/* Selects the first running container, or the one given by --index. */
+static int select_container(struct attach *x, char *app, char *name, const Orlop__TaskInfo **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.services = &name;
@@ -52,7 +52,7 @@ static int end_of(struct attach *x, const Orlop__TaskInfo *t, uint64_t *seen) {
         const Orlop__TaskInspectAnswer *now;
         struct err err = {0};
         int r = container_step(x->client, t->task, seen, &x->arena, &now, &err);
-        if (r == -ENOENT) return EXIT_OK; /* removed with its end */
+        if (r == -ENOENT) return EXIT_OK; /* removed on exit */
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
         if (container_has_ended(now->info) || now->info->status->attempt != attempt)
             return now->info->status->exit_code;
@@ -64,7 +64,7 @@ static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
     const Orlop__TaskInspectAnswer *whole;
     uint64_t seen = 0;
     struct err err = {0};
-    int code, r = choose(x, app, name, &t);
+    int code, r = select_container(x, app, name, &t);
     if (r || !t) return r;
     r = container_step(x->client, t->task, &seen, &x->arena, &whole, &err);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);

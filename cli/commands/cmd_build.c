@@ -32,7 +32,7 @@ static const struct usage usage = {
     .max = -1,
     .others = others};
 
-/* Those that have none are left out, as with Docker Compose. */
+/* Services without `build` are skipped, as in Docker Compose. */
 static int build_all(struct cli *cli, struct client *c, struct compose_project *p,
                      const struct args *args, bool deps, const struct build_options *o) {
     auto_strv struct strv services = {0};
@@ -45,8 +45,8 @@ static int build_all(struct cli *cli, struct client *c, struct compose_project *
     return r;
 }
 
-static enum build_dir_choice choose(struct cli *cli, const struct build_dir_options *f,
-                                    const struct args *args) {
+static enum build_dir_choice choose_build_mode(struct cli *cli, const struct build_dir_options *f,
+                                               const struct args *args) {
     auto_strv struct strv services = {0};
     if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
     enum build_dir_choice choice = build_dir_choose(f, args->operands, args->n, NULL);
@@ -94,7 +94,7 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
     struct build_options o = {.args = &values, .done = &done};
     struct build_dir_options f = {0};
     auto_args struct args args = {0};
-    bool deps = false, so_anyway = false;
+    bool deps = false, ignored = false;
     const char *progress = NULL;
     const struct opt opts[] = {
         {0, "build-arg", "NAME[=VALUE]", OPT_LIST, &values, "set a Dockerfile ARG (repeatable)"},
@@ -116,15 +116,14 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
          "with DIR: add an /etc/hosts entry for build steps"},
         {0, "network", "default|host|none", OPT_TEXT, &f.network,
          "with DIR: network mode for build steps"},
-        {0, "load", NULL, OPT_FLAG, &so_anyway, NULL}, /* it is where it would load it */
-        {0, "rm", NULL, OPT_FLAG, &so_anyway,
-         NULL}, /* no container of a step stays, as with the next */
-        {0, "force-rm", NULL, OPT_FLAG, &so_anyway, NULL},
+        {0, "load", NULL, OPT_FLAG, &ignored, NULL}, /* images are always loaded */
+        {0, "rm", NULL, OPT_FLAG, &ignored, NULL},   /* step containers are always removed */
+        {0, "force-rm", NULL, OPT_FLAG, &ignored, NULL},
         {0, "progress", "HOW", OPT_TEXT, &progress, NULL},
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    enum build_dir_choice choice = choose(cli, &f, &args);
+    enum build_dir_choice choice = choose_build_mode(cli, &f, &args);
     if (choice == BUILD_DIR_BOTH)
         fprintf(stderr,
                 "orlop: %s is a service of the Compose file; use './%s' for the directory\n",

@@ -24,7 +24,8 @@ static const struct usage revoke_usage = {
     .min = 1,
     .max = -1};
 
-static int show(struct cli *cli, uint32_t method, void (*print)(const Orlop__Cluster *)) {
+static int request_and_print(struct cli *cli, uint32_t method,
+                             void (*print)(const Orlop__Cluster *)) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
@@ -52,7 +53,7 @@ static void print_principals(const Orlop__Cluster *m) {
 }
 
 static void print_json(const Orlop__Cluster *m) {
-    (void) render_json(render_json_of(&m->base)); /* to stdout: its end is looked at by main */
+    (void) render_json(render_json_of(&m->base)); /* stdout errors are checked at exit */
 }
 
 static int ca_ls(struct cli *cli, int argc, char **argv) {
@@ -64,7 +65,9 @@ static int ca_ls(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = args_format(&ls_usage, format, &json);
-    return r ? r : show(cli, ORLOP__METHOD__CLUSTER_SHOW, json ? print_json : print_principals);
+    return r ? r
+             : request_and_print(cli, ORLOP__METHOD__CLUSTER_SHOW,
+                                 json ? print_json : print_principals);
 }
 
 static void print_rotation(const Orlop__Cluster *m) {
@@ -84,7 +87,7 @@ static int ca_rotate(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     int r = args_parse(cli, &rotate_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    return show(cli, ORLOP__METHOD__CA_ROTATE, print_rotation);
+    return request_and_print(cli, ORLOP__METHOD__CA_ROTATE, print_rotation);
 }
 
 static int ca_revoke(struct cli *cli, int argc, char **argv) {

@@ -45,7 +45,7 @@ struct commit {
 
 /* --- the container -------------------------------------------------------------------------- */
 
-static int find(struct commit *x, char *app, char *name) {
+static int find_container(struct commit *x, char *app, char *name) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.services = &name;
@@ -68,8 +68,8 @@ static int find(struct commit *x, char *app, char *name) {
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : r;
 }
 
-/* By a client that ^C does not interrupt: the container must not stay paused. */
-static int tell(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
+/* Uses a separate client that Ctrl-C does not interrupt, so the container never stays paused. */
+static int send_lifecycle_verb(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
@@ -166,9 +166,9 @@ static int make_image(struct cli *cli, struct commit *x, char *name) {
     auto_free char *layer = need(mem_printf("%s/layer", x->dir));
     bool pauses = !x->no_pause && x->from->info->status->state == ORLOP__TASK_STATE__RUNNING &&
                   !x->from->info->paused;
-    if (pauses) r = tell(cli, x, ORLOP__LIFE_VERB__LIFE_PAUSE);
+    if (pauses) r = send_lifecycle_verb(cli, x, ORLOP__LIFE_VERB__LIFE_PAUSE);
     if (!r) r = write_layer(x, layer);
-    int back = pauses ? tell(cli, x, ORLOP__LIFE_VERB__LIFE_UNPAUSE) : 0;
+    int back = pauses ? send_lifecycle_verb(cli, x, ORLOP__LIFE_VERB__LIFE_UNPAUSE) : 0;
     if (r || back) {
         json_decref(config);
         return r ? r : back;
@@ -183,9 +183,9 @@ static int commit(struct cli *cli, struct commit *x, const struct args *args) {
     auto_free char *dir = need(mem_printf("%s/orlop-commit-XXXXXX", str_empty(tmp) ? "/tmp" : tmp));
     int r = project_app(cli, true, &app);
     if (!r) r = client_open(cli, &x->client);
-    if (!r) r = find(x, app, args->operands[0]);
+    if (!r) r = find_container(x, app, args->operands[0]);
     if (r) return r;
-    client_catch_interrupt(x->client); /* what is made until then is large */
+    client_catch_interrupt(x->client); /* so that Ctrl-C removes the temporary files */
     x->dir = mkdtemp(dir);
     if (!x->dir) return cli_fail(EXIT_FAILED, "%s: %s", dir, err_text(errno));
     r = make_image(cli, x, args->operands[1]);

@@ -71,15 +71,16 @@ static int check_exists(const char *name) {
 
 /* --- create ---------------------------------------------------------------------------------- */
 
-/* Whose it is, for those who see the list of certificates. */
-static void own_name(char ret[static CERT_NAME_MAX + 1]) {
+/* "user@host", which identifies the owner in the list of certificates. */
+static void default_user_name(char ret[static CERT_NAME_MAX + 1]) {
     char host[CERT_NAME_MAX + 1] = "";
     const struct passwd *user = getpwuid(geteuid());
-    (void) gethostname(host, sizeof host - 1); /* "" then */
+    (void) gethostname(host, sizeof host - 1); /* stays empty on failure */
     snprintf(ret, CERT_NAME_MAX + 1, "%.31s@%.32s", user ? user->pw_name : "somebody", host);
 }
 
-/* By HOST it was reached from here; the addresses that schedulers have among themselves may lead nowhere. */
+/* Puts HOST first: the addresses that schedulers use among themselves may be unreachable from
+ * here. */
 static int save_members(const char *dir, const char *host, const Orlop__Members *all,
                         struct err *err) {
     char address[ADDRESS_MAX];
@@ -100,7 +101,7 @@ static int save_members(const char *dir, const char *host, const Orlop__Members 
     return r;
 }
 
-static int save(const char *dir, const char *host, const struct admission *a) {
+static int save_enrollment(const char *dir, const char *host, const struct admission *a) {
     struct err err = {0};
     enum role role = role_of_name(a->answer->role);
     if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
@@ -170,9 +171,9 @@ static int create(const char *name, const char *host, const char *token, const c
     struct admission a;
     int r = find_new_dir(name, dir);
     if (r) return r;
-    own_name(who);
+    default_user_name(who);
     r = enroll_request(dir, host, token, user ? user : who, &a);
-    if (!r) r = save(dir, host, &a);
+    if (!r) r = save_enrollment(dir, host, &a);
     if (!r) printf("%s: %s, as %s\n", name, a.answer->role, a.answer->name);
     if (!r) print_how_to_use(name);
     enroll_fini(&a);
@@ -246,7 +247,7 @@ static int import_token(const char *name) {
 
 /* --- Docker's contexts ----------------------------------------------------------------------- */
 
-/* The host by which the context in DIR was made. NULL: there is no such context. */
+/* The Docker URL of the host that the context in DIR was created with, or NULL if there is none. */
 static char *docker_host_of(const char *dir, const char *port) {
     char host[HOST_MAX], *ret = NULL;
     const Orlop__Members *m;
@@ -300,7 +301,7 @@ static int context_export(struct cli *cli, int argc, char **argv) {
                : args_error(&export_usage, "--port must be between 1 and 65535");
 }
 
-/* The cluster's own port is the usual one unless HOST says. */
+/* Uses the default cluster port unless HOST has one. */
 static int save_imported(const char *dir, const struct docker_context *c, const char *host,
                          struct err *err) {
     const Orlop__Members none = ORLOP__MEMBERS__INIT;
@@ -389,7 +390,7 @@ static json_t *row(const char *name, bool current, const char *role, const char 
                           role, "scheduler", scheduler));
 }
 
-/* What is no context is left out. */
+/* Skips directories that are not contexts. */
 static void add_context(json_t *list, const char *name, bool current) {
     char dir[CONTEXT_PATH_MAX];
     struct identity *id;
@@ -439,9 +440,8 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
     return rows_print(&rows, list);
 }
 
-/* Else each command would look for it from now on. */
-/* False: it was not in use. */
-static bool unuse(const char *name) {
+/* Resets the current context if it is NAME, and returns whether it was. */
+static bool deselect_context(const char *name) {
     char file[CONTEXT_PATH_MAX];
     auto_free char *chosen = NULL;
     if (!context_chosen(file) || fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
@@ -451,15 +451,17 @@ static bool unuse(const char *name) {
     return true;
 }
 
-static int forget(const char *name) {
+static int remove_context(const char *name) {
     char dir[CONTEXT_PATH_MAX];
     int r = context_check_name(name);
     if (!r) r = find_dir(name, dir);
     if (r) return r;
-    bool there = context_exists(name); /* `create` leaves a key when nobody answers it */
+    /* A failed `create` leaves a directory with only a key. */
+    bool there = context_exists(name);
     r = access(dir, F_OK) == 0 ? fd_remove_tree(AT_FDCWD, dir) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "remove %s: %s", dir, err_text(r));
-    if (!unuse(name) && !there) return cli_fail(EXIT_NOT_FOUND, "no such context %s", name);
+    if (!deselect_context(name) && !there)
+        return cli_fail(EXIT_NOT_FOUND, "no such context %s", name);
     puts(name);
     return 0;
 }
@@ -469,7 +471,7 @@ static int context_rm(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &rm_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     for (int i = 0; i < args.n; i++) {
-        int e = forget(args.operands[i]);
+        int e = remove_context(args.operands[i]);
         if (e) r = e;
     }
     return r;

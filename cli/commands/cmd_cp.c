@@ -31,14 +31,14 @@ struct cp {
     char *app; /* NULL: containers of any app */
 };
 
-/* "NAME:PATH"; a path of ours that has a colon begins with / or a dot. */
+/* Returns the PATH of "NAME:PATH". An argument that starts with "/" or "." is always local. */
 static const char *remote_path(const char *arg) {
     const char *colon = strchr(arg, ':');
     return *arg == '/' || *arg == '.' || !colon || colon == arg ? NULL : colon + 1;
 }
 
-/* The container's side: from IN, or to OUT. */
-static int copy(struct cli *cli, const struct cp *x, const char *arg, bool write, int fd) {
+/* Runs the container's side of the copy. Reads FD if WRITE is set, and otherwise writes it. */
+static int copy_remote(struct cli *cli, const struct cp *x, const char *arg, bool write, int fd) {
     struct client *c = NULL;
     int code = client_open(cli, &c);
     if (code) return code;
@@ -55,20 +55,21 @@ static int copy(struct cli *cli, const struct cp *x, const char *arg, bool write
     q.into = write && fd == STDIN_FILENO;
     q.owners = x->owners || q.into;
     q.follow = x->follow;
+    /* The child that sends the archive has already reported ENODATA. */
     const struct console console = {.no_stdin = !write,
                                     .in = write ? fd : 0,
                                     .out = write ? 0 : fd,
-                                    .told = q.into ? 0 : -ENODATA, /* by our child, who sends */
+                                    .told = q.into ? 0 : -ENODATA,
                                     .keeps_signals = true};
     enum console_end end = console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code);
     client_close(c);
     return end == CONSOLE_DETACHED ? EXIT_INTERRUPTED : code;
 }
 
-/* Our side runs beside it: which of the two fails first says why. */
-static int between(struct cli *cli, const struct cp *x, const char *remote, bool write,
-                   struct transfer *t) {
-    int r = copy(cli, x, remote, write, t->fd);
+/* The local side runs concurrently in T. The side that fails first prints the error. */
+static int run_transfer(struct cli *cli, const struct cp *x, const char *remote, bool write,
+                        struct transfer *t) {
+    int r = copy_remote(cli, x, remote, write, t->fd);
     int other = transfer_end(t);
     return r ? r : other;
 }
@@ -77,33 +78,34 @@ static int from_container(struct cli *cli, const struct cp *x, const char *from,
     struct transfer t;
     if (str_eq(to, "-") && isatty(STDOUT_FILENO))
         return cli_fail(EXIT_USAGE, "cannot write a tar archive to a terminal; use '> FILE'");
-    if (str_eq(to, "-")) return copy(cli, x, from, false, STDOUT_FILENO);
+    if (str_eq(to, "-")) return copy_remote(cli, x, from, false, STDOUT_FILENO);
     int r = transfer_write(remote_path(from), to, x->owners, &t);
-    return r ? r : between(cli, x, from, false, &t);
+    return r ? r : run_transfer(cli, x, from, false, &t);
 }
 
 static int to_container(struct cli *cli, const struct cp *x, const char *from, const char *to) {
     struct transfer t;
-    if (str_eq(from, "-")) return copy(cli, x, to, true, STDIN_FILENO);
+    if (str_eq(from, "-")) return copy_remote(cli, x, to, true, STDIN_FILENO);
     int r = transfer_read(from, x->follow, &t);
-    return r ? r : between(cli, x, to, true, &t);
+    return r ? r : run_transfer(cli, x, to, true, &t);
 }
 
-/* Two connections: a child reads from the one. */
-static int across(struct cli *cli, const struct cp *x, const char *from, const char *to) {
+/* A child process reads from the source container over its own connection. */
+static int copy_between_containers(struct cli *cli, const struct cp *x, const char *from,
+                                   const char *to) {
     int ends[2];
     if (pipe(ends) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
     struct transfer t = {.fd = ends[0], .pid = fork()};
     if (t.pid < 0) return cli_fail(EXIT_FAILED, "fork: %s", err_text(errno));
     if (t.pid == 0) {
         fd_close(&ends[0]);
-        _exit(copy(cli, x, from, false, ends[1]));
+        _exit(copy_remote(cli, x, from, false, ends[1]));
     }
     fd_close(&ends[1]);
     struct transfer checked;
     int r = transfer_pass(remote_path(from), t.fd, &checked);
     fd_close(&t.fd);
-    if (!r) r = between(cli, x, to, true, &checked);
+    if (!r) r = run_transfer(cli, x, to, true, &checked);
     int other = transfer_end(&t);
     return r ? r : other;
 }
@@ -128,7 +130,7 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
         r = args_error(&usage, "neither '%s' nor '%s' is SERVICE:PATH", from, to);
     if (!r) r = project_app(cli, true, &x.app);
     if (!r)
-        r = from_there && to_there ? across(cli, &x, from, to)
+        r = from_there && to_there ? copy_between_containers(cli, &x, from, to)
             : from_there           ? from_container(cli, &x, from, to)
                                    : to_container(cli, &x, from, to);
     mem_free(x.app);

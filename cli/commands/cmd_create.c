@@ -20,7 +20,7 @@ static void add(char **argv, int *n, const char *option) {
     argv[(*n)++] = (char *) (uintptr_t) option;
 }
 
-/* What is about the project and the connection is in CLI already. */
+/* CLI already holds the project and connection options. */
 static int up(struct cli *cli, const struct create *x, const struct args *args) {
     const struct {
         bool wanted;

@@ -56,7 +56,7 @@ static int no_topic(const char *name) {
     return cli_fail(EXIT_USAGE, "no help for '%s'; 'orlop help' lists the pages", name);
 }
 
-/* --- of a verb --------------------------------------------------------------------------------- */
+/* --- command help ----------------------------------------------------------------------------- */
 
 static void no_group(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     (void) ctx, (void) u, (void) opts, (void) n;
@@ -72,7 +72,7 @@ static int show_verb(struct cli *cli, const struct cli_command *v, const struct 
     bool group = false;
     char help[] = "--help", *argv[] = {a->operands[0], NULL, NULL, NULL};
     cli->reader = &(struct cli_reader){no_group, is_group, &group};
-    (void) v->run(cli, 1, argv); /* only says what it takes */
+    (void) v->run(cli, 1, argv); /* with a reader set, it only describes its options */
     cli->reader = NULL;
     if (a->n > 1 && !group) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
     argv[1] = a->operands[1];

@@ -26,7 +26,7 @@ enum { ID_SHOWN = 12 };
 struct image {
     const char *container, *id; /* hex; "" = not known yet */
     char *repository, *tag;
-    uint64_t bytes; /* 0: no node has it any more */
+    uint64_t bytes; /* 0: no node has the image */
 };
 
 static void name_image(struct image *m, const char *text) {
@@ -54,7 +54,7 @@ static json_t *short_id(json_t *value, const struct field_of *of) {
     return need(json_sprintf("%.*s", ID_SHOWN, json_string_value(value)));
 }
 
-static json_t *size(json_t *value, const struct field_of *of) {
+static json_t *show_size(json_t *value, const struct field_of *of) {
     char text[RENDER_BYTES_MAX];
     uint64_t n = (uint64_t) json_integer_value(value);
     (void) of;
@@ -66,7 +66,7 @@ static const struct field fields[] = {{"ContainerName", NULL, NULL, COLUMN, "CON
                                       {"Tag", NULL, NULL, COLUMN, NULL},
                                       {"ID", NULL, short_id, COLUMN, "IMAGE ID"},
                                       {"Digest", "ID", NULL, COLUMN_NONE, NULL},
-                                      {"Size", NULL, size, COLUMN, NULL},
+                                      {"Size", NULL, show_size, COLUMN, NULL},
                                       {0}};
 
 struct images {
@@ -89,7 +89,7 @@ static int print(const struct images *q, const Orlop__TaskListAnswer *tasks,
     return rows_print(&q->rows, list);
 }
 
-static int ask(struct cli *cli, const struct images *q) {
+static int list_images(struct cli *cli, const struct images *q) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     static Orlop__ImageListAnswer none = ORLOP__IMAGE_LIST_ANSWER__INIT;
@@ -102,7 +102,7 @@ static int ask(struct cli *cli, const struct images *q) {
     int e = r ? 0
               : client_try(c, ORLOP__METHOD__IMAGE_LIST, &nothing.base,
                            &orlop__image_list_answer__descriptor, &a, &all, &err);
-    if (e == -EPERM) all = &none; /* a tenant is not told what nodes have */
+    if (e == -EPERM) all = &none; /* tenants cannot list the nodes' images */
     if (e < 0 && e != -EPERM) r = cli_fail(cli_exit_of(e), "%s", err.text);
     if (!r) r = print(q, tasks, all);
     return r;
@@ -120,7 +120,7 @@ int cmd_images(struct cli *cli, int argc, char **argv) {
     if (quiet) q.rows.only = "Digest";
     r = rows_check(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.of.app);
-    if (!r) r = ask(cli, &q);
+    if (!r) r = list_images(cli, &q);
     mem_free(q.of.app);
     return r;
 }

@@ -23,14 +23,14 @@ static const struct usage usage = {
 
 struct inspect {
     struct client *client;
-    char *app; /* at hand; NULL: none */
+    char *app; /* the current app, or NULL */
     struct arena *arena;
     struct err err;
 };
 
-/* NULL: there is none; or another reason, which is in X->err. */
-static void *ask(struct inspect *x, uint32_t method, const ProtobufCMessage *q,
-                 const ProtobufCMessageDescriptor *d) {
+/* Returns NULL on failure. Errors other than ENOENT and EPERM are kept in x->err. */
+static void *try_request(struct inspect *x, uint32_t method, const ProtobufCMessage *q,
+                         const ProtobufCMessageDescriptor *d) {
     struct err err = {0};
     void *answer;
     int r = client_try(x->client, method, q, d, x->arena, &answer, &err);
@@ -38,76 +38,79 @@ static void *ask(struct inspect *x, uint32_t method, const ProtobufCMessage *q,
     return r < 0 ? NULL : answer;
 }
 
-static Orlop__NetworkListAnswer *networks(struct inspect *x, char *name) {
+static Orlop__NetworkListAnswer *fetch_networks(struct inspect *x, char *name) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = name;
-    return ask(x, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor);
+    return try_request(x, ORLOP__METHOD__NETWORK_LIST, &q.base,
+                       &orlop__network_list_answer__descriptor);
 }
 
-static const Orlop__App *spec(struct inspect *x, char *app) {
+static const Orlop__App *fetch_spec(struct inspect *x, char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     const Orlop__AppSpecAnswer *a =
-        ask(x, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor);
+        try_request(x, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor);
     return a ? a->app : NULL;
 }
 
-static const Orlop__VolumeListAnswer *volumes(struct inspect *x) {
+static const Orlop__VolumeListAnswer *fetch_volumes(struct inspect *x) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    return ask(x, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor);
+    return try_request(x, ORLOP__METHOD__VOLUME_LIST, &q.base,
+                       &orlop__volume_list_answer__descriptor);
 }
 
-static json_t *container(struct inspect *x, char *name) {
+static json_t *inspect_container(struct inspect *x, char *name) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = name;
-    const Orlop__TaskInspectAnswer *t =
-        ask(x, ORLOP__METHOD__TASK_INSPECT, &q.base, &orlop__task_inspect_answer__descriptor);
+    const Orlop__TaskInspectAnswer *t = try_request(x, ORLOP__METHOD__TASK_INSPECT, &q.base,
+                                                    &orlop__task_inspect_answer__descriptor);
     if (!t || !t->info) return NULL;
-    struct docker_related around = {.app = spec(x, t->info->app), .volumes = volumes(x)};
-    const Orlop__NetworkListAnswer *all = networks(x, (char[]){""});
+    struct docker_related around = {.app = fetch_spec(x, t->info->app),
+                                    .volumes = fetch_volumes(x)};
+    const Orlop__NetworkListAnswer *all = fetch_networks(x, (char[]){""});
     if (all) around.networks = all->networks, around.n_networks = all->n_networks;
     Orlop__TaskUsageRequest log;
     if (docker_health_request(t->info, &log))
-        around.health =
-            ask(x, ORLOP__METHOD__TASK_USAGE, &log.base, &orlop__task_usage_answer__descriptor);
+        around.health = try_request(x, ORLOP__METHOD__TASK_USAGE, &log.base,
+                                    &orlop__task_usage_answer__descriptor);
     return docker_container(t, &around);
 }
 
-static json_t *service(struct inspect *x, char *name) {
-    const Orlop__App *app = x->app ? spec(x, x->app) : NULL;
+static json_t *inspect_service(struct inspect *x, char *name) {
+    const Orlop__App *app = x->app ? fetch_spec(x, x->app) : NULL;
     for (size_t i = 0; app && i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return docker_service(app, app->services[i]);
     return NULL;
 }
 
-static json_t *volume(struct inspect *x, char *name) {
-    const Orlop__VolumeListAnswer *a = volumes(x);
+static json_t *inspect_volume(struct inspect *x, char *name) {
+    const Orlop__VolumeListAnswer *a = fetch_volumes(x);
     for (size_t i = 0; a && i < a->n_volumes; i++)
         if (str_eq(a->volumes[i]->name, name)) return docker_volume(a->volumes[i]);
     return NULL;
 }
 
-static json_t *network(struct inspect *x, char *name) {
-    const Orlop__NetworkListAnswer *a = networks(x, name);
+static json_t *inspect_network(struct inspect *x, char *name) {
+    const Orlop__NetworkListAnswer *a = fetch_networks(x, name);
     return a && a->n_networks ? docker_network(a->networks[0]) : NULL;
 }
 
-static json_t *node(struct inspect *x, char *name) {
+static json_t *inspect_node(struct inspect *x, char *name) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
     const Orlop__NodeInfo *n =
-        ask(x, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor);
+        try_request(x, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor);
     return n ? docker_node(n) : NULL;
 }
 
 static const struct {
     const char *type;
     json_t *(*find)(struct inspect *x, char *name);
-} kinds[] = {{"container", container},
-             {"service", service},
-             {"volume", volume},
-             {"network", network},
-             {"node", node}};
+} kinds[] = {{"container", inspect_container},
+             {"service", inspect_service},
+             {"volume", inspect_volume},
+             {"network", inspect_network},
+             {"node", inspect_node}};
 
 /* TYPE NULL: the first kind that has NAME. */
 static json_t *find(struct inspect *x, const char *type, char *name) {
@@ -124,7 +127,8 @@ static int check_type(const char *type) {
                       type);
 }
 
-static int show(struct inspect *x, const char *type, const char *format, const struct args *args) {
+static int inspect_all(struct inspect *x, const char *type, const char *format,
+                       const struct args *args) {
     json_auto_t *all = need(json_array());
     int r = 0;
     for (int i = 0; i < args->n; i++) {
@@ -163,7 +167,7 @@ int cmd_inspect(struct cli *cli, int argc, char **argv) {
     if (!r) r = check_type(type);
     if (!r) r = project_app(cli, true, &x.app);
     if (!r) r = client_open(cli, &x.client);
-    if (!r) r = show(&x, type, format, &args);
+    if (!r) r = inspect_all(&x, type, format, &args);
     client_close(x.client);
     mem_free(x.app);
     return r;

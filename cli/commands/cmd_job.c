@@ -80,7 +80,7 @@ static int print(struct rows *rows, const Orlop__JobListRequest *q, const Orlop_
         rows, render_json_list(a->jobs[0]->n_runs, (ProtobufCMessage *const *) a->jobs[0]->runs));
 }
 
-/* Of jobs, or with an operand of the runs of one. */
+/* Lists the jobs or, with an operand, the runs of one job. */
 static int list(struct cli *cli, struct rows *rows, const char *name, int argc, char **argv) {
     bool quiet = false;
     auto_args struct args args = {0};
@@ -119,9 +119,9 @@ static int job_history(struct cli *cli, int argc, char **argv) {
                 argv);
 }
 
-/* --- a run by hand --------------------------------------------------------------------------- */
+/* --- manual runs ------------------------------------------------------------------------------ */
 
-static void say_why(struct client *c, char *app, char *name, struct arena *a) {
+static void print_failure_reason(struct client *c, char *app, char *name, struct arena *a) {
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
     void *answer;
     q.app = app;
@@ -134,7 +134,7 @@ static void say_why(struct client *c, char *app, char *name, struct arena *a) {
     for (size_t i = 0; i < why->n_lines; i++) render_message("%s", why->lines[i]);
 }
 
-/* One that was told to end has not done its work, whatever it says itself. */
+/* A run that was stopped has failed, even if it exited with 0. */
 static int exit_code(const Orlop__TaskInfo *t) {
     const Orlop__TaskStatus *s = t->status;
     if (s->state == ORLOP__TASK_STATE__COMPLETE && !t->stopped) return EXIT_OK;
@@ -161,7 +161,7 @@ static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s,
             render_message("%s: %s", name, now->info->waiting);
     } while (!container_has_ended(now->info));
     int code = exit_code(now->info);
-    if (code) say_why(c, app, name, a);
+    if (code) print_failure_reason(c, app, name, a);
     return code;
 }
 

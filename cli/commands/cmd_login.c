@@ -29,7 +29,7 @@ static const struct usage usage = {
     .max = 1,
     .others = others};
 
-/* All of it, but for the line's end. */
+/* Reads all of stdin, and strips trailing newlines. */
 static int read_stdin(char **ret) {
     char *text = need(mem_zalloc(WORD_MAX));
     ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX - 1);
@@ -42,9 +42,9 @@ static int read_stdin(char **ret) {
     return *text ? 0 : cli_fail(EXIT_USAGE, "no password on stdin");
 }
 
-/* Does the registry take it? Asked from a node: that is who will pull. */
-static int check(struct client *c, const char *key, const struct registry_login *l,
-                 struct err *err) {
+/* Tests the credentials from a node, because nodes do the pulling. */
+static int test_credentials(struct client *c, const char *key, const struct registry_login *l,
+                            struct err *err) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__RegistryLogin q = ORLOP__REGISTRY_LOGIN__INIT;
     const char *registry = str_starts(key, "https://") ? "docker.io" : key;
@@ -74,7 +74,8 @@ static int ask_for(const char *key, const char *user, bool from_stdin, struct re
     return r;
 }
 
-static int keep(struct registry_auths *auths, const char *key, const struct registry_login *l) {
+static int store_credentials(struct registry_auths *auths, const char *key,
+                             const struct registry_login *l) {
     struct err err = {0};
     bool plain;
     const char *home = registry_auths_home(auths)->path;
@@ -101,7 +102,7 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
     bool known = !user && !from_stdin && registry_auths_find(auths, key, &l, &err) == 0;
     if (known) {
         puts("Authenticating with existing credentials...");
-        if (check(c, key, &l, &err) == 0) {
+        if (test_credentials(c, key, &l, &err) == 0) {
             puts("Login Succeeded");
             registry_login_fini(&l);
             return 0;
@@ -110,13 +111,14 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
         registry_login_fini(&l);
     }
     r = ask_for(key, user, from_stdin, &l);
-    if (!r && (r = check(c, key, &l, &err)) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
-    if (!r) r = keep(auths, key, &l);
+    if (!r && (r = test_credentials(c, key, &l, &err)) < 0)
+        r = cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!r) r = store_credentials(auths, key, &l);
     registry_login_fini(&l);
     return r;
 }
 
-static int run(struct cli *cli, int argc, char **argv) {
+static int run_login(struct cli *cli, int argc, char **argv) {
     const char *user = NULL, *authfile = NULL;
     bool from_stdin = false;
     auto_args struct args args = {0};
@@ -135,7 +137,7 @@ static int run(struct cli *cli, int argc, char **argv) {
     if (from_stdin && !user) r = args_error(&usage, "--password-stdin needs --username");
     if (authfile) (void) setenv("REGISTRY_AUTH_FILE", authfile, 1);
     if (!r && registry_auths_open(&auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
-    if (!r && !registry_auths_home(&auths)->doc) /* before somebody types a password in vain */
+    if (!r && !registry_auths_home(&auths)->doc) /* fail before prompting for a password */
         r = cli_fail(EXIT_FAILED, "%s", registry_auths_home(&auths)->flaw.text);
     if (!r) r = client_open(cli, &c);
     if (!r) r = login(c, &auths, key, user, from_stdin);
@@ -143,8 +145,8 @@ static int run(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-/* Scripts that look for docker's 1 get it. */
+/* Usage errors exit with 1, as in `docker login`. */
 int cmd_login(struct cli *cli, int argc, char **argv) {
-    int r = run(cli, argc, argv);
+    int r = run_login(cli, argc, argv);
     return r == EXIT_USAGE ? EXIT_FAILED : r;
 }

@@ -61,7 +61,7 @@ static int print(const struct ls *q, const Orlop__AppListAnswer *apps,
     return rows_print(&q->rows, rows_sort(list, "Name"));
 }
 
-static int ask(struct cli *cli, const struct ls *q) {
+static int list_apps(struct cli *cli, const struct ls *q) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *apps;
@@ -106,7 +106,7 @@ int cmd_ls(struct cli *cli, int argc, char **argv) {
     if (quiet) q.rows.only = "Name";
     r = rows_check(&usage, q.rows.format);
     if (!r) r = take_filter(&q, filter);
-    if (!r) r = ask(cli, &q);
+    if (!r) r = list_apps(cli, &q);
     if (q.filtered) regfree(&q.name);
     return r;
 }

@@ -60,7 +60,7 @@ static bool is_macvlan(const struct creation *k) {
     return k->driver && str_eq(k->driver, "macvlan");
 }
 
-/* Why not, or NULL. */
+/* Returns the reason why the options are unsupported, or NULL. */
 static const char *unsupported(const struct creation *k, const char *name) {
     if (!is_word(k->driver, "bridge", "overlay", "default") && !is_macvlan(k))
         return "--driver: only bridge, overlay and macvlan are supported";
@@ -90,7 +90,7 @@ static int apply_options(const struct creation *k, Orlop__Network *n, struct are
     return 0;
 }
 
-static int check(const struct creation *k, const char *name) {
+static int check_options(const struct creation *k, const char *name) {
     const char *why = unsupported(k, name);
     if (why) return cli_fail(EXIT_USAGE, "%s", why);
     if (k->attachable) fputs("orlop: --attachable has no effect: apps join by name\n", stderr);
@@ -98,7 +98,7 @@ static int check(const struct creation *k, const char *name) {
 }
 
 /* Sets *RET to the value in L of one family, or "". Returns how many there are. */
-static size_t pick(const struct strv *l, bool v6, char **ret) {
+static size_t pick_by_family(const struct strv *l, bool v6, char **ret) {
     static char none[] = "";
     size_t n = 0;
     *ret = none;
@@ -110,8 +110,9 @@ static size_t pick(const struct strv *l, bool v6, char **ret) {
 static int set_subnet(const struct creation *k, bool v6, Orlop__Network *n, struct arena *a) {
     struct network_subnet c = {.aux_addresses =
                                    need(arena_alloc(a, (k->aux.n + 1) * sizeof(char *)))};
-    if (pick(&k->subnets, v6, &c.subnet) > 1 || pick(&k->gateways, v6, &c.gateway) > 1 ||
-        pick(&k->ranges, v6, &c.ip_range) > 1)
+    if (pick_by_family(&k->subnets, v6, &c.subnet) > 1 ||
+        pick_by_family(&k->gateways, v6, &c.gateway) > 1 ||
+        pick_by_family(&k->ranges, v6, &c.ip_range) > 1)
         return cli_fail(EXIT_USAGE, "a network can have only one subnet of each address family");
     for (size_t i = 0; i < k->aux.n; i++) { /* NAME=ADDRESS; the name is not stored */
         char *equals = strchr(k->aux.v[i], '='), *address = equals ? equals + 1 : k->aux.v[i];
@@ -178,7 +179,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
     if (!r) {
         struct arena a;
         arena_init(&a, CLIENT_ARENA_MAX);
-        r = check(&k, args.operands[0]);
+        r = check_options(&k, args.operands[0]);
         if (!r) r = create(cli, &k, args.operands[0], &a);
         arena_fini(&a);
         mem_free(args.operands);
@@ -189,7 +190,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
 
 /* --- ls, inspect ----------------------------------------------------------------------------- */
 
-/* What `network create` calls it. */
+/* The driver name that `network create` accepts. */
 static json_t *driver(json_t *value, const struct field_of *of) {
     (void) value;
     return need(

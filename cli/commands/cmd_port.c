@@ -24,7 +24,7 @@ struct port {
     const char *protocol;
 };
 
-static bool is_meant(const struct port *q, const Orlop__TaskInfo *t, const Orlop__Port *p) {
+static bool port_matches(const struct port *q, const Orlop__TaskInfo *t, const Orlop__Port *p) {
     bool udp = p->protocol == ORLOP__PORT__PROTOCOL__UDP;
     bool asked = !q->target || (p->target == q->target && udp == str_eq(q->protocol, "udp"));
     return asked && p->published && (!p->slot || p->slot == t->slot);
@@ -67,7 +67,7 @@ static int print(const struct port *q, const char *name, const Orlop__TaskListAn
     if (!t) return cli_fail(EXIT_NOT_FOUND, "%s is not running", name);
     json_t *list = need(json_array());
     for (size_t i = 0; i < t->n_ports; i++)
-        if (is_meant(q, t, t->ports[i]) && (!q->target || !json_array_size(list)))
+        if (port_matches(q, t, t->ports[i]) && (!q->target || !json_array_size(list)))
             ensure(json_array_append_new(list, row(t->ports[i])) == 0);
     if (json_array_size(list) || !q->target) return rows_print(&q->rows, list);
     json_decref(list);
@@ -81,7 +81,7 @@ static int print(const struct port *q, const char *name, const Orlop__TaskListAn
     return r;
 }
 
-static int ask(struct cli *cli, const struct port *q, char *name) {
+static int list_ports(struct cli *cli, const struct port *q, char *name) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct args names = {.operands = &name, .n = 1};
@@ -113,6 +113,6 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
         r = rows_check(&usage, q.rows.format);
     if (!q.rows.format)
         q.rows.format = q.target ? "{{.Address}}" : "{{.TargetPort}}/{{.Protocol}} -> {{.Address}}";
-    if (!r) r = ask(cli, &q, args.operands[0]);
+    if (!r) r = list_ports(cli, &q, args.operands[0]);
     return r;
 }

@@ -52,7 +52,8 @@ static int listen_at(const char *address, uint32_t port, int *ret) {
                     e == -EADDRINUSE || e == -EACCES ? "; choose another with LOCAL:PORT" : "");
 }
 
-static void tell_way(int listener, const char *address, const char *container, uint32_t port) {
+static void print_forwarding(int listener, const char *address, const char *container,
+                             uint32_t port) {
     struct sockaddr_storage own = {0};
     socklen_t len = sizeof own;
     char local[12] = "?";
@@ -64,9 +65,9 @@ static void tell_way(int listener, const char *address, const char *container, u
     (void) fflush(stdout);
 }
 
-/* What would fail for every connection is said before the first. */
-static int probe_way(struct client *c, Orlop__PortForwardRequest q, int listener,
-                     const char *address) {
+/* Reports errors that would affect every connection before accepting the first. */
+static int probe_target(struct client *c, Orlop__PortForwardRequest q, int listener,
+                        const char *address) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     q.probe = true;
@@ -75,13 +76,13 @@ static int probe_way(struct client *c, Orlop__PortForwardRequest q, int listener
     if (!r) {
         char *container = ((Orlop__PortForwardData *) answer)->container;
         if (*container) str_make_printable(container, "");
-        tell_way(listener, address, container, q.port);
+        print_forwarding(listener, address, container, q.port);
     }
     return r;
 }
 
-/* New connections wait in the kernel meanwhile. */
-static int find_scheduler(struct cli *cli, struct client **ret) {
+/* New connections wait in the listen backlog meanwhile. */
+static int reconnect(struct cli *cli, struct client **ret) {
     int64_t until_ms = clock_mono_ms() + FORWARD_REOPEN_MS;
     cli_fail(EXIT_FAILED, "lost the connection to the scheduler; forwarded connections closed");
     client_close(steal_ptr(ret));
@@ -99,11 +100,11 @@ static int forward_port(struct cli *cli, const Orlop__PortForwardRequest *q, con
     int r = listen_at(address, local, &listener);
     if (!r) r = client_open(cli, &c);
     if (!r) client_catch_interrupt(c);
-    if (!r) r = probe_way(c, *q, listener, address);
+    if (!r) r = probe_target(c, *q, listener, address);
     while (!r) {
         client_catch_interrupt(c);
         forwarder_run(c, listener, q);
-        r = client_interrupted(c) ? EXIT_INTERRUPTED : find_scheduler(cli, &c);
+        r = client_interrupted(c) ? EXIT_INTERRUPTED : reconnect(cli, &c);
     }
     return r;
 }

@@ -19,7 +19,7 @@ static const struct usage usage = {
     .min = 0,
     .max = -1};
 
-/* It has ended for this, and is started again. */
+/* The scheduler restarts to apply the recovery. */
 static int wait_until_it_leads(struct client *c) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     struct arena a;

@@ -13,13 +13,13 @@ static const struct usage usage = {
     .max = -1,
 };
 
-/* Only for services: who names a container knows what he removes, as with `docker rm`. */
+/* Asks only for services. Named containers are removed without a prompt, as in `docker rm`. */
 static bool confirm(const struct life *l, const struct strv *names) {
     char answer[16] = "";
     printf("Going to remove ");
     for (size_t i = 0; i < names->n; i++) printf("%s%s", i ? ", " : "", names->v[i]);
     printf(!l->force && isatty(STDIN_FILENO) ? " (y/N) " : "\n");
-    fflush(stdout); /* what is done is told on stderr */
+    fflush(stdout); /* progress follows on stderr */
     if (l->force) return true;
     if (!fgets(answer, sizeof answer, stdin)) return false;
     answer[strcspn(answer, "\n")] = 0;
@@ -37,7 +37,7 @@ int cmd_rm(struct cli *cli, int argc, char **argv) {
          "do not prompt; kill running containers given by container name"},
         {'s', "stop", NULL, OPT_FLAG, &l.stop, "stop the containers first"},
         {'v', "volumes", NULL, OPT_FLAG, &volumes, "ignored: anonymous volumes are always removed"},
-        {'a', "all", NULL, OPT_FLAG, &volumes, NULL}, /* says nothing since Compose v2 */
+        {'a', "all", NULL, OPT_FLAG, &volumes, NULL}, /* no effect since Compose v2 */
         {'l', "link", NULL, OPT_REFUSED, NULL,
          "there are no links to remove: containers find each other by name"},
         {0},

@@ -39,17 +39,17 @@ struct run {
     bool detach, no_tty, want_tty, remove_orphans, quiet;
     uint32_t wait_timeout_s; /* 0: the default */
     struct client *client;
-    struct compose_project *project; /* as the files say */
+    struct compose_project *project; /* from the Compose files */
     Orlop__App *app;
-    struct compose_project *changed; /* and as the options say */
-    char *more;                      /* what those are as YAML */
+    struct compose_project *changed; /* with the options applied */
+    char *more;                      /* the options as YAML */
     Orlop__App *own;
-    char *created;             /* the service that the container is */
+    char *created;             /* name of the one-off service */
     struct arena status_arena; /* the latest status of the container */
     struct arena arena;
 };
 
-/* --- what it depends on --------------------------------------------------------------------- */
+/* --- dependencies ----------------------------------------------------------------------------- */
 
 static void find_new_volumes(struct run *x, const struct compose_project *p) {
     struct strv *new = &x->what.new_volumes;
@@ -60,7 +60,7 @@ static void find_new_volumes(struct run *x, const struct compose_project *p) {
     }
 }
 
-static int load(struct cli *cli, struct run *x) {
+static int load_project(struct cli *cli, struct run *x) {
     char *service = (char *) (uintptr_t) x->what.service;
     struct compose_options o = {.only = true, .alone = x->what.no_deps};
     const char *missing;
@@ -76,9 +76,9 @@ static int load(struct cli *cli, struct run *x) {
     return r;
 }
 
-/* Nobody has written the YAML that our options are: an issue is about the option of its line. What is to be
- * said of the files was said before, unless the options make it wrong. */
-static void say_issues(const struct compose_project *p, const struct strv *options) {
+/* Reports an issue in the generated YAML under the option that produced its line. Warnings about
+ * the Compose files were printed earlier. */
+static void print_issues(const struct compose_project *p, const struct strv *options) {
     const struct compose_issue *all;
     size_t n = p ? compose_issues(p, &all) : 0;
     for (size_t i = 0; i < n; i++) {
@@ -93,7 +93,7 @@ static void say_issues(const struct compose_project *p, const struct strv *optio
     }
 }
 
-/* The options go over the files as one more of them. */
+/* Merges the options as an additional Compose file. */
 static int load_options(struct cli *cli, struct run *x) {
     char *service = (char *) (uintptr_t) x->what.service;
     auto_strv struct strv options = {0};
@@ -106,7 +106,7 @@ static int load_options(struct cli *cli, struct run *x) {
                compose_select(x->changed, &service, 1, &missing) < 0 ||
                compose_to_manifest(x->changed, &x->arena, &x->own) < 0))
         r = EXIT_USAGE;
-    say_issues(x->changed, &options);
+    print_issues(x->changed, &options);
     strv_fini(&o.services);
     return r;
 }
@@ -117,7 +117,7 @@ static Orlop__Service *service_of(const Orlop__App *app, const char *name) {
     return NULL;
 }
 
-static int knows(struct run *x, bool *ret) {
+static int is_deployed(struct run *x, bool *ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = x->app->name;
     void *answer;
@@ -153,12 +153,12 @@ static int apply(struct run *x, const struct strv *only) {
     return r;
 }
 
-/* A service that is not deployed yet is written without replicas: its networks and volumes are what
- * the container needs. */
-static int start_others(struct run *x) {
+/* A service that is not deployed yet is applied with 0 replicas, to create its networks and
+ * volumes. */
+static int start_dependencies(struct run *x) {
     auto_strv struct strv only = {0};
     bool known;
-    int r = knows(x, &known);
+    int r = is_deployed(x, &known);
     for (size_t i = 0; !r && i < x->app->n_services; i++) {
         const Orlop__Service *s = x->app->services[i];
         if (x->what.no_deps || str_eq(s->name, x->what.service)) continue;
@@ -175,7 +175,7 @@ static int start_others(struct run *x) {
         ensure(strv_add(&only, x->what.service) == 0);
     }
     if (!r && (only.n || x->remove_orphans)) {
-        if (!only.n) ensure(strv_add(&only, "") == 0); /* none of them */
+        if (!only.n) ensure(strv_add(&only, "") == 0); /* selects no service */
         r = apply(x, &only);
     }
     const struct deploy d = {.app = x->app->name, .only = only.v, .n_only = others};
@@ -185,7 +185,7 @@ static int start_others(struct run *x) {
 
 /* --- the container -------------------------------------------------------------------------- */
 
-/* What was found or built for the service is what the container gets. */
+/* Reuses the image digests that were resolved or built for the service. */
 static void take_images(const Orlop__App *from, Orlop__App *to) {
     for (size_t i = 0; i < to->n_services; i++) {
         const Orlop__Service *s = need(service_of(from, to->services[i]->name));
@@ -212,8 +212,8 @@ static int create(struct run *x, char **ret_name) {
     return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q.base);
 }
 
-/* The scheduler still has what the container is made of. */
-static bool will_come(struct run *x) {
+/* Whether the one-off service still exists, so that its container may yet appear. */
+static bool oneoff_exists(struct run *x) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     void *answer;
     q.app = x->own->name;
@@ -238,7 +238,7 @@ static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, stru
                       &orlop__app_life_answer__descriptor, &x->arena, &answer, err);
 }
 
-static void remove_it(struct run *x, const char *name) {
+static void remove_container(struct run *x, const char *name) {
     struct err err = {0};
     int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
     if (r < 0 && r != -ENOENT)
@@ -256,8 +256,8 @@ static int cancel_blocked(struct run *x, const Orlop__TaskInfo *t) {
     return cli_fail(EXIT_DEPLOYMENT, "%s was cancelled", t->name);
 }
 
-/* Until it is at STATE, or has ended: then it takes no further step. *RET: what it is then, or NULL: it was
- * gone before we looked. */
+/* Waits until the container reaches STATE or exits. *RET is its status, or NULL if it was already
+ * removed. */
 static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uint64_t *seen,
                     const Orlop__TaskInfo **ret) {
     struct err err = {0};
@@ -271,7 +271,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
         int r = container_poll(x->client, name, seen, &w, &x->status_arena, &a, &err);
         if (r == -EDEADLK) return cancel_blocked(x, a->info);
         if (r == -ENOENT && *seen == CONTAINER_ABSENT) {
-            if (will_come(x)) continue;
+            if (oneoff_exists(x)) continue;
             fprintf(stderr, "orlop: %s has already exited and been removed\n", name);
             return 0;
         }
@@ -295,7 +295,8 @@ static int stop_and_remove(struct run *x, const char *name, uint64_t *seen) {
     int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_STOP, &err);
     if (r < 0 && r != -ENOENT)
         return cli_fail(cli_exit_of(r), "cannot stop %s: %s", name, err.text);
-    if (r == 0 && wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, seen, &t) == 0) remove_it(x, name);
+    if (r == 0 && wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, seen, &t) == 0)
+        remove_container(x, name);
     return EXIT_FAILED;
 }
 
@@ -303,7 +304,7 @@ static int attach(struct cli *cli, struct run *x, char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
     int code = 0, r = wait_for(x, name, ORLOP__TASK_STATE__STARTING, &seen, &t);
-    if (!r && !t) return EXIT_NOT_FOUND; /* by somebody else: how it ended nobody knows */
+    if (!r && !t) return EXIT_NOT_FOUND; /* removed by another client; exit code unknown */
     if (!r && !container_has_ended(t)) {
         bool unread = false;
         const struct console console = {
@@ -325,11 +326,11 @@ static int attach(struct cli *cli, struct run *x, char *name) {
     if (r) return r;
     r = container_exit_code(t);
     cli->code_is_the_commands = true;
-    if (x->what.remove) remove_it(x, name);
+    if (x->what.remove) remove_container(x, name);
     return r;
 }
 
-static int begin(struct run *x, const char *name) {
+static int start_detached(struct run *x, const char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
     int r = wait_for(x, name, ORLOP__TASK_STATE__RUNNING, &seen, &t);
@@ -347,13 +348,13 @@ static bool is_set(const struct strv *env, const char *entry) {
     return false;
 }
 
-/* They go over the service's variables, and -e over them. */
+/* Env files override the service's variables, and -e overrides both. */
 static int read_env_files(struct run *x) {
     struct strv all = {0};
     int r = 0;
     for (size_t i = 0; i < x->what.env_files.n && r == 0; i++)
         r = compose_read_env(x->project, x->what.env_files.v[i], &all);
-    for (size_t i = all.n; i > 0; i--) /* of two files the later one wins */
+    for (size_t i = all.n; i > 0; i--) /* the last file wins */
         if (!is_set(&x->what.env, all.v[i - 1])) ensure(strv_add(&x->what.env, all.v[i - 1]) == 0);
     strv_fini(&all);
     if (r < 0) compose_print_issues(x->project, stderr);
@@ -371,7 +372,7 @@ static int send_own_binds(struct run *x) {
 static int run(struct cli *cli, struct run *x) {
     const struct strv all = {0};
     char *name = NULL;
-    int r = load(cli, x);
+    int r = load_project(cli, x);
     if (!r) r = read_env_files(x);
     if (!r) r = load_options(cli, x);
     if (!r) r = client_open(cli, &x->client);
@@ -381,10 +382,10 @@ static int run(struct cli *cli, struct run *x) {
     x->images.only = &all;
     if (!r) r = app_images_provide(&x->images, x->app, &x->arena);
     if (!r) r = send_own_binds(x);
-    if (!r) r = start_others(x);
+    if (!r) r = start_dependencies(x);
     if (!r) r = create(x, &name);
     arena_init(&x->status_arena, CLIENT_ARENA_MAX);
-    if (!r) r = x->detach ? begin(x, name) : attach(cli, x, name);
+    if (!r) r = x->detach ? start_detached(x, name) : attach(cli, x, name);
     arena_fini(&x->status_arena);
     client_close(x->client);
     return r;

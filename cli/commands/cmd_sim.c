@@ -35,7 +35,7 @@ static const struct usage usage = {
                 "orlop sim 'nodes 20 cpus=4' up 'scale shop x10'",
     .max = -1};
 
-struct wish {
+struct sim_options {
     bool from_cluster;
     const char *backup, *steps, *nodes, *format;
 };
@@ -44,18 +44,18 @@ struct run {
     struct cli *cli;
     struct simulation *sim;
     struct arena arena;     /* of the last step */
-    Orlop__SimOutcome last; /* in it */
+    Orlop__SimOutcome last; /* allocated in `arena` */
     struct table_out table;
     json_t *steps; /* NULL: they go into the table */
 };
 
-/* --- the cluster that it begins with --------------------------------------------------------- */
+/* --- the initial cluster ---------------------------------------------------------------------- */
 
 static int collect(void *ctx, const uint8_t *data, size_t len) {
     return buf_add(ctx, data, len);
 }
 
-static int fetch(struct cli *cli, char **ret, size_t *ret_len) {
+static int fetch_state(struct cli *cli, char **ret, size_t *ret_len) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct client *c = NULL;
     struct err err = {0};
@@ -77,11 +77,11 @@ static int read_file(const char *path, size_t max, char **ret, size_t *ret_len) 
     return r < 0 ? cli_fail(EXIT_USAGE, "read %s: %s", path, err_text(r)) : 0;
 }
 
-static int begin(struct run *r, const struct wish *w) {
+static int load_initial_state(struct run *r, const struct sim_options *w) {
     auto_free char *data = NULL;
     struct err why = {0};
     size_t len = 0;
-    int code = w->from_cluster ? fetch(r->cli, &data, &len)
+    int code = w->from_cluster ? fetch_state(r->cli, &data, &len)
                : w->backup     ? read_file(w->backup, BACKUP_MAX, &data, &len)
                                : 0;
     if (code) return code;
@@ -109,7 +109,7 @@ static int load_app(struct run *r, struct step *s) {
     return code;
 }
 
-static uint64_t troubled(const Orlop__SimOutcome *o) {
+static uint64_t count_unplaced(const Orlop__SimOutcome *o) {
     uint64_t n = 0;
     for (size_t i = 0; i < o->n_troubles; i++) n += o->troubles[i]->replicas;
     return n;
@@ -127,7 +127,7 @@ static void keep_outcome(struct run *r, const char *line) {
         ensure(json_array_append_new(r->steps, j) == 0);
         return;
     }
-    const uint64_t counts[] = {o->placed, o->stopped, o->lost, o->running, troubled(o)};
+    const uint64_t counts[] = {o->placed, o->stopped, o->lost, o->running, count_unplaced(o)};
     table_cell(&r->table, "%s", line);
     for (size_t i = 0; i < array_len(counts); i++)
         table_cell(&r->table, "%llu", (unsigned long long) counts[i]);
@@ -136,12 +136,12 @@ static void keep_outcome(struct run *r, const char *line) {
     percent_cell(&r->table, o->memory_reserved_bytes, o->memory_bytes);
 }
 
-/* LINE: NULL for the cluster as it is. WHERE: what a message begins with. */
+/* A NULL LINE reports the current state. WHERE prefixes error messages. */
 static int take_step(struct run *r, const char *line, const char *where) {
     struct step s = {.what = ORLOP__SIM_STEP__INIT};
     struct err why = {0};
     arena_fini(&r->arena);
-    arena_init(&r->arena, SIZE_MAX / 2); /* nothing of it comes from a stranger */
+    arena_init(&r->arena, SIZE_MAX / 2); /* the input is trusted */
     if (line && step_parse(line, &r->arena, &s, &why) < 0)
         return cli_fail(EXIT_USAGE, "%s: %s", where, why.text);
     int code = s.what.what_case == ORLOP__SIM_STEP__WHAT_UP ? load_app(r, &s) : 0;
@@ -178,7 +178,7 @@ static int take_file(struct run *r, const char *path) {
     return code;
 }
 
-static int take_all(struct run *r, const struct wish *w, const struct args *args) {
+static int take_all(struct run *r, const struct sim_options *w, const struct args *args) {
     int code = w->from_cluster || w->backup ? take_step(r, NULL, "the cluster") : 0;
     if (!code && w->nodes) {
         auto_free char *line = need(mem_printf("nodes %s", w->nodes));
@@ -189,7 +189,7 @@ static int take_all(struct run *r, const struct wish *w, const struct args *args
     return code || w->steps || args->n ? code : take_argument(r, "up");
 }
 
-/* --- what has come of it --------------------------------------------------------------------- */
+/* --- results ---------------------------------------------------------------------------------- */
 
 static void print_troubles(const Orlop__SimOutcome *o, FILE *out) {
     for (size_t i = 0; i < o->n_troubles; i++) {
@@ -219,13 +219,13 @@ static int print(struct run *r, const char *format) {
     return render_json(j);
 }
 
-static int simulate(struct cli *cli, const struct wish *w, const struct args *args) {
+static int simulate(struct cli *cli, const struct sim_options *w, const struct args *args) {
     static const char *const head[] = {"STEP",     "PLACED",     "STOPPED", "LOST",  "RUNNING",
                                        "UNPLACED", "NODES USED", "CPU",     "MEMORY"};
     struct run r = {.cli = cli, .steps = str_eq(w->format, "json") ? need(json_array()) : NULL};
     arena_init(&r.arena, SIZE_MAX / 2);
     table_begin(&r.table, head, array_len(head));
-    int code = begin(&r, w);
+    int code = load_initial_state(&r, w);
     if (!code) code = take_all(&r, w, args);
     if (!code) code = print(&r, w->format);
     if (!code && r.last.n_troubles) code = EXIT_DEPLOYMENT;
@@ -236,7 +236,8 @@ static int simulate(struct cli *cli, const struct wish *w, const struct args *ar
     return code;
 }
 
-static int check(const struct cli *cli, const struct wish *w, const struct args *args) {
+static int check_options(const struct cli *cli, const struct sim_options *w,
+                         const struct args *args) {
     if (!str_eq(w->format, "table") && !str_eq(w->format, "json") && !str_eq(w->format, "svg"))
         return args_error(&usage, "--format must be table, json or svg");
     if (w->from_cluster && w->backup)
@@ -247,7 +248,7 @@ static int check(const struct cli *cli, const struct wish *w, const struct args 
 }
 
 int cmd_sim(struct cli *cli, int argc, char **argv) {
-    struct wish w = {.format = "table"};
+    struct sim_options w = {.format = "table"};
     const struct opt opts[] = {
         {0, "nodes", "N", OPT_TEXT, &w.nodes, "start with the step 'nodes N'"},
         {0, "from-cluster", NULL, OPT_FLAG, &w.from_cluster,
@@ -262,7 +263,7 @@ int cmd_sim(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = check(cli, &w, &args);
+    r = check_options(cli, &w, &args);
     if (!r) r = cli->simulator ? simulate(cli, &w, &args) : local_node_exec("orlop-sim", cli->argv);
     return r;
 }

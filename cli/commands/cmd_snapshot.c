@@ -34,7 +34,7 @@ static const struct usage rm_usage = {
     .min = 1,
     .max = -1};
 
-static void tell_of_snapshot(const Orlop__SnapInfo *m) {
+static void print_created(const Orlop__SnapInfo *m) {
     char all[RENDER_BYTES_MAX], added[RENDER_BYTES_MAX];
     str_make_printable(m->name, "");
     str_make_printable(m->app, "");
@@ -75,7 +75,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     if (name) q.name = need(arena_strdup(&a, name));
     r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
                           &orlop__snap_info__descriptor, &a, &answer);
-    if (!r) tell_of_snapshot(answer);
+    if (!r) print_created(answer);
     return r;
 }
 

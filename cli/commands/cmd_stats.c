@@ -95,7 +95,7 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
         {0, "no-stream", NULL, OPT_CLEAR, &q.live.stream, "print one sample and exit"},
         ROWS_FORMAT(&q.rows.format),
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only IDs"},
-        {0, "no-trunc", NULL, OPT_FLAG, &no_trunc, NULL}, /* nothing is cut */
+        {0, "no-trunc", NULL, OPT_FLAG, &no_trunc, NULL}, /* nothing is truncated */
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

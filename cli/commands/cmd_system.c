@@ -29,7 +29,7 @@ static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct tot
     static const char *const head[] = {"IMAGE", "DIGEST", "SHARED", "OWN", "IN USE", "NODE"};
     struct table_out out;
     char shared[RENDER_BYTES_MAX], own[RENDER_BYTES_MAX];
-    bool nodes = false; /* each has a row for its own copy */
+    bool nodes = false; /* several nodes: one row per copy */
     for (size_t i = 1; i < m->n_images; i++)
         nodes |= !str_eq(m->images[i]->node, m->images[0]->node);
     if (each) table_begin(&out, head, array_len(head) - !nodes);
@@ -122,7 +122,7 @@ static void print_disks(const Orlop__ImageUsageAnswer *m) {
     table_print(&t);
 }
 
-/* One that nothing uses frees what it has alone, and more when others go with it. */
+/* Reclaimable space counts only unshared layers, so removing several images may free more. */
 static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t builds) {
     static const char *const head[] = {"TYPE", "TOTAL", "IN USE", "SIZE", "FREED BY", "INODES"};
     static const struct {

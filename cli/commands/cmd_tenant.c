@@ -49,12 +49,12 @@ static const struct usage rm_usage = {
 
 /* --- create, update -------------------------------------------------------------------------- */
 
-/* Of what has a limit unless somebody says otherwise: 0 in a message is that one. */
+/* Disables a limit that has a default. On the wire, 0 selects the default. */
 #define WITHOUT_LIMIT UINT32_MAX
 
-struct wish {
+struct tenant_options {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate, *cpuset, *app, *userns; /* NULL: as it is */
+        *bandwidth, *disk_rate, *cpuset, *app, *userns; /* NULL: unchanged */
     struct strv hosts, egress_rules;
     char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
     bool untrusted;
@@ -74,7 +74,7 @@ static void set_untrusted_defaults(Orlop__Tenant *t) {
     t->device_bytes = 50 << 20;
 }
 
-static int join_egress(const struct usage *u, struct wish *w) {
+static int join_egress(const struct usage *u, struct tenant_options *w) {
     struct err err = {0};
     for (size_t i = 0; i < w->egress_rules.n; i++) {
         size_t len = strlen(w->egress);
@@ -86,7 +86,7 @@ static int join_egress(const struct usage *u, struct wish *w) {
     return egress_check(w->egress, &err) < 0 ? args_error(u, "%s", err.text) : 0;
 }
 
-static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
+static int apply_options(const struct usage *u, const struct tenant_options *w, Orlop__Tenant *t) {
     const struct {
         const char *option, *text;
         uint32_t *to;
@@ -127,11 +127,11 @@ static int fill(const struct usage *u, const struct wish *w, Orlop__Tenant *t) {
     return 0;
 }
 
-static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
+static int find_tenant(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
     void *answer;
-    if (!*name)
-        return cli_fail(EXIT_USAGE, "a name must not be empty"); /* that would ask for all */
+    /* An empty name would list all tenants. */
+    if (!*name) return cli_fail(EXIT_USAGE, "a name must not be empty");
     q.name = name;
     int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q.base,
                         &orlop__tenant_list_answer__descriptor, a, &answer);
@@ -141,10 +141,10 @@ static int find(struct client *c, char *name, struct arena *a, Orlop__TenantInfo
     return r;
 }
 
-/* Asked after the change: no app comes in between. */
-static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
+/* Queried after the update, so that no concurrently deployed app is missed. */
+static int warn_shared_kernel(struct client *c, char *name, struct arena *a) {
     Orlop__TenantInfo *m = NULL;
-    int r = find(c, name, a, &m);
+    int r = find_tenant(c, name, a, &m);
     for (size_t i = 0; m && i < m->n_apps_on_shared_kernel; i++)
         fprintf(stderr,
                 "orlop: containers of app %s keep sharing their node's kernel, even after a "
@@ -153,7 +153,7 @@ static int say_shared_kernel(struct client *c, char *name, struct arena *a) {
     return r;
 }
 
-static int check_supported(struct client *c, const struct wish *w) {
+static int check_supported(struct client *c, const struct tenant_options *w) {
     int r = w->app ? client_require_state_version(c, RULES_LEADER_ADMITS, "--app") : 0;
     if (!r && (w->untrusted || *w->egress))
         r = client_require_state_version(c, RULES_EGRESS, "egress policies");
@@ -162,15 +162,15 @@ static int check_supported(struct client *c, const struct wish *w) {
     return r;
 }
 
-static int report_update(struct client *c, const struct wish *w, const Orlop__Tenant *t,
+static int report_update(struct client *c, const struct tenant_options *w, const Orlop__Tenant *t,
                          const struct tenant_support *offers, struct arena *a) {
     tenant_support_warn(offers, t);
     if (w->userns) fputs("orlop: --userns applies to each app at its next `orlop up`\n", stderr);
-    return w->isolation ? say_shared_kernel(c, t->name, a) : 0;
+    return w->isolation ? warn_shared_kernel(c, t->name, a) : 0;
 }
 
-static int set(struct cli *cli, const struct usage *u, const struct wish *w, char *name,
-               bool create) {
+static int write_tenant(struct cli *cli, const struct usage *u, const struct tenant_options *w,
+                        char *name, bool create) {
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
@@ -181,11 +181,11 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     fresh.name = name;
     q.wanted = &fresh;
     q.create = create;
-    int r = create ? fill(u, w, &fresh) : 0; /* wrong usage needs no connection */
+    int r = create ? apply_options(u, w, &fresh) : 0; /* report usage errors before connecting */
     if (!r) r = client_open(cli, &c);
-    if (!r && !create) r = find(c, name, &a, &old);
+    if (!r && !create) r = find_tenant(c, name, &a, &old);
     if (old) q.wanted = old->wanted;
-    if (!r && !create) r = fill(u, w, q.wanted);
+    if (!r && !create) r = apply_options(u, w, q.wanted);
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
     if (!r) r = check_supported(c, w);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
@@ -198,14 +198,14 @@ static int set(struct cli *cli, const struct usage *u, const struct wish *w, cha
     return r;
 }
 
-static bool is_empty(const struct wish *w) {
+static bool is_empty(const struct tenant_options *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
            !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
-    struct wish w = {0};
+    struct tenant_options w = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "untrusted", NULL, OPT_FLAG, &w.untrusted,
@@ -244,7 +244,7 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
         r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
         r = join_egress(u, &w);
-    if (!r) r = set(cli, u, &w, args.operands[0], create);
+    if (!r) r = write_tenant(cli, u, &w, args.operands[0], create);
     strv_fini(&w.egress_rules);
     strv_fini(&w.hosts);
     return r;
@@ -262,17 +262,17 @@ static int tenant_update(struct cli *cli, int argc, char **argv) {
 
 typedef const char *(*number_text)(json_int_t n, char buf[static RENDER_BYTES_MAX]);
 
-/* "2/8": what is used of what there may be, if there is a limit. */
-static json_t *pair(json_t *used, json_int_t may, number_text text) {
+/* Formats usage and limit as "2/8", or only the usage if there is no limit. */
+static json_t *format_usage(json_t *used, json_int_t limit, number_text text) {
     char a[RENDER_BYTES_MAX], b[RENDER_BYTES_MAX];
     text(json_integer_value(used), a);
-    return need(may ? json_sprintf("%s/%s", a, text(may, b)) : json_string(a));
+    return need(limit ? json_sprintf("%s/%s", a, text(limit, b)) : json_string(a));
 }
 
-static json_t *share(json_t *used, const struct field_of *of, number_text text) {
+static json_t *format_quota(json_t *used, const struct field_of *of, number_text text) {
     const char *key = strchr(of->field->key, '.') + 1;
-    json_t *may = json_object_get(json_object_get(of->row, "wanted"), key);
-    return pair(used, json_integer_value(may), text);
+    json_t *limit = json_object_get(json_object_get(of->row, "wanted"), key);
+    return format_usage(used, json_integer_value(limit), text);
 }
 
 static const char *count_text(json_int_t n, char buf[static RENDER_BYTES_MAX]) {
@@ -290,32 +290,34 @@ static const char *bytes_text(json_int_t n, char buf[static RENDER_BYTES_MAX]) {
 }
 
 static json_t *counts(json_t *used, const struct field_of *of) {
-    return share(used, of, count_text);
+    return format_quota(used, of, count_text);
 }
 
 static json_t *cpus(json_t *used, const struct field_of *of) {
-    return share(used, of, cpu_text);
+    return format_quota(used, of, cpu_text);
 }
 
 static json_t *disk(json_t *used, const struct field_of *of) {
-    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
-    return json_integer_value(may) ? share(used, of, bytes_text) : need(json_string("no limit"));
+    json_t *limit = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
+    return json_integer_value(limit) ? format_quota(used, of, bytes_text)
+                                     : need(json_string("no limit"));
 }
 
-/* They may take as much again as the quota of disk, on each node. */
+/* Images have a separate allowance on each node, equal to the disk quota. */
 static json_t *images(json_t *used, const struct field_of *of) {
-    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
-    return pair(used, json_integer_value(may), bytes_text);
+    json_t *limit = json_object_get(json_object_get(of->row, "wanted"), "disk_bytes");
+    return format_usage(used, json_integer_value(limit), bytes_text);
 }
 
 static json_t *memory(json_t *used, const struct field_of *of) {
-    return share(used, of, bytes_text);
+    return format_quota(used, of, bytes_text);
 }
 
 static json_t *requests(json_t *used, const struct field_of *of) {
-    json_t *may = json_object_get(json_object_get(of->row, "wanted"), "requests");
-    json_int_t n = json_integer_value(may);
-    return n && n < WITHOUT_LIMIT ? share(used, of, count_text) : need(json_string("no limit"));
+    json_t *limit = json_object_get(json_object_get(of->row, "wanted"), "requests");
+    json_int_t n = json_integer_value(limit);
+    return n && n < WITHOUT_LIMIT ? format_quota(used, of, count_text)
+                                  : need(json_string("no limit"));
 }
 
 static json_t *text_or_any(json_t *value, const struct field_of *of) {
@@ -357,7 +359,7 @@ static int tenant_ls(struct cli *cli, int argc, char **argv) {
 static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__TenantInfo *m;
     (void) ctx;
-    int r = find(c, name, a, &m);
+    int r = find_tenant(c, name, a, &m);
     return r ? r : render_json(render_json_of(&m->base));
 }
 

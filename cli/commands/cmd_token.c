@@ -35,21 +35,21 @@ static const struct usage rm_usage = {
 
 /* --- create ---------------------------------------------------------------------------------- */
 
-/* The machines of `dev --nodes` are reached by this one's loopback alone. */
-static const char *where_to(const struct cli *cli, const Orlop__Cluster *cluster,
-                            char buf[static ADDRESS_MAX]) {
+/* The nodes of `dev --nodes` are reachable only through this host's loopback. */
+static const char *join_host(const struct cli *cli, const Orlop__Cluster *cluster,
+                             char buf[static ADDRESS_MAX]) {
     char context[CONTEXT_NAME_MAX];
     if (!context_current(cli, context) && local_node_is_dev_cluster(&cli->paths))
         return "127.0.0.1";
     return cluster->n_members ? address_short(cluster->members[0]->address, buf) : "HOST";
 }
 
-/* On stderr: the token alone is what scripts take. */
-static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
-                    const struct token_options *wish, const char *token) {
+/* Goes to stderr, so that scripts get only the token on stdout. */
+static void print_usage_hint(const struct cli *cli, const Orlop__Cluster *cluster,
+                             const struct token_options *options, const char *token) {
     char buf[ADDRESS_MAX], left[DURATION_TEXT_MAX];
-    const char *role = wish->role;
-    const char *host = where_to(cli, cluster, buf), *tenant = cli->tenant;
+    const char *role = options->role;
+    const char *host = join_host(cli, cluster, buf), *tenant = cli->tenant;
     if (!tenant) tenant = getenv("ORLOP_TENANT");
     if (str_eq(role, "admin") || str_eq(role, "viewer"))
         fprintf(stderr,
@@ -58,10 +58,10 @@ static void say_how(const struct cli *cli, const Orlop__Cluster *cluster,
     else
         fprintf(stderr, "Use it on the new machine with:\n\n    orlop join %s " TOKEN_BY_STDIN "\n",
                 host, token);
-    fprintf(stderr, "It is valid for %s.\n", duration_text(wish->ttl_ms, left));
+    fprintf(stderr, "It is valid for %s.\n", duration_text(options->ttl_ms, left));
 }
 
-static int create(struct cli *cli, const struct token_options *wish) {
+static int create(struct cli *cli, const struct token_options *options) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char text[TOKEN_TEXT_MAX];
@@ -71,20 +71,20 @@ static int create(struct cli *cli, const struct token_options *wish) {
     if (!r)
         r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &a,
                         &cluster);
-    if (!r) r = client_create_token(c, cluster, wish, text);
+    if (!r) r = client_create_token(c, cluster, options, text);
     if (!r) {
         puts(text);
         fflush(stdout);
-        say_how(cli, cluster, wish, text);
+        print_usage_hint(cli, cluster, options, text);
     }
     return r;
 }
 
-static int create_for_api(struct cli *cli, struct token_options *wish) {
+static int create_for_api(struct cli *cli, struct token_options *options) {
     char left[DURATION_TEXT_MAX];
     struct dashboard d;
-    wish->kind = ORLOP__TOKEN_KIND__TOKEN_API;
-    int r = dashboard_open(cli, wish, &d);
+    options->kind = ORLOP__TOKEN_KIND__TOKEN_API;
+    int r = dashboard_open(cli, options, &d);
     if (r) return r;
     puts(d.token);
     fflush(stdout);
@@ -92,36 +92,36 @@ static int create_for_api(struct cli *cli, struct token_options *wish) {
             "Use it%s with:\n\n    curl -H \"Authorization: Bearer $TOKEN\" %s/api/v1/app-list\nIt "
             "is valid for %s.\n",
             d.elsewhere ? " on the scheduler's machine" : "", d.url,
-            duration_text(wish->ttl_ms, left));
+            duration_text(options->ttl_ms, left));
     return EXIT_OK;
 }
 
 static int token_create(struct cli *cli, int argc, char **argv) {
-    struct token_options wish = {.uses = 1};
+    struct token_options options = {.uses = 1};
     const char *ttl = "24h";
     int64_t ns;
     bool api = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "role", "ROLE", OPT_TEXT, &wish.role,
+        {0, "role", "ROLE", OPT_TEXT, &options.role,
          "node (default), scheduler, admin or viewer; with --tenant: admin (default) or viewer"},
         {0, "ttl", "TIME", OPT_TEXT, &ttl, "lifetime (default 24h)"},
-        {0, "uses", "N", OPT_NUMBER, &wish.uses,
+        {0, "uses", "N", OPT_NUMBER, &options.uses,
          "maximum number of uses (default 1; 0 is unlimited)"},
         {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (cli->tenant && !*cli->tenant) return args_error(&create_usage, "--tenant needs a name");
-    if (api && wish.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
-    if (api && !wish.role) wish.role = "viewer";
-    if (!wish.role)
-        wish.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
+    if (api && options.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
+    if (api && !options.role) options.role = "viewer";
+    if (!options.role)
+        options.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
     if (duration_parse(ttl, &ns) < 0)
         return args_error(&create_usage, "--ttl: invalid duration '%s' (examples: 30m, 24h, 7d)",
                           ttl);
-    wish.ttl_ms = ns / 1000000;
-    return api ? create_for_api(cli, &wish) : create(cli, &wish);
+    options.ttl_ms = ns / 1000000;
+    return api ? create_for_api(cli, &options) : create(cli, &options);
 }
 
 /* --- ls, rm ---------------------------------------------------------------------------------- */
@@ -139,7 +139,7 @@ static json_t *role(json_t *value, const struct field_of *of) {
 static json_t *used(json_t *value, const struct field_of *of) {
     long long n = json_integer_value(value), uses = number(of, "uses");
     const char *kind = json_string_value(json_object_get(of->row, "kind"));
-    if (str_starts(kind, "token_") && !str_eq(kind, "token_join")) /* nobody counts */
+    if (str_starts(kind, "token_") && !str_eq(kind, "token_join")) /* uses are not counted */
         return need(json_sprintf("as %s", str_eq(kind, "token_api") ? "API token"
                                                                     : kind + strlen("token_")));
     return need(uses ? json_sprintf("%lld of %lld", n, uses) : json_sprintf("%lld", n));

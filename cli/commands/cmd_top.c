@@ -30,8 +30,8 @@ static json_t *processes(const Orlop__TaskInfo *task, const Orlop__TaskUsage *u)
     return list;
 }
 
-/* Beside a list for programs it is said on stderr. */
-static void say_rest(FILE *to, const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
+/* TO is stderr if stdout is machine-readable. */
+static void print_unlisted(FILE *to, const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
     if (u->own_kernel)
         fprintf(to,
                 "%s is a micro-VM, so its node cannot list its processes; try 'orlop exec %s ps'\n",
@@ -51,12 +51,13 @@ static int print(void *ctx, const struct usage_poll_sample *seen) {
         json_t *list = processes(task, u);
         if (tables) {
             puts(task->name);
-            if (!u->own_kernel) (void) rows_print(rows, json_incref(list)); /* it has no template */
-            say_rest(stdout, task, u);
+            /* Only templates can fail. */
+            if (!u->own_kernel) (void) rows_print(rows, json_incref(list));
+            print_unlisted(stdout, task, u);
             putchar('\n');
         } else {
             ensure(json_array_extend(all, list) == 0);
-            say_rest(stderr, task, u);
+            print_unlisted(stderr, task, u);
         }
         json_decref(list);
     }

@@ -24,7 +24,7 @@ static const struct usage usage = {
 struct volumes {
     char *app;
     struct rows rows;
-    struct strv only; /* when services are given: a name, and whose volume it is, by turns */
+    struct strv only; /* with service operands: pairs of volume name and service */
 };
 
 static bool is_mounted(const Orlop__Service *s, const char *key) {
@@ -34,7 +34,7 @@ static bool is_mounted(const Orlop__Service *s, const char *key) {
     return false;
 }
 
-/* "data-{{.Task.Slot}}" is many. */
+/* A template such as "data-{{.Task.Slot}}" matches several volumes. */
 static bool is_wanted(const struct volumes *q, const char *volume) {
     for (size_t i = 0; i < q->only.n; i += 2)
         if (template_gives_volume(q->only.v[i], q->only.v[i + 1], volume)) return true;
@@ -108,7 +108,7 @@ static int print(const struct volumes *q, bool some, const Orlop__VolumeListAnsw
     return rows_print(&q->rows, rows);
 }
 
-static int ask(struct cli *cli, struct volumes *q, const struct args *services) {
+static int list_volumes(struct cli *cli, struct volumes *q, const struct args *services) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
@@ -138,7 +138,7 @@ int cmd_volumes(struct cli *cli, int argc, char **argv) {
     if (quiet) q.rows.only = "Name";
     r = rows_check(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.app);
-    if (!r) r = ask(cli, &q, &args);
+    if (!r) r = list_volumes(cli, &q, &args);
     strv_fini(&q.only);
     mem_free(q.app);
     return r;

@@ -16,7 +16,7 @@ static const struct usage usage = {
     .max = -1,
 };
 
-/* A start that follows by a restart policy is an end, too. */
+/* An exit counts even if the restart policy starts the container again. */
 static int wait_for(struct client *c, const char *id, const char *name, int *ret_code) {
     uint64_t seen = 0;
     uint32_t attempt = 0;
@@ -53,8 +53,8 @@ static int list(struct client *c, const Orlop__TaskListRequest *q, struct arena 
     return r;
 }
 
-/* Of the tasks of one container the newest, where it is listed. */
-static bool is_meant(const Orlop__TaskListAnswer *all, const Orlop__TaskInfo *t) {
+/* Selects the newest task of each container, if the list has it. */
+static bool is_newest_listed(const Orlop__TaskListAnswer *all, const Orlop__TaskInfo *t) {
     for (size_t i = 0; i < all->n_tasks; i++)
         if (all->tasks[i]->newest && str_eq(all->tasks[i]->name, t->name))
             return all->tasks[i] == t;
@@ -70,12 +70,12 @@ static int wait_all(struct client *c, char *app, const struct args *args, struct
     const Orlop__TaskListAnswer *tasks;
     int r = list(c, &q, a, &tasks);
     if (!r && !tasks->n_tasks) {
-        q.all = true; /* what is short has ended before anybody can wait for it */
+        q.all = true; /* a short-lived container may have exited already */
         r = list(c, &q, a, &tasks);
     }
     if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "no containers to wait for");
     for (size_t i = 0; !r && i < tasks->n_tasks; i++)
-        if (is_meant(tasks, tasks->tasks[i]))
+        if (is_newest_listed(tasks, tasks->tasks[i]))
             r = wait_for(c, tasks->tasks[i]->task, tasks->tasks[i]->name, ret_code);
     return r;
 }

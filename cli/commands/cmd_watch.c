@@ -36,14 +36,14 @@ struct watch {
     struct compose_project *project;
     const struct args *args; /* the services that are named */
     bool prune, quiet;
-    bool unbuilt; /* `up` has failed before it wrote the app: what changes may mend it */
+    bool unbuilt; /* `up` failed before deploying; retry on the next change */
     struct trigger *triggers;
-    struct strv *owed; /* of each: files that reached nobody; they go with the next change */
+    struct strv *owed; /* per trigger: unsynced files, retried with the next change */
     size_t n;
     struct watch_tree tree;
 };
 
-/* --- what there is to watch ------------------------------------------------------------------- */
+/* --- watched paths ---------------------------------------------------------------------------- */
 
 static bool enters(void *ctx, const char *folder) {
     const struct watch *w = ctx;
@@ -100,25 +100,25 @@ static int add_services(struct watch *w, const struct args *only) {
     return r;
 }
 
-/* --- what is done ----------------------------------------------------------------------------- */
+/* --- actions ---------------------------------------------------------------------------------- */
 
-/* Another verb, with the same app and files. */
-static int verb(struct watch *w, int (*run)(struct cli *, int, char **), char **words) {
+/* Runs another command with the same app and Compose files. */
+static int run_cli_command(struct watch *w, int (*run)(struct cli *, int, char **), char **words) {
     int n = 0;
     while (words[n]) n++;
     return run(w->cli, n, words);
 }
 
-#define WORD(text) ((char *) (uintptr_t) (text)) /* verbs do not write them */
+#define WORD(text) ((char *) (uintptr_t) (text)) /* commands do not modify argv */
 
-/* All that is watched, with what it depends on. */
+/* Deploys the watched services and their dependencies. */
 static int bring_up(struct watch *w) {
     char **up = need(mem_array((size_t) w->args->n + 4, sizeof *up));
     up[0] = WORD("up");
     up[1] = WORD("--build");
     up[2] = WORD("--wait");
     for (int i = 0; i < w->args->n; i++) up[i + 3] = w->args->operands[i];
-    int r = verb(w, cmd_up, up);
+    int r = run_cli_command(w, cmd_up, up);
     mem_free(up);
     w->unbuilt = r && r != EXIT_DEPLOYMENT;
     return r;
@@ -132,7 +132,7 @@ static int rebuild(struct watch *w, const char *service) {
                   WORD(service),
                   w->quiet ? WORD("--quiet-pull") : NULL,
                   NULL};
-    int r = verb(w, cmd_up, up);
+    int r = run_cli_command(w, cmd_up, up);
     return r || !w->prune ? r : image_prune_replaced(w->cli);
 }
 
@@ -160,7 +160,7 @@ static int run_command(struct watch *w, const struct trigger *t, const struct st
     int r = 0;
     for (size_t i = 0; i < containers->n && !r; i++) {
         words[place] = containers->v[i];
-        r = verb(w, cmd_exec, words);
+        r = run_cli_command(w, cmd_exec, words);
     }
     mem_free(words);
     return r;
@@ -170,10 +170,10 @@ static int run_command(struct watch *w, const struct trigger *t, const struct st
 
 struct found {
     struct strv all, running; /* ids */
-    bool failed;              /* one does not run because of an error */
+    bool failed;              /* a container is down because of an error */
 };
 
-/* Between two starts of a container that fails its files are nobody's to write: it is stopped for that. */
+/* A container that is waiting to restart cannot receive files, so it is stopped first. */
 static int add_container(struct watch *w, const Orlop__TaskInfo *t, struct found *ret) {
     Orlop__TaskState state = t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
     bool between = state > ORLOP__TASK_STATE__ASSIGNED && state < ORLOP__TASK_STATE__RUNNING &&
@@ -200,7 +200,7 @@ static int find_containers(struct watch *w, const char *service, struct found *r
     return r;
 }
 
-static void say_owed(const struct watch *w, const struct trigger *t, const struct strv *files) {
+static void defer_files(const struct watch *w, const struct trigger *t, const struct strv *files) {
     char more[32] = "";
     if (files->n > 1) snprintf(more, sizeof more, " and %zu more", files->n - 1);
     (void) cli_fail(EXIT_FAILED,
@@ -211,19 +211,19 @@ static void say_owed(const struct watch *w, const struct trigger *t, const struc
         if (!strv_has(owed, files->v[i])) ensure(strv_add(owed, files->v[i]) == 0);
 }
 
-static void forget(struct found *f) {
+static void reset_found(struct found *f) {
     strv_fini(&f->all);
     strv_fini(&f->running);
     f->failed = false;
 }
 
-/* One that ends at this moment has its files when the next look finds it stopped. */
+/* Retries if a container exits during the copy. */
 static int copy_to_all(struct watch *w, const struct trigger *t, const struct strv *changed,
                        struct found *found, size_t *ret_reached) {
     int r = 0;
     for (int tries = 0; tries < TRIES_MAX; tries++) {
         bool failed = found->failed;
-        forget(found);
+        reset_found(found);
         if (tries) (void) poll(NULL, 0, TRY_MS);
         r = find_containers(w, t->service, found);
         found->failed |= failed;
@@ -235,27 +235,26 @@ static int copy_to_all(struct watch *w, const struct trigger *t, const struct st
                     t->service);
 }
 
-/* Into containers that have stopped, too: they start with it. What has failed is started, since this may be
- * what mends it. */
-static int copy(struct watch *w, const struct trigger *t, const struct strv *changed) {
+/* Also syncs to stopped containers. Failed ones are restarted, because the change may fix them. */
+static int sync_trigger(struct watch *w, const struct trigger *t, const struct strv *changed) {
     struct found found = {0};
     size_t reached = 0;
     int r = copy_to_all(w, t, changed, &found, &reached);
     if (reached)
         strv_fini(&w->owed[t - w->triggers]);
     else if (r != EXIT_INTERRUPTED)
-        say_owed(w, t, changed);
+        defer_files(w, t, changed);
     if (reached && t->what->action == COMPOSE_WATCH_SYNC_EXEC)
         r = run_command(w, t, &found.running);
     if (reached && (found.failed || t->what->action == COMPOSE_WATCH_SYNC_RESTART))
         r = restart(w, t->service);
-    forget(&found);
+    reset_found(&found);
     return r;
 }
 
-/* What goes wrong is said, and the next change tries again. */
-static void act(struct watch *w, const struct trigger *t, const struct strv *changed) {
-    if (client_ever_interrupted()) return; /* whatever it was caught by, ^C was for us, too */
+/* Errors are printed, and the next change retries. */
+static void run_trigger(struct watch *w, const struct trigger *t, const struct strv *changed) {
+    if (client_ever_interrupted()) return; /* a nested command may have caught Ctrl-C */
     static const char *const words[] = {[COMPOSE_WATCH_REBUILD] = "Rebuilding",
                                         [COMPOSE_WATCH_SYNC] = "Syncing",
                                         [COMPOSE_WATCH_RESTART] = "Restarting",
@@ -269,38 +268,39 @@ static void act(struct watch *w, const struct trigger *t, const struct strv *cha
     else if (t->what->action == COMPOSE_WATCH_RESTART)
         (void) restart(w, t->service);
     else
-        (void) copy(w, t, changed);
+        (void) sync_trigger(w, t, changed);
 }
 
 /* Returns whether trigger I has acted. */
-static bool act_on(struct watch *w, size_t i, const struct strv *changed) {
+static bool run_if_matched(struct watch *w, size_t i, const struct strv *changed) {
     auto_strv struct strv own = {0};
     for (size_t k = 0; k < changed->n; k++)
         if (trigger_wants(&w->triggers[i], changed->v[k]))
             ensure(strv_add(&own, changed->v[k]) == 0);
     for (size_t k = 0; k < w->owed[i].n && own.n; k++)
         if (!strv_has(&own, w->owed[i].v[k])) ensure(strv_add(&own, w->owed[i].v[k]) == 0);
-    if (own.n) act(w, &w->triggers[i], &own);
+    if (own.n) run_trigger(w, &w->triggers[i], &own);
     return own.n;
 }
 
 /* The other rules also apply after a rebuild, because the new image need not contain their files. */
-static void act_all(struct watch *w, const struct strv *changed) {
+static void run_triggers(struct watch *w, const struct strv *changed) {
     auto_strv struct strv rebuilt = {0};
     for (size_t i = 0; i < w->n; i++) {
         const struct trigger *t = &w->triggers[i];
         if (t->what->action == COMPOSE_WATCH_REBUILD && !strv_has(&rebuilt, t->service) &&
-            act_on(w, i, changed))
+            run_if_matched(w, i, changed))
             ensure(strv_add(&rebuilt, t->service) == 0);
     }
     for (size_t i = 0; i < w->n; i++)
-        if (w->triggers[i].what->action != COMPOSE_WATCH_REBUILD) (void) act_on(w, i, changed);
+        if (w->triggers[i].what->action != COMPOSE_WATCH_REBUILD)
+            (void) run_if_matched(w, i, changed);
 }
 
-/* --- the beginning ---------------------------------------------------------------------------- */
+/* --- startup ---------------------------------------------------------------------------------- */
 
-/* When the image of a service was made, in seconds; 0: it does not say. */
-static int64_t made_at(struct watch *w, const char *service) {
+/* The creation time of the service's image in Unix seconds, or 0 if unknown. */
+static int64_t image_created_at(struct watch *w, const char *service) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char *name = WORD(service);
@@ -321,19 +321,19 @@ static int64_t made_at(struct watch *w, const char *service) {
     return at;
 }
 
-/* Files that are newer than the image; those of a moment ago are copied once more rather than not at all. */
-static void begin_with(struct watch *w, const struct strv *files) {
+/* Syncs the files that are newer than the image, including those from the same second. */
+static void sync_newer_files(struct watch *w, const struct strv *files) {
     for (size_t i = 0; i < w->n; i++) {
         const struct trigger *t = &w->triggers[i];
         struct strv own = {0};
         struct stat st;
         if (!*t->what->target) continue;
-        int64_t made = t->what->initial_sync ? 0 : made_at(w, t->service);
+        int64_t made = t->what->initial_sync ? 0 : image_created_at(w, t->service);
         for (size_t k = 0; k < files->n; k++)
             if (trigger_wants(t, files->v[k]) && lstat(files->v[k], &st) == 0 &&
                 (st.st_mtim.tv_sec >= made || st.st_ctim.tv_sec >= made))
                 ensure(strv_add(&own, files->v[k]) == 0);
-        if (own.n) act(w, t, &own);
+        if (own.n) run_trigger(w, t, &own);
         strv_fini(&own);
     }
 }
@@ -346,26 +346,26 @@ static int list_all(struct watch *w, struct strv *files, struct err *err) {
     return r;
 }
 
-static int begin(struct watch *w, struct err *err) {
+static int initial_sync(struct watch *w, struct err *err) {
     auto_strv struct strv files = {0};
     int r = list_all(w, &files, err);
-    if (r == 0 && !w->unbuilt) begin_with(w, &files);
+    if (r == 0 && !w->unbuilt) sync_newer_files(w, &files);
     return r;
 }
 
-/* There is nothing yet that files could be copied into. */
+/* Retries `up` while there are no containers to sync to. */
 static int build_again(struct watch *w, struct err *err) {
-    (void) bring_up(w); /* what is still wrong is said, and the next change tries again */
-    return w->unbuilt ? 0 : begin(w, err);
+    (void) bring_up(w); /* it prints its errors, and the next change retries */
+    return w->unbuilt ? 0 : initial_sync(w, err);
 }
 
-static int follow(struct watch *w) {
+static int watch_loop(struct watch *w) {
     struct err err = {0};
     int r = watch_tree_open(&w->tree, &err);
     w->tree.enters = enters;
     w->tree.wants = wants;
     w->tree.ctx = w;
-    if (r == 0) r = begin(w, &err);
+    if (r == 0) r = initial_sync(w, &err);
     if (r == 0) printf("Watch enabled\n");
     while (r == 0 && !client_ever_interrupted()) {
         struct strv changed = {0};
@@ -375,7 +375,7 @@ static int follow(struct watch *w) {
         if (r == 0 && changed.n && w->unbuilt)
             r = build_again(w, &err);
         else if (r == 0)
-            act_all(w, &changed);
+            run_triggers(w, &changed);
         strv_fini(&changed);
     }
     watch_tree_close(&w->tree);
@@ -390,7 +390,7 @@ static int run(struct watch *w, enum up_watch from) {
     if (!r) r = add_services(w, w->args);
     w->unbuilt = from == UP_WATCH_UNBUILT;
     if (!r && from == UP_WATCH_FIRST && (r = bring_up(w)) && up_watch_stays(r)) r = 0;
-    if (!r) r = follow(w);
+    if (!r) r = watch_loop(w);
     for (size_t i = 0; i < w->n; i++) {
         trigger_fini(&w->triggers[i]);
         strv_fini(&w->owed[i]);

@@ -11,14 +11,14 @@ struct walk {
     struct cli *cli;
     struct cli_reader reader;
     char **words;
-    int n; /* of those that are whole; words[n] is being typed */
+    int n; /* number of complete words; words[n] is being typed */
     int at;
     struct completions *found;
 };
 
-static void add(struct walk *w, const char *word, const char *about) {
+static void add_candidate(struct walk *w, const char *word, const char *about) {
     if (!str_starts(word, w->words[w->n])) return;
-    /* The first line, as far as it is a name for it. */
+    /* The description is the first line of ABOUT. */
     int len = about ? (int) strcspn(about, "\n") : 0;
     ensure(strv_take(&w->found->list, need(mem_printf(len ? "%s\t%.*s" : "%s", word, len,
                                                       about ? about : ""))) == 0);
@@ -38,8 +38,8 @@ static const struct opt *option(const struct opt *opts, int n, const char *word)
     return NULL;
 }
 
-/* Which app is meant decides which names there are. */
-static void note(struct cli *cli, const struct opt *o, const char *value) {
+/* Applies the options that select the app or cluster, because the candidates depend on them. */
+static void apply_selector(struct cli *cli, const struct opt *o, const char *value) {
     if (o->to == &cli->project.files)
         ensure(strv_add(&cli->project.files, value) == 0);
     else if (o->to == &cli->project.name || o->to == &cli->project.directory ||
@@ -47,10 +47,10 @@ static void note(struct cli *cli, const struct opt *o, const char *value) {
         *(const char **) o->to = value;
 }
 
-/* Go behind options. Returns how many operands there were; *ret_open: an option that waits for the word that is being
- * typed. */
-static int skip(struct walk *w, const struct usage *u, const struct opt *opts, int n,
-                const struct opt **ret_open) {
+/* Consumes options and operands, and returns the number of operands. *RET_OPEN is the option whose
+ * value is being typed, if any. */
+static int consume_words(struct walk *w, const struct usage *u, const struct opt *opts, int n,
+                         const struct opt **ret_open) {
     int operands = 0;
     *ret_open = NULL;
     while (w->at < w->n) {
@@ -64,11 +64,11 @@ static int skip(struct walk *w, const struct usage *u, const struct opt *opts, i
         const char *eq = strchr(word, '=');
         if (!o || !args_takes_value(o)) continue;
         if (eq)
-            note(w->cli, o, eq + 1);
+            apply_selector(w->cli, o, eq + 1);
         else if (w->at == w->n)
             *ret_open = o;
         else
-            note(w->cli, o, w->words[w->at++]);
+            apply_selector(w->cli, o, w->words[w->at++]);
     }
     return operands;
 }
@@ -77,12 +77,12 @@ static void add_options(struct walk *w, const struct opt *opts, int n) {
     for (int i = 0; i < n; i++) {
         if (!args_is_shown(&opts[i]) || !opts[i].name) continue;
         auto_free char *word = need(mem_printf("--%s", opts[i].name));
-        add(w, word, opts[i].help);
+        add_candidate(w, word, opts[i].help);
     }
 }
 
-/* A node may have made it up, and bash puts it into the line as it is. */
-static bool means_nothing_to_a_shell(const char *name) {
+/* Names may come from an untrusted node, and bash inserts them without quoting. */
+static bool is_shell_safe(const char *name) {
     for (const char *c = name; *c; c++)
         if (!isalnum((unsigned char) *c) && !strchr("_.-:/@+", *c)) return false;
     return true;
@@ -92,12 +92,12 @@ static void add_names(struct walk *w, const char *what) {
     struct completions names = {0};
     complete_names(w->cli, what, &names);
     for (size_t i = 0; i < names.list.n; i++)
-        if (means_nothing_to_a_shell(names.list.v[i])) add(w, names.list.v[i], NULL);
+        if (is_shell_safe(names.list.v[i])) add_candidate(w, names.list.v[i], NULL);
     w->found->files |= names.files;
     strv_fini(&names.list);
 }
 
-/* A name is one of these, whatever option it belongs to. */
+/* Identifies these options by their destination, because their placeholders are generic. */
 static void add_values(struct walk *w, const struct opt *o) {
     const struct cli *cli = w->cli;
     add_names(w, o->to == &cli->project.name       ? "APP"
@@ -108,7 +108,8 @@ static void add_values(struct walk *w, const struct opt *o) {
 
 /* --- verbs ------------------------------------------------------------------------------------ */
 
-/* The operand of LINE that has this place: "exec [OPTIONS] SERVICE|CONTAINER COMMAND [ARG...]". */
+/* Returns operand number PLACE of a usage line, such as "exec [OPTIONS] SERVICE COMMAND
+ * [ARG...]". */
 static char *operand(const char *line, int place) {
     char *last = NULL;
     bool options = false;
@@ -119,7 +120,7 @@ static char *operand(const char *line, int place) {
         while (len && *word == '[') word++, len--;
         while (len && strchr("].", word[len - 1])) len--;
         bool literal = len && *word >= 'a' && *word <= 'z' && !memchr(word, '|', len);
-        if (!len || literal || *word == '-') { /* the verb itself; an option that must be there */
+        if (!len || literal || *word == '-') { /* the command name or a required option */
             options = *word == '-';
             continue;
         }
@@ -130,13 +131,13 @@ static char *operand(const char *line, int place) {
         last = need(mem_strndup(word, len));
         if (place-- == 0) break;
     }
-    return last; /* the last one goes on for ever */
+    return last; /* the last operand repeats */
 }
 
 static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct walk *w = ctx;
     const struct opt *open;
-    int operands = skip(w, u, opts, n, &open);
+    int operands = consume_words(w, u, opts, n, &open);
     bool passed = u->stop_at_operand && operands && w->at <= w->n;
     if (open) {
         add_values(w, open);
@@ -155,10 +156,10 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
     const char *name = w->at < w->n ? w->words[w->at++] : NULL;
     const struct cli_command *v = verbs;
     for (; v->name; v++) {
-        if (!name) add(w, v->name, v->summary);
+        if (!name) add_candidate(w, v->name, v->summary);
         if (!name || !str_eq(v->name, name)) continue;
         char *argv[] = {w->words[w->at - 1], NULL};
-        (void) v->run(w->cli, 1, argv); /* only says what it takes */
+        (void) v->run(w->cli, 1, argv); /* with a reader set, it only describes its options */
         return;
     }
     /* The closing row may have a default command, which gets all the words. */
@@ -167,11 +168,11 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
     (void) v->run(w->cli, 1, (char *[]){w->words[w->at - 1], NULL});
 }
 
-/* What stands before the verb. */
+/* Completes the global options and the command name. */
 static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct walk *w = ctx;
     const struct opt *open;
-    int operands = skip(w, u, opts, n, &open);
+    int operands = consume_words(w, u, opts, n, &open);
     if (open) {
         add_values(w, open);
     } else if (!operands && w->words[w->n][0] == '-') {

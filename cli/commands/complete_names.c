@@ -12,11 +12,11 @@
 #include "snapshot_api.pb-c.h"
 #include "subcommand.h"
 
-enum { PATIENCE_MS = 500 }; /* somebody waits at the keyboard */
+enum { PATIENCE_MS = 500 }; /* completion is interactive */
 
 /* --- from the Compose file -------------------------------------------------------------------- */
 
-static void of_file(struct cli *cli, bool profiles, struct strv *ret) {
+static void add_from_file(struct cli *cli, bool profiles, struct strv *ret) {
     const struct compose_options any = {
         .no_consistency = true, .no_env_resolution = true, .permissive = true};
     struct compose_project *p = NULL;
@@ -28,14 +28,14 @@ static void of_file(struct cli *cli, bool profiles, struct strv *ret) {
 }
 
 static void add_profiles(struct cli *cli, struct strv *ret) {
-    of_file(cli, true, ret);
+    add_from_file(cli, true, ret);
 }
 
 /* --- from the scheduler ----------------------------------------------------------------------- */
 
-static void ask(struct cli *cli, uint32_t method, const ProtobufCMessage *request,
-                const ProtobufCMessageDescriptor *desc,
-                void (*take)(const void *answer, struct strv *ret), struct strv *ret) {
+static void request_names(struct cli *cli, uint32_t method, const ProtobufCMessage *request,
+                          const ProtobufCMessageDescriptor *desc,
+                          void (*take)(const void *answer, struct strv *ret), struct strv *ret) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
@@ -65,61 +65,63 @@ static void take_images(const void *answer, struct strv *ret) {
             ensure(strv_add(ret, a->images[i]->names[k]) == 0);
 }
 
-static void of_tasks(struct cli *cli, void (*take)(const void *, struct strv *), struct strv *ret) {
+static void add_from_tasks(struct cli *cli, void (*take)(const void *, struct strv *),
+                           struct strv *ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     char *app = NULL;
     if (project_app(cli, true, &app) == 0 && app) q.app = app;
     q.all = true;
-    ask(cli, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, take, ret);
+    request_names(cli, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
+                  take, ret);
     mem_free(app);
 }
 
 static void add_containers(struct cli *cli, struct strv *ret) {
-    of_tasks(cli, take_containers, ret);
+    add_from_tasks(cli, take_containers, ret);
 }
 
-/* Of an app that is named, also where its file is not. */
+/* With -p and no -f, asks the scheduler, because the Compose file may not be here. */
 static void add_services(struct cli *cli, struct strv *ret) {
     if (cli->project.name && !cli->project.files.n)
-        of_tasks(cli, take_services, ret);
+        add_from_tasks(cli, take_services, ret);
     else
-        of_file(cli, false, ret);
+        add_from_file(cli, false, ret);
 }
 
 static void add_apps(struct cli *cli, struct strv *ret) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
-    ask(cli, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, list_names,
-        ret);
+    request_names(cli, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor,
+                  list_names, ret);
 }
 
 static void add_networks(struct cli *cli, struct strv *ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    ask(cli, ORLOP__METHOD__NETWORK_LIST, &q.base, &orlop__network_list_answer__descriptor,
-        list_names, ret);
+    request_names(cli, ORLOP__METHOD__NETWORK_LIST, &q.base,
+                  &orlop__network_list_answer__descriptor, list_names, ret);
 }
 
 static void add_nodes(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    ask(cli, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, list_names,
-        ret);
+    request_names(cli, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
+                  list_names, ret);
 }
 
 static void add_snapshots(struct cli *cli, struct strv *ret) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    ask(cli, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base, &orlop__snap_list_answer__descriptor,
-        list_names, ret);
+    request_names(cli, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                  &orlop__snap_list_answer__descriptor, list_names, ret);
 }
 
 static void add_volumes(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    ask(cli, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-        list_names, ret);
+    request_names(cli, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
+                  list_names, ret);
 }
 
 static void add_images(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    ask(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor, take_images,
-        ret);
+    request_names(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
+                  take_images, ret);
 }
 
 /* ---------------------------------------------------------------------------------------------- */

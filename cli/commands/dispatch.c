@@ -13,7 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/nearest.h"
 
-/* Docker's verbs that people try, and what does it here. */
+/* Docker commands that Orlop lacks, and their replacements. */
 static const struct {
     const char *verb, *instead;
 } elsewhere[] = {
@@ -52,7 +52,7 @@ static bool is_docker_compose(const char *called) {
     return str_eq(slash ? slash + 1 : called, "docker-compose");
 }
 
-/* What is printed is the work of most verbs. Who reads no more, as `head`, knows why. */
+/* A failed write to stdout fails the command. EPIPE, as with `| head`, needs no message. */
 static int end_output(int r) {
     bool wrong = ferror(stdout);
     errno = 0;
@@ -66,8 +66,8 @@ static int end_output(int r) {
 int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
     struct cli cli = {.argv = argv, .simulator = simulator};
     auto_args struct args args = {0};
-    (void) signal(SIGPIPE, SIG_IGN); /* a closed pipe is an error of the write */
-    /* Who started us may ignore it: then no end of a child would be known. */
+    (void) signal(SIGPIPE, SIG_IGN); /* writes fail with EPIPE instead */
+    /* An inherited SIG_IGN would discard the exit statuses of children. */
     (void) signal(SIGCHLD, SIG_DFL);
     int r = 0;
     if (is_docker_compose(argv[0]))

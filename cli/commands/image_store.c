@@ -56,8 +56,8 @@ static int write_piece(void *ctx, const uint8_t *body, size_t len) {
     return fd_write_all(*(const int *) ctx, body, len);
 }
 
-/* Whoever moves images to machines of another kind wants to know. */
-static void say_platforms(struct client *c, const Orlop__ImageSaveRequest *saved) {
+/* Warns about missing platforms, in case the archive is meant for another architecture. */
+static void warn_platforms(struct client *c, const Orlop__ImageSaveRequest *saved) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     for (size_t i = 0; i < saved->n_names; i++) {
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
@@ -75,7 +75,7 @@ static int save_to(struct client *c, const Orlop__ImageSaveRequest *q, const cha
     struct atomic_file f = {.fd = STDOUT_FILENO};
     int r = path ? atomic_file_open(&f, path, 0666, &err) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    client_catch_interrupt(c); /* ^C leaves no part of a file */
+    client_catch_interrupt(c); /* so that Ctrl-C removes the partial file */
     r = client_stream(c, ORLOP__METHOD__IMAGE_SAVE, &q->base, write_piece, &f.fd, &err);
     if (path) r = atomic_file_end(&f, r, &err);
     if (client_interrupted(c)) return EXIT_INTERRUPTED;
@@ -97,7 +97,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
         r = args_error(&save_usage, "the standard output is a terminal: use --output FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = save_to(c, &q, output);
-    if (!r) say_platforms(c, &q);
+    if (!r) warn_platforms(c, &q);
     return r;
 }
 
@@ -199,7 +199,8 @@ static int prune_builds(struct cli *cli, uint64_t *freed) {
     return r ? r : local_node_prune_builds(&cli->paths, freed);
 }
 
-/* What the filters do not mean is to stay. An image that comes meanwhile was used since then. */
+/* Protects the images that the filters do not match. An image that is added after the listing
+ * counts as recently used. */
 static int keep_others(struct client *c, const struct strv *filters, struct arena *a,
                        Orlop__ImagePruneRequest *q) {
     Orlop__Empty nothing = ORLOP__EMPTY__INIT;

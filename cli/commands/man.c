@@ -23,8 +23,8 @@ struct man {
 
 /* --- text ------------------------------------------------------------------------------------- */
 
-/* A minus is one, a backslash too, and nothing at the start of a line is a request. */
-static void put(FILE *f, const char *text) {
+/* Escapes hyphens, backslashes and leading control characters for roff. */
+static void put_escaped(FILE *f, const char *text) {
     for (const char *p = text; *p; p++) {
         if ((p == text || p[-1] == '\n') && (*p == '.' || *p == '\'')) fputs("\\&", f);
         if (*p == '-' || *p == '\\')
@@ -38,7 +38,7 @@ static void section(FILE *f, const char *name) {
     fprintf(f, ".SH %s\n", name);
 }
 
-static FILE *begin(struct man *m) {
+static FILE *open_page(struct man *m) {
     auto_free char *path = need(mem_printf("%s/%s.1", m->dir, m->name));
     FILE *f = fopen(path, "we");
     if (!f) {
@@ -48,16 +48,16 @@ static FILE *begin(struct man *m) {
     char title[sizeof m->name];
     for (size_t i = 0; i < sizeof title; i++) title[i] = (char) toupper((unsigned char) m->name[i]);
     fprintf(f, ".TH %s 1 \"\" \"Orlop " ORLOP_VERSION "\" \"User Commands\"\n", title);
-    fputs(".nh\n.ad l\n", f); /* names of options and variables stay whole */
+    fputs(".nh\n.ad l\n", f); /* do not hyphenate option and variable names */
     section(f, "NAME");
-    put(f, m->name);
+    put_escaped(f, m->name);
     fputs(" \\- ", f);
-    put(f, m->about);
+    put_escaped(f, m->about);
     fputc('\n', f);
     return f;
 }
 
-static void end(struct man *m, FILE *f) {
+static void close_page(struct man *m, FILE *f) {
     section(f, "SEE ALSO");
     fputs(str_eq(m->name, "orlop")
               ? ".BR docker\\-compose (1)\n"
@@ -72,11 +72,11 @@ static void put_option(FILE *f, const struct opt *o) {
     if (o->letter) fprintf(f, "\\-%c", o->letter);
     if (o->letter && o->name) fputs(", ", f);
     if (o->name) fputs("\\-\\-", f);
-    if (o->name) put(f, o->name);
+    if (o->name) put_escaped(f, o->name);
     if (o->value) fputs(" \\fI", f);
-    if (o->value) put(f, o->value);
+    if (o->value) put_escaped(f, o->value);
     fputs(o->value ? "\\fR\n" : "\n", f);
-    put(f, o->help);
+    put_escaped(f, o->help);
     fputc('\n', f);
 }
 
@@ -88,7 +88,7 @@ static void put_options(FILE *f, const struct opt *opts, int n) {
 
 static void put_text(FILE *f, const char *name, const char *text) {
     section(f, name);
-    put(f, text);
+    put_escaped(f, text);
     fputc('\n', f);
 }
 
@@ -96,16 +96,16 @@ static void put_examples(FILE *f, const char *examples) {
     if (!examples) return;
     section(f, "EXAMPLES");
     fputs(".nf\n", f);
-    put(f, examples);
+    put_escaped(f, examples);
     fputs("\n.fi\n", f);
 }
 
 static void put_part(void *f, const struct markdown_part *part) {
     if (part->kind == MARKDOWN_TITLE || part->kind == MARKDOWN_HEAD) return;
     fputs(part->kind == MARKDOWN_HEADING ? ".SS " : *part->lead ? ".TP\n" : ".PP\n", f);
-    put(f, part->lead);
+    put_escaped(f, part->lead);
     if (*part->lead) fputc('\n', f);
-    put(f, part->text);
+    put_escaped(f, part->text);
     fputc('\n', f);
 }
 
@@ -119,19 +119,19 @@ static void put_topic(FILE *f, const char *name, const char *topic) {
 
 static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct man *m = ctx;
-    FILE *f = begin(m);
+    FILE *f = open_page(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     fputs(".B orlop\n", f);
-    put(f, u->line);
+    put_escaped(f, u->line);
     fputc('\n', f);
     put_text(f, "DESCRIPTION", u->summary ? u->summary : m->about);
     put_options(f, opts, n);
     put_examples(f, u->examples);
-    end(m, f);
+    close_page(m, f);
 }
 
-static void each(struct man *m, const struct cli_command *verbs) {
+static void write_pages(struct man *m, const struct cli_command *verbs) {
     struct man one = *m;
     for (const struct cli_command *v = verbs; v->name; v++) {
         char name[32];
@@ -141,7 +141,7 @@ static void each(struct man *m, const struct cli_command *verbs) {
         one.about = v->summary;
         one.reader.ctx = &one;
         m->cli->reader = &one.reader;
-        (void) v->run(m->cli, 1, argv); /* only says what it takes */
+        (void) v->run(m->cli, 1, argv); /* with a reader set, it only describes its options */
         if (one.failed) m->failed = one.failed;
     }
 }
@@ -151,19 +151,19 @@ static void put_verbs(struct man *m, FILE *f, const struct cli_command *verbs) {
     for (const struct cli_command *v = verbs; v->name; v++) {
         if (verbs == cli_commands && help_heading(v)) fprintf(f, ".SS %s\n", help_heading(v));
         fputs(".TP\n.BR ", f);
-        put(f, m->name);
+        put_escaped(f, m->name);
         fputs("\\-", f);
-        put(f, v->name);
+        put_escaped(f, v->name);
         fputs(" (1)\n", f);
-        put(f, v->summary);
+        put_escaped(f, v->summary);
         fputc('\n', f);
     }
 }
 
-/* `orlop compose` has all verbs once more, which have their pages. */
+/* `orlop compose` repeats the top-level commands, so they get no second page. */
 static void on_group(void *ctx, const struct cli_command *verbs) {
     struct man *m = ctx;
-    FILE *f = begin(m);
+    FILE *f = open_page(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     for (const char *p = m->name; *p; p++) fputc(*p == '-' ? ' ' : *p, f);
@@ -172,18 +172,18 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
         put_text(f, "DESCRIPTION", help_compose);
     else
         put_verbs(m, f, verbs);
-    end(m, f);
-    if (verbs != cli_commands) each(m, verbs);
+    close_page(m, f);
+    if (verbs != cli_commands) write_pages(m, verbs);
 }
 
-/* The first page: what stands before a verb, and all verbs. */
+/* The main page: global options and the list of commands. */
 static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct man *m = ctx;
-    FILE *f = begin(m);
+    FILE *f = open_page(m);
     if (!f) return;
     section(f, "SYNOPSIS");
     fputs(".B orlop\n", f);
-    put(f, u->line);
+    put_escaped(f, u->line);
     fputc('\n', f);
     put_text(f, "DESCRIPTION", help_about);
     fputs(".PP\n.B orlop help\nlists the pages of its manual.\n", f);
@@ -192,7 +192,7 @@ static void on_global(void *ctx, const struct usage *u, const struct opt *opts, 
     put_topic(f, "EXIT STATUS", "exit-codes");
     put_topic(f, "ENVIRONMENT", "environment");
     put_examples(f, help_examples);
-    end(m, f);
+    close_page(m, f);
 }
 
 int man_write(struct cli *cli, const char *dir) {
@@ -208,7 +208,7 @@ int man_write(struct cli *cli, const char *dir) {
     cli->reader = &m.reader;
     (void) !args_parse_global(cli, 1, argv, &none);
     m.reader.verb = on_verb;
-    each(&m, cli_commands);
+    write_pages(&m, cli_commands);
     cli->reader = NULL;
     return m.failed;
 }

@@ -14,7 +14,7 @@
 #include "subcommand.h"
 
 enum {
-    LOOK_MS = 500,
+    POLL_MS = 500,
     STALLED_MS = 12000, /* no container has left for this long */
     DRAIN_S = 600,      /* without --timeout, for a drain that is slow but not blocked */
 };
@@ -88,11 +88,11 @@ int node_cordon(struct cli *cli, int argc, char **argv) {
 struct drain {
     bool detach;
     uint32_t timeout_s;
-    struct strv said;    /* what does not leave yet, as last printed */
-    uint32_t tasks;      /* that are left */
+    struct strv said;    /* the blockers that were printed last */
+    uint32_t tasks;      /* remaining on the node */
     int64_t progress_ms; /* when that number last changed */
     struct wait wait;
-    bool down; /* what it has is left there until it is back */
+    bool down; /* its tasks remain until it reconnects */
 };
 
 /* True: the drain is blocked. The list of containers that cannot leave is truncated, and others may be queued
@@ -105,15 +105,15 @@ static bool note_progress(struct drain *d, const Orlop__NodeInfo *n) {
     return d->down || n->n_stays >= n->tasks || (n->n_stays && stalled);
 }
 
-static void say_stays(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
+static void print_new_blockers(struct drain *d, const char *node, const Orlop__NodeInfo *n) {
     for (size_t i = 0; i < n->n_stays; i++)
         if (!strv_has(&d->said, n->stays[i])) render_message("%s: %s", node, n->stays[i]);
     strv_fini(&d->said);
     for (size_t i = 0; i < n->n_stays; i++) ensure(strv_add(&d->said, n->stays[i]) == 0);
 }
 
-/* -EAGAIN: it still has some; -EBUSY: those that stay. */
-static int look(struct drain *d, struct client *c, char *name) {
+/* -EAGAIN: tasks remain. -EBUSY: the drain is blocked. */
+static int poll_drain(struct drain *d, struct client *c, char *name) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
@@ -122,7 +122,7 @@ static int look(struct drain *d, struct client *c, char *name) {
                         &answer);
     if (!r) {
         const Orlop__NodeInfo *n = answer;
-        say_stays(d, name, n);
+        print_new_blockers(d, name, n);
         bool blocked = note_progress(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
@@ -141,8 +141,8 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     d->wait = wait_start(d->timeout_s == NO_TIMEOUT ? 0 : d->timeout_s, clock_mono_ms());
     int64_t deadline_ms = clock_mono_ms() + (int64_t) limit_s * 1000;
     client_catch_interrupt(c);
-    while ((r = look(d, c, name)) == -EAGAIN && clock_mono_ms() < deadline_ms)
-        if (client_wait(c, LOOK_MS) < 0) break;
+    while ((r = poll_drain(d, c, name)) == -EAGAIN && clock_mono_ms() < deadline_ms)
+        if (client_wait(c, POLL_MS) < 0) break;
     if (client_interrupted(c)) {
         fprintf(stderr,
                 "\norlop: no longer waiting; %s keeps draining. 'orlop node activate %s' cancels "
@@ -178,7 +178,7 @@ int node_drain(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-/* --- out ------------------------------------------------------------------------------------ */
+/* --- demote, rm ------------------------------------------------------------------------------- */
 
 static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) {
     (void) ctx;

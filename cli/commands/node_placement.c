@@ -50,8 +50,8 @@ static int show(struct client *c, bool json, struct arena *a) {
     int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
                         a, &answer);
     if (r) return r;
-    const Orlop__Placing *p =
-        ((const Orlop__NodeListAnswer *) answer)->placing; /* older ones spread */
+    /* Older schedulers omit this, and always spread. */
+    const Orlop__Placing *p = ((const Orlop__NodeListAnswer *) answer)->placing;
     const char *strategy = p && p->strategy == ORLOP__PLACING__STRATEGY__PACK ? "pack" : "spread";
     int cpu = p ? (int) p->cpu_percent : 100, memory = p ? (int) p->memory_percent : 100;
     if (json)

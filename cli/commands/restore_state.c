@@ -31,7 +31,7 @@ static void pump(void *ctx, struct bus_stream *s) {
     struct upload *u = ctx;
     while (u->at < u->len) {
         size_t n = u->len - u->at < CHUNK ? u->len - u->at : CHUNK;
-        if (bus_send(s, u->data + u->at, n) < 0) return; /* it comes again, or it is over */
+        if (bus_send(s, u->data + u->at, n) < 0) return; /* resumes when writable, unless closed */
         u->at += n;
     }
     bus_end(s);
@@ -46,8 +46,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 
 static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
 
-/* Nodes that count as up, and have not told yet what they run. 0, too, when nobody says it. */
-static size_t count_unheard(struct client *c) {
+/* Counts the nodes that are up but have not reconnected. Returns 0 if the request fails. */
+static size_t count_disconnected(struct client *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
@@ -61,11 +61,13 @@ static size_t count_unheard(struct client *c) {
     return n;
 }
 
-/* A restore ends every node's session. The next command is to find each of them back, or down. */
+/* A restore ends all sessions. Waits until each node has reconnected or is marked down, so that the
+ * next command sees a settled cluster. */
 static void wait_for_nodes(struct client *c) {
     int64_t deadline = clock_mono_ms() + NODES_MS;
     size_t n;
-    while ((n = count_unheard(c)) && clock_mono_ms() < deadline) (void) client_wait(c, POLL_MS);
+    while ((n = count_disconnected(c)) && clock_mono_ms() < deadline)
+        (void) client_wait(c, POLL_MS);
     if (n)
         fprintf(stderr, "orlop: %zu node%s not reconnected since the restore\n", n,
                 n == 1 ? " has" : "s have");
@@ -85,13 +87,13 @@ static int upload(struct client *c, struct upload *u, bool force) {
     return EXIT_OK;
 }
 
-/* --- what is encrypted ----------------------------------------------------------------------- */
+/* --- decryption ------------------------------------------------------------------------------- */
 
 struct choice {
     const char *passphrase_file, *identity;
 };
 
-/* The private keys in FILE, as 'age-keygen' writes it: one a line, beside comments. */
+/* Reads an `age-keygen` file: one private key per line, and comments. */
 static int read_keys(const char *file, struct age_keys *ret) {
     struct err err = {0};
     char *text, *save = NULL;

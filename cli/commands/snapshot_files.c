@@ -86,7 +86,7 @@ static int export_to(struct client *c, char *name, const char *path) {
     struct arena a;
     if (path && atomic_file_open(&f, path, 0600, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    client_catch_interrupt(c); /* ^C leaves no part of a file */
+    client_catch_interrupt(c); /* so that Ctrl-C removes the partial file */
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = write_snapshot(c, name, f.fd, &a, &err);
     arena_fini(&a);
@@ -110,7 +110,7 @@ int snapshot_export(struct cli *cli, int argc, char **argv) {
 /* ---- import ---- */
 
 struct packs_upload {
-    struct bus_stream *stream; /* NULL: over */
+    struct bus_stream *stream; /* NULL: closed */
     struct inlet in;
     struct buf pending, answer;
     struct err err;
@@ -155,8 +155,8 @@ static void on_import_closed(void *ctx, struct bus_stream *s, const struct err *
     inlet_off(&u->in);
 }
 
-static int tell_imported(const struct buf *answer, struct arena *a, const Orlop__SnapInfo **ret,
-                         struct err *err) {
+static int report_imported(const struct buf *answer, struct arena *a, const Orlop__SnapInfo **ret,
+                           struct err *err) {
     const Orlop__SnapInfo *m =
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
     if (!m || !*m->name) return err_say(err, -EBADMSG, "malformed response from the scheduler");
@@ -180,7 +180,7 @@ static int upload_packs(struct client *c, uint32_t method, const Orlop__SnapImpo
     while (r == 0 && u.stream) client_run_once(c);
     inlet_close(&u.in);
     uv_run(client_loop(c), UV_RUN_NOWAIT);
-    if (r == 0) r = u.err.code ? u.err.code : tell_imported(&u.answer, a, ret, &u.err);
+    if (r == 0) r = u.err.code ? u.err.code : report_imported(&u.answer, a, ret, &u.err);
     buf_fini(&u.pending);
     buf_fini(&u.answer);
     return exit_of_transfer(c, r, &u.err);
@@ -198,7 +198,7 @@ static int read_file_head(int fd, struct arena *a, Orlop__SnapFileHead **ret, st
     return *ret ? 0 : err_say(err, -EBADMSG, "not a snapshot file");
 }
 
-/* The keys of the other cluster stay here: this one hears what they have opened. */
+/* Decrypts locally, so that the source cluster's keys are never sent to this cluster. */
 static int open_with_keys(const char *dir, Orlop__SnapFileHead *head, struct arena *a,
                           struct err *err) {
     struct seal *seal = NULL;

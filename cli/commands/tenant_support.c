@@ -13,7 +13,7 @@ static void add_name(char *list, size_t size, const char *name) {
     snprintf(list + len, size - len, "%s%s", len ? ", " : "", name);
 }
 
-/* A node says only how many it has: they are taken to be the first ones. */
+/* A node reports only its CPU count, so its CPUs are assumed to be numbered from 0. */
 static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
     char all[32];
     snprintf(all, sizeof all, "0-%llu", (unsigned long long) (has->cpu_millis / 1000 - 1));
@@ -23,7 +23,7 @@ static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
 static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
     const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
-    o->microvms |= str_eq(has->microvms, "kvm"); /* emulated ones are no wall */
+    o->microvms |= str_eq(has->microvms, "kvm"); /* emulation is not a security boundary */
     if (!*o->no_microvms) snprintf(o->no_microvms, sizeof o->no_microvms, "%s", has->no_microvms);
     if (!has->limits_disk) add_name(o->no_disk, sizeof o->no_disk, n->name);
     if (!has->user_namespaces) add_name(o->no_userns, sizeof o->no_userns, n->name);

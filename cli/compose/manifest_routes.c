@@ -77,7 +77,7 @@ static void add_written_route(struct cf_manifest *m, Orlop__Service *s, const st
     CF_M_ADD(m, s->routes, s->n_routes, r);
 }
 
-/* By an earlier route of the app, which S is the last service of. */
+/* Whether another explicit route of APP already has R's host and path. */
 static bool is_route_taken(const Orlop__App *app, const Orlop__Route *r) {
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_routes; k++) {

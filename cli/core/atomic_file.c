@@ -12,9 +12,10 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-/* Somebody else's pipe, or link to one, may be there to listen, and may come and go between two looks: so what was
- * opened is looked at, too. /dev/stdout is a link of the machine's, whoever has made the pipe behind it. */
-static int open_itself(const char *path, struct err *err) {
+/* Another user could plant a FIFO, or a symlink to one, to read the output, even after the lstat,
+ * so the opened file is checked too. A trusted symlink such as /dev/stdout may lead to any user's
+ * pipe. */
+static int open_special_file(const char *path, struct err *err) {
     struct stat st;
     if (lstat(path, &st) < 0) return err_set(err, -errno, "cannot write %s", path);
     if (!owner_is_trusted(st.st_uid))
@@ -27,7 +28,7 @@ static int open_itself(const char *path, struct err *err) {
     return steal_fd(&fd);
 }
 
-/* Anew each time: in a folder of others somebody may hold the old one open. */
+/* Always creates a new file: in a shared directory, another user may hold the old one open. */
 static int open_part(const char *part, mode_t mode, struct err *err) {
     (void) unlink(part);
     int fd = open(part, O_WRONLY | O_CLOEXEC | O_CREAT | O_EXCL, mode);
@@ -38,7 +39,8 @@ static bool is_same(const struct stat *a, const struct stat *b) {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* As /dev/stdout, which must stay what it is when the output is a file, too. */
+/* Detects a symlink such as /dev/stdout, which must not be replaced when stdout is a regular
+ * file. */
 static bool leads_to_output(const char *path) {
     struct stat st, out;
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) && fstat(STDOUT_FILENO, &out) == 0 &&
@@ -54,7 +56,7 @@ int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode, struc
     bool itself = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
     *f = (struct atomic_file){.path = path};
     if (!itself) f->part = need(mem_printf("%s.part", path));
-    f->fd = itself ? open_itself(path, err) : open_part(f->part, mode, err);
+    f->fd = itself ? open_special_file(path, err) : open_part(f->part, mode, err);
     if (f->fd >= 0) return 0;
     int r = f->fd;
     f->fd = -1;
@@ -67,7 +69,7 @@ int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *e
     struct stat was, st;
     if (lstat(path, &was) < 0) return atomic_file_open(f, path, 0666, err);
     bool link = S_ISLNK(was.st_mode), file = S_ISREG(was.st_mode);
-    /* Anybody may have given a file its second name. */
+    /* Another user may have created the hard link. */
     if (!owner_is_trusted(was.st_uid) || !(link || (file && was.st_nlink == 1)))
         return atomic_file_open(f, path, file ? was.st_mode & 0666 : 0666, err);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? O_CREAT : O_NOFOLLOW), 0666);
@@ -79,8 +81,8 @@ int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *e
     return 0;
 }
 
-/* Only now: a command that fails before its first byte, as for a wrong name, must leave the file as it was. */
-static int cut_old_rest(const struct atomic_file *f, int r, struct err *err) {
+/* Truncates only at the end, so that a command that fails before writing leaves the file intact. */
+static int truncate_to_written(const struct atomic_file *f, int r, struct err *err) {
     off_t end = lseek(f->fd, 0, SEEK_CUR);
     if (end < 0 || (end == 0 && r < 0)) return r;
     bool done = ftruncate(f->fd, end) == 0 || errno == EINVAL; /* a device */
@@ -88,7 +90,7 @@ static int cut_old_rest(const struct atomic_file *f, int r, struct err *err) {
 }
 
 int atomic_file_end(struct atomic_file *f, int r, struct err *err) {
-    if (f->over) r = cut_old_rest(f, r, err);
+    if (f->over) r = truncate_to_written(f, r, err);
     if (r == 0 && f->part && fsync(f->fd) < 0) r = err_set(err, -errno, "cannot write %s", f->part);
     fd_close(&f->fd);
     if (r == 0 && f->part && rename(f->part, f->path) < 0)

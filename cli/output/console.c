@@ -13,12 +13,12 @@
 #include "proto/base/mem.h"
 #include "term.h"
 
-enum { QUEUE_HIGH = 256 << 10, INPUT_MAX = 64 << 10, PATIENCE = 3, KEYS_MAX = 16 };
+enum { QUEUE_HIGH = 256 << 10, INPUT_MAX = 64 << 10, SIGNALS_TO_DETACH = 3, KEYS_MAX = 16 };
 
 struct run {
     const struct console *how;
     struct client *client;
-    struct bus_stream *stream; /* NULL: over */
+    struct bus_stream *stream; /* NULL: closed */
     struct inlet in;
     struct outlet out, errout;
     uv_signal_t winch, signals[3];
@@ -27,16 +27,16 @@ struct run {
     size_t n_pending;
     bool pending_eof, pending_window;
     int pending_signal, signals_seen;
-    char keys[KEYS_MAX]; /* that end this end */
+    char keys[KEYS_MAX]; /* the detach sequence */
     size_t n_keys, typed;
     bool exited, left;
     int code;
     struct err err;
 };
 
-/* --- upwards -------------------------------------------------------------------------------- */
+/* --- input ------------------------------------------------------------------------------------ */
 
-/* True when it was taken, or can never be (the stream is over). */
+/* False if the caller must retry when the stream is writable. */
 static bool send_input(struct run *x, const Orlop__ExecInput *m) {
     return bus_send_pb(x->stream, &m->base) != -EAGAIN;
 }
@@ -84,15 +84,15 @@ static void pump(struct run *x) {
     if (!x->how->no_stdin) inlet_on(&x->in);
 }
 
-static void leave(struct run *x) {
+static void detach(struct run *x) {
     x->left = true;
     if (x->stream) bus_cancel(x->stream);
 }
 
-/* The keys that end this end are held back until they are all there, or another one comes. */
-static void type(struct run *x, char key) {
+/* Holds back a prefix of the detach sequence until it completes or another key follows. */
+static void handle_key(struct run *x, char key) {
     if (x->n_keys && key == x->keys[x->typed]) {
-        if (++x->typed == x->n_keys) leave(x);
+        if (++x->typed == x->n_keys) detach(x);
         return;
     }
     memcpy(x->pending + x->n_pending, x->keys, x->typed);
@@ -103,7 +103,8 @@ static void type(struct run *x, char key) {
 
 static void on_stdin(void *ctx, const char *data, ssize_t n) {
     struct run *x = ctx;
-    for (ssize_t i = 0; i < n && !x->left; i++) type(x, data[i]); /* at most an inlet's chunk */
+    for (ssize_t i = 0; i < n && !x->left; i++)
+        handle_key(x, data[i]); /* at most an inlet's chunk */
     if (n <= 0) x->pending_eof = true;
     pump(x);
 }
@@ -118,15 +119,15 @@ static void on_winch(uv_signal_t *s, int signum) {
 static void on_signal(uv_signal_t *s, int signum) {
     struct run *x = s->data;
     if (x->how->keeps_signals) {
-        leave(x);
+        detach(x);
         return;
     }
     x->pending_signal = signum;
     pump(x);
-    if (++x->signals_seen >= PATIENCE && x->stream) bus_cancel(x->stream);
+    if (++x->signals_seen >= SIGNALS_TO_DETACH && x->stream) bus_cancel(x->stream);
 }
 
-/* --- downwards ------------------------------------------------------------------------------ */
+/* --- output ----------------------------------------------------------------------------------- */
 
 static void take_output(struct run *x, const Orlop__ExecOutput *m) {
     switch (m->what_case) {
@@ -141,7 +142,7 @@ static void take_output(struct run *x, const Orlop__ExecOutput *m) {
         x->code = m->exit->code;
         break;
     case ORLOP__EXEC_OUTPUT__WHAT_STARTED:
-        x->pending_window = x->how->tty; /* its terminal may have been there before */
+        x->pending_window = x->how->tty; /* an existing TTY may have another size */
         pump(x);
         break;
     case ORLOP__EXEC_OUTPUT__WHAT__NOT_SET:
@@ -171,7 +172,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     }
 }
 
-/* Without an exit code: of a task's own process. */
+/* Attaching to a task's main process ends without an exit code. */
 static void on_end(void *ctx, struct bus_stream *s) {
     const struct run *x = ctx;
     if (!x->exited) bus_end(s);
@@ -200,7 +201,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 
 static const struct bus_stream_ops ops = {on_data, on_end, on_writable, on_closed};
 
-/* --- the whole ------------------------------------------------------------------------------ */
+/* --- the session ------------------------------------------------------------------------------ */
 
 static void watch_signal(struct run *x, uv_signal_t *s, uv_signal_cb cb, int signum) {
     ensure(uv_signal_init(client_loop(x->client), s) == 0);
@@ -240,11 +241,11 @@ static bool output_waits(const struct run *x) {
 static enum console_end fail(struct run *x) {
     if (x->how->ret_unread) *x->how->ret_unread = x->out.error == -EPIPE;
     if (x->out.error == -EPIPE)
-        x->code = EXIT_FAILED; /* | head: nothing to say */
+        x->code = EXIT_FAILED; /* as with `| head`: no message */
     else if (x->out.error || x->errout.error)
         x->code = cli_fail(EXIT_FAILED, "cannot write to the output: %s",
                            err_text(x->out.error ? x->out.error : x->errout.error));
-    else if (x->signals_seen >= PATIENCE)
+    else if (x->signals_seen >= SIGNALS_TO_DETACH)
         x->code = EXIT_INTERRUPTED;
     else if (x->how->told && x->err.code == x->how->told) {
         x->code = EXIT_FAILED;
@@ -258,11 +259,12 @@ static enum console_end fail(struct run *x) {
 static enum console_end result(struct run *x) {
     if (x->exited) return CONSOLE_EXITED;
     if (x->left) return CONSOLE_DETACHED;
-    bool wrong = x->out.error || x->errout.error || x->signals_seen >= PATIENCE || x->err.code;
+    bool wrong =
+        x->out.error || x->errout.error || x->signals_seen >= SIGNALS_TO_DETACH || x->err.code;
     return wrong ? fail(x) : CONSOLE_CLOSED;
 }
 
-static int begin(struct run *x, uint32_t method, const ProtobufCMessage *request) {
+static int start_session(struct run *x, uint32_t method, const ProtobufCMessage *request) {
     static const int passed[] = {SIGINT, SIGTERM, SIGHUP};
     watch_signal(x, &x->winch, on_winch, SIGWINCH);
     for (size_t i = 0; i < array_len(passed); i++)
@@ -275,13 +277,13 @@ static int begin(struct run *x, uint32_t method, const ProtobufCMessage *request
 
 enum console_end console_run(struct client *c, const struct console *how, uint32_t method,
                              const ProtobufCMessage *request, int *ret_code) {
-    static struct run x; /* not for the stack */
+    static struct run x; /* too large for the stack */
     memset(&x, 0, sizeof x);
     x.how = how;
     x.client = c;
     if (how->leave) ensure(console_keys(how->leave, x.keys, sizeof x.keys, &x.n_keys));
     enum console_end end = CONSOLE_FAILED;
-    x.code = begin(&x, method, request);
+    x.code = start_session(&x, method, request);
     if (!x.code) {
         if (!how->no_stdin) inlet_on(&x.in);
         while (x.stream || output_waits(&x)) client_run_once(c);
@@ -293,7 +295,7 @@ enum console_end console_run(struct client *c, const struct console *how, uint32
     return end;
 }
 
-/* --- what is asked for ---------------------------------------------------------------------- */
+/* --- options ---------------------------------------------------------------------------------- */
 
 int console_choose_tty(bool wanted, bool refused, bool *ret) {
     bool in = isatty(STDIN_FILENO);

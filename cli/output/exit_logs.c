@@ -12,7 +12,7 @@
 enum {
     LINES = 20,
     LOG_MAX = 4 << 20,
-    LATE_MS = 50, /* a pipe is read when its writer has gone; the next attempt begins later */
+    LATE_MS = 50, /* output may be timestamped just after the exit */
 };
 
 struct ask {
@@ -26,21 +26,21 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     if (buf_add(&k->all, body, len) < 0) bus_cancel(s);
 }
 
-static void on_over(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct ask *k = ctx;
     (void) s;
     (void) err;
     k->over = true;
 }
 
-static void on_late(void *ctx) {
+static void on_timeout(void *ctx) {
     struct ask *k = ctx;
     if (!k->over) bus_cancel(k->stream);
 }
 
-/* What has come until DEADLINE. */
+/* Collects the log lines that arrive before DEADLINE. */
 static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline, struct ask *k) {
-    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_over};
+    static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
     char *names[] = {of->task};
     int64_t left = deadline - clock_mono_ms();
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
@@ -51,26 +51,26 @@ static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline
     if (left <= 0 || client_request(c, ORLOP__METHOD__LOGS, &q.base, &ops, k, &k->stream) < 0)
         return;
     struct timer timeout = {0};
-    timer_start(&timeout, client_loop(c), left, on_late, k);
+    timer_start(&timeout, client_loop(c), left, on_timeout, k);
     while (!k->over) client_run_once(c);
     timer_stop(&timeout);
 }
 
-/* The last line that says something, of those before the end: the next attempt has printed, too. */
+/* The last non-blank line before the exit. Later lines belong to the next attempt. */
 static const Orlop__LogLine *last_line(const Orlop__LogBatch *b, int64_t ended_unix_ms) {
     const Orlop__LogLine *last = NULL;
     for (size_t i = 0; b && i < b->n_lines; i++) {
         const Orlop__LogLine *l = b->lines[i];
-        bool says = false;
-        for (size_t k = 0; k < l->text.len; k++) says |= l->text.data[k] > ' ';
-        if (says && l->time_unix_ns / 1000000 <= ended_unix_ms + LATE_MS) last = l;
+        bool has_text = false;
+        for (size_t k = 0; k < l->text.len; k++) has_text |= l->text.data[k] > ' ';
+        if (has_text && l->time_unix_ns / 1000000 <= ended_unix_ms + LATE_MS) last = l;
     }
     return last;
 }
 
 static void quote(const ProtobufCBinaryData *text, char ret[static EXIT_LOGS_MAX + 1]) {
     size_t n = text->len < EXIT_LOGS_MAX ? text->len : EXIT_LOGS_MAX;
-    while (n && n < text->len && (text->data[n] & 0xc0) == 0x80) n--; /* no half character */
+    while (n && n < text->len && (text->data[n] & 0xc0) == 0x80) n--; /* keep UTF-8 intact */
     while (n && text->data[n - 1] <= ' ') n--;
     for (size_t i = 0; i < n; i++) ret[i] = text->data[i] ? (char) text->data[i] : '?';
     ret[n] = 0;

@@ -29,7 +29,7 @@ struct run {
 static json_t *pipeline(struct run *r, bool live);
 static enum stop block(struct run *r, bool live);
 
-static json_t *wrong(struct run *r, const char *what) {
+static json_t *template_error(struct run *r, const char *what) {
     if (!r->err->code) err_say(r->err, -EINVAL, "%s", what);
     return NULL;
 }
@@ -60,7 +60,7 @@ static bool word(struct run *r, char ret[static WORD_MAX]) {
     return n > 0;
 }
 
-/* The end of an action; blanks behind "-}}" go. */
+/* Consumes the end of an action, and the whitespace after "-}}". */
 static bool close_action(struct run *r) {
     skip_blanks(r);
     if (take(r, "-}}")) {
@@ -68,7 +68,8 @@ static bool close_action(struct run *r) {
         return true;
     }
     if (take(r, "}}")) return true;
-    (void) wrong(r, *r->at ? "unexpected text in action" : "unclosed action: missing '}}'");
+    (void) template_error(r,
+                          *r->at ? "unexpected text in action" : "unclosed action: missing '}}'");
     return false;
 }
 
@@ -91,17 +92,18 @@ static json_t *text_value(struct run *r) {
         }
         buf_putc(&b, c);
     }
-    json_t *v = *r->at ? json_string(buf_str(&b)) : wrong(r, "unterminated string");
+    json_t *v = *r->at ? json_string(buf_str(&b)) : template_error(r, "unterminated string");
     if (*r->at) r->at++;
     buf_fini(&b);
-    return v ? v : wrong(r, "string is not UTF-8");
+    return v ? v : template_error(r, "string is not UTF-8");
 }
 
 static json_t *number_value(struct run *r) {
     char *end;
     errno = 0;
     long long n = strtoll(r->at, &end, 10);
-    if (errno || end == r->at || is_word(*end) || *end == '.') return wrong(r, "invalid number");
+    if (errno || end == r->at || is_word(*end) || *end == '.')
+        return template_error(r, "invalid number");
     r->at = end;
     return need(json_integer(n));
 }
@@ -138,12 +140,12 @@ static json_t *field_value(struct run *r, json_t *base, bool live) {
 
 static json_t *group_value(struct run *r, bool live) {
     r->at++;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
     json_t *v = pipeline(r, live);
     r->depth--;
     if (!v) return NULL;
     skip_blanks(r);
-    json_t *found = take(r, ")") ? field_value(r, v, live) : wrong(r, "a ')' is missing");
+    json_t *found = take(r, ")") ? field_value(r, v, live) : template_error(r, "a ')' is missing");
     json_decref(v);
     return found;
 }
@@ -166,11 +168,10 @@ static json_t *operand(struct run *r, bool live) {
                     go_function_names());
         return NULL;
     }
-    return wrong(r, c == '$' ? "variables are not supported" : "invalid action");
+    return template_error(r, c == '$' ? "variables are not supported" : "invalid action");
 }
 
-/* What follows a function or an object that is called, and LAST, which came through a pipe (taken).
- */
+/* Parses a call's arguments and appends LAST, the piped value. Takes ownership of LAST. */
 static json_t *arguments(struct run *r, json_t *last, bool live) {
     json_t *list = need(json_array());
     for (skip_blanks(r); !r->err->code && !ends_command(r); skip_blanks(r)) {
@@ -186,12 +187,12 @@ static json_t *arguments(struct run *r, json_t *last, bool live) {
 static json_t *look_up(struct run *r, json_t *in, json_t *args) {
     const char *key = json_string_value(json_array_get(args, 0));
     if (!json_is_object(in) || json_array_size(args) != 1 || !key)
-        return wrong(r, "only functions take arguments, and .Label takes one name");
+        return template_error(r, "only functions take arguments, and .Label takes one name");
     json_t *found = json_object_get(in, key);
     return found ? json_incref(found) : need(json_string(""));
 }
 
-/* LAST: taken; NULL at the begin of a pipeline. */
+/* Takes ownership of LAST, the piped value, which is NULL at the start of a pipeline. */
 static json_t *command(struct run *r, json_t *last, bool live) {
     char name[WORD_MAX];
     const char *begin = r->at;
@@ -233,14 +234,14 @@ static bool body(struct run *r, json_t *dot, bool live, enum stop *ret) {
     r->dot = dot;
     *ret = block(r, live);
     r->dot = before;
-    if (*ret == STOP_TEXT) (void) wrong(r, "an 'end' is missing");
+    if (*ret == STOP_TEXT) (void) template_error(r, "an 'end' is missing");
     return !r->err->code;
 }
 
 static bool condition(struct run *r, bool live, bool with);
 
-/* Behind `else`: "}}", or another `if`, with which it shares the `end`. */
-static bool otherwise(struct run *r, bool live) {
+/* After `else` comes "}}", or an `if` that shares the same `end`. */
+static bool else_branch(struct run *r, bool live) {
     enum stop stop;
     skip_blanks(r);
     if (str_starts(r->at, "if") && !is_word(r->at[2])) {
@@ -248,16 +249,16 @@ static bool otherwise(struct run *r, bool live) {
         return condition(r, live, false);
     }
     if (!close_action(r) || !body(r, r->dot, live, &stop)) return false;
-    return stop == STOP_END || wrong(r, "duplicate 'else'");
+    return stop == STOP_END || template_error(r, "duplicate 'else'");
 }
 
 static bool condition(struct run *r, bool live, bool with) {
     enum stop stop;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
     json_t *v = pipeline(r, live);
     bool is = v && live && go_truth(v);
     bool done = v && close_action(r) && body(r, with && live ? v : r->dot, is, &stop) &&
-                (stop == STOP_END || otherwise(r, live && !is));
+                (stop == STOP_END || else_branch(r, live && !is));
     json_decref(v);
     r->depth--;
     return done;
@@ -282,28 +283,28 @@ static json_t *members(json_t *v) {
 
 static bool range(struct run *r, bool live) {
     enum stop stop = STOP_END;
-    if (++r->depth > DEPTH_MAX) return wrong(r, "template is nested too deeply");
+    if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
     json_t *list = pipeline(r, live), *each;
     if (json_is_object(list)) list = members(list);
     size_t i, n = json_array_size(list);
     bool done = list && close_action(r);
     const char *begin = r->at;
     if (done && live && !json_is_array(list) && !json_is_null(list))
-        done = wrong(r, "'range' needs a list");
+        done = template_error(r, "'range' needs a list");
     json_array_foreach(list, i, each) {
         if (!done) break;
         r->at = begin;
         done = body(r, each, live, &stop);
     }
     if (done && !n) done = body(r, r->dot, false, &stop);
-    if (done && stop == STOP_ELSE) done = otherwise(r, live && !n);
+    if (done && stop == STOP_ELSE) done = else_branch(r, live && !n);
     json_decref(list);
     r->depth--;
     return done;
 }
 
-/* A value may be of a tenant or of an image: it does not drive a terminal. */
-static void print_tamed(const json_t *v, struct buf *out) {
+/* Values from tenants and images are untrusted, so control characters must not reach a terminal. */
+static void print_sanitized(const json_t *v, struct buf *out) {
     size_t from = out->len;
     go_print(v, out);
     if (out->len == from || !isatty(STDOUT_FILENO)) return;
@@ -313,7 +314,7 @@ static void print_tamed(const json_t *v, struct buf *out) {
 
 static bool print(struct run *r, bool live) {
     json_t *v = pipeline(r, live);
-    if (v && live) print_tamed(v, r->out);
+    if (v && live) print_sanitized(v, r->out);
     json_decref(v);
     return v && close_action(r);
 }
@@ -322,11 +323,11 @@ static bool print(struct run *r, bool live) {
 static enum stop action(struct run *r, bool live) {
     char name[WORD_MAX];
     if (++r->steps > GO_TEMPLATE_STEPS_MAX || buf_error(r->out))
-        return wrong(r, "output or step limit exceeded"), STOP_ERROR;
+        return template_error(r, "output or step limit exceeded"), STOP_ERROR;
     skip_blanks(r);
     if (take(r, "/*")) {
         const char *end = strstr(r->at, "*/");
-        if (!end) return wrong(r, "unclosed comment"), STOP_ERROR;
+        if (!end) return template_error(r, "unclosed comment"), STOP_ERROR;
         r->at = end + 2;
         return close_action(r) ? STOP_TEXT : STOP_ERROR;
     }
@@ -346,7 +347,7 @@ static enum stop action(struct run *r, bool live) {
     return done ? STOP_TEXT : STOP_ERROR;
 }
 
-/* Text up to END: "\t" and "\n" are a tab and a new line, as a shell passes them on. */
+/* Copies the text up to END, and expands the literal "\t" and "\n" that a shell passes. */
 static void add_text(struct run *r, const char *end) {
     while (r->at < end) {
         if (r->at[0] == '\\' && end - r->at > 1 && (r->at[1] == 't' || r->at[1] == 'n')) {
@@ -380,8 +381,8 @@ static int run(const char *template, json_t *row, bool live, struct buf *out, st
     *err = (struct err){0};
     enum stop stop = block(&r, live);
     if (!err->code && (stop == STOP_END || stop == STOP_ELSE))
-        (void) wrong(&r, "unexpected 'end' or 'else'");
-    if (!err->code && buf_error(out)) (void) wrong(&r, "output or step limit exceeded");
+        (void) template_error(&r, "unexpected 'end' or 'else'");
+    if (!err->code && buf_error(out)) (void) template_error(&r, "output or step limit exceeded");
     return err->code;
 }
 

@@ -14,7 +14,7 @@
 struct go_function {
     const char *name;
     size_t min, max;
-    json_t *(*call)(json_t *args); /* NULL: of the wrong kind */
+    json_t *(*call)(json_t *args); /* returns NULL for a wrong argument type */
 };
 
 static json_t *arg(json_t *args, size_t i) {
@@ -84,7 +84,7 @@ void go_print(const json_t *v, struct buf *out) {
         buf_puts(out, json_is_true(v) ? "true" : "false");
         break;
     case JSON_NULL:
-        buf_puts(out, "[]"); /* a list without anything */
+        buf_puts(out, "[]"); /* printed as an empty list */
         break;
     }
 }
@@ -99,7 +99,7 @@ static json_t *to_json(json_t *args) {
     return r;
 }
 
-static json_t *change(json_t *args, int (*to)(int), bool first_only) {
+static json_t *change_case(json_t *args, int (*to)(int), bool first_only) {
     if (!text(args, 0)) return NULL;
     char *s = need(mem_strdup(text(args, 0)));
     for (char *c = s; *c; c++)
@@ -110,15 +110,15 @@ static json_t *change(json_t *args, int (*to)(int), bool first_only) {
 }
 
 static json_t *lower(json_t *args) {
-    return change(args, tolower, false);
+    return change_case(args, tolower, false);
 }
 
 static json_t *upper(json_t *args) {
-    return change(args, toupper, false);
+    return change_case(args, toupper, false);
 }
 
 static json_t *title(json_t *args) {
-    return change(args, toupper, true);
+    return change_case(args, toupper, true);
 }
 
 static json_t *length(json_t *args) {
@@ -162,7 +162,7 @@ static json_t *truncate_text(json_t *args) {
     return need(json_stringn(text(args, 0), most));
 }
 
-/* Of a list by number, of an object by key; with more of them, of what that found. */
+/* Indexes a list by number or an object by key. Further arguments index the result. */
 static json_t *index_of(json_t *args) {
     json_t *in = arg(args, 0);
     for (size_t i = 1; i < json_array_size(args); i++) {
@@ -190,7 +190,7 @@ static json_t *negate(json_t *args) {
     return json_boolean(!go_truth(arg(args, 0)));
 }
 
-/* The first that is WANTED, or the last. */
+/* The first argument whose truth value is WANTED, or the last: Go's `and` and `or`. */
 static json_t *choose(json_t *args, bool wanted) {
     size_t i = 0, n = json_array_size(args);
     while (i + 1 < n && go_truth(arg(args, i)) != wanted) i++;

@@ -11,7 +11,7 @@ enum { PART_MAX = 64 << 10, ROW_INDENT = 24 };
 
 /* --- within a line ---------------------------------------------------------------------------- */
 
-/* What follows the words of a link to TARGET, which has N bytes. */
+/* Appends a link's TARGET (N bytes) as a URL or an `orlop help` command. */
 static void add_target(struct buf *b, const char *target, size_t n) {
     const char *end = memmem(target, n, ".md", 3), *name = end;
     if (str_starts(target, "https:")) {
@@ -22,7 +22,7 @@ static void add_target(struct buf *b, const char *target, size_t n) {
     }
 }
 
-/* N bytes of TEXT without marks. Code keeps its backticks, and all that is between them. */
+/* Appends N bytes of TEXT without markup. Code spans are kept, with their backticks. */
 static void add_plain(struct buf *b, const char *text, size_t n) {
     const char *end = text + n, *words_end = NULL;
     bool code = false;
@@ -47,10 +47,11 @@ struct reader {
     void *ctx;
     bool in_code, in_table, apart;
     enum markdown_kind kind;
-    struct buf lead, text; /* of the part that is being read, with its marks */
+    struct buf lead, text; /* the current part, with its markup */
 };
 
-static void give(struct reader *r, enum markdown_kind kind, const char *lead, const char *text) {
+static void emit_part(struct reader *r, enum markdown_kind kind, const char *lead,
+                      const char *text) {
     r->each(r->ctx, &(struct markdown_part){kind, r->apart, lead, text});
     r->apart = false;
 }
@@ -62,7 +63,7 @@ static void end_part(struct reader *r) {
     buf_init(&text, PART_MAX);
     add_plain(&lead, buf_str(&r->lead), r->lead.len);
     add_plain(&text, buf_str(&r->text), r->text.len);
-    give(r, r->kind, buf_str(&lead), buf_str(&text));
+    emit_part(r, r->kind, buf_str(&lead), buf_str(&text));
     buf_fini(&lead);
     buf_fini(&text);
     buf_reset(&r->lead);
@@ -80,7 +81,7 @@ static void read_row(struct reader *r, const char *line) {
     end_part(r);
 }
 
-/* How long the "-" or "12." of an item is; 0: LINE begins none. */
+/* The length of LINE's list marker ("-" or "12."), or 0. */
 static size_t item_mark(const char *line) {
     size_t digits = strspn(line, "0123456789");
     if (str_starts(line, "- ")) return 1;
@@ -105,7 +106,7 @@ static void read_prose(struct reader *r, const char *line) {
 static void read_line(struct reader *r, const char *line) {
     bool fence = str_starts(line, "```");
     if (r->in_code && !fence) {
-        give(r, MARKDOWN_CODE, "", line);
+        emit_part(r, MARKDOWN_CODE, "", line);
     } else if (fence || !*line) {
         end_part(r);
         r->in_code ^= fence;
@@ -136,7 +137,7 @@ void markdown_read(const char *markdown, void (*each)(void *ctx, const struct ma
 
 /* --- on a terminal ---------------------------------------------------------------------------- */
 
-/* Returns the column behind the last word. */
+/* Returns the column after the last word. */
 static size_t put_words(FILE *out, const char *text, size_t column, size_t indent, size_t width) {
     for (bool first = true; *text; first = false) {
         size_t len = strcspn(text, " ");

@@ -17,7 +17,7 @@
 enum { KEY_MAX = 64, SHOWN_MAX = 1 << 20 };
 
 static const char table_word[] = "table ";
-static const char label[] = "Label"; /* for templates alone */
+static const char label[] = "Label"; /* only for templates */
 
 /* --- which format ---------------------------------------------------------------------------- */
 
@@ -150,7 +150,7 @@ static int add_row(struct table_out *t, const char *template, json_t *shown, str
     return r;
 }
 
-/* The template makes the headings, too: of an object that has them in place of values. */
+/* The headings come from running the template on an object whose values are the column titles. */
 static int print_template_table(const struct rows *r, const char *template, json_t *list,
                                 struct err *err) {
     const char *heads[TABLE_COLUMNS_MAX] = {0};
@@ -196,7 +196,7 @@ static int print_lines(const struct rows *r, const char *template, json_t *list,
     return e;
 }
 
-/* --- the usual table, and one field alone ---------------------------------------------------- */
+/* --- the default table, and a single field ---------------------------------------------------- */
 
 static void print_field(const struct rows *r, const struct field *f, json_t *row, struct buf *b) {
     json_auto_t *value = field_shown(r, f, row);

@@ -17,14 +17,14 @@
 enum {
     DEPLOY_FILES_MAX = 1000,
     DEPLOY_BYTES = 16 << 20, /* of a manifest */
-    DEPLOYS_MAX = 8,         /* at a time: each keeps its project */
+    DEPLOYS_MAX = 8,         /* concurrent; each holds its project in memory */
     DEPLOYS_OF_TENANTS_MAX = 4,
-    DEPLOY_TENANT_MS = 1000, /* of the processor, for its files: nobody else is served meanwhile */
-    DEPLOY_ISSUES_MAX = 400, /* then no more images are looked for */
+    DEPLOY_TENANT_MS = 1000, /* CPU time for loading, which blocks all other requests */
+    DEPLOY_ISSUES_MAX = 400, /* image resolution stops at this count */
 };
 
 struct deploying {
-    struct list link; /* in `under_way`, once it is let in */
+    struct list link; /* in `under_way` once admitted */
     const Orlop__DeployRequest *wish;
     const Orlop__TokenInfo *who;
     struct compose_project *project;
@@ -43,9 +43,9 @@ struct deploying {
 
 static struct list under_way = {&under_way, &under_way};
 
-/* --- what is said ------------------------------------------------------------------------------ */
+/* --- issues and responses --------------------------------------------------------------------- */
 
-/* Not in the call's arena, which answers may have filled. */
+/* Uses the heap, because responses may have filled the call's arena. */
 static void add_issue(struct call *c, const struct compose_issue *issue) {
     Orlop__DeployIssue m = ORLOP__DEPLOY_ISSUE__INIT;
     auto_free char *file = need(mem_strdup(issue->file)), *path = need(mem_strdup(issue->path)),
@@ -59,24 +59,24 @@ static void add_issue(struct call *c, const struct compose_issue *issue) {
            0);
 }
 
-/* For a message or an issue that is only read. */
-static char *lent(const char *text) {
+/* Casts away const, for a message or issue that is only read. */
+static char *unconst(const char *text) {
     return (char *) (uintptr_t) text;
 }
 
-/* What the loader has not found by itself gets its place in the file like all else. */
+/* Adds an issue that was found after loading, with the file location of PATH. */
 static void add_issue_at(struct call *c, const char *path, const char *text, bool warning) {
-    struct compose_issue issue = {.path = lent(path), .text = lent(text), .warning = warning};
+    struct compose_issue issue = {.path = unconst(path), .text = unconst(text), .warning = warning};
     const char *file = "";
     if (*path)
         (void) compose_locate(((struct deploying *) c->data)->project, path, &file, &issue.line,
                               &issue.column);
-    issue.file = lent(file);
+    issue.file = unconst(file);
     add_issue(c, &issue);
 }
 
-/* False: all are warnings. */
-static bool refuse_if_wrong(struct call *c) {
+/* Responds with an error unless all issues are warnings. Returns whether it did. */
+static bool reject_if_errors(struct call *c) {
     const struct deploying *d = c->data;
     struct err err = {0};
     json_t *issue;
@@ -104,7 +104,7 @@ static void refuse_write(struct call *c) {
         return;
     }
     add_issue_at(c, apply_request_error_path(d->why.text, path), d->why.text, false);
-    (void) refuse_if_wrong(c);
+    (void) reject_if_errors(c);
 }
 
 static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
@@ -118,7 +118,7 @@ static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
     add_issue_at(c, path, text, true);
 }
 
-static void tell_deployed(struct call *c) {
+static void reply_deployed(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__DeployAnswer m = ORLOP__DEPLOY_ANSWER__INIT;
     if (d->why.code) {
@@ -160,14 +160,14 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
         call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &d->foreseen, &d->why);
     else
         call_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &d->applied, &d->why);
-    call_then(c, tell_deployed);
+    call_then(c, reply_deployed);
 }
 
 static void write_app(struct call *c) {
     const struct deploying *d = c->data;
     auto_strv struct strv keep = {0};
     struct apply_request request;
-    if (d->before->removing_volumes) { /* taken back, the app would go on with its old data */
+    if (d->before->removing_volumes) { /* cancelling the removal would keep the old data */
         reply_status(c, 409, -EBUSY,
                      "%s is being removed with its volumes; retry when the removal is complete",
                      d->app->name);
@@ -181,7 +181,7 @@ static void write_app(struct call *c) {
                                           .remove_orphans = d->wish->remove_orphans};
     apply_request_init(&request, &options);
     request.message.request = call_request_id(c);
-    request.message.files = lent("-");
+    request.message.files = unconst("-");
     if (request.orphans.n)
         add_issue_at(
             c, "",
@@ -191,10 +191,10 @@ static void write_app(struct call *c) {
     apply_request_fini(&request);
 }
 
-static void look_at_app(struct call *c) {
+static void request_app_status(struct call *c) {
     struct deploying *d = c->data;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    if (refuse_if_wrong(c)) return;
+    if (reject_if_errors(c)) return;
     q.app = d->app->name;
     call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &d->before);
     call_then(c, write_app);
@@ -205,7 +205,8 @@ static void look_at_app(struct call *c) {
 static Orlop__RegistryLogin *login_for(const struct deploying *d) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    if (image_name_parse(d->pipeline.image, &full, hex, NULL) < 0) return NULL; /* said elsewhere */
+    /* Reported elsewhere. */
+    if (image_name_parse(d->pipeline.image, &full, hex, NULL) < 0) return NULL;
     full[strcspn(full, "/")] = 0;
     for (size_t i = 0; i < d->wish->n_logins; i++)
         if (str_eq(d->wish->logins[i]->registry, full)) return d->wish->logins[i];
@@ -244,7 +245,7 @@ static void pull_now(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = d->pipeline.image;
-    q.platform = lent(d->pipeline.policy.platform);
+    q.platform = unconst(d->pipeline.policy.platform);
     q.login = login_for(d);
     call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
 }
@@ -264,7 +265,7 @@ static void query_registry(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = d->pipeline.image;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
-    q.platform = lent(d->pipeline.policy.platform);
+    q.platform = unconst(d->pipeline.policy.platform);
     q.login = login_for(d);
     call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
     call_then(c, on_registry_response);
@@ -275,10 +276,10 @@ static void pin_images(struct call *c) {
     struct pipeline *p = &d->pipeline;
     for (;;) {
         bool full = json_array_size(d->issues) >= DEPLOY_ISSUES_MAX;
-        if (full && refuse_if_wrong(c)) return;
+        if (full && reject_if_errors(c)) return;
         switch (pipeline_next(p)) {
         case PIPELINE_DONE:
-            look_at_app(c);
+            request_app_status(c);
             return;
         case PIPELINE_REQUEST:
             if (p->ref.ask) p->ref.login = login_for(d);
@@ -342,7 +343,7 @@ static int load_sent(struct call *c) {
     return r;
 }
 
-static bool has_place(const struct deploying *d) {
+static bool has_free_slot(const struct deploying *d) {
     size_t all = 0, of_tenants = 0, own = 0;
     list_each (it, &under_way) {
         const char *tenant = list_entry(it, struct deploying, link)->who->tenant;
@@ -353,7 +354,7 @@ static bool has_place(const struct deploying *d) {
     return all < DEPLOYS_MAX && (!*d->who->tenant || (!own && of_tenants < DEPLOYS_OF_TENANTS_MAX));
 }
 
-/* The scheduler would refuse a viewer's write, too: it is spared the reading. */
+/* Checks the role before the scheduler does, so that a viewer cannot make us parse files. */
 static void read_files(struct call *c) {
     struct deploying *d = c->data;
     enum role role = role_of_name(d->who->role);
@@ -362,14 +363,14 @@ static void read_files(struct call *c) {
                      d->who->role);
         return;
     }
-    if (!has_place(d)) {
+    if (!has_free_slot(d)) {
         call_fail(c,
                   &(struct err){.code = -EAGAIN, .text = "too many concurrent deployments; retry"});
         return;
     }
     list_add_tail(&under_way, &d->link);
     int r = load_sent(c);
-    if (refuse_if_wrong(c)) return;
+    if (reject_if_errors(c)) return;
     if (r < 0) {
         call_fail(c, &(struct err){.code = r});
         return;

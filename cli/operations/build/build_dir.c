@@ -14,9 +14,9 @@
 #include "proto/base/mem.h"
 #include "spec.h"
 
-/* ---- what is meant ---- */
+/* --- directory or service --------------------------------------------------------------------- */
 
-static bool is_folder(const char *path) {
+static bool is_directory(const char *path) {
     struct stat st;
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
@@ -26,19 +26,19 @@ static bool has_dockerfile(const char *dir) {
     return access(path, F_OK) == 0;
 }
 
-/* Only a folder's build can be meant. */
-static bool says_folder(const struct build_dir_options *o) {
+/* These options apply only to the build of a directory. */
+static bool has_directory_options(const struct build_dir_options *o) {
     return o->tags.n || o->labels.n || o->secrets.n || o->hosts.n || o->contexts.n || o->target ||
            o->platform || o->network;
 }
 
 enum build_dir_choice build_dir_choose(const struct build_dir_options *o, char *const *operands,
                                        int n, const struct strv *services) {
-    if (says_folder(o)) return BUILD_DIR_YES;
+    if (has_directory_options(o)) return BUILD_DIR_YES;
     if (n != 1) return BUILD_DIR_NO;
     const char *s = operands[0];
     if (strchr(s, '/') || str_eq(s, ".") || str_eq(s, "..") || str_eq(s, "-")) return BUILD_DIR_YES;
-    if (!is_folder(s)) return BUILD_DIR_NO;
+    if (!is_directory(s)) return BUILD_DIR_NO;
     if (!services) return BUILD_DIR_ASK;
     if (strv_has(services, s)) return has_dockerfile(s) ? BUILD_DIR_BOTH : BUILD_DIR_NO;
     return BUILD_DIR_YES;
@@ -49,9 +49,9 @@ void build_dir_options_fini(struct build_dir_options *o) {
     for (size_t i = 0; i < array_len(all); i++) strv_fini(all[i]);
 }
 
-/* ---- the options, as a Compose file would say them ---- */
+/* --- converting options to a Compose build definition ----------------------------------------- */
 
-/* In A; NULL with the reason printed. */
+/* Allocates the result in A. Prints the error and returns NULL on failure. */
 static char *absolute(struct arena *a, const char *path) {
     char full[PATH_MAX];
     if (realpath(path, full)) return need(arena_strdup(a, full));
@@ -59,8 +59,9 @@ static char *absolute(struct arena *a, const char *path) {
     return NULL;
 }
 
-/* "id=token,src=file", "id=token,env=TOKEN"; with neither, a variable or a file called as the id. */
-static int secret(char *text, struct compose_build_secret *ret) {
+/* Parses "id=token,src=file" or "id=token,env=TOKEN". By default the ID names the variable or
+ * file. */
+static int parse_secret(char *text, struct compose_build_secret *ret) {
     const char *file = NULL, *variable = NULL;
     bool known = true, of_env = false;
     for (char *save, *one = strtok_r(text, ",", &save); one; one = strtok_r(NULL, ",", &save)) {
@@ -85,7 +86,7 @@ static int secret(char *text, struct compose_build_secret *ret) {
     if (!variable && access(file, F_OK) < 0)
         return cli_fail(EXIT_NOT_FOUND, "%s: %s", file, err_text(-errno));
     if (!variable) ret->file = file;
-    if (!variable && is_folder(ret->file))
+    if (!variable && is_directory(ret->file))
         return cli_fail(EXIT_USAGE, "--secret: %s is a directory", file);
     return 0;
 }
@@ -101,13 +102,13 @@ static char **hosts_of(struct arena *a, const struct strv *list) {
     return ret;
 }
 
-/* Folders become absolute. NULL: the reason is printed. */
+/* Makes directories absolute. Prints the error and returns NULL on failure. */
 static char **contexts_of(struct arena *a, const struct strv *list) {
     char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
     for (size_t i = 0; i < list->n; i++) {
         const char *value = strchr(list->v[i], '=');
         ret[i] = list->v[i];
-        if (!value || value == list->v[i] || (!strstr(value, "://") && !is_folder(value + 1))) {
+        if (!value || value == list->v[i] || (!strstr(value, "://") && !is_directory(value + 1))) {
             (void) cli_fail(EXIT_USAGE,
                             "--build-context %s: expected NAME=DIR or NAME=docker-image://IMAGE",
                             list->v[i]);
@@ -123,7 +124,7 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
     return ret;
 }
 
-/* docker build - and -f -: of the standard input. */
+/* "-" reads the Dockerfile from stdin, as in `docker build`. */
 static int read_dockerfile(struct arena *a, const char *path, struct compose_build *b) {
     if (!path) return 0;
     if (compose_is_git_url(b->context) && !str_eq(path, "-")) { /* relative to the context */
@@ -138,8 +139,8 @@ static int read_dockerfile(struct arena *a, const char *path, struct compose_bui
     return 0;
 }
 
-/* What Buildah would pass over, or find fault with in words of its own. */
-static int check(const char *dir, const struct build_dir_options *f) {
+/* Rejects options that Buildah would ignore, or report with a confusing message. */
+static int check_options(const char *dir, const struct build_dir_options *f) {
     const char *network = f->network ? f->network : "default";
     if (!f->tags.n)
         return cli_fail(EXIT_USAGE, "the image needs a name: 'orlop build -t NAME %s'", dir);
@@ -159,15 +160,15 @@ static int check(const char *dir, const struct build_dir_options *f) {
         return cli_fail(
             EXIT_USAGE,
             "the context must be a directory; '-f - DIR' reads the Dockerfile from standard input");
-    if (!is_folder(dir) && !compose_is_git_url(dir))
+    if (!is_directory(dir) && !compose_is_git_url(dir))
         return cli_fail(EXIT_NOT_FOUND, "%s is not a directory%s", dir,
                         strchr(dir, ':') ? " or a Git URL; an HTTP URL must end in .git" : "");
     return 0;
 }
 
-static int convert(struct arena *a, const char *dir, const char *dockerfile,
-                   const struct build_dir_options *f, struct compose_build *b) {
-    b->context = is_folder(dir) ? absolute(a, dir) : dir;
+static int convert_options(struct arena *a, const char *dir, const char *dockerfile,
+                           const struct build_dir_options *f, struct compose_build *b) {
+    b->context = is_directory(dir) ? absolute(a, dir) : dir;
     b->arch = f->platform ? compose_arch_of(f->platform) : NULL;
     b->image = f->tags.v[0];
     b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
@@ -181,7 +182,7 @@ static int convert(struct arena *a, const char *dir, const char *dockerfile,
     b->secrets = need(arena_alloc(a, (f->secrets.n + 1) * sizeof *b->secrets));
     int r = b->context && b->contexts ? read_dockerfile(a, dockerfile, b) : EXIT_USAGE;
     for (; !r && b->n_secrets < f->secrets.n; b->n_secrets++)
-        r = secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
+        r = parse_secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
     for (size_t i = 0; !r && b->dockerfile_inline && i < b->n_secrets; i++)
         if (b->secrets[i].file && str_eq(b->secrets[i].file, "/dev/stdin"))
             r = cli_fail(EXIT_USAGE, "--secret: standard input is already used for the Dockerfile");
@@ -192,8 +193,8 @@ int build_dir_run(struct cli *cli, struct client *c, const char *dir, const char
                   const struct build_dir_options *f, const struct build_options *o) {
     struct compose_build b = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    int r = check(dir, f);
-    if (!r) r = convert(&a, dir, dockerfile, f, &b);
+    int r = check_options(dir, f);
+    if (!r) r = convert_options(&a, dir, dockerfile, f, &b);
     if (!r) r = build_with(cli, c, &b, o);
     return r;
 }

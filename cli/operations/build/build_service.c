@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "remote.h"
 
-/* What `--build-arg` says goes before the file. */
+/* `--build-arg` overrides the Compose file. */
 static char **merge_args(char **file, const struct strv *more, struct arena *a) {
     size_t n = 0, m = 0;
     while (file && file[n]) n++;
@@ -124,8 +124,7 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
                   const struct build_options *o) {
     const struct compose_build *b;
     if (strv_has(o->done, service)) return 0;
-    ensure(strv_add(o->done, service) ==
-           0); /* before it is: two that need each other come to an end */
+    ensure(strv_add(o->done, service) == 0); /* marked first, to break dependency cycles */
     int r = compose_build_of(p, service, &b);
     compose_print_issues(p, stderr);
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;

@@ -17,8 +17,8 @@ static json_t *words(char *const *v, size_t n) {
     return list;
 }
 
-/* The list or object KEY of CONFIG, made when it is missing, or when an image has something else there. */
-static json_t *part(json_t *config, const char *key, json_t *(*make)(void) ) {
+/* Returns CONFIG's array or object KEY, replacing it if it is missing or has the wrong type. */
+static json_t *get_or_create(json_t *config, const char *key, json_t *(*make)(void) ) {
     json_t *have = json_object_get(config, key), *empty = need(make());
     if (!have || json_typeof(have) != json_typeof(empty)) set(config, key, json_incref(empty));
     json_decref(empty);
@@ -26,7 +26,7 @@ static json_t *part(json_t *config, const char *key, json_t *(*make)(void) ) {
 }
 
 static void set_env(json_t *config, const char *name, size_t len, const char *value) {
-    json_t *env = part(config, "Env", json_array), *old;
+    json_t *env = get_or_create(config, "Env", json_array), *old;
     size_t i;
     auto_free char *text = need(mem_printf("%.*s=%s", (int) len, name, value));
     json_array_foreach(env, i, old) {
@@ -40,7 +40,7 @@ static void set_env(json_t *config, const char *name, size_t len, const char *va
 
 /* --- lines of a Dockerfile ------------------------------------------------------------------ */
 
-/* ["a", "b"], or a line for a shell. */
+/* Parses the exec form (["a", "b"]) or the shell form. */
 static json_t *command(const char *rest) {
     json_t *list = *rest == '[' ? json_loads(rest, 0, NULL) : NULL;
     return json_is_array(list) ? list : json_pack("[s, s, s]", "/bin/sh", "-c", rest);
@@ -50,10 +50,10 @@ static void set_one(json_t *config, bool env, const char *name, const char *valu
     if (env)
         set_env(config, name, strlen(name), value);
     else
-        set(part(config, "Labels", json_object), name, json_string(value));
+        set(get_or_create(config, "Labels", json_object), name, json_string(value));
 }
 
-/* A word without its quotes, up to STOP or a blank; *AT goes behind it. */
+/* Reads and unquotes a word up to STOP or a space, and advances *AT. */
 static char *unquoted(const char **at, char stop) {
     const char *s = *at;
     char *word = need(mem_zalloc(strlen(s) + 1)), *to = word, quote = 0;
@@ -117,14 +117,15 @@ bool commit_change(json_t *config, const char *line) {
     if (str_eq(word, "ENV")) return set_pairs(config, rest, true);
     if (str_eq(word, "LABEL")) return set_pairs(config, rest, false);
     if (str_eq(word, "EXPOSE"))
-        return add_each(part(config, "ExposedPorts", json_object), rest, "/tcp");
-    if (str_eq(word, "VOLUME")) return add_each(part(config, "Volumes", json_object), rest, "");
+        return add_each(get_or_create(config, "ExposedPorts", json_object), rest, "/tcp");
+    if (str_eq(word, "VOLUME"))
+        return add_each(get_or_create(config, "Volumes", json_object), rest, "");
     if (!str_eq(word, "CMD") && !str_eq(word, "ENTRYPOINT")) return false;
     set(config, *word == 'C' ? "Cmd" : "Entrypoint", command(rest));
     return true;
 }
 
-/* --- the whole ------------------------------------------------------------------------------ */
+/* --- the configuration ------------------------------------------------------------------------ */
 
 static void take_service(json_t *config, const Orlop__Service *s) {
     if (s->has_entrypoint) set(config, "Entrypoint", words(s->entrypoint, s->n_entrypoint));
@@ -137,7 +138,7 @@ static void take_service(json_t *config, const Orlop__Service *s) {
                 s->environment[i]->value);
 }
 
-static void now(char ret[static 32]) {
+static void format_now(char ret[static 32]) {
     time_t t = time(NULL);
     struct tm tm;
     ensure(gmtime_r(&t, &tm) && strftime(ret, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0);
@@ -149,7 +150,7 @@ json_t *commit_config_of(const Orlop__ImageInfo *image, const Orlop__Service *sp
     json_t *old = json_loads(image->config_json, 0, NULL), *all = need(json_object());
     json_t *config = json_object_get(old, "config");
     char created[32];
-    now(created);
+    format_now(created);
     set(all, "architecture", json_string(image->arch));
     set(all, "os", json_string(image->os));
     set(all, "created", json_string(created));

@@ -24,7 +24,7 @@ struct forwarder {
     bool ending;
 };
 
-/* It waits, has asked (STREAM), or stands (TUNNEL). */
+/* A connection is waiting, being requested (`stream`), or established (`tunnel`). */
 struct forwarded {
     struct list link;
     struct forwarder *f;
@@ -59,15 +59,16 @@ static void drop_connection(void *ctx, const struct err *err) {
     listen_on(f);
 }
 
-/* A replica is being replaced, an agent starts again, another scheduler leads, or the places are taken. */
-static bool may_pass(int code) {
+/* These occur during a replica's replacement, an agent restart or a leader change, or at the
+ * connection limit. */
+static bool is_transient(int code) {
     return code == -EAGAIN || code == -ENOENT || code == -ESRCH || code == -ENOTCONN ||
            code == -ECONNRESET || code == -ENOBUFS;
 }
 
-static void refused(struct forwarded *k, const struct err *err) {
+static void retry_or_drop(struct forwarded *k, const struct err *err) {
     k->stream = NULL;
-    if (!k->f->ending && may_pass(err->code) && clock_mono_ms() < k->until_ms)
+    if (!k->f->ending && is_transient(err->code) && clock_mono_ms() < k->until_ms)
         retry_soon(k->f);
     else
         drop_connection(k, err);
@@ -75,7 +76,7 @@ static void refused(struct forwarded *k, const struct err *err) {
 
 static void on_refused(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
-    refused(ctx, err);
+    retry_or_drop(ctx, err);
 }
 
 static void on_connected(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -92,7 +93,7 @@ static void ask_for_tunnel(struct forwarded *k) {
     struct err err = {0};
     int r = client_request(k->f->client, ORLOP__METHOD__PORT_FORWARD, &k->f->request->base, &ops, k,
                            &k->stream);
-    if (r < 0 && err_set(&err, r, "cannot send the request")) refused(k, &err);
+    if (r < 0 && err_set(&err, r, "cannot send the request")) retry_or_drop(k, &err);
 }
 
 static void on_retry(void *ctx) {
@@ -109,7 +110,7 @@ static void on_listener(uv_poll_t *poll, int status, int events) {
     (void) status;
     (void) events;
     int fd = accept4(f->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (fd < 0 && errno != EAGAIN) { /* out of descriptors: it would be readable at once again */
+    if (fd < 0 && errno != EAGAIN) { /* out of descriptors: pause to avoid a busy loop */
         uv_poll_stop(poll);
         retry_soon(f);
     }

@@ -61,12 +61,13 @@ const char *lifecycle_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bo
                                                  : "is not running";
 }
 
-/* Another one follows it. Not so when it was told to stop and to start before it heard of it. */
-static bool is_to_go(const Orlop__TaskInfo *t) {
+/* Whether a new task will replace T. It will not if a start cancelled a stop before the node saw
+ * it. */
+static bool will_be_replaced(const Orlop__TaskInfo *t) {
     return has_ended(t) || !t->current || t->want != ORLOP__WANT__WANT_RUN;
 }
 
-static enum progress_mark look_at_start(enum lifecycle_wait wait, const Orlop__TaskInfo *t) {
+static enum progress_mark start_progress(enum lifecycle_wait wait, const Orlop__TaskInfo *t) {
     const Orlop__TaskStatus *s = t->status;
     if (has_ended(t)) {
         bool well = s->started_unix_ms && !(t->stopped && wait != LIFECYCLE_STARTED) &&
@@ -86,11 +87,11 @@ enum progress_mark lifecycle_progress(Orlop__LifeVerb verb, enum lifecycle_wait 
     case ORLOP__LIFE_VERB__LIFE_START:
     case ORLOP__LIFE_VERB__LIFE_RESTART:
         if (!t) return PROGRESS_FAILED;
-        if (str_eq(t->task, before) && is_to_go(t)) return PROGRESS_BUSY;
-        return look_at_start(wait, t);
+        if (str_eq(t->task, before) && will_be_replaced(t)) return PROGRESS_BUSY;
+        return start_progress(wait, t);
     case ORLOP__LIFE_VERB__LIFE_STOP:
     case ORLOP__LIFE_VERB__LIFE_KILL:
-        /* Another one: somebody has started it again meanwhile. */
+        /* A different task means that the container was started again meanwhile. */
         return !t || has_ended(t) || !str_eq(t->task, before) ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
         return !t || !runs(t) || t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
@@ -99,7 +100,7 @@ enum progress_mark lifecycle_progress(Orlop__LifeVerb verb, enum lifecycle_wait 
         return !t || !(t->paused || (runs(t) && t->status->paused)) ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return t && str_eq(t->task, before) ? PROGRESS_BUSY : PROGRESS_DONE;
-    case ORLOP__LIFE_VERB__LIFE_RENAME: /* it is done at once */
+    case ORLOP__LIFE_VERB__LIFE_RENAME: /* takes effect immediately */
     case ORLOP__LIFE_VERB__LIFE_UNSET:
     case _ORLOP__LIFE_VERB_IS_INT_SIZE:
         break;
@@ -122,7 +123,7 @@ bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo
             stuck = true;
         else if (!runs(other) || other->want != ORLOP__WANT__WANT_RUN ||
                  other->status->health == ORLOP__HEALTH__HEALTH_STARTING)
-            return false; /* it may go on after that one */
+            return false; /* the restart may continue after that replica */
     }
     return stuck;
 }

@@ -15,11 +15,11 @@ enum { YAML_MAX = 8 << 20, ID_BYTES = 6 };
 
 /* --- options as YAML ------------------------------------------------------------------------ */
 
-/* What each option says has a line of its own: what is wrong with the line is wrong with the option. */
+/* Each option gets its own line, so that an error's line number identifies the option. */
 struct writer {
     struct buf b;
-    struct strv *options; /* of each line, as people wrote it; "": none */
-    const char *wrong;    /* what is not UTF-8 */
+    struct strv *options; /* the original option for each line; "": none */
+    const char *wrong;    /* a value that is not UTF-8 */
 };
 
 static void new_line(struct writer *w, const char *option, const char *value) {
@@ -28,7 +28,7 @@ static void new_line(struct writer *w, const char *option, const char *value) {
            0);
 }
 
-/* JSON's strings are YAML's; nothing of the command line is a variable any more. */
+/* A JSON string is valid YAML. "$" is doubled to prevent interpolation. */
 static void put_string(struct writer *w, const char *s) {
     json_t *text = json_string(s);
     if (!text) {
@@ -47,7 +47,7 @@ static void put_text(struct writer *w, const char *key, const char *option, cons
     put_string(w, value);
 }
 
-/* TAG: "!override " for what takes the place of the file's. */
+/* TAG is "!override " to replace the Compose file's list instead of merging. */
 static void put_list(struct writer *w, const char *key, const char *tag, const char *option,
                      char *const *v, size_t n) {
     new_line(w, "", "");
@@ -64,7 +64,7 @@ static void put_more(struct writer *w, const char *key, const char *option, cons
     if (v->n) put_list(w, key, "", option, v->v, v->n);
 }
 
-/* "./data:/data" begins where we are, not where the project is. */
+/* Relative sources are resolved against the working directory, not the project directory. */
 static void put_volumes(struct writer *w, const struct strv *v) {
     auto_free char *here = need(getcwd(NULL, 0));
     if (!v->n) return;
@@ -88,7 +88,7 @@ char *oneoff_volume(const char *text) {
     return need(mem_printf("%.*s", (int) len, text));
 }
 
-/* Volumes that the files do not have are made, and are called as it was asked for. */
+/* Declares the volumes that the Compose files lack, without the project prefix. */
 static void put_new_volumes(struct writer *w, const struct strv *names) {
     if (!names->n) return;
     buf_printf(&w->b, "\nvolumes: {");
@@ -153,8 +153,9 @@ static char *text(struct arena *a, const char *prefix, const char *middle, const
     return need(arena_strdup(a, all));
 }
 
-/* It answers to its own name; to those of the service when that is asked for. */
-static void name_in(Orlop__ServiceNetwork *n, const struct oneoff *o, char *own, struct arena *a) {
+/* The container's DNS alias is its own name, plus the service's names with --use-aliases. */
+static void set_aliases(Orlop__ServiceNetwork *n, const struct oneoff *o, char *own,
+                        struct arena *a) {
     char **all = need(arena_alloc(a, (n->n_aliases + 2) * sizeof *all));
     size_t count = 0;
     all[count++] = own;
@@ -164,14 +165,14 @@ static void name_in(Orlop__ServiceNetwork *n, const struct oneoff *o, char *own,
     n->aliases = all;
     n->n_aliases = count;
     n->no_service_name = true;
-    n->ipv4_address = n->ipv6_address = n->mac_address = none; /* they are the service's */
+    n->ipv4_address = n->ipv6_address = n->mac_address = none; /* reserved for the service */
 }
 
 static bool shares_with(const Orlop__Service *s, const char *other) {
     return str_eq(s->network_of, other) || str_eq(s->pid_of, other) || str_eq(s->ipc_of, other);
 }
 
-/* Those whose namespaces it shares it needs in any case. */
+/* Keeps the services whose namespaces S shares. */
 static void drop_dependencies(Orlop__Service *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_depends_on; i++)
@@ -203,7 +204,7 @@ char *oneoff_make(const struct oneoff *o, Orlop__App *app, struct arena *a, char
     s->autoscale = NULL;
     s->n_routes = 0;
     s->unread_labels = text(a, "", "", "");
-    for (size_t i = 0; i < s->n_networks; i++) name_in(s->networks[i], o, s->container_name, a);
+    for (size_t i = 0; i < s->n_networks; i++) set_aliases(s->networks[i], o, s->container_name, a);
     if (o->no_deps) drop_dependencies(s);
     *ret_container = s->container_name;
     return s->name;

@@ -12,7 +12,7 @@
 #include "proto/platform/os.h"
 #include "runtime/fs/tree.h"
 
-static int say_left_out(size_t n) {
+static int warn_skipped(size_t n) {
     tree_warn_skipped(n, STDERR_FILENO);
     return EXIT_OK;
 }
@@ -23,8 +23,8 @@ static int pack(const char *path, int top, int out) {
     size_t left_out;
     const struct tree_pack how = {.top = top, .name = tree_name_of(path, name), .out = out};
     int r = tree_pack(&how, &left_out, &err);
-    if (r == -EPIPE) return EXIT_OK; /* the other end has said why */
-    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
+    if (r == -EPIPE) return EXIT_OK; /* the other end has printed the error */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : warn_skipped(left_out);
 }
 
 static int unpack(const char *from, const char *path, bool owners, int in) {
@@ -34,19 +34,19 @@ static int unpack(const char *from, const char *path, bool owners, int in) {
     const struct tree_unpack how = {
         .in = in, .root = -1, .to = path, .name = tree_name_of(from, name), .owners = owners};
     int r = tree_unpack(&how, &left_out, &err);
-    if (r == -ENODATA) return EXIT_FAILED; /* the other end has said why */
-    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : say_left_out(left_out);
+    if (r == -ENODATA) return EXIT_FAILED; /* the other end has printed the error */
+    return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : warn_skipped(left_out);
 }
 
 static int pass(const char *from, int in, int out) {
     struct err err = {0};
     int r = tree_pass(in, out, from, &err);
-    if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end has said why */
+    if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end printed the error */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : EXIT_OK;
 }
 
-/* *RET_CHILD: in the child, its end of the pipe; else -1. */
-static int begin(bool child_writes, struct transfer *ret, int *ret_child) {
+/* *RET_CHILD is the child's end of the pipe in the child, and -1 in the parent. */
+static int fork_with_pipe(bool child_writes, struct transfer *ret, int *ret_child) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
     fflush(NULL);
@@ -64,19 +64,19 @@ int transfer_read(const char *path, bool follow, struct transfer *ret) {
     bool itself = !follow && !str_ends(path, "/");
     auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0));
     if (top < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
-    int out, r = begin(true, ret, &out);
+    int out, r = fork_with_pipe(true, ret, &out);
     if (!r && out >= 0) _exit(pack(path, top, out));
     return r;
 }
 
 int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret) {
-    int in, r = begin(false, ret, &in);
+    int in, r = fork_with_pipe(false, ret, &in);
     if (!r && in >= 0) _exit(unpack(from, path, owners, in));
     return r;
 }
 
 int transfer_pass(const char *from, int in, struct transfer *ret) {
-    int out, r = begin(true, ret, &out);
+    int out, r = fork_with_pipe(true, ret, &out);
     if (!r && out >= 0) _exit(pass(from, in, out));
     return r;
 }

@@ -14,8 +14,8 @@ const Orlop__TaskUsage *usage_poll_find(const Orlop__TaskUsageAnswer *a, const c
     return NULL;
 }
 
-static int look(struct client *c, const struct live *l, struct arena *a,
-                struct usage_poll_sample *ret) {
+static int take_sample(struct client *c, const struct live *l, struct arena *a,
+                       struct usage_poll_sample *ret) {
     Orlop__TaskListAnswer *list;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     int r = containers_list(c, &l->of, a, &list);
@@ -35,26 +35,26 @@ static int look(struct client *c, const struct live *l, struct arena *a,
     return r;
 }
 
-/* One write a picture: nothing flickers. */
+/* Writes each frame at once to avoid flicker. */
 static int draw(const struct live *l, const struct usage_poll_sample *seen) {
     bool redraw = l->stream && isatty(STDOUT_FILENO);
     if (redraw) fputs("\033[H\033[J", stdout);
     int r = l->print(l->ctx, seen);
-    if (fflush(stdout) != 0 && !r) r = EXIT_FAILED; /* nobody reads any more */
+    if (fflush(stdout) != 0 && !r) r = EXIT_FAILED; /* the reader has gone */
     return r;
 }
 
 static int follow(struct client *c, const struct live *l, struct arena arenas[static 2]) {
     struct usage_poll_sample seen = {0};
     unsigned round = 0;
-    int r = look(c, l, &arenas[0], &seen);
+    int r = take_sample(c, l, &arenas[0], &seen);
     if (!r && !l->rates) r = draw(l, &seen);
     while (!r && (l->stream || (l->rates && !round))) {
         if (client_wait(c, round ? EACH_MS : FIRST_MS) < 0) return 0;
-        struct arena *a = &arenas[++round % 2]; /* the other one has what was before */
+        struct arena *a = &arenas[++round % 2]; /* the other holds the previous sample */
         arena_fini(a);
         arena_init(a, CLIENT_ARENA_MAX);
-        r = look(c, l, a, &seen);
+        r = take_sample(c, l, a, &seen);
         if (client_interrupted(c)) return 0;
         if (!r) r = draw(l, &seen);
     }
@@ -69,7 +69,7 @@ int usage_poll_run(struct cli *cli, const struct live *l) {
     int r = client_open(cli, &c);
     if (!r && l->stream) {
         client_catch_interrupt(c);
-        (void) setvbuf(stdout, screen, _IOFBF, sizeof screen); /* else it is drawn in pieces */
+        (void) setvbuf(stdout, screen, _IOFBF, sizeof screen); /* one write per frame */
     }
     if (!r) r = follow(c, l, arenas);
     for (size_t i = 0; i < 2; i++) arena_fini(&arenas[i]);

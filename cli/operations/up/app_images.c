@@ -21,34 +21,34 @@ struct provider {
     struct registry_auths auths;
     struct strv built;
     struct strv asked; /* registries whose login was looked for */
-    int missing;       /* the exit code then */
+    int missing;       /* exit code for a missing image */
 };
 
-static void say_place(const struct provider *p, const char *path) {
+static void print_location(const struct provider *p, const char *path) {
     const char *file;
     unsigned line, column;
     if (compose_locate(p->how->project, path, &file, &line, &column))
         fprintf(stderr, "%s:%u:%u: ", file, line, column);
 }
 
-/* It names one itself. */
-static bool is_of_a_registry(const char *image) {
+/* Whether the name specifies a registry other than Docker Hub. */
+static bool names_registry(const char *image) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     return image_name_parse(image, &full, hex, NULL) == 0 && !str_starts(full, "docker.io/");
 }
 
-/* PATH: of the key that names it. LOST_ON: the machine that had it; "": none had. */
-static int say_missing(const struct provider *p, const char *path, char *image,
-                       const char *lost_on) {
-    say_place(p, path);
+/* PATH is the Compose key that names IMAGE. LOST_ON is the node that had it, or "". */
+static int report_missing(const struct provider *p, const char *path, char *image,
+                          const char *lost_on) {
+    print_location(p, path);
     str_make_printable(image, "");
     if (*lost_on)
         fprintf(stderr, "%s: image '%s' was only on %s, which is unreachable", path, image,
                 lost_on);
     else
         fprintf(stderr, "%s: no such image '%s'", path, image);
-    if (is_of_a_registry(image)) /* whose answer stands above */
+    if (names_registry(image)) /* the registry's error is already printed */
         fputs(", and it was not pulled\n", stderr);
     else
         fprintf(stderr, ": import it with 'orlop image import FILE %s'\n", image);
@@ -57,14 +57,14 @@ static int say_missing(const struct provider *p, const char *path, char *image,
 
 /* ---- logins ---- */
 
-/* Nodes pull for themselves when a container comes to them. */
+/* The app carries the credentials, because each node pulls when it gets a container. */
 static void add_login(struct provider *p, const char *image) {
     Orlop__App *app = p->app;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    if (image_name_parse(image, &full, hex, NULL) < 0) return; /* said elsewhere */
+    if (image_name_parse(image, &full, hex, NULL) < 0) return; /* reported elsewhere */
     full[strcspn(full, "/")] = 0;
-    if (strv_has(&p->asked, full)) return; /* a helper may ask a person */
+    if (strv_has(&p->asked, full)) return; /* a credential helper may prompt */
     ensure(strv_add(&p->asked, full) == 0);
     Orlop__RegistryLogin *l = image_login(&p->auths, image, p->arena);
     if (!l) return;
@@ -124,7 +124,7 @@ static int perform(struct provider *p, struct pipeline *line, enum pipeline_step
         dry_run_print("Image", line->image, "Not checked: it would be pulled again");
         break;
     case PIPELINE_MISSING:
-        p->missing = say_missing(p, line->path, line->image, line->lost_on);
+        p->missing = report_missing(p, line->path, line->image, line->lost_on);
         break;
     case PIPELINE_WARNING:
         render_message("orlop: %s: %s", line->service->name, err->text);

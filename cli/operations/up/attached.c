@@ -19,7 +19,7 @@
 #include "proto/platform/os.h"
 #include "wait_started.h"
 
-/* PAUSE_MS: the last lines of who has ended come before it is said. */
+/* PAUSE_MS lets a container's last log lines arrive before its exit is printed. */
 enum { HOLD_MS = 60000, RETRY_MS = 500, PAUSE_MS = 250 };
 
 struct run {
@@ -28,22 +28,22 @@ struct run {
     struct cli *cli;
     const struct usage *usage;
     struct sink *sink;
-    struct bus_stream *stream; /* of the question */
+    struct bus_stream *stream; /* the status request */
     struct buf answer;
     struct timer retry;
     uv_poll_t pressed;
     uint64_t seen_mark, seen_idx;
-    struct map told;    /* tasks whose end was said */
+    struct map told;    /* tasks whose exit was printed */
     struct map blocked; /* services whose blocker was printed */
     bool interrupted;
     int code;
 };
 
-static void ask(struct run *x);
+static void request_status(struct run *x);
 
-/* --- what is said ------------------------------------------------------------------------------ */
+/* --- output ----------------------------------------------------------------------------------- */
 
-static void say_ends(struct run *x, struct sink *s, const Orlop__AppStatusAnswer *now) {
+static void print_exits(struct run *x, struct sink *s, const Orlop__AppStatusAnswer *now) {
     for (size_t i = 0; i < now->n_services; i++)
         for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
             const Orlop__TaskInfo *t = now->services[i]->tasks[k];
@@ -75,18 +75,18 @@ static void print_blockers(struct run *x, const Orlop__AppStatusAnswer *now) {
     }
 }
 
-static void look(struct run *x, const Orlop__AppStatusAnswer *now) {
+static void handle_status(struct run *x, const Orlop__AppStatusAnswer *now) {
     x->seen_mark = now->mark;
     x->seen_idx = now->version ? now->version->idx : 0;
     if (attached_is_over(x->a, now, &x->code)) {
         sink_stop(x->sink);
         return;
     }
-    say_ends(x, x->sink, now);
+    print_exits(x, x->sink, now);
     print_blockers(x, now);
 }
 
-/* --- the question ------------------------------------------------------------------------------ */
+/* --- status polling --------------------------------------------------------------------------- */
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct run *x = ctx;
@@ -100,9 +100,9 @@ static void on_pause(void *ctx) {
     const Orlop__AppStatusAnswer *now =
         arena_unpack(&a, &orlop__app_status_answer__descriptor,
                      (const uint8_t *) buf_str(&x->answer), x->answer.len);
-    if (now && x->answer.len) look(x, now);
+    if (now && x->answer.len) handle_status(x, now);
     arena_fini(&a);
-    if (!x->sink->stopped) ask(x);
+    if (!x->sink->stopped) request_status(x);
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -115,7 +115,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
                 x);
 }
 
-static void ask(struct run *x) {
+static void request_status(struct run *x) {
     static const struct bus_stream_ops ops = {on_data, NULL, NULL, on_closed};
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = (char *) (uintptr_t) x->a->app;
@@ -128,10 +128,10 @@ static void ask(struct run *x) {
         timer_start(&x->retry, client_loop(x->sink->client), RETRY_MS, on_pause, x);
 }
 
-/* --- beside the logs --------------------------------------------------------------------------- */
+/* --- log viewer hooks ------------------------------------------------------------------------- */
 
-/* From "Attaching" on ^C and SIGTERM mean the containers, also while there is no loop yet that hears them. An
- * event remembers one whichever thread it has met, and however long that thread takes to say so. */
+/* Once attached, SIGINT and SIGTERM stop the containers. An event descriptor records a signal that
+ * arrives before the loop runs, or on any thread. */
 static int pressed = -1;
 
 static void on_signal(int signum) {
@@ -157,7 +157,7 @@ static void on_pressed(uv_poll_t *p, int status, int events) {
     sink_stop(x->sink);
 }
 
-static void joined(struct logview_hooks *b, struct sink *s) {
+static void on_joined(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     uv_loop_t *loop = client_loop(s->client);
     x->sink = s;
@@ -165,10 +165,10 @@ static void joined(struct logview_hooks *b, struct sink *s) {
     ensure(uv_poll_init(loop, &x->pressed, pressed) == 0);
     x->pressed.data = x;
     ensure(uv_poll_start(&x->pressed, UV_READABLE, on_pressed) == 0);
-    ask(x);
+    request_status(x);
 }
 
-static void leaving(struct logview_hooks *b) {
+static void on_leaving(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     x->sink = NULL;
     timer_stop(&x->retry);
@@ -195,7 +195,7 @@ static int finish(struct logview_hooks *b) {
     return r == EXIT_INTERRUPTED ? stop(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
 }
 
-static void last(struct logview_hooks *b, struct sink *s) {
+static void print_final_exits(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
@@ -204,7 +204,7 @@ static void last(struct logview_hooks *b, struct sink *s) {
     if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q.base,
                    &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
         const Orlop__AppStatusAnswer *now = answer;
-        say_ends(x, s, now);
+        print_exits(x, s, now);
         for (size_t i = 0; x->a->code_from && i < now->n_services; i++)
             for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
                 const Orlop__TaskInfo *t = now->services[i]->tasks[k];
@@ -214,7 +214,7 @@ static void last(struct logview_hooks *b, struct sink *s) {
     }
 }
 
-static void say_attached(const struct attached *a) {
+static void print_attached(const struct attached *a) {
     fputs("Attaching to ", stdout);
     for (size_t i = 0; i < a->names->n; i++) printf("%s%s", i ? ", " : "", a->names->v[i]);
     putchar('\n');
@@ -222,7 +222,10 @@ static void say_attached(const struct attached *a) {
 }
 
 int attached_run(struct cli *cli, const struct usage *u, const struct attached *a) {
-    struct run x = {.beside = {joined, leaving, finish, last}, .a = a, .cli = cli, .usage = u};
+    struct run x = {.beside = {on_joined, on_leaving, finish, print_final_exits},
+                    .a = a,
+                    .cli = cli,
+                    .usage = u};
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     struct logview how = a->how;
     how.beside = &x.beside;
@@ -234,7 +237,7 @@ int attached_run(struct cli *cli, const struct usage *u, const struct attached *
     q.since_unix_ns = a->since_unix_ns;
     buf_init(&x.answer, CLIENT_RESPONSE_MAX);
     catch_signals(true);
-    say_attached(a);
+    print_attached(a);
     int r = logview_run(cli, how, &q);
     catch_signals(false);
     buf_fini(&x.answer);

@@ -12,7 +12,7 @@ int attached_code(const Orlop__TaskInfo *t) {
     return t->status->state == ORLOP__TASK_STATE__COMPLETE ? 0 : 1;
 }
 
-/* It ended by itself, or waits for what cannot come. */
+/* T has exited, or waits for a condition that can no longer be met. */
 static bool is_over(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
     return attached_has_ended(t) || (s->failed && !s->running && !str_empty(t->waiting));
 }

@@ -9,17 +9,17 @@
 #include "image_volumes.h"
 #include "proto/model/bind_image.h"
 
-static const Orlop__Service *find(const Orlop__App *app, const char *name) {
+static const Orlop__Service *find_service(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return app->services[i];
     return NULL;
 }
 
-/* Whether an image is another one now is not the question. */
+/* Reuses the deployed digests, so that a changed image does not count as a changed file. */
 static void take_images(Orlop__App *app, const Orlop__App *runs, struct arena *a) {
     for (size_t i = 0; i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
-        const Orlop__Service *was = find(runs, s->name);
+        const Orlop__Service *was = find_service(runs, s->name);
         if (!was) continue;
         if (str_eq(s->image, was->image)) s->image_digest = was->image_digest;
         image_volumes_copy(was, s, a);
@@ -34,18 +34,18 @@ static void take_images(Orlop__App *app, const Orlop__App *runs, struct arena *a
     }
 }
 
-static bool is_meant(const struct args *names, const Orlop__DryRunChange *c) {
+static bool is_selected(const struct args *names, const Orlop__DryRunChange *c) {
     for (int i = 0; i < names->n; i++)
         if (str_eq(names->operands[i], c->service) || str_eq(names->operands[i], c->name))
             return true;
     return names->n == 0;
 }
 
-static void say(const Orlop__DryRunAnswer *a, const struct args *names) {
+static void warn_changed(const Orlop__DryRunAnswer *a, const struct args *names) {
     auto_strv struct strv changed = {0};
     for (size_t i = 0; i < a->n_changes; i++)
         if (a->changes[i]->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED &&
-            is_meant(names, a->changes[i]) && !strv_has(&changed, a->changes[i]->service))
+            is_selected(names, a->changes[i]) && !strv_has(&changed, a->changes[i]->service))
             ensure(strv_add(&changed, a->changes[i]->service) == 0);
     for (size_t i = 0; i < changed.n; i++)
         fprintf(stderr, "%s%s",
@@ -80,7 +80,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     dry.apply = &q;
     if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor, a,
                    &answer, NULL) == 0)
-        say(answer, names);
+        warn_changed(answer, names);
 }
 
 void file_changed_warn(struct cli *cli, const struct args *names) {

@@ -18,7 +18,7 @@
 enum {
     POLL_FIRST_MS = 10,
     POLL_MAX_MS = 200,
-    HELD_MS = 2000,           /* the planner may not have come to it yet */
+    HELD_MS = 2000,           /* gives the planner time to act */
     EXPLAIN_AFTER_MS = 15000, /* longer than the default grace period */
     KEY_MAX = 512,
 };
@@ -26,14 +26,14 @@ enum {
 struct container {
     const char *app, *name, *service, *before;
     bool ended, hidden, oneoff;
-    bool older; /* NAME is its id: another one has its name */
+    bool older; /* NAME is its ID, because a newer container has its name */
     enum progress_mark mark;
     int64_t held_ms; /* since when a failed replica holds back its restart; 0: none does */
-    const Orlop__TaskInfo *now; /* of the present look */
+    const Orlop__TaskInfo *now; /* from the latest poll */
     const Orlop__ServiceStatus *of;
 };
 
-/* What one app is asked for. */
+/* The selection within one app. */
 struct part {
     const char *app;
     bool whole;
@@ -43,18 +43,18 @@ struct part {
 struct run {
     const struct life *life;
     struct client *client;
-    struct arena arena; /* all that is pointed to */
-    char *app;          /* at hand; NULL: none */
+    struct arena arena; /* owns the strings and responses */
+    char *app;          /* the current app, or NULL */
     const struct args *names;
     bool by_file;
     struct strv jobs; /* services of APP with a schedule */
-    struct strv file; /* its services: all others are left alone */
+    struct strv file; /* the Compose file's services; others are ignored */
     struct part *parts;
     size_t n_parts;
     struct container *list;
     size_t n, room;
     struct map by_key; /* "<app>/<name>" -> index + 1 */
-    bool by_service;   /* somebody has named more than single containers */
+    bool by_service;   /* a whole service or app is selected */
     uint64_t timeout_ms;
     struct wait wait;
     int64_t explain_at_ms;
@@ -69,7 +69,7 @@ static const char *key_of(const char *app, const char *name, char buf[KEY_MAX]) 
     return buf;
 }
 
-static void add(struct run *x, struct container c) {
+static void add_container(struct run *x, struct container c) {
     char key[KEY_MAX];
     key_of(c.app, c.name, key);
     if (map_get(&x->by_key, key)) return;
@@ -95,11 +95,11 @@ static bool starts(Orlop__LifeVerb verb) {
     return verb == ORLOP__LIFE_VERB__LIFE_START || verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
-static bool is_here(const struct run *x, const Orlop__TaskInfo *t) {
+static bool is_in_current_app(const struct run *x, const Orlop__TaskInfo *t) {
     return x->app && str_eq(t->app, x->app);
 }
 
-/* A job is stopped and started though it has no container. A scheduler of an older release has none. */
+/* A job can be stopped and started without having a container. Older schedulers have no jobs. */
 static void find_jobs(struct run *x) {
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
     void *answer;
@@ -124,7 +124,7 @@ static bool has_chosen_job(const struct run *x) {
     return false;
 }
 
-static void say_jobs(const struct run *x, Orlop__LifeVerb verb) {
+static void print_jobs(const struct run *x, Orlop__LifeVerb verb) {
     if (x->dry_run || (verb != ORLOP__LIFE_VERB__LIFE_STOP && !starts(verb))) return;
     for (size_t i = 0; i < x->jobs.n; i++)
         if (is_chosen_job(x, x->jobs.v[i]))
@@ -132,17 +132,17 @@ static void say_jobs(const struct run *x, Orlop__LifeVerb verb) {
                     starts(verb) ? "Started" : "Stopped");
 }
 
-/* OPERAND as the scheduler reads it; services of other apps are not meant. */
+/* Selects OPERAND if it is a service or job of the current app, as the scheduler would. */
 static bool choose_service(struct run *x, const Orlop__TaskListAnswer *a, const char *operand) {
     bool is = strv_has(&x->jobs, operand);
     for (size_t i = 0; i < a->n_tasks && !is; i++)
-        is = is_here(x, a->tasks[i]) && !a->tasks[i]->oneoff &&
+        is = is_in_current_app(x, a->tasks[i]) && !a->tasks[i]->oneoff &&
              str_eq(a->tasks[i]->service, operand);
     if (is) ensure(strv_add(&part_of(x, x->app)->services, operand) == 0);
     return is;
 }
 
-/* T is meant by its id, and another container has its name now: a kill is for T alone. */
+/* T was selected by ID and a newer container has its name, so a kill must target only T. */
 static bool is_older(const struct run *x, const Orlop__TaskListAnswer *a, const Orlop__TaskInfo *t,
                      const char *operand) {
     if (x->life->verb != ORLOP__LIFE_VERB__LIFE_KILL || str_eq(t->name, operand) ||
@@ -162,11 +162,11 @@ static bool choose_container(struct run *x, const Orlop__TaskListAnswer *a, cons
         bool older = is_older(x, a, t, operand);
         ensure(strv_add(&part_of(x, t->app)->containers, older ? t->task : t->name) == 0);
         if (older)
-            add(x, (struct container){.app = t->app,
-                                      .name = t->task,
-                                      .service = t->service,
-                                      .before = t->task,
-                                      .older = true});
+            add_container(x, (struct container){.app = t->app,
+                                                .name = t->task,
+                                                .service = t->service,
+                                                .before = t->task,
+                                                .older = true});
         return true;
     }
     return false;
@@ -203,8 +203,8 @@ static int choose_parts(struct run *x, const Orlop__TaskListAnswer *a) {
     return 0;
 }
 
-/* True: T is of the chosen ones. BY_NAME: as a container, not as one of its service, which a one-off never
- * is, but for the run of a job that is to end or freeze. */
+/* Whether T is selected. *RET_BY_NAME: only its own name can select it. A service does not select
+ * its one-offs, except for job runs when the verb is not a start. */
 static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name) {
     for (size_t i = 0; i < x->n_parts; i++) {
         const struct part *p = &x->parts[i];
@@ -223,7 +223,7 @@ static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
            !t->status->failures;
 }
 
-static int choose(struct run *x) {
+static int select_containers(struct run *x) {
     const struct life *l = x->life;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (x->app) q.app = x->app;
@@ -241,34 +241,35 @@ static int choose(struct run *x) {
         bool by_name = false;
         if (!t->newest || !is_chosen(x, t, &by_name)) continue;
         bool ended = lifecycle_applies(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
-        if (t->run && ended && !by_name) continue; /* the history of its job */
+        if (t->run && ended && !by_name) continue; /* kept as job history */
         bool end_first = l->stop || (l->force && by_name);
         const char *why_not = end_first ? NULL : lifecycle_refusal(l->verb, t, by_name);
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
         x->by_service |= !by_name;
         if (end_first || lifecycle_applies(l->verb, t) || is_start_pending(l->verb, t))
-            add(x, (struct container){.app = t->app,
-                                      .name = t->name,
-                                      .service = t->service,
-                                      .before = t->task,
-                                      .ended = ended,
-                                      .oneoff = t->oneoff});
+            add_container(x, (struct container){.app = t->app,
+                                                .name = t->name,
+                                                .service = t->service,
+                                                .before = t->task,
+                                                .ended = ended,
+                                                .oneoff = t->oneoff});
     }
     return r;
 }
 
 /* --- the write ------------------------------------------------------------------------------- */
 
-/* A start takes along what the services depend on. */
+/* Adds the dependencies that the scheduler started as well. */
 static void add_more(struct run *x, const struct part *p, const Orlop__AppLifeAnswer *a) {
     for (size_t i = 0; i < a->n_containers; i++) {
         const Orlop__LifeContainer *c = a->containers[i];
-        add(x, (struct container){
+        add_container(
+            x, (struct container){
                    .app = p->app, .name = c->name, .service = c->service, .before = c->task});
     }
 }
 
-/* N = 0: the whole app. MAY_BE_GONE: then it is done. */
+/* N = 0 selects the whole app. With MAY_BE_GONE, a missing container is a success. */
 static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb, char **names,
                        size_t n, bool may_be_gone) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
@@ -321,14 +322,14 @@ static int write_part(struct run *x, const struct part *p, Orlop__LifeVerb verb,
     return n || (p->whole && !by_name) ? write_names(x, p, verb, names, n, false) : 0;
 }
 
-/* --- following it ---------------------------------------------------------------------------- */
+/* --- progress --------------------------------------------------------------------------------- */
 
-/* A signal that does not end it has done its work when it is sent. */
+/* A signal other than SIGKILL need not end the container, so there is nothing to wait for. */
 static bool takes_time(const struct run *x, Orlop__LifeVerb verb) {
     return verb != ORLOP__LIFE_VERB__LIFE_KILL || !x->life->signal || x->life->signal == SIGKILL;
 }
 
-static void see(struct run *x, const Orlop__AppStatusAnswer *a) {
+static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
     char key[KEY_MAX];
     for (size_t i = 0; i < a->n_services; i++)
         for (size_t k = 0; k < a->services[i]->n_tasks; k++) {
@@ -340,8 +341,8 @@ static void see(struct run *x, const Orlop__AppStatusAnswer *a) {
         }
 }
 
-/* An app's status has no one-offs, and of each name the newest. */
-static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
+/* The app's status omits one-offs and replaced containers. */
+static void update_by_id(struct run *x, struct container *c, struct arena *arena) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = (char *) (uintptr_t) c->before;
     void *answer;
@@ -350,20 +351,20 @@ static void see_by_id(struct run *x, struct container *c, struct arena *arena) {
         c->now = ((const Orlop__TaskInspectAnswer *) answer)->info;
 }
 
-/* It waits for what cannot come any more. */
+/* C waits for a condition that can no longer be met. */
 static bool is_hopeless(const struct container *c) {
     if (!c->of || !c->now) return false;
     return c->of->blocked || lifecycle_is_stuck(c->of, c->now) ||
            (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
 }
 
-/* What has to complete is not there while it runs, as with `up`. */
+/* As in `up`, a service that others await is ready only once it has completed. */
 static enum lifecycle_wait wait_of(const struct run *x, const struct container *c) {
     enum lifecycle_wait wait = x->life->wait;
     return wait != LIFECYCLE_STARTED && c->of && c->of->awaited ? LIFECYCLE_COMPLETED : wait;
 }
 
-static void show(struct run *x, struct progress *p, Orlop__LifeVerb verb) {
+static void print_progress(struct run *x, struct progress *p, Orlop__LifeVerb verb) {
     const struct lifecycle_words *words = lifecycle_words(verb);
     size_t done = 0;
     for (size_t i = 0; i < x->n; i++) done += x->list[i].mark == PROGRESS_DONE;
@@ -387,7 +388,7 @@ static bool is_unhealthy(const struct container *c) {
     return c->now && c->now->status && c->now->status->health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
 }
 
-/* Some wait for what is not healthy: as with `up`, that is told, not waited for. */
+/* As in `up`, an unhealthy container fails the command if others are waiting for dependencies. */
 static void blame_unhealthy(struct run *x) {
     bool waits = false;
     for (size_t i = 0; i < x->n; i++)
@@ -397,7 +398,7 @@ static void blame_unhealthy(struct run *x) {
         if (is_unhealthy(&x->list[i])) x->list[i].mark = PROGRESS_FAILED;
 }
 
-static int say_failed(struct run *x, const struct container *c) {
+static int report_failure(struct run *x, const struct container *c) {
     const char *why = !c->now                       ? "it no longer exists"
                       : !str_empty(c->now->unknown) ? c->now->unknown
                       : !str_empty(c->now->waiting) ? c->now->waiting
@@ -419,7 +420,7 @@ static int say_failed(struct run *x, const struct container *c) {
     return EXIT_DEPLOYMENT;
 }
 
-/* It IS so, and has been for MS. */
+/* Whether condition IS has held for MS. */
 static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
     if (!is || !*since_ms) *since_ms = is ? clock_mono_ms() : 0;
     return is && clock_mono_ms() - *since_ms >= ms;
@@ -462,8 +463,9 @@ static int check_wait(struct run *x, Orlop__LifeVerb verb) {
                     x->life->wait_timeout_s);
 }
 
-/* One look. -1: look again. */
-static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct arena *arena) {
+/* Returns an exit code, or -1 to poll again. */
+static int poll_status(struct run *x, struct progress *p, Orlop__LifeVerb verb,
+                       struct arena *arena) {
     size_t busy = 0;
     for (size_t i = 0; i < x->n; i++) {
         x->list[i].now = NULL;
@@ -479,12 +481,12 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
                            &orlop__app_status_answer__descriptor, arena, &answer, &err);
         if (r == -EINTR) return -1;
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-        see(x, answer);
+        update_from_status(x, answer);
     }
     for (size_t i = 0; i < x->n; i++) {
         struct container *c = &x->list[i];
         if (c->mark != PROGRESS_BUSY) continue;
-        if (c->oneoff || c->older) see_by_id(x, c, arena);
+        if (c->oneoff || c->older) update_by_id(x, c, arena);
         if (takes_time(x, verb))
             c->mark = lifecycle_progress(verb, wait_of(x, c), c->now, c->before);
         else if (!*blocker_of(c, verb))
@@ -494,9 +496,9 @@ static int look(struct run *x, struct progress *p, Orlop__LifeVerb verb, struct 
         busy += c->mark == PROGRESS_BUSY && !can_be_removed_unstopped(x, c, verb);
     }
     if (starts(verb)) blame_unhealthy(x);
-    show(x, p, verb);
+    print_progress(x, p, verb);
     for (size_t i = 0; i < x->n; i++)
-        if (x->list[i].mark == PROGRESS_FAILED) return say_failed(x, &x->list[i]);
+        if (x->list[i].mark == PROGRESS_FAILED) return report_failure(x, &x->list[i]);
     return busy ? check_wait(x, verb) : EXIT_OK;
 }
 
@@ -508,13 +510,13 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
     int r = -1;
     progress_begin(&p);
     p.kind = "Container";
-    show(x, &p, verb);
+    print_progress(x, &p, verb);
     client_catch_interrupt(x->client);
     for (unsigned pause = POLL_FIRST_MS; r < 0;
          pause = (unsigned) backoff_next(pause, POLL_FIRST_MS, POLL_MAX_MS)) {
         struct arena arena;
         arena_init(&arena, CLIENT_ARENA_MAX);
-        r = look(x, &p, verb, &arena);
+        r = poll_status(x, &p, verb, &arena);
         arena_fini(&arena);
         if (r < 0 && client_wait(x->client, pause) == -EINTR) r = EXIT_INTERRUPTED;
     }
@@ -524,10 +526,10 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
     return r;
 }
 
-static int act(struct run *x, Orlop__LifeVerb verb, bool by_name) {
+static int apply_verb(struct run *x, Orlop__LifeVerb verb, bool by_name) {
     int r = 0;
     for (size_t i = 0; i < x->n_parts && !r; i++) r = write_part(x, &x->parts[i], verb, by_name);
-    if (!r) say_jobs(x, verb);
+    if (!r) print_jobs(x, verb);
     if (r || x->life->detach || x->dry_run || !x->n) return r;
     for (size_t i = 0; i < x->n; i++) {
         x->list[i].hidden = by_name && x->list[i].ended;
@@ -536,11 +538,11 @@ static int act(struct run *x, Orlop__LifeVerb verb, bool by_name) {
     return follow(x, verb);
 }
 
-/* --- the whole ------------------------------------------------------------------------------- */
+/* --- the command ------------------------------------------------------------------------------ */
 
 int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *ret_ms) {
     uint32_t s = 0;
-    *ret_ms = INT32_MAX; /* "-1": as long as it takes */
+    *ret_ms = INT32_MAX; /* "-1": no timeout */
     if (!text || str_eq(text, "-1")) return 0;
     if (str_to_u32(text, INT32_MAX / 1000, &s) < 0)
         return args_error(u, "--timeout: '%s' is not a number of seconds", text);
@@ -558,8 +560,8 @@ static int ask_status(struct run *x, const Orlop__AppStatusAnswer **ret) {
     return r;
 }
 
-/* That is no error, as with `down`; but an app's name that is spelt wrong should be seen. */
-static int say_nothing(struct run *x) {
+/* As in `down`, this is not an error, but the message reveals a misspelled app name. */
+static int report_nothing_to_do(struct run *x) {
     const Orlop__AppStatusAnswer *a;
     if (x->code) return 0;
     if (x->life->nothing) {
@@ -578,7 +580,7 @@ static bool has_container(const Orlop__ServiceStatus *s) {
     return false;
 }
 
-/* A start makes none: that is what `up` is for. */
+/* Unlike `up`, `start` does not create containers. */
 static int check_start(struct run *x) {
     const struct args *names = x->names;
     if (!x->app) return 0;
@@ -605,9 +607,9 @@ static bool names_containers(const struct run *x) {
 static int run_parts(struct run *x) {
     const struct life *l = x->life;
     int r = l->verb == ORLOP__LIFE_VERB__LIFE_START ? check_start(x) : 0;
-    if (!r) r = choose(x);
+    if (!r) r = select_containers(x);
     bool stops_job = !r && l->verb == ORLOP__LIFE_VERB__LIFE_STOP && has_chosen_job(x);
-    if (!r && !x->n && !starts(l->verb) && !stops_job) return say_nothing(x);
+    if (!r && !x->n && !starts(l->verb) && !stops_job) return report_nothing_to_do(x);
     if (!r && l->confirm && x->by_service && !x->dry_run) {
         struct strv names = {0};
         for (size_t i = 0; i < x->n; i++) ensure(strv_add(&names, x->list[i].name) == 0);
@@ -616,10 +618,10 @@ static int run_parts(struct run *x) {
         if (!yes) return 0;
     }
     if (!r && l->stop)
-        r = act(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
+        r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
     else if (!r && l->force && names_containers(x))
-        r = act(x, ORLOP__LIFE_VERB__LIFE_KILL, true);
-    return r ? r : act(x, l->verb, false);
+        r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_KILL, true);
+    return r ? r : apply_verb(x, l->verb, false);
 }
 
 int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,

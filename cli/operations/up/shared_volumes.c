@@ -7,8 +7,9 @@
 #include "proto/base/str.h"
 #include "proto/model/template.h"
 
-/* One that lies on a file server is there to be shared. */
-static bool is_ours(const Orlop__App *app, const char *key) {
+/* Excludes per-slot volumes, and those with driver options (such as NFS), which are meant to be
+ * shared. */
+static bool is_single_local_volume(const Orlop__App *app, const char *key) {
     for (size_t i = 0; i < app->n_volumes; i++)
         if (str_eq(app->volumes[i]->key, key))
             return !app->volumes[i]->n_options &&
@@ -21,7 +22,8 @@ void shared_volumes_warn(const Orlop__App *app, const Orlop__Service *s, uint32_
     if (before > 1 || replicas < 2 || s->mode == ORLOP__SERVICE__MODE__GLOBAL) return;
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__VOLUME || m->read_only || !is_ours(app, m->source))
+        if (m->kind != ORLOP__MOUNT__KIND__VOLUME || m->read_only ||
+            !is_single_local_volume(app, m->source))
             continue;
         render_message(
             "orlop: all replicas of %s write to the volume %s: fine for shared files, but a "

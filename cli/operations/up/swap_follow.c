@@ -19,22 +19,22 @@ struct swap_watch {
     int64_t since_ms;
     uint64_t id;
     Orlop__Swap__Phase phase;
-    char waiting[ERR_TEXT_MAX]; /* as it was said last */
+    char waiting[ERR_TEXT_MAX]; /* the reason that was printed last */
 };
 
-static void say_of_swap(const struct swap_watch *w, const char *text) {
+static void print_swap_message(const struct swap_watch *w, const char *text) {
     render_message("%s: %s", w->app, text);
 }
 
-static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
+static void print_swap_progress(struct swap_watch *w, const Orlop__SwapStatusAnswer *now) {
     static char phases[][40] = {[ORLOP__SWAP__PHASE__STAGING] = "preparing the files",
                                 [ORLOP__SWAP__PHASE__STOPPING] = "stopping",
                                 [ORLOP__SWAP__PHASE__SWAPPING] = "swapping the files"};
     const Orlop__Swap *m = now->swap;
-    for (size_t i = 0; !w->id && i < m->n_notes; i++) say_of_swap(w, m->notes[i]);
+    for (size_t i = 0; !w->id && i < m->n_notes; i++) print_swap_message(w, m->notes[i]);
     w->id = m->id;
     if (m->phase != w->phase) {
-        if ((size_t) m->phase < array_len(phases)) say_of_swap(w, phases[m->phase]);
+        if ((size_t) m->phase < array_len(phases)) print_swap_message(w, phases[m->phase]);
         w->phase = m->phase;
         w->since_ms = clock_mono_ms();
     }
@@ -42,7 +42,7 @@ static void tell_swap_news(struct swap_watch *w, const Orlop__SwapStatusAnswer *
         str_eq(w->waiting, now->waiting))
         return;
     snprintf(w->waiting, sizeof w->waiting, "%s", now->waiting);
-    say_of_swap(w, now->waiting);
+    print_swap_message(w, now->waiting);
 }
 
 /* *RET is in A. */
@@ -63,7 +63,7 @@ static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap 
         if (!now->swap || (w->id && now->swap->id != w->id))
             return cli_fail(EXIT_DEPLOYMENT, "another operation on app %s has replaced this one",
                             w->app);
-        tell_swap_news(w, now);
+        print_swap_progress(w, now);
         *ret = now->swap;
         if (now->swap->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
         bool blocked = !str_empty(now->blocker);
@@ -101,7 +101,7 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
     return r;
 }
 
-static void tell_memories(const struct swap_watch *w, struct arena *a) {
+static void report_memory_resume(const struct swap_watch *w, struct arena *a) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     struct err err = {0};
     void *answer;
@@ -114,7 +114,7 @@ static void tell_memories(const struct swap_watch *w, struct arena *a) {
     }
     const Orlop__SwapStatusAnswer *now = answer;
     for (size_t i = 0; now->swap && now->swap->id == w->id && i < now->n_memories; i++)
-        say_of_swap(w, now->memories[i]);
+        print_swap_message(w, now->memories[i]);
 }
 
 int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
@@ -134,6 +134,6 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
-        tell_memories(&w, &a);
+        report_memory_resume(&w, &a);
     return r;
 }

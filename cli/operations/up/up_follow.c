@@ -14,7 +14,7 @@
 #include "proto/base/mem.h"
 #include "wait_started.h"
 
-/* From SINCE on; without what the file does not want attached. */
+/* Skips services with `attach: false`. */
 int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop__App *app,
                    const struct strv *only, int64_t since_unix_ns) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
@@ -49,8 +49,7 @@ static void find_jobs(const Orlop__App *app, const struct strv *judged, struct s
     }
 }
 
-/* Until the services named are ready, or all of the file: not what the app has besides, of other
- * profiles. */
+/* Waits for the named services, or all in the file. Services of inactive profiles are ignored. */
 static int follow(struct client *c, const struct up *up, const Orlop__App *app,
                   const struct strv *only) {
     auto_strv struct strv judged = {0};
@@ -68,8 +67,8 @@ static int follow(struct client *c, const struct up *up, const Orlop__App *app,
     return deploy_follow(c, &d);
 }
 
-/* SERVICE's output is shown: not when the file or --no-attach says so; --attach says which alone. Of
- * services named not what they depend on. */
+/* --attach selects exclusively. Otherwise this hides `attach: false`, --no-attach and, by default,
+ * the dependencies of the named services. */
 static bool is_shown(const struct up *up, const struct compose_project *p, const struct args *args,
                      const char *service) {
     if (up->attach.n) return strv_has(&up->attach, service);
@@ -86,7 +85,7 @@ static void name_containers(const struct cli *cli, const Orlop__App *app, const 
                                        : mem_strdup(s->container_name))) == 0);
 }
 
-/* What is for attached containers names services that are started. */
+/* The attach options must name services that are being started. */
 int up_check_attached(const struct up *up, const Orlop__App *app, const struct strv *only) {
     const struct strv from = {.v = (char *[]){(char *) (uintptr_t) up->attached.code_from},
                               .n = up->attached.code_from != NULL};
@@ -151,8 +150,8 @@ static int follow_start(struct client *c, const struct up *up, const Orlop__App 
                                                  .revision = up->revision});
 }
 
-/* Files are copied into containers that run. By a client of its own, which ends: it catches ^C, and that is for
- * the logs from then on. */
+/* Watching needs running containers. Uses a temporary client, so that its Ctrl-C handler is gone
+ * when the log viewer takes over. */
 static int wait_until_started(struct cli *cli, const struct up *up, const Orlop__App *app,
                               const struct strv *started) {
     auto_client struct client *c = NULL;
@@ -161,7 +160,7 @@ static int wait_until_started(struct cli *cli, const struct up *up, const Orlop_
     return r;
 }
 
-/* After it was written: until it is as HOW it is asked for. */
+/* After the app is written, waits or attaches as the options request. */
 int up_follow(struct cli *cli, struct client *c, struct up *up, const struct compose_project *p,
               const struct args *args, const Orlop__App *app, const struct strv *only,
               int64_t begin) {
@@ -171,7 +170,7 @@ int up_follow(struct cli *cli, struct client *c, struct up *up, const struct com
         if (only->n == 0 || strv_has(only, app->services[i]->name))
             ensure(strv_add(&started, app->services[i]->name) == 0);
     if (up->attaches && up->watch) r = wait_until_started(cli, up, app, &started);
-    if (up->watch && r == EXIT_DEPLOYMENT) r = EXIT_OK; /* a change may mend it */
+    if (up->watch && r == EXIT_DEPLOYMENT) r = EXIT_OK; /* a file change may fix it */
     if (!r && up->attaches) up_watch_go(&up->watcher);
     if (up->attaches)
         r = r ? r : attach(cli, up, p, args, &started, app, begin);

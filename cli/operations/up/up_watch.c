@@ -49,7 +49,8 @@ int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *
 }
 
 void up_watch_go(struct up_watcher *w) {
-    if (w->pid) (void) !send(w->go, "", 1, MSG_NOSIGNAL); /* it may have ended: it said why */
+    /* The watcher may have exited after printing an error. */
+    if (w->pid) (void) !send(w->go, "", 1, MSG_NOSIGNAL);
 }
 
 void up_watch_end(struct up_watcher *w) {

@@ -25,10 +25,10 @@ Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t 
     return NULL;
 }
 
-/* *ret: the app before it is written; NULL: there is none. `down -v -d` ends first: taken back, it
- * would leave the app on its old data. */
-static int look_before(struct client *c, const struct up *up, char *app, struct arena *a,
-                       const Orlop__AppStatusAnswer **ret) {
+/* *RET is the app's status before the write, or NULL. Waits for a pending `down -v -d`, because
+ * cancelling it would leave the app on its old data. */
+static int fetch_previous_status(struct client *c, const struct up *up, char *app, struct arena *a,
+                                 const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;
     void *answer;
@@ -63,7 +63,7 @@ static void choose_recreated(const struct up *up, const struct args *args, const
         ensure(strv_add(ret, app->services[i]->name) == 0);
 }
 
-static void say_written(const char *app, const Orlop__AppApplyAnswer *done) {
+static void print_written(const char *app, const Orlop__AppApplyAnswer *done) {
     fprintf(stderr, "%s: revision %llu%s", app, (unsigned long long) done->revision,
             done->changed   ? " written"
             : done->started ? ", unchanged"
@@ -85,8 +85,9 @@ static void print_changes(struct client *c, char *app, uint64_t from, uint64_t t
             render_message("  %s: %s changed", after->services[i]->name, list);
 }
 
-/* What the scheduler alone can refuse, as what a tenant must not have, gets its place in the file like all else. */
-static int say_refused(const struct up *up, const char *text) {
+/* Adds the file location to an error that only the scheduler detects, such as a tenant
+ * restriction. */
+static int report_rejection(const struct up *up, const char *text) {
     char path[APPLY_PATH_MAX];
     const char *file;
     unsigned line, column;
@@ -96,7 +97,7 @@ static int say_refused(const struct up *up, const char *text) {
     return cli_fail(EXIT_MANIFEST, "%s:%u:%u: %s", file, line, column, text);
 }
 
-/* --no-recreate: what has containers keeps the definition that they were made of. */
+/* --no-recreate: deployed services keep their current definition. */
 static int keep_definitions(struct client *c, const struct up *up, Orlop__App *app,
                             struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
@@ -133,12 +134,12 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
     struct err err = {0};
     int r = client_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
                        a, &answer, &err);
-    if (r == -EINVAL) return say_refused(up, err.text);
+    if (r == -EINVAL) return report_rejection(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppApplyAnswer *done = answer;
     for (size_t i = 0; i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
-    say_written(app->name, done);
+    print_written(app->name, done);
     if (done->changed && up->before && up->before->exists)
         print_changes(c, app->name, up->before->revision, done->revision);
     up->revision = done->revision;
@@ -147,7 +148,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
 
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
              const struct strv *only, const struct strv *keep, struct arena *a) {
-    int r = look_before(c, up, app->name, a, &up->before);
+    int r = fetch_previous_status(c, up, app->name, a, &up->before);
     if (!r) r = route_compat_check(c, app, a);
     if (!r) r = client_check_app_supported(c, app);
     if (!r) r = keep_definitions(c, up, app, a);

@@ -8,7 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
-static const Orlop__TaskInfo *find(const Orlop__AppStatusAnswer *in, const char *task) {
+static const Orlop__TaskInfo *find_task(const Orlop__AppStatusAnswer *in, const char *task) {
     for (size_t i = 0; in && i < in->n_services; i++)
         for (size_t k = 0; k < in->services[i]->n_tasks; k++)
             if (str_eq(in->services[i]->tasks[k]->task, task)) return in->services[i]->tasks[k];
@@ -20,7 +20,7 @@ static Orlop__TaskState state_of(const Orlop__TaskInfo *t) {
 }
 
 bool started_is_old(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t) {
-    return state_of(find(before, t->task)) >= ORLOP__TASK_STATE__COMPLETE;
+    return state_of(find_task(before, t->task)) >= ORLOP__TASK_STATE__COMPLETE;
 }
 
 enum progress_mark started_progress(const Orlop__AppStatusAnswer *before,
@@ -40,8 +40,8 @@ struct follow {
     struct wait wait;
 };
 
-static void show(struct follow *f, enum progress_mark mark, const Orlop__TaskInfo *t) {
-    bool ran = state_of(find(f->what->before, t->task)) == ORLOP__TASK_STATE__RUNNING;
+static void print_progress(struct follow *f, enum progress_mark mark, const Orlop__TaskInfo *t) {
+    bool ran = state_of(find_task(f->what->before, t->task)) == ORLOP__TASK_STATE__RUNNING;
     progress_line(&f->progress, mark, t->name, "%s",
                   mark == PROGRESS_FAILED ? "Error"
                   : mark == PROGRESS_BUSY ? "Starting"
@@ -49,7 +49,7 @@ static void show(struct follow *f, enum progress_mark mark, const Orlop__TaskInf
                                           : "Started");
 }
 
-static int say_failed(const Orlop__TaskInfo *t) {
+static int report_failure(const Orlop__TaskInfo *t) {
     const char *why = !str_empty(t->waiting) ? t->waiting : t->status ? t->status->reason : "";
     bool ran = t->status && t->status->started_unix_ms;
     (void) cli_fail(EXIT_DEPLOYMENT, "container %s %s: %s", t->name,
@@ -57,8 +57,8 @@ static int say_failed(const Orlop__TaskInfo *t) {
     return EXIT_DEPLOYMENT;
 }
 
-/* One look. -1: look again. */
-static int look(struct follow *f, struct arena *a) {
+/* Returns an exit code, or -1 to poll again. */
+static int poll_status(struct follow *f, struct arena *a) {
     const struct started *what = f->what;
     const Orlop__AppStatusAnswer *now;
     struct err err = {0};
@@ -81,7 +81,7 @@ static int look(struct follow *f, struct arena *a) {
             const Orlop__TaskInfo *t = s->tasks[k];
             if (!t->newest || t->slot > s->replicas) continue;
             enum progress_mark mark = started_progress(what->before, s, t);
-            show(f, mark, t);
+            print_progress(f, mark, t);
             seen++;
             busy += mark == PROGRESS_BUSY;
             if (mark == PROGRESS_FAILED || (job && s->failed && !s->running)) failed = t;
@@ -89,7 +89,7 @@ static int look(struct follow *f, struct arena *a) {
         busy += seen < s->replicas || (job && s->running);
     }
     progress_show(&f->progress);
-    if (failed) return say_failed(failed);
+    if (failed) return report_failure(failed);
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (strv_has(what->services, s->service) && deploy_update_failed(s))
@@ -117,7 +117,7 @@ int wait_started_run(struct client *c, const struct started *what) {
     while (r < 0) {
         struct arena a;
         arena_init(&a, CLIENT_ARENA_MAX);
-        r = look(&f, &a);
+        r = poll_status(&f, &a);
         arena_fini(&a);
     }
     progress_end(&f.progress);

@@ -12,16 +12,16 @@
 #include "proto/base/mem.h"
 
 enum {
-    BRIEFLY_MS = 500,   /* what ends within this was never really there */
-    PATIENCE_MS = 60000 /* for what waits: other changes wait meanwhile */
+    BRIEFLY_MS = 500,   /* an exit within this time is a failed start */
+    PATIENCE_MS = 60000 /* bounded, because it delays other changes */
 };
 
 struct restarted {
     const Orlop__LifeContainer *was;
     const Orlop__TaskInfo *now; /* NULL: not seen yet */
     uint64_t mark;
-    uint32_t attempt;      /* that it started with */
-    int64_t stays_mono_ms; /* up by then: it is started */
+    uint32_t attempt;      /* the attempt that was seen starting */
+    int64_t stays_mono_ms; /* counts as started if still running then */
     enum progress_mark state;
 };
 
@@ -33,7 +33,7 @@ struct follow {
     size_t n;
 };
 
-static int tell(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
+static int send_verb(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     void *answer;
     q.app = app;
@@ -51,8 +51,8 @@ static int tell(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
     return 0;
 }
 
-/* Held until it is at another step than the one that we know, or for HOLD_MS. */
-static int look(struct follow *f, struct restarted *c, int64_t hold_ms) {
+/* Long-polls until the container's state changes, or for HOLD_MS. */
+static int poll_container(struct follow *f, struct restarted *c, int64_t hold_ms) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = c->was->name;
     q.hold_ms = hold_ms > 0 ? (uint32_t) hold_ms : 0;
@@ -69,13 +69,13 @@ static int look(struct follow *f, struct restarted *c, int64_t hold_ms) {
     return 0;
 }
 
-/* It has ended since it was up, whether its node starts it again or not. */
+/* Whether C has exited since it started, even if it has been restarted. */
 static bool is_down_again(const struct restarted *c) {
     return c->now->status->state != ORLOP__TASK_STATE__RUNNING ||
            c->now->status->attempt != c->attempt;
 }
 
-static void judge(struct restarted *c, Orlop__LifeVerb verb, int64_t now_ms) {
+static void update_progress(struct restarted *c, Orlop__LifeVerb verb, int64_t now_ms) {
     if (c->stays_mono_ms) {
         c->state = is_down_again(c)             ? PROGRESS_FAILED
                    : now_ms >= c->stays_mono_ms ? PROGRESS_DONE
@@ -90,7 +90,7 @@ static void judge(struct restarted *c, Orlop__LifeVerb verb, int64_t now_ms) {
         c->now->status->state == ORLOP__TASK_STATE__RUNNING ? PROGRESS_BUSY : PROGRESS_FAILED;
 }
 
-static void show(struct follow *f) {
+static void print_progress(struct follow *f) {
     for (size_t i = 0; i < f->n; i++) {
         const struct restarted *c = &f->list[i];
         const Orlop__TaskStatus *s = c->now ? c->now->status : NULL;
@@ -106,15 +106,16 @@ static void show(struct follow *f) {
     progress_show(&f->progress);
 }
 
-/* Until C is up (STAYS: and stays so), or has ended. */
+/* Waits until C runs or exits. With STAYS, it must keep running for BRIEFLY_MS. */
 static int follow_one(struct follow *f, struct restarted *c, Orlop__LifeVerb verb, bool stays,
                       int64_t give_up) {
     while (c->state == PROGRESS_BUSY && (stays || !c->stays_mono_ms)) {
-        int r = look(f, c, (c->stays_mono_ms ? c->stays_mono_ms : give_up) - clock_mono_ms());
+        int r =
+            poll_container(f, c, (c->stays_mono_ms ? c->stays_mono_ms : give_up) - clock_mono_ms());
         if (r) return r;
         int64_t now = clock_mono_ms();
-        judge(c, verb, now);
-        if (verb != ORLOP__LIFE_VERB__LIFE_STOP) show(f);
+        update_progress(c, verb, now);
+        if (verb != ORLOP__LIFE_VERB__LIFE_STOP) print_progress(f);
         if (c->state == PROGRESS_BUSY && now >= give_up)
             return cli_fail(EXIT_DEPLOYMENT, "timed out waiting for %s: %s", c->was->name,
                             str_empty(c->now->waiting) ? c->now->status->reason : c->now->waiting);
@@ -130,7 +131,7 @@ static int follow(struct follow *f, Orlop__LifeVerb verb) {
     return r;
 }
 
-/* Why stands in what it printed last; of an earlier start it would say nothing. */
+/* The last log line of this attempt usually explains the failure. */
 static void show_last_line(struct cli *cli, char *app, const struct restarted *c) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     char *name = c->was->name;
@@ -149,7 +150,7 @@ static int run(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {
     arena_init(&f.arena, CLIENT_ARENA_MAX);
     progress_begin(&f.progress);
     f.progress.kind = "Container";
-    r = tell(&f, verb, app, name);
+    r = send_verb(&f, verb, app, name);
     if (!r) r = follow(&f, verb);
     progress_end(&f.progress);
     for (size_t i = 0; i < f.n; i++)

@@ -22,7 +22,7 @@ struct pack {
     const struct trigger *t;
     int out;
     struct strv folders;         /* that are in the tar already */
-    struct tar_member m, folder; /* large */
+    struct tar_member m, folder; /* too large for the stack */
     struct err err;
 };
 
@@ -35,8 +35,8 @@ static int put_header(struct pack *p, const struct tar_member *m) {
     return r < 0 ? err_set(&p->err, r, "cannot pack %s", m->path) : 0;
 }
 
-/* The folders above PATH, which may not be there yet; the container's own stay as they are. */
-static int put_folders(struct pack *p, const char *path) {
+/* Adds PATH's parent directories, which may be missing. Existing ones are not modified. */
+static int put_parents(struct pack *p, const char *path) {
     struct tar_member *m = &p->folder;
     *m = (struct tar_member){.type = '5', .mode = 0755};
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -49,7 +49,7 @@ static int put_folders(struct pack *p, const char *path) {
     return 0;
 }
 
-/* It may grow or shrink while it is read: the tar has as much as its header says. */
+/* Writes exactly SIZE bytes, as in the header, even if the file changes size meanwhile. */
 static int put_content(struct pack *p, int fd, uint64_t size) {
     char chunk[CHUNK];
     uint64_t padded = size + tar_padding(size), done = 0;
@@ -65,8 +65,8 @@ static int put_content(struct pack *p, int fd, uint64_t size) {
     return 0;
 }
 
-/* ".wh.NAME": NAME goes, as layers of images say it. */
-static int put_gone(struct pack *p, struct tar_member *m) {
+/* Writes an OCI whiteout (".wh.NAME"), which deletes NAME. */
+static int put_whiteout(struct pack *p, struct tar_member *m) {
     char *slash = strrchr(m->path, '/');
     auto_free char *name = need(mem_strdup(slash ? slash + 1 : m->path));
     size_t at = slash ? (size_t) (slash + 1 - m->path) : 0;
@@ -76,15 +76,15 @@ static int put_gone(struct pack *p, struct tar_member *m) {
     return put_header(p, m);
 }
 
-/* With its folder, whose end is told, too; that of the watched one is not. */
-static bool has_gone_with_folder(const struct pack *p, const char *path) {
+/* A removed parent directory has its own event, unless it is the watched root. */
+static bool is_parent_removed(const struct pack *p, const char *path) {
     auto_free char *folder = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path)));
     return !str_eq(folder, p->t->what->path) && access(folder, F_OK) < 0;
 }
 
-/* That of PATH. A container may be able to write below the watched one, or above it, and to put a link to any folder of
- * this machine in the place of one that has changed. */
-static int open_folder(const struct pack *p, const char *path) {
+/* Opens PATH's parent without following symlinks: a container with write access could replace a
+ * directory with a link to any host directory. */
+static int open_parent(const struct pack *p, const char *path) {
     const char *top = p->t->what->path;
     auto_free char *folder = need(mem_strndup(path, (size_t) (strrchr(path, '/') - path) + 1));
     bool is_below = str_starts(folder, top); /* else a file is watched */
@@ -103,20 +103,20 @@ static int put_file(struct pack *p, const char *path) {
         return err_say(&p->err, -ENAMETOOLONG, "%.200s is too long", path);
     snprintf(m->path, sizeof m->path, "%s", to + strspn(to, "/"));
     const char *name = strrchr(path, '/') + 1;
-    auto_fd int folder = open_folder(p, path);
+    auto_fd int folder = open_parent(p, path);
     auto_fd int fd =
         folder < 0 ? -1 : openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int why = folder < 0 ? -folder : fd < 0 ? errno : 0;
-    if (why == ENOTDIR || (why == ENOENT && has_gone_with_folder(p, path))) return 0;
-    int r = put_folders(p, m->path);
+    if (why == ENOTDIR || (why == ENOENT && is_parent_removed(p, path))) return 0;
+    int r = put_parents(p, m->path);
     if (r < 0) return r;
-    if (why == ENOENT) return put_gone(p, m);
+    if (why == ENOENT) return put_whiteout(p, m);
     if (why == ELOOP) {
         ssize_t n = readlinkat(folder, name, m->link, sizeof m->link - 1);
         m->type = '2';
-        return n < 0 ? 0 : put_header(p, m); /* gone meanwhile: the next event tells */
+        return n < 0 ? 0 : put_header(p, m); /* removed meanwhile; another event follows */
     }
-    if (why || fstat(fd, &st) < 0) { /* the others are copied all the same */
+    if (why || fstat(fd, &st) < 0) { /* skip it, and copy the rest */
         (void) cli_fail(EXIT_FAILED, "skipping %s: %s", path, err_text(why ? why : errno));
         return 0;
     }
@@ -129,8 +129,8 @@ static int put_file(struct pack *p, const char *path) {
     return r < 0 ? r : put_content(p, fd, m->size);
 }
 
-/* What is there by now may have its name. */
-static int put_turned(struct pack *p, const char *path) {
+/* Deletes the old entry, because one of another type may now have its name. */
+static int put_replaced(struct pack *p, const char *path) {
     char to[TAR_PATH_MAX];
     struct tar_member *m = &p->m;
     if (!trigger_target(p->t, path, to, sizeof to))
@@ -138,21 +138,21 @@ static int put_turned(struct pack *p, const char *path) {
     *m = (struct tar_member){0};
     const char *name = to + strspn(to, "/");
     snprintf(m->path, sizeof m->path, "%.*s", (int) strlen(name) - str_ends(name, "/"), name);
-    return *m->path ? put_gone(p, m) : 0;
+    return *m->path ? put_whiteout(p, m) : 0;
 }
 
-/* A folder that has gone, or a file in whose place there is a folder. */
-static bool has_turned(const char *path) {
+/* A removed directory, or a file that a directory has replaced. */
+static bool was_replaced(const char *path) {
     struct stat st;
     return str_ends(path, "/") || (lstat(path, &st) == 0 && S_ISDIR(st.st_mode));
 }
 
-/* They come first: what is there now is among the others. */
+/* Deletions come first, so that they do not remove their replacements. */
 static int pack(struct pack *p, const struct strv *changed) {
     static const char end[2 * TAR_BLOCK];
     int r = 0;
     for (size_t i = 0; i < changed->n && r == 0; i++)
-        if (has_turned(changed->v[i])) r = put_turned(p, changed->v[i]);
+        if (was_replaced(changed->v[i])) r = put_replaced(p, changed->v[i]);
     for (size_t i = 0; i < changed->n && r == 0; i++)
         if (!str_ends(changed->v[i], "/")) r = put_file(p, changed->v[i]);
     if (r == 0 && (r = fd_write_all(p->out, end, sizeof end)) < 0)
@@ -164,7 +164,8 @@ int sync_pack(const struct trigger *t, const struct strv *changed, int out) {
     struct pack *p = need(mem_zalloc(sizeof *p));
     p->t = t;
     p->out = out;
-    /* A copy of a file over itself is a change again, and the removal of a folder would take what is there by now. */
+    /* Skips bind-mounted paths: copying a file onto itself would trigger another event, and a
+     * deletion would remove the host's files. */
     auto_strv struct strv apart = {0};
     for (size_t i = 0; i < changed->n; i++)
         if (!trigger_is_mounted(t, changed->v[i])) ensure(strv_add(&apart, changed->v[i]) == 0);

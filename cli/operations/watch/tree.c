@@ -33,7 +33,7 @@ void watch_tree_close(struct watch_tree *t) {
     fd_close(&t->fd);
 }
 
-static void note(struct watch_tree *t, struct strv *list, const char *path) {
+static void record_change(struct watch_tree *t, struct strv *list, const char *path) {
     if (!list || (t->wants && !t->wants(t->ctx, path))) return;
     t->news++;
     if (map_get(&t->told, path)) return;
@@ -45,7 +45,8 @@ static bool is_same(const char *a, const char *b) {
     return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
-/* The kernel has one watch for a folder, by however many links it is reached. One that was moved loses its old paths. */
+/* inotify has one watch per directory, however many paths lead to it. Drops paths that a move has
+ * made stale. */
 static void add_path(struct strv *paths, const char *path) {
     struct strv now = {0};
     for (size_t i = 0; i < paths->n; i++)
@@ -75,8 +76,8 @@ static int add_watch(struct watch_tree *t, const char *path, struct err *err) {
     return 1;
 }
 
-static int add(struct watch_tree *t, const char *path, int depth, struct strv *seen,
-               struct err *err) {
+static int watch_recursively(struct watch_tree *t, const char *path, int depth, struct strv *seen,
+                             struct err *err) {
     if (depth > DEPTH_MAX || !t->enters(t->ctx, path)) return 0;
     int r = add_watch(t, path, err);
     DIR *d = r > 0 ? opendir(path) : NULL;
@@ -86,9 +87,9 @@ static int add(struct watch_tree *t, const char *path, int depth, struct strv *s
         auto_free char *one = need(mem_printf("%s/%s", path, e->d_name));
         if (lstat(one, &st) < 0) continue;
         if (S_ISDIR(st.st_mode))
-            r = add(t, one, depth + 1, seen, err);
+            r = watch_recursively(t, one, depth + 1, seen, err);
         else
-            note(t, seen, one);
+            record_change(t, seen, one);
     }
     if (d) closedir(d);
     return r < 0 ? r : 0;
@@ -97,10 +98,10 @@ static int add(struct watch_tree *t, const char *path, int depth, struct strv *s
 int watch_tree_add(struct watch_tree *t, const char *path, struct strv *seen, struct err *err) {
     struct stat st;
     if (stat(path, &st) < 0) return err_set(err, -errno, "cannot watch %s", path);
-    if (S_ISDIR(st.st_mode)) return add(t, path, 0, seen, err);
-    note(t, seen, path);
-    char *slash =
-        strrchr(path, '/'); /* a file is replaced by those who save it: its folder tells */
+    if (S_ISDIR(st.st_mode)) return watch_recursively(t, path, 0, seen, err);
+    record_change(t, seen, path);
+    /* Watch the parent, because editors save a file by replacing it. */
+    char *slash = strrchr(path, '/');
     auto_free char *folder = need(mem_strndup(path, (size_t) (slash - path)));
     int r = add_watch(t, *folder ? folder : "/", err);
     return r < 0 ? r : 0;
@@ -110,14 +111,16 @@ static int take_in(struct watch_tree *t, const char *folder, const struct dirwat
                    struct strv *changed, struct err *err) {
     auto_free char *path = need(mem_printf("%s/%s", folder, e->name));
     if (!e->is_dir) {
-        note(t, changed, path);
+        record_change(t, changed, path);
         return 0;
     }
     struct stat st;
-    if (e->added) /* a link by now would give a folder one more path */
-        return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) ? add(t, path, 0, changed, err) : 0;
+    if (e->added) /* lstat, because a symlink may have replaced it */
+        return lstat(path, &st) == 0 && S_ISDIR(st.st_mode)
+                   ? watch_recursively(t, path, 0, changed, err)
+                   : 0;
     auto_free char *folder_itself = need(mem_printf("%s/", path));
-    if (e->removed) note(t, changed, folder_itself);
+    if (e->removed) record_change(t, changed, folder_itself);
     return 0;
 }
 
@@ -143,7 +146,8 @@ static int on_event(void *ctx, const struct dirwatch_event *e) {
 }
 
 int watch_tree_wait(struct watch_tree *t, int quiet_ms, struct strv *changed, struct err *err) {
-    int64_t quiet = 0, latest = 0; /* when it has been quiet; when that does not matter any more */
+    /* Deadlines: the end of the quiet period, and the upper bound for debouncing. */
+    int64_t quiet = 0, latest = 0;
     map_fini(&t->told);
     for (;;) {
         struct pollfd p = {.fd = t->fd, .events = POLLIN};

@@ -14,7 +14,7 @@ static void parse(const char *const *words, struct strv *ret) {
     for (; *words; words++) ignore_parse(*words, ret);
 }
 
-/* The first N bytes of PATH, which is absolute. What is not there yet stays as it is written. */
+/* Resolves symlinks in the first N bytes of the absolute PATH. A missing tail is kept unchanged. */
 static char *without_links(const char *path, size_t n) {
     for (size_t there = n;; there--) {
         if (there && there < n && path[there] != '/') continue;
@@ -50,7 +50,7 @@ void trigger_fini(struct trigger *t) {
     strv_fini(&t->left_out);
 }
 
-/* PATH below DIR, without it: "" for DIR itself; NULL: it is elsewhere. */
+/* PATH relative to DIR: "" for DIR itself, NULL if it is outside. */
 static const char *below(const char *dir, const char *path) {
     size_t n = strlen(dir);
     while (n > 1 && dir[n - 1] == '/') n--;
@@ -60,7 +60,7 @@ static const char *below(const char *dir, const char *path) {
 }
 
 /* Vim, Emacs, JetBrains and others write these beside a file while they save it. */
-static bool is_passing(const char *path) {
+static bool is_editor_temp_file(const char *path) {
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
     return str_ends(name, "~") || str_ends(name, ".swp") || str_ends(name, ".swx") ||
            str_eq(name, "4913") || str_starts(name, ".#") || str_ends(name, "___jb_tmp___") ||
@@ -71,7 +71,7 @@ static bool is_in_git(const char *relative) {
     return str_eq(relative, ".git") || str_starts(relative, ".git/") || strstr(relative, "/.git/");
 }
 
-static bool is_left_out(const struct trigger *t, const char *path, const char *relative) {
+static bool is_excluded(const struct trigger *t, const char *path, const char *relative) {
     const char *of_build = t->context ? below(t->context, path) : NULL;
     return (*relative && ignore_matches(&t->ignore, relative)) ||
            (of_build && *of_build && ignore_matches(&t->left_out, of_build));
@@ -79,12 +79,12 @@ static bool is_left_out(const struct trigger *t, const char *path, const char *r
 
 bool trigger_wants(const struct trigger *t, const char *path) {
     const char *relative = below(t->what->path, path);
-    if (!relative || is_passing(path) || is_in_git(relative)) return false;
-    if (is_left_out(t, path, relative)) return false;
+    if (!relative || is_editor_temp_file(path) || is_in_git(relative)) return false;
+    if (is_excluded(t, path, relative)) return false;
     return !t->include.n || !*relative || ignore_matches(&t->include, relative);
 }
 
-static bool brings_back(const struct strv *patterns) {
+static bool may_reinclude(const struct strv *patterns) {
     for (size_t i = 0; i < patterns->n; i++)
         if (*patterns->v[i] == '!') return true;
     return false;
@@ -93,7 +93,8 @@ static bool brings_back(const struct strv *patterns) {
 bool trigger_enters(const struct trigger *t, const char *path) {
     const char *relative = below(t->what->path, path);
     if (!relative || is_in_git(relative)) return false;
-    return !is_left_out(t, path, relative) || brings_back(&t->ignore) || brings_back(&t->left_out);
+    return !is_excluded(t, path, relative) || may_reinclude(&t->ignore) ||
+           may_reinclude(&t->left_out);
 }
 
 bool trigger_target(const struct trigger *t, const char *path, char *ret, size_t size) {
