@@ -10,8 +10,9 @@
 enum kind { GONE, SET, NEW, NEXT };
 enum { HEAD_BYTES = 5, NEW_BYTES = 3 };
 
-/* False, and ID is spoilt: it does not end with a number, or that has no room for another digit. */
-static bool count_on(char id[static ENDPOINTS_ID_MAX]) {
+/* Increments the number at the end of ID. Returns false, possibly clobbering ID, if there is none
+ * or it would not fit. */
+static bool increment_id(char id[static ENDPOINTS_ID_MAX]) {
     size_t len = strlen(id), i = len;
     while (i && id[i - 1] == '9') id[--i] = '0';
     if (i && id[i - 1] >= '0' && id[i - 1] < '9') {
@@ -45,7 +46,7 @@ void endpoints_put_set(struct endpoints_writer *w, const Orlop__Endpoint *e) {
 void endpoints_put_new(struct endpoints_writer *w, const Orlop__Endpoint *e) {
     size_t len = strlen(e->task);
     ensure(len < ENDPOINTS_ID_MAX && e->slot <= UINT16_MAX);
-    bool next = e->slot == w->slot + 1 && count_on(w->task) && str_eq(w->task, e->task);
+    bool next = e->slot == w->slot + 1 && increment_id(w->task) && str_eq(w->task, e->task);
     put_head(w->to, next ? NEXT : NEW, e);
     w->slot = e->slot;
     if (next) return;
@@ -60,7 +61,7 @@ void endpoints_put_new(struct endpoints_writer *w, const Orlop__Endpoint *e) {
 struct reader {
     const uint8_t *at;
     size_t left;
-    enum kind kind; /* of the last record, as is the rest */
+    enum kind kind; /* this and the fields below describe the last record */
     bool serving, leaving;
     uint32_t address, slot;
     char task[ENDPOINTS_ID_MAX];
@@ -93,7 +94,7 @@ static int read_record(struct reader *r) {
     r->address = 0;
     for (size_t i = 0; i < 4; i++) r->address |= (uint32_t) head[1 + i] << 8 * i;
     r->slot += r->kind == NEXT;
-    bool good = r->kind == NEW ? read_new(r) : r->kind != NEXT || count_on(r->task);
+    bool good = r->kind == NEW ? read_new(r) : r->kind != NEXT || increment_id(r->task);
     return good ? 1 : -EBADMSG;
 }
 
@@ -105,11 +106,11 @@ int endpoints_check(ProtobufCBinaryData changes) {
     return e;
 }
 
-/* Endpoints in the order of their coming, and a table of their addresses. One that is gone has no task. */
+/* Endpoints in insertion order, with a hash table by address. A removed one has no task. */
 struct table {
     Orlop__Endpoint *all;
     size_t n, mask;
-    uint32_t *places; /* 1 + the place in ALL; 0: free */
+    uint32_t *places; /* 1 + the index in `all`; 0: free */
 };
 
 static uint32_t *place_of(const struct table *t, uint32_t address) {
@@ -126,7 +127,7 @@ static Orlop__Endpoint *add(struct table *t, uint32_t address) {
     return e;
 }
 
-static int change(struct table *t, const struct reader *r, struct arena *a) {
+static int apply_record(struct table *t, const struct reader *r, struct arena *a) {
     uint32_t place = *place_of(t, r->address);
     Orlop__Endpoint *e = place ? &t->all[place - 1] : NULL;
     if (e && r->kind != SET) e->task = NULL;
@@ -156,7 +157,7 @@ int endpoints_apply(const Orlop__ViewService *old, const Orlop__ViewService *s, 
     for (size_t i = 0; i < kept; i++) *add(&t, old->endpoints[i]->address) = *old->endpoints[i];
     struct reader r = {.at = s->endpoint_changes.data, .left = s->endpoint_changes.len};
     int e = 0;
-    while (!e && (e = read_record(&r)) > 0) e = change(&t, &r, a);
+    while (!e && (e = read_record(&r)) > 0) e = apply_record(&t, &r, a);
     ret->n_endpoints = 0;
     for (size_t i = 0; i < t.n; i++)
         if (t.all[i].task) ret->endpoints[ret->n_endpoints++] = &t.all[i];

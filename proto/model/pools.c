@@ -8,7 +8,7 @@
 #include "value.h"
 
 enum {
-    SITE = 16, /* who has 10.84.1.5 may have neighbours in all of 10.84.0.0/16 */
+    SITE = 16, /* a host at 10.84.1.5 may have neighbours anywhere in 10.84.0.0/16 */
     NETWORKS_MOST = 12,
     NETWORKS_LEAST = 16, /* 64 networks */
     VIPS = 16,
@@ -25,7 +25,7 @@ bool pools_same(const struct pools *a, const struct pools *b) {
            a->vips_len == b->vips_len && a->chosen == b->chosen;
 }
 
-/* --- the choice ------------------------------------------------------------------------------ */
+/* --- automatic selection ---------------------------------------------------------------------- */
 
 struct block {
     uint32_t subnet, prefix_len;
@@ -42,9 +42,9 @@ static bool is_free(const struct host_subnets *r, const struct block *but, uint3
     return true;
 }
 
-/* A block of PREFIX_LEN that is free: FIRST, or else from the ranges for private use. */
-static bool find(const struct host_subnets *r, const struct block *but, uint32_t first,
-                 uint32_t prefix_len, struct block *ret) {
+/* Finds a free block of PREFIX_LEN: FIRST if possible, or else one in the private ranges. */
+static bool find_free_block(const struct host_subnets *r, const struct block *but, uint32_t first,
+                            uint32_t prefix_len, struct block *ret) {
     *ret = (struct block){first, prefix_len};
     if (is_free(r, but, first, prefix_len)) return true;
     for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++) {
@@ -63,8 +63,8 @@ bool pools_choose(const struct host_subnets *r, struct pools *ret) {
     *ret = POOLS_FIXED;
     ret->chosen = true;
     for (uint32_t len = NETWORKS_MOST; len <= NETWORKS_LEAST; len++) {
-        if (!find(r, NULL, POOLS_FIXED.networks, len, &networks) ||
-            !find(r, &networks, POOLS_FIXED.vips, VIPS, &vips))
+        if (!find_free_block(r, NULL, POOLS_FIXED.networks, len, &networks) ||
+            !find_free_block(r, &networks, POOLS_FIXED.vips, VIPS, &vips))
             continue;
         *ret = (struct pools){networks.subnet, len, vips.subnet, VIPS, true};
         return true;
@@ -72,7 +72,7 @@ bool pools_choose(const struct host_subnets *r, struct pools *ret) {
     return false;
 }
 
-/* --- what people say, and what comes in ------------------------------------------------------ */
+/* --- parsing and validation ------------------------------------------------------------------- */
 
 static bool is_private(uint32_t subnet, uint32_t prefix_len) {
     for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++)
@@ -108,14 +108,15 @@ int pools_check(const struct pools *p, struct err *err) {
                    pools_cidr(p->vips, p->vips_len, b));
 }
 
-/* The one that people have not named makes room for the other. */
+/* If the pools overlap, moves the one that the user did not specify. */
 static void make_room(const char *networks, const char *vips, struct pools *p) {
     static const struct host_subnets nobody;
     struct block a = {p->networks, p->networks_len}, b = {p->vips, p->vips_len}, other;
     if (!value_subnets_overlap(a.subnet, a.prefix_len, b.subnet, b.prefix_len)) return;
-    if (!*vips && find(&nobody, &a, POOLS_FIXED.vips, VIPS, &other)) p->vips = other.subnet;
+    if (!*vips && find_free_block(&nobody, &a, POOLS_FIXED.vips, VIPS, &other))
+        p->vips = other.subnet;
     if (!*vips) p->vips_len = VIPS;
-    if (!*networks && find(&nobody, &b, POOLS_FIXED.networks, NETWORKS_MOST, &other))
+    if (!*networks && find_free_block(&nobody, &b, POOLS_FIXED.networks, NETWORKS_MOST, &other))
         p->networks = other.subnet;
     if (!*networks) p->networks_len = NETWORKS_MOST;
 }
@@ -149,7 +150,7 @@ void pools_put(const struct pools *p, Orlop__Pools *m) {
     m->vips_len = p->vips_len;
 }
 
-/* --- what is told ---------------------------------------------------------------------------- */
+/* --- messages --------------------------------------------------------------------------------- */
 
 bool pools_overlap(const struct pools *p, const struct host_subnet *r,
                    char ret[static POOLS_TEXT_MAX]) {

@@ -12,7 +12,7 @@
 enum { FIELDS = 5, EVERY_MAX_S = 366 * ZONE_DAY_S, ALL_HOURS = (1 << 24) - 1 };
 enum { HORIZON_S = 41 * 366 * ZONE_DAY_S }; /* each date falls on each weekday in 40 years */
 
-/* --- the text -------------------------------------------------------------------------------- */
+/* --- parsing ---------------------------------------------------------------------------------- */
 
 static const struct field {
     const char *what;
@@ -26,48 +26,48 @@ static const struct field {
     {"day of the week", 0, 7, "sunmontuewedthufrisat"},
 };
 
-static bool number(const char **p, int most, int *ret) {
+static bool parse_number(const char **p, int most, int *ret) {
     size_t len = strspn(*p, "0123456789");
     if (!len || len > 8) return false;
     for (*ret = 0; len--; (*p)++) *ret = *ret * 10 + (**p - '0');
     return *ret <= most;
 }
 
-static bool value(const struct field *f, const char **p, int *ret) {
+static bool parse_value(const struct field *f, const char **p, int *ret) {
     for (size_t i = 0; f->names[3 * i]; i++) {
         if (strncasecmp(*p, f->names + 3 * i, 3) != 0) continue;
         *p += 3;
         *ret = f->least + (int) i;
         return true;
     }
-    return number(p, f->most, ret) && *ret >= f->least;
+    return parse_number(p, f->most, ret) && *ret >= f->least;
 }
 
 /* "*", "5", "1-5", each with "/STEP" or without. */
-static bool item(const struct field *f, const char **p, uint64_t *bits) {
+static bool parse_item(const struct field *f, const char **p, uint64_t *bits) {
     int from = f->least, to = f->most, step = 1;
     bool is_week = f->most == 7;
     if (**p == '*') {
         (*p)++;
-    } else if (!value(f, p, &from)) {
+    } else if (!parse_value(f, p, &from)) {
         return false;
     } else if (**p == '-') {
         (*p)++;
-        if (!value(f, p, &to)) return false;
+        if (!parse_value(f, p, &to)) return false;
         if (is_week && from && !to) to = 7; /* "fri-sun" */
     } else if (**p != '/') {
         to = from;
     }
     if (**p == '/') {
         (*p)++;
-        if (!number(p, f->most + 1, &step) || !step) return false;
+        if (!parse_number(p, f->most + 1, &step) || !step) return false;
     }
     for (int i = from; i <= to; i += step) *bits |= UINT64_C(1) << (is_week ? i % 7 : i);
     return from <= to;
 }
 
 static int field(const struct field *f, const char *text, uint64_t *ret, struct err *err) {
-    for (const char *p = text; item(f, &p, ret); p++) {
+    for (const char *p = text; parse_item(f, &p, ret); p++) {
         if (!*p) return 0;
         if (*p != ',') break;
     }
@@ -109,10 +109,10 @@ static int five_fields(const char *text, struct schedule *s, struct err *err) {
 }
 
 /* "1h30m" */
-static int every(const char *p, struct schedule *s, struct err *err) {
+static int parse_every(const char *p, struct schedule *s, struct err *err) {
     int n;
     const char *rest = p += strspn(p, " \t");
-    while (number(&p, EVERY_MAX_S, &n) && *p && strchr("hms", *p)) {
+    while (parse_number(&p, EVERY_MAX_S, &n) && *p && strchr("hms", *p)) {
         s->every_s += (int64_t) n * (*p == 'h' ? 3600 : *p == 'm' ? 60 : 1);
         rest = ++p;
     }
@@ -127,7 +127,7 @@ static int by_word(const char *text, struct schedule *s, struct err *err) {
                                            {"@midnight", "0 0 * * *"}, {"@weekly", "0 0 * * 0"},
                                            {"@monthly", "0 0 1 * *"},  {"@yearly", "0 0 1 1 *"},
                                            {"@annually", "0 0 1 1 *"}};
-    if (str_starts(text, "@every")) return every(text + strlen("@every"), s, err);
+    if (str_starts(text, "@every")) return parse_every(text + strlen("@every"), s, err);
     for (size_t i = 0; i < array_len(words); i++)
         if (str_eq(text, words[i][0])) return five_fields(words[i][1], s, err);
     return err_say(
@@ -147,14 +147,14 @@ int schedule_parse(const char *text, const Orlop__Zone *zone, struct schedule *r
     return r;
 }
 
-/* --- its moments ----------------------------------------------------------------------------- */
+/* --- trigger times ---------------------------------------------------------------------------- */
 
-static bool is_its_day(const struct schedule *s, int day, int weekday) {
+static bool day_matches(const struct schedule *s, int day, int weekday) {
     bool by_month = s->days >> day & 1, by_week = s->weekdays >> weekday & 1;
     return s->either_day ? by_month || by_week : by_month && by_week;
 }
 
-/* Of a day, from the minute FROM on; -1: none. */
+/* The first matching minute of a day at or after FROM, or -1. */
 static int first_minute(const struct schedule *s, int from) {
     for (int hour = from / 60; hour < 24; hour++) {
         uint64_t minutes = hour == from / 60 ? s->minutes >> from % 60 << from % 60 : s->minutes;
@@ -163,15 +163,16 @@ static int first_minute(const struct schedule *s, int from) {
     return -1;
 }
 
-/* The first time from SHOWN on that it names, as if clocks never jumped. It may say BEFORE for one that is no earlier. */
-static int64_t next_shown(const struct schedule *s, int64_t shown, int64_t before) {
+/* The first matching local time at or after SHOWN, ignoring offset changes. May return BEFORE if
+ * there is no earlier match. */
+static int64_t next_local_time(const struct schedule *s, int64_t shown, int64_t before) {
     int64_t minute = zone_floor(shown + 59, 60), days = zone_floor(minute, ZONE_DAY_S / 60);
     int from = (int) (minute - days * (ZONE_DAY_S / 60));
     for (; days * ZONE_DAY_S < before; from = 0) {
         struct zone_date d = zone_date(days);
         int64_t end = zone_days((struct zone_date){d.year, d.month + 1, 1});
         for (; s->months >> d.month & 1 && days < end; days++, d.day++, from = 0) {
-            int at = is_its_day(s, d.day, zone_weekday(days)) ? first_minute(s, from) : -1;
+            int at = day_matches(s, d.day, zone_weekday(days)) ? first_minute(s, from) : -1;
             if (at >= 0) return days * ZONE_DAY_S + (int64_t) at * 60;
         }
         days = end;
@@ -179,27 +180,27 @@ static int64_t next_shown(const struct schedule *s, int64_t shown, int64_t befor
     return before;
 }
 
-/* The clocks have been put back, and showed the same before. */
+/* Whether T's local time already occurred before the clocks were set back. */
 static bool is_repeated(const struct zone *z, int64_t t, int32_t offset_s) {
     int32_t before = zone_offset(z, t - ZONE_DAY_S, NULL);
     return before > offset_s && zone_offset(z, t - (before - offset_s), NULL) == before;
 }
 
-/* A tenant writes its zone itself, with clocks that may go back and forth, or jump over every moment: so each stretch is
- * searched once, and not for ever. */
+/* A tenant supplies its own zone, whose transitions could skip every match. So each interval
+ * between transitions is searched once, up to a horizon. */
 static int64_t next_by_clocks(const struct schedule *s, int64_t after) {
     bool even = s->hours == ALL_HOURS;
     int64_t last = after < ZONE_LAST_S - HORIZON_S ? after + HORIZON_S : ZONE_LAST_S;
-    for (int64_t t = after; t <= last;) { /* from one change of the clocks to the next */
+    for (int64_t t = after; t <= last;) { /* one interval of constant offset at a time */
         int64_t until;
         int32_t offset_s = zone_offset(&s->zone, t, &until);
         if (until > last) until = last + 1;
         int64_t from = (t > after ? t : after + 1) + offset_s;
-        int64_t shown = next_shown(s, from, until + ZONE_DAY_S); /* more than any offset */
+        int64_t shown = next_local_time(s, from, until + ZONE_DAY_S); /* more than any offset */
         int64_t at = shown - offset_s;
         if (at < until && (even || !is_repeated(&s->zone, at, offset_s))) return at;
         if (at >= until && !even && shown < until + zone_offset(&s->zone, until, NULL))
-            return until; /* they jump over it */
+            return until; /* the transition skips the matching time */
         t = at < until ? at + 1 : until;
     }
     return INT64_MAX;
@@ -213,7 +214,7 @@ int64_t schedule_next(const struct schedule *s, int64_t t) {
 int64_t schedule_last(const struct schedule *s, int64_t from, int64_t to) {
     int64_t last = schedule_next(s, from);
     if (last > to) return 0;
-    while (last < to) { /* it is LAST, or another up to TO */
+    while (last < to) { /* binary search in [LAST, TO] */
         int64_t middle = last + (to - last) / 2, next = schedule_next(s, middle);
         if (next <= to)
             last = next;

@@ -46,7 +46,8 @@ static size_t length_of(const Orlop__UsageSeries *one, enum series_kind kind) {
 }
 
 void series_add(int64_t *sum, int64_t value) {
-    const int64_t most = INT64_C(1) << 52; /* JSON keeps it, and no node's word overflows a sum */
+    /* Exact as a JSON number, and small enough that no node's value can overflow a sum. */
+    const int64_t most = INT64_C(1) << 52;
     if (value < 0 || value > most) return;
     *sum = *sum < 0 ? value : *sum + value < most ? *sum + value : most;
 }
@@ -73,7 +74,7 @@ static Orlop__UsageSeries *make_series(struct series *s, const struct series_nam
     return one->app && one->service && one->node ? one : NULL;
 }
 
-/* Without what the series of BY do not differ in. */
+/* Clears the parts of NAME that BY does not group by. */
 static struct series_name name_by(Orlop__UsageHistoryRequest__By by, struct series_name name) {
     bool containers = by == ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS;
     bool services = containers || by == ORLOP__USAGE_HISTORY_REQUEST__BY__SERVICES;
@@ -89,7 +90,7 @@ Orlop__UsageSeries *series_for(struct series *s, struct series_name name) {
     char key[256];
     name = name_by(s->request->by, name);
     int n = snprintf(key, sizeof key, "%s/%s/%u/%s", name.app, name.service, name.slot, name.node);
-    if ((size_t) n >= sizeof key) return NULL; /* nothing is called so */
+    if ((size_t) n >= sizeof key) return NULL; /* no valid name is this long */
     Orlop__UsageSeries *one = map_get(&s->named, key);
     if (one) return one;
     if (s->answer.n_series < s->most) one = make_series(s, &name);

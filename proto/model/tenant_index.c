@@ -11,7 +11,8 @@ enum { NAMES = TENANT_INDEXES - 1 };
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static char names[NAMES][TENANT_NAME_MAX + 1]; /* "<tenant>@"; "": free */
 
-/* From its hash on: so most keep their place with the next agent, for a proxy that lives on. */
+/* Probes from the name's hash, so that most tenants keep their index across an agent restart, which
+ * the port proxy survives. */
 uint32_t tenant_index(const char *full) {
     size_t len = (size_t) (tenant_bare(full) - full);
     if (!len) return 0;

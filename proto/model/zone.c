@@ -33,14 +33,14 @@ static bool take(const char **p, char c) {
     return **p == c && *(*p)++;
 }
 
-static bool number(const char **p, int least, int most, int *ret) {
+static bool parse_number(const char **p, int least, int most, int *ret) {
     size_t len = strspn(*p, "0123456789");
     if (!len || len > 3) return false;
     for (*ret = 0; len--; (*p)++) *ret = *ret * 10 + (**p - '0');
     return *ret >= least && *ret <= most;
 }
 
-static bool abbreviation(const char **p) {
+static bool skip_abbreviation(const char **p) {
     if (take(p, '<')) {
         *p += strcspn(*p, ">");
         return take(p, '>');
@@ -54,8 +54,9 @@ static bool abbreviation(const char **p) {
 static bool time_of_day(const char **p, int32_t *ret) {
     int sign = take(p, '-') ? -1 : 1, h, m = 0, s = 0;
     if (sign > 0) (void) take(p, '+');
-    if (!number(p, 0, CHANGE_HOURS_MAX, &h)) return false;
-    if (take(p, ':') && (!number(p, 0, 59, &m) || (take(p, ':') && !number(p, 0, 59, &s))))
+    if (!parse_number(p, 0, CHANGE_HOURS_MAX, &h)) return false;
+    if (take(p, ':') &&
+        (!parse_number(p, 0, 59, &m) || (take(p, ':') && !parse_number(p, 0, 59, &s))))
         return false;
     *ret = sign * (h * HOUR_S + m * 60 + s);
     return true;
@@ -65,28 +66,30 @@ static bool is_offset(int32_t s) {
     return s >= -OFFSET_MAX_S && s <= OFFSET_MAX_S;
 }
 
-static bool offset(const char **p, int32_t *ret) {
+static bool parse_offset(const char **p, int32_t *ret) {
     int32_t west;
     if (!time_of_day(p, &west)) return false;
     *ret = -west;
     return is_offset(west);
 }
 
-/* Days of the year, which POSIX has too, are in no zone of today. */
-static bool change(const char **p, struct zone_change *ret) {
+/* Parses ",Mm.w.d[/time]". No current zone uses POSIX's day-of-year forms. */
+static bool parse_transition(const char **p, struct zone_change *ret) {
     ret->at_s = 2 * HOUR_S;
-    return take(p, ',') && take(p, 'M') && number(p, 1, 12, &ret->month) && take(p, '.') &&
-           number(p, 1, 5, &ret->week) && take(p, '.') && number(p, 0, 6, &ret->weekday) &&
-           (!take(p, '/') || time_of_day(p, &ret->at_s));
+    return take(p, ',') && take(p, 'M') && parse_number(p, 1, 12, &ret->month) && take(p, '.') &&
+           parse_number(p, 1, 5, &ret->week) && take(p, '.') &&
+           parse_number(p, 0, 6, &ret->weekday) && (!take(p, '/') || time_of_day(p, &ret->at_s));
 }
 
-static bool rule(const char *p, struct zone *z) {
-    if (strlen(p) > RULE_MAX || !abbreviation(&p) || !offset(&p, &z->winter_s)) return false;
+static bool parse_rule(const char *p, struct zone *z) {
+    if (strlen(p) > RULE_MAX || !skip_abbreviation(&p) || !parse_offset(&p, &z->winter_s))
+        return false;
     if (!*p) return true;
     z->has_summer = true;
     z->summer_s = z->winter_s + HOUR_S;
-    if (!abbreviation(&p) || (*p != ',' && !offset(&p, &z->summer_s))) return false;
-    return change(&p, &z->begin) && change(&p, &z->end) && !*p && z->begin.month != z->end.month;
+    if (!skip_abbreviation(&p) || (*p != ',' && !parse_offset(&p, &z->summer_s))) return false;
+    return parse_transition(&p, &z->begin) && parse_transition(&p, &z->end) && !*p &&
+           z->begin.month != z->end.month;
 }
 
 static bool has_good_changes(const Orlop__Zone *def) {
@@ -101,28 +104,28 @@ static bool has_good_changes(const Orlop__Zone *def) {
 int zone_parse(const Orlop__Zone *def, struct zone *ret, struct err *err) {
     struct zone z = {.def = def};
     if (def &&
-        (strlen(def->name) > ZONE_NAME_MAX || !has_good_changes(def) || !rule(def->rule, &z)))
+        (strlen(def->name) > ZONE_NAME_MAX || !has_good_changes(def) || !parse_rule(def->rule, &z)))
         return err_say(err, -EINVAL, "the rules of time zone %.64s are not understood", def->name);
     *ret = z;
     return 0;
 }
 
-/* --- its clocks ------------------------------------------------------------------------------ */
+/* --- offsets ---------------------------------------------------------------------------------- */
 
-static int64_t moment_of(const struct zone_change *c, int year, int32_t offset_before) {
+static int64_t transition_time(const struct zone_change *c, int year, int32_t offset_before) {
     int64_t first = zone_days((struct zone_date){year, c->month, 1});
     int64_t day = first + (c->weekday - zone_weekday(first) + 7) % 7 + (int64_t) 7 * (c->week - 1);
     if (day >= zone_days((struct zone_date){year, c->month + 1, 1})) day -= 7;
     return day * ZONE_DAY_S + c->at_s - offset_before;
 }
 
-/* It is summer when the next change ends one. */
+/* Daylight saving time applies if the next transition ends it. */
 static int32_t by_rule(const struct zone *z, int64_t t, int64_t *until) {
     int32_t offset_s = z->winter_s;
     int now = zone_date(zone_floor(t, ZONE_DAY_S)).year;
     for (int year = now - 1; year <= now + 2; year++) {
-        int64_t begin = moment_of(&z->begin, year, z->winter_s);
-        int64_t end = moment_of(&z->end, year, z->summer_s);
+        int64_t begin = transition_time(&z->begin, year, z->winter_s);
+        int64_t end = transition_time(&z->end, year, z->summer_s);
         if (begin > t && begin < *until) *until = begin, offset_s = z->winter_s;
         if (end > t && end < *until) *until = end, offset_s = z->summer_s;
     }

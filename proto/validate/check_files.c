@@ -86,7 +86,7 @@ static int check_uses(Orlop__ContentUse *const *v, size_t n, const struct map *d
     return 0;
 }
 
-/* All that is mounted: each target once, and not more than a task's start can carry. */
+/* Mounts, secrets and configs need unique targets, and must fit into one start request. */
 static int check_targets(const Orlop__Service *s, struct err *err) {
     struct map seen = {0};
     size_t n = s->n_mounts, uses = n + s->n_secrets, all = uses + s->n_configs;

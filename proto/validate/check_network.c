@@ -15,7 +15,7 @@ static bool is_protocol(Orlop__Port__Protocol p) {
     return p == ORLOP__PORT__PROTOCOL__TCP || p == ORLOP__PORT__PROTOCOL__UDP;
 }
 
-/* FIRST is that of the first replica; behind it are those of the others. */
+/* FIRST is the index of the first replica's port. Those of the other replicas follow it. */
 static int check_port_range(const Orlop__Service *s, size_t first, struct err *err) {
     const Orlop__Port *p = s->ports[first];
     uint32_t n = 0;
@@ -54,7 +54,8 @@ int check__ports(const Orlop__Service *s, struct err *err) {
 
 int check__own_ports(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_ports; i++) {
-        const Orlop__Port *p = s->ports[i]; /* of a range another one is chosen, if there is one */
+        /* A range is rejected only if all of its ports are reserved. */
+        const Orlop__Port *p = s->ports[i];
         uint32_t first = p->slot ? p->first : p->published, last = p->slot ? p->last : first;
         if (default_is_own_port(first) && default_is_own_port(last))
             return err_say(
@@ -102,7 +103,7 @@ static int check_address6(const Orlop__Service *s, const Orlop__ServiceNetwork *
     return def->external ? 0 : ipv6_check_static(def->ipv6, n->ipv6_address, err);
 }
 
-/* Of the link to the network at PLACE; as the agent names it. */
+/* The interface name that the agent uses for the network at index PLACE. */
 static const char *interface_of(const Orlop__Service *s, size_t place, char buf[static 16]) {
     if (*s->networks[place]->interface_name) return s->networks[place]->interface_name;
     snprintf(buf, 16, "eth%zu", place % 1000);

@@ -8,7 +8,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/schedule.h"
 
-/* What one container alone can have, or that never ends. NULL: nothing. */
+/* Names a setting that rules out concurrent runs or keeps a run from ending, or returns NULL. */
 static const char *unfit_for_runs(const Orlop__Service *s) {
     if (s->n_ports) return "`ports`";
     if (*s->container_name) return "`container_name`";

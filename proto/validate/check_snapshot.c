@@ -17,7 +17,7 @@ static const char *zone_name_of(const Orlop__SnapshotPolicy *p) {
     return p->zone ? p->zone->name : "";
 }
 
-/* Those that have one schedule are taken together, and go together. */
+/* Services with the same schedule share their snapshots, so their retention must match. */
 static int check_series(const Orlop__App *app, const Orlop__Service *s, struct err *err) {
     const Orlop__SnapshotPolicy *p = s->snapshot;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -34,7 +34,7 @@ static int check_series(const Orlop__App *app, const Orlop__Service *s, struct e
     return 0;
 }
 
-/* Nodes and stores are the cluster's: a tenant knows neither. */
+/* Copy targets are nodes and object stores, which tenants cannot access. */
 static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
                         struct err *err) {
     if (p->n_copies && *refs->app->tenant)

@@ -40,7 +40,7 @@ static bool is_too_long(const char *name) {
     return strnlen(name, CHECK_NAME_MAX + 1) > CHECK_NAME_MAX;
 }
 
-/* These are looked up and compared in every walk through the app, also where no service has them. */
+/* Bounds the length of references, even dangling ones: every pass over the app compares them. */
 static int check_named_services(const Orlop__Service *s, struct err *err) {
     bool bad = is_too_long(s->network_of) || is_too_long(s->pid_of) || is_too_long(s->ipc_of);
     for (size_t i = 0; i < s->n_depends_on; i++) bad |= is_too_long(s->depends_on[i]->service);
@@ -52,7 +52,7 @@ static int check_named_services(const Orlop__Service *s, struct err *err) {
         s->name, CHECK_NAME_MAX);
 }
 
-/* Those that share a namespace of the service NAME. */
+/* Limits the services that share a namespace of service NAME. */
 static int check_sharers_of(const Orlop__App *a, const char *name, struct err *err) {
     size_t sharers = 0, needs = 0;
     for (size_t i = 0; i < a->n_services; i++) {

@@ -128,10 +128,11 @@ int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct
         return err_say(err, -EINVAL, "the list of ignored route labels is too long");
     int r = 0;
     for (size_t i = 0; !r && i < s->n_routes; i++) r = route_check(s->routes[i], err);
-    /* A route of labels is given up, not refused, when its certificate is bad: the log would have it unchecked. */
+    /* A route from labels is dropped instead of rejected if its certificate is bad, so the
+     * certificate would reach the log unvalidated. */
     for (size_t i = 0; !r && i < s->n_routes; i++)
         if (s->routes[0]->of_labels && *s->routes[i]->certificate)
             r = err_say(err, -EINVAL, "a route defined by labels cannot have a certificate");
-    if (r || !s->n_routes || s->oneoff || refs->kept) return r; /* none leads to a one-off */
+    if (r || !s->n_routes || s->oneoff || refs->kept) return r; /* one-offs are never routed */
     return route_check_target(refs->app, s, err);
 }

@@ -39,7 +39,7 @@ static bool is_made_of(const char *text, const char *letters, size_t max) {
     return n && n <= max && !text[n];
 }
 
-/* Nothing that would have to be escaped, or would be left out of what is signed. */
+/* Rejects URLs that need escaping or normalization, which would break the request signature. */
 static bool is_bucket_url(const char *url) {
     if (!str_starts(url, "https://") && !str_starts(url, "http://")) return false;
     const char *host = strchr(url, '/') + 2;
