@@ -53,7 +53,7 @@ static int dump(struct netlink *n, uint8_t family, struct walk *w) {
     want->sdiag_protocol = IPPROTO_TCP;
     want->idiag_states = 1U << TCP_LISTEN;
     int r = netlink_dump(n, request, on_socket, w);
-    return r == -EINTR ? 0 : r; /* one more or less: the next look has it */
+    return r == -EINTR ? 0 : r; /* the next poll corrects an inconsistent dump */
 }
 
 /* A socket belongs to the namespace in which it was made. */
@@ -63,7 +63,7 @@ static int open_in(int netns, struct netlink *ret, struct err *err) {
     if (setns(netns, CLONE_NEWNET) < 0)
         return err_set(err, -errno, "cannot enter a network namespace");
     int r = netlink_open(ret, NETLINK_SOCK_DIAG, err);
-    ensure(setns(own, CLONE_NEWNET) == 0); /* else all that follows would happen there */
+    ensure(setns(own, CLONE_NEWNET) == 0); /* the thread must not stay in NETNS */
     return r;
 }
 

@@ -79,9 +79,10 @@ static int put_as(const struct snapdir *s, int dir, const char *name, const void
     auto_fd int fd = openat(s->work, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return -errno;
     r = fd_write_all(fd, data, len);
-    if (r == 0 && dir != s->known && fsync(fd) < 0) r = -errno; /* no boot trusts another's known */
+    /* Files in `known` are only valid during this boot, so they need no fsync. */
+    if (r == 0 && dir != s->known && fsync(fd) < 0) r = -errno;
     if (r == 0 && renameat2(s->work, draft, dir, name, rename_flags) < 0) r = -errno;
-    if (r < 0) (void) unlinkat(s->work, draft, 0); /* else a sweep does */
+    if (r < 0) (void) unlinkat(s->work, draft, 0); /* a later sweep retries */
     return r;
 }
 
@@ -103,8 +104,8 @@ int snapdir_make_work_dir(const struct snapdir *s, char ret_name[static SNAPDIR_
     return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : dir;
 }
 
-/* The folders above it may be new as well. */
-static int sync_way_up(int from) {
+/* Syncs all ancestors on this file system, because they may be new too. */
+static int sync_ancestors(int from) {
     auto_fd int dir = -1;
     struct stat here, below = {0};
     for (int r = open_folder(from, ".", false, &dir); r == 0;) {
@@ -115,15 +116,15 @@ static int sync_way_up(int from) {
         auto_fd int done = steal_fd(&dir);
         r = open_folder(done, "..", false, &dir);
     }
-    return 0; /* what we may not read we have not made */
+    return 0; /* an unreadable ancestor was not created by us */
 }
 
-/* The key is the last that a new store gets. */
+/* The key is written last, so it marks the store as complete. */
 static int make_key(const struct snapdir *s) {
     uint8_t key[FINGERPRINT_KEY_BYTES];
     if (faccessat(s->top, "key", F_OK, 0) == 0) return 0;
     if (getrandom(key, sizeof key, 0) < 0) return -errno;
-    int r = sync_way_up(s->top);
+    int r = sync_ancestors(s->top);
     if (r == 0) r = put_as(s, s->top, "key", key, sizeof key, RENAME_NOREPLACE);
     if (r < 0 && r != -EEXIST) return r;
     return fsync(s->top) < 0 ? -errno : 0;
