@@ -26,7 +26,7 @@ static void plan_one(struct periodic *x, struct plan *p, const struct app *a, in
     cpu_budget_end(s, &work, CPU_BUDGET_PLANS);
 }
 
-/* The apps at the places behind FROM, up to TO. */
+/* Plans the apps at map positions after FROM, up to TO. */
 static void plan_between(struct periodic *x, struct plan *p, size_t from, size_t to) {
     int64_t wall_ms = clock_unix_ms();
     void *a;
@@ -43,26 +43,26 @@ void periodic_plan(struct periodic *x, struct plan *p) {
     plan_between(x, p, 0, from);
 }
 
-static void proposed(void *ctx, int status, uint64_t idx) {
+static void on_plan_applied(void *ctx, int status, uint64_t idx) {
     struct periodic *x = ctx;
-    (void) status; /* what is still due is found again */
+    (void) status; /* the next tick retries if needed */
     (void) idx;
     x->proposing = false;
 }
 
-static void plan(struct periodic *x) {
+static void plan_and_propose(struct periodic *x) {
     struct sched *s = x->measure.sched;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("out of memory for a plan");
     plan_init(p, &s->state, sched_now_ms(s), agents_acked_idx(s->agents));
     periodic_plan(x, p);
-    if (p->n) x->proposing = sched_propose(s, p->entries, p->n, proposed, x) == 0;
+    if (p->n) x->proposing = sched_propose(s, p->entries, p->n, on_plan_applied, x) == 0;
     plan_fini(p);
     mem_free(p);
 }
 
-/* A new leader hears from each node first, or calls it down. Else a run could go to the very machine that the last one has died
- * with, or be skipped because of one that ended long ago. */
+/* A new leader waits until each node has connected or is marked down. Otherwise a job could be
+ * placed on the failed leader's node, or be skipped because an earlier run still appears active. */
 static bool knows_nodes(struct periodic *x) {
     const struct sched *s = x->measure.sched;
     void *value;
@@ -87,14 +87,14 @@ static void follow_clock(struct periodic *x) {
 }
 
 static void on_second(void *ctx) {
-    enum { MANY_TASKS = 4000 }; /* each plan and each view has arrays of them */
+    enum { MANY_TASKS = 4000 }; /* plans and views then allocate large arrays */
     struct periodic *x = ctx;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     follow_clock(x);
     bool may_plan = x->measure.sched->ready && knows_nodes(x);
     feature_each (f, tick) f->tick(x->measure.sched, may_plan);
     if (x->measure.sched->ready) {
-        if (!x->proposing && may_plan) plan(x);
+        if (!x->proposing && may_plan) plan_and_propose(x);
         usage_poll_tick(&x->measure);
     } else {
         samples_fini(&x->measure.figures);

@@ -30,7 +30,7 @@ struct settings {
 
 /* --- flattening ------------------------------------------------------------------------------ */
 
-static char *join(struct settings *s, const char *path, const char *name) {
+static char *join_path(struct settings *s, const char *path, const char *name) {
     size_t size = strlen(path) + strlen(name) + 2;
     char *text = arena_alloc(s->arena, size);
     if (text) snprintf(text, size, "%s%s%s", path, *path ? "." : "", name);
@@ -95,7 +95,7 @@ static void add_scalar(struct settings *s, const char *parent, const ProtobufCFi
         unset = !*(const int *) at;
     else if (f->type != PROTOBUF_C_TYPE_STRING)
         unset |= str_eq(text, "0") && !str_eq(f->name, "replicas");
-    char *path = unset && !buf_error(&s->value) ? NULL : join(s, parent, f->name);
+    char *path = unset && !buf_error(&s->value) ? NULL : join_path(s, parent, f->name);
     if (path) add_setting(s, path, f->type == PROTOBUF_C_TYPE_BYTES);
     buf_reset(&s->value);
 }
@@ -135,8 +135,8 @@ static void add_messages(struct settings *s, const char *parent, ProtobufCMessag
         const char *name = name_of(v[i]);
         snprintf(index, sizeof index, "%zu", i);
         if (str_empty(name)) name = index;
-        char *path = join(s, parent, name);
-        if (path && map_get(&seen, name)) path = join(s, path, index);
+        char *path = join_path(s, parent, name);
+        if (path && map_get(&seen, name)) path = join_path(s, path, index);
         s->failed |= map_set(&seen, name, s) < 0;
         if (path) add_message(s, path, v[i]);
     }
@@ -154,7 +154,7 @@ static void add_field(struct settings *s, const char *parent, const ProtobufCMes
     }
     const void *value = *(void *const *) at;
     size_t n = is_list ? *(const size_t *) count : value != NULL;
-    char *path = n ? join(s, parent, f->name) : NULL;
+    char *path = n ? join_path(s, parent, f->name) : NULL;
     if (!path) return;
     if (!is_list)
         add_message(s, path, value);

@@ -32,8 +32,8 @@ static const char *action_of(uint32_t method) {
 }
 
 /* Returns the role. A scheduler's certificate stands for a local user of its node, whose request it has forwarded. */
-static const char *identify(const struct sched *s, struct bus_stream *stream, const struct scope *q,
-                            char user[static USER_MAX]) {
+static const char *identify_caller(const struct sched *s, struct bus_stream *stream,
+                                   const struct scope *q, char user[static USER_MAX]) {
     char name[STATE_NAME_MAX];
     const struct task *t = *q->task ? state_task(&s->state, q->task) : NULL;
     if (t) {
@@ -69,7 +69,7 @@ static const char *affected_tenant(const struct scope *q, const ProtobufCMessage
     return strlen(name) < TENANT_NAME_MAX ? name : "";
 }
 
-static ProtobufCBinaryData pack(Orlop__AuditRecord *record) {
+static ProtobufCBinaryData pack_record(Orlop__AuditRecord *record) {
     Orlop__Journal j = ORLOP__JOURNAL__INIT;
     ProtobufCBinaryData packed = {0};
     j.audit = &record;
@@ -96,13 +96,13 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
     orlop__audit_record__init(&r->m);
     audit_target(&s->state, q->tenant, req, r->target);
     r->m.time_unix_ms = clock_unix_ms();
-    r->m.role = (char *) (uintptr_t) identify(s, stream, q, r->user);
+    r->m.role = (char *) (uintptr_t) identify_caller(s, stream, q, r->user);
     r->m.user = r->user;
     r->m.tenant = (char *) (uintptr_t) affected_tenant(q, req);
     r->m.action = (char *) (uintptr_t) action;
     r->m.target = r->target;
     r->m.result = applied;
-    const ProtobufCBinaryData packed = pack(&r->m);
+    const ProtobufCBinaryData packed = pack_record(&r->m);
     if (!packed.data) return -ENOMEM;
     s->audit = packed;
     *ret = &r->m;
@@ -122,7 +122,7 @@ void audit_end(struct sched *s, const struct bus_stream *stream, Orlop__AuditRec
     s->audit = (ProtobufCBinaryData){0};
     if (!untaken || bus_has_failed(stream)) return;
     record->result = started;
-    e.data = pack(record);
+    e.data = pack_record(record);
     int r = e.data.data ? sched_propose_one(s, ORLOP__ENTRY__WHAT_JOURNAL, &e, on_logged, NULL)
                         : -ENOMEM;
     if (r < 0) on_logged(NULL, r, 0);

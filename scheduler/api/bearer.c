@@ -12,7 +12,7 @@
 _Static_assert((int) TOKEN_HASH_LEN == (int) CERT_KEY_LEN,
                "a peer has its token's hash as its key");
 
-/* NULL: none counts that has SECRET. */
+/* Returns NULL if no valid token has SECRET. */
 static const Orlop__StoredToken *token_of(struct sched *s, ProtobufCBinaryData secret,
                                           uint8_t ret_hash[static TOKEN_HASH_LEN]) {
     memset(ret_hash, 0, TOKEN_HASH_LEN);
@@ -41,8 +41,9 @@ int bearer_unwrap(struct sched *s, struct arena *a, struct bus_peer *peer, struc
     return 0;
 }
 
-/* One that does not lead may not have heard of a token that is new. */
-static void ask_leader(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+/* A follower may not have applied a new token yet. */
+static void forward_to_leader(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     size_t len;
     auto_free uint8_t *body = pb_pack(req, &len);
     if (body)
@@ -61,18 +62,18 @@ void bearer_show(struct sched *s, struct bus_stream *stream, const ProtobufCMess
         api__token_info(&s->state, t, id, &m);
         bus_respond_pb(stream, &m.base);
     } else if (!t && !s->ready) {
-        ask_leader(s, stream, req);
+        forward_to_leader(s, stream, req);
     } else {
         bus_fail(stream, -ENOKEY, BEARER_UNKNOWN);
     }
 }
 
-static void answer_done(struct bus_stream *stream) {
+static void respond_ok(struct bus_stream *stream) {
     static const Orlop__WriteAnswer done = ORLOP__WRITE_ANSWER__INIT;
     bus_respond_pb(stream, &done.base);
 }
 
-/* No rate holds here: so nothing is written to the log that does not use up the link. */
+/* This method has no rate limit, so it only writes a log entry if that consumes the login link. */
 void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__OwnTokenRequest *r = (const void *) req;
     Orlop__TokenCreateRequest m = ORLOP__TOKEN_CREATE_REQUEST__INIT;
@@ -80,7 +81,7 @@ void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufC
     char id[TOKEN_ID_MAX];
     if (r->hash.len == TOKEN_HASH_LEN &&
         identities_bearer(&s->state, r->hash.data, sched_now_ms(s))) {
-        answer_done(stream); /* it is asked again */
+        respond_ok(stream); /* a retry of a completed exchange */
         return;
     }
     if (!is_link(token_of(s, r->secret, link))) {
@@ -94,14 +95,14 @@ void bearer_exchange(struct sched *s, struct bus_stream *stream, const ProtobufC
     }
     m.request = r->request;
     m.kind = ORLOP__TOKEN_KIND__TOKEN_SESSION;
-    m.role = (char *) (uintptr_t) role_name(ROLE_VIEWER); /* the link's own word counts */
+    m.role = (char *) (uintptr_t) role_name(ROLE_VIEWER); /* the link's role overrides this */
     m.hash = r->hash;
     m.link = (ProtobufCBinaryData){sizeof link, link};
     m.ttl_ms = (int64_t) BEARER_SESSION_DAYS * 24 * 3600 * 1000;
     api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_CREATE, &m.base, m.request);
 }
 
-/* A token for programs may be in use elsewhere, and is not its bearer's to end. */
+/* Logout only revokes session tokens. An API token may be in use elsewhere. */
 void bearer_end(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__OwnTokenRequest *r = (const void *) req;
     Orlop__TokenRemoveRequest m = ORLOP__TOKEN_REMOVE_REQUEST__INIT;
@@ -109,7 +110,7 @@ void bearer_end(struct sched *s, struct bus_stream *stream, const ProtobufCMessa
     char id[TOKEN_ID_MAX];
     const Orlop__StoredToken *t = token_of(s, r->secret, hash);
     if (!t || t->kind != ORLOP__TOKEN_KIND__TOKEN_SESSION) {
-        answer_done(stream);
+        respond_ok(stream);
         return;
     }
     m.request = r->request;

@@ -8,7 +8,7 @@
 #include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
 
-static int wrap(struct arena *a, Orlop__ForMember *m, struct scope *q) {
+static int wrap_for_member(struct arena *a, Orlop__ForMember *m, struct scope *q) {
     m->method = q->method;
     m->body = (ProtobufCBinaryData){q->len, (uint8_t *) (uintptr_t) q->body};
     uint8_t *body = arena_alloc(a, protobuf_c_message_get_packed_size(&m->base));
@@ -25,14 +25,14 @@ int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     m.role = (char *) (uintptr_t) role_name(peer->role);
     m.id = peer->id;
     m.key = (ProtobufCBinaryData){sizeof peer->key, (uint8_t *) (uintptr_t) peer->key};
-    return wrap(a, &m, q);
+    return wrap_for_member(a, &m, q);
 }
 
 int caller_wrap_local(const struct sched *s, struct arena *a, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
     int r = scope_wrap(a, q);
     m.local_user = q->local_user;
-    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT ? r : wrap(a, &m, q);
+    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT ? r : wrap_for_member(a, &m, q);
 }
 
 void caller_identify(const struct bus_peer *peer, const struct method *m, struct scope *q) {

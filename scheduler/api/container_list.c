@@ -12,12 +12,13 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 
-/* Of more listings at a time, and of a tenant, whose time is counted for its request alone, the answer is one piece. */
-enum { PIECE = 64, LISTINGS_MAX = 32 };
+/* Beyond LISTINGS_MAX concurrent listings, the response is not chunked. Nor is a tenant's, because
+ * only the request handler is charged to its CPU budget. */
+enum { CHUNK_TASKS = 64, LISTINGS_MAX = 32 };
 
-/* --- which, and in what order ------------------------------------------------------------------ */
+/* --- selection and order ---------------------------------------------------------------------- */
 
-/* The numbers of the id of its first task. */
+/* Sort key: the numeric parts of the ID of the container's first task. */
 struct entry {
     uint64_t inc, idx, n;
     const struct task *task;
@@ -39,23 +40,25 @@ static int newest_first(const void *a, const void *b) {
     return x->n < y->n ? -1 : x->n > y->n;
 }
 
-static bool is_meant(const struct state *s, const Orlop__TaskListRequest *r, const struct task *t) {
+static bool matches_request(const struct state *s, const Orlop__TaskListRequest *r,
+                            const struct task *t) {
     if (rule_final(t) && (!r->all || t->forget || rule_container(s, t->service, t->slot) != t))
         return false;
     return names_app(r->app, t->service->app->name);
 }
 
 /* RET has room for all tasks. */
-static size_t choose(const struct state *s, const Orlop__TaskListRequest *r, struct entry *ret) {
+static size_t select_tasks(const struct state *s, const Orlop__TaskListRequest *r,
+                           struct entry *ret) {
     size_t n = 0;
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);)
-        if (is_meant(s, r, value)) ret[n++] = entry_of(value);
+        if (matches_request(s, r, value)) ret[n++] = entry_of(value);
     qsort(ret, n, sizeof *ret, newest_first);
     return n;
 }
 
-/* --- one of them ------------------------------------------------------------------------------- */
+/* --- describing a container ------------------------------------------------------------------- */
 
 static Orlop__Mount *mount_of(struct arena *a, const struct task *t, const Orlop__Mount *m) {
     const Orlop__Volume *v =
@@ -98,25 +101,25 @@ static size_t bytes_of_places(const Orlop__TaskPlaces *p) {
     return bytes;
 }
 
-/* M has room. False: describe_fail. */
-static bool add(struct describe *d, const struct task *t, Orlop__TaskListAnswer *m) {
+/* M must have room. On false, the caller should call describe_fail. */
+static bool add_container(struct describe *d, const struct task *t, Orlop__TaskListAnswer *m) {
     Orlop__TaskInfo *info = describe_task(d, t);
     if (info) info->places = places_of(&d->arena, t);
     m->tasks[m->n_tasks++] = info;
     return info && info->places && describe_repeats(d, bytes_of_places(info->places));
 }
 
-/* --- at once ----------------------------------------------------------------------------------- */
+/* --- single response -------------------------------------------------------------------------- */
 
-static void answer_whole(struct sched *s, struct bus_stream *stream, const struct entry *all,
-                         size_t n, bool without_values) {
+static void respond_unchunked(struct sched *s, struct bus_stream *stream, const struct entry *all,
+                              size_t n, bool without_values) {
     Orlop__TaskListAnswer m = ORLOP__TASK_LIST_ANSWER__INIT;
     struct describe d;
     describe_init(&d, s);
     d.without_values = without_values;
     m.tasks = arena_alloc(&d.arena, (n + 1) * sizeof(void *));
     bool ok = m.tasks;
-    for (size_t i = 0; ok && i < n; i++) ok = add(&d, all[i].task, &m);
+    for (size_t i = 0; ok && i < n; i++) ok = add_container(&d, all[i].task, &m);
     if (ok)
         bus_respond_pb(stream, &m.base);
     else
@@ -124,26 +127,27 @@ static void answer_whole(struct sched *s, struct bus_stream *stream, const struc
     arena_fini(&d.arena);
 }
 
-/* --- in pieces --------------------------------------------------------------------------------- */
+/* --- chunked response ------------------------------------------------------------------------- */
 
 struct listing {
     struct sched *sched;
     struct bus_stream *stream;
-    struct buf ids; /* a NUL behind each */
-    size_t at;      /* in them */
+    struct buf ids; /* NUL-terminated task IDs */
+    size_t at;      /* offset of the next ID */
     int64_t began_ms;
     bool without_values;
 };
 
-/* One that was started again meanwhile has another task. NULL: it is gone. */
-static const struct task *find(const struct listing *l, const char *id) {
+/* Follows restarts since the listing began, which create new tasks. Returns NULL if the task is
+ * gone. */
+static const struct task *find_current_task(const struct listing *l, const char *id) {
     const struct task *t = state_task(&l->sched->state, id);
     while (t && rule_final(t) && t->newer && t->newer->created_ms >= l->began_ms) t = t->newer;
     return t;
 }
 
-static int send_piece(struct listing *l) {
-    Orlop__TaskInfo *tasks[PIECE];
+static int send_chunk(struct listing *l) {
+    Orlop__TaskInfo *tasks[CHUNK_TASKS];
     Orlop__TaskListAnswer m = ORLOP__TASK_LIST_ANSWER__INIT;
     struct describe d;
     size_t at = l->at;
@@ -151,9 +155,9 @@ static int send_piece(struct listing *l) {
     describe_init(&d, l->sched);
     d.without_values = l->without_values;
     m.tasks = tasks;
-    for (; ok && m.n_tasks < PIECE && at < l->ids.len; at += strlen(l->ids.data + at) + 1) {
-        const struct task *t = find(l, l->ids.data + at);
-        ok = !t || add(&d, t, &m);
+    for (; ok && m.n_tasks < CHUNK_TASKS && at < l->ids.len; at += strlen(l->ids.data + at) + 1) {
+        const struct task *t = find_current_task(l, l->ids.data + at);
+        ok = !t || add_container(&d, t, &m);
     }
     int r = !describe_repeats(&d, 0) ? -EFBIG
             : !ok                    ? -ENOMEM
@@ -164,15 +168,15 @@ static int send_piece(struct listing *l) {
     return r;
 }
 
-static void writable(void *ctx, struct bus_stream *stream) {
+static void on_writable(void *ctx, struct bus_stream *stream) {
     struct listing *l = ctx;
     int r = 0;
-    while (r == 0 && l->at < l->ids.len) r = send_piece(l);
+    while (r == 0 && l->at < l->ids.len) r = send_chunk(l);
     if (r == 0) bus_end(stream);
     if (r < 0 && r != -EAGAIN) bus_fail(stream, r, "the list of containers cannot be sent");
 }
 
-static void closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct listing *l = ctx;
     (void) stream;
     (void) err;
@@ -181,9 +185,9 @@ static void closed(void *ctx, struct bus_stream *stream, const struct err *err) 
     mem_free(l);
 }
 
-static int begin(struct sched *s, struct bus_stream *stream, const struct entry *all, size_t n,
-                 bool without_values) {
-    static const struct bus_stream_ops ops = {.writable = writable, .closed = closed};
+static int start_chunked_list(struct sched *s, struct bus_stream *stream, const struct entry *all,
+                              size_t n, bool without_values) {
+    static const struct bus_stream_ops ops = {.writable = on_writable, .closed = on_closed};
     struct listing *l = mem_alloc(sizeof *l);
     if (!l) return -ENOMEM;
     *l = (struct listing){.sched = s,
@@ -195,17 +199,17 @@ static int begin(struct sched *s, struct bus_stream *stream, const struct entry 
         (void) buf_add(&l->ids, all[i].task->id, strlen(all[i].task->id) + 1);
     s->listings++;
     bus_stream_accept(stream, &ops, l);
-    if (!buf_error(&l->ids)) writable(l, stream);
+    if (!buf_error(&l->ids)) on_writable(l, stream);
     return buf_error(&l->ids);
 }
 
 void api__container_list(struct sched *s, struct bus_stream *stream,
                          const Orlop__TaskListRequest *r) {
     auto_free struct entry *all = mem_array(map_len(&s->state.tasks) + 1, sizeof *all);
-    size_t n = all ? choose(&s->state, r, all) : 0;
-    bool whole = n <= PIECE || tenant_of(r->app).set || s->listings >= LISTINGS_MAX;
+    size_t n = all ? select_tasks(&s->state, r, all) : 0;
+    bool whole = n <= CHUNK_TASKS || tenant_of(r->app).set || s->listings >= LISTINGS_MAX;
     if (all && whole)
-        answer_whole(s, stream, all, n, r->without_values);
-    else if (!all || begin(s, stream, all, n, r->without_values) < 0)
+        respond_unchunked(s, stream, all, n, r->without_values);
+    else if (!all || start_chunked_list(s, stream, all, n, r->without_values) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
 }

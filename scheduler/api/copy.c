@@ -25,32 +25,32 @@ enum { HELD_MAX = 16, HELD_BYTES_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 struct held {
     struct sched_waiter waiter;
     struct sched *sched;
-    struct bus_stream *stream; /* NULL: over */
-    bool proposed;             /* TaskPlace is on its way to us */
-    bool told;                 /* why not; it is about to be closed */
+    struct bus_stream *stream; /* NULL once closed or relayed */
+    bool proposed;             /* a TaskPlace proposal is pending */
+    bool told;                 /* the stream has failed and is about to close */
     struct arena arena;
     Orlop__CopyRequest *request;
     const char *payer; /* sched_payer */
-    struct buf input;  /* messages, each behind its length */
+    struct buf input;  /* length-prefixed messages */
 };
 
 static bool never_ran(const struct task *t) {
     return rule_final(t) && !rule_started(t);
 }
 
-/* --- until its node knows it ----------------------------------------------------------------- */
+/* --- waiting for the node's acknowledgement --------------------------------------------------- */
 
-static void free_if_over(struct held *h) {
+static void free_if_finished(struct held *h) {
     if (h->stream || h->proposed) return;
     buf_fini(&h->input);
     arena_fini(&h->arena);
     mem_free(h);
 }
 
-static void over(struct held *h) {
+static void release_request(struct held *h) {
     sched_drop_waiter(&h->waiter);
     h->stream = NULL;
-    free_if_over(h);
+    free_if_finished(h);
 }
 
 static int send_input(const struct held *h, struct bus_stream *to) {
@@ -64,13 +64,13 @@ static int send_input(const struct held *h, struct bus_stream *to) {
     return r;
 }
 
-static void tell(struct held *h, int code, const char *why) {
+static void fail_request(struct held *h, int code, const char *why) {
     h->told = true;
     bus_fail(h->stream, code, "%s", why);
 }
 
-/* From here on the two streams are one. */
-static void pass_on(struct held *h, const char *node) {
+/* Sends the buffered input, then splices the client's stream to the node's. */
+static void relay_to_node(struct held *h, const char *node) {
     static const struct bus_stream_ops nobody = {0};
     struct bus_conn *c = agents_conn(h->sched->agents, node);
     struct bus_stream *to = NULL;
@@ -79,28 +79,28 @@ static void pass_on(struct held *h, const char *node) {
     if (!r) r = send_input(h, to);
     if (r < 0) {
         if (to) bus_cancel(to);
-        tell(h, r,
-             c ? "too many open requests to the node; retry"
-               : "the container's node is not connected");
+        fail_request(h, r,
+                     c ? "too many open requests to the node; retry"
+                       : "the container's node is not connected");
         return;
     }
     struct bus_stream *from = h->stream;
-    over(h);
+    release_request(h);
     bus_stream_accept(from, &nobody, NULL);
     bus_relay(from, to);
 }
 
-static void turn(struct sched_waiter *w) {
+static void relay_if_ready(struct sched_waiter *w) {
     struct held *h = container_of(w, struct held, waiter);
     const struct task *t = state_task(&h->sched->state, h->request->task);
     if (h->proposed || h->told) return;
     if (!t)
-        tell(h, -ENOENT, "the container was removed");
+        fail_request(h, -ENOENT, "the container was removed");
     else if (!t->node)
-        tell(h, -EBUSY, "the container is no longer assigned to a node; retry");
+        fail_request(h, -EBUSY, "the container is no longer assigned to a node; retry");
     else if (!agents_conn(h->sched->agents, t->node->name) ||
              agents_info_of(h->sched->agents, t->node->name).acked_idx >= t->ver)
-        pass_on(h, t->node->name);
+        relay_to_node(h, t->node->name);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -108,11 +108,11 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     uint32_t prefix = (uint32_t) len;
     int r = buf_add(&h->input, &prefix, sizeof prefix);
     if (r == 0) r = buf_add(&h->input, body, len);
-    if (r < 0 && !h->told) tell(h, r, "out of memory");
+    if (r < 0 && !h->told) fail_request(h, r, "out of memory");
     if (r == 0) bus_stream_hold(s);
 }
 
-static void on_end(void *ctx, struct bus_stream *s) { /* who takes the stream over sees it */
+static void on_end(void *ctx, struct bus_stream *s) { /* the relay forwards the end later */
     (void) ctx;
     (void) s;
 }
@@ -120,14 +120,14 @@ static void on_end(void *ctx, struct bus_stream *s) { /* who takes the stream ov
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     (void) err;
-    over(ctx);
+    release_request(ctx);
 }
 
-/* --- a node for it ---------------------------------------------------------------------------- */
+/* --- placement -------------------------------------------------------------------------------- */
 
-/* Where it may run; if that may be the client's machine, there: images that were built for it are there. */
-static int choose(const struct state *s, const struct task *t, const struct node *own,
-                  const struct node **ret, struct err *why) {
+/* Prefers the client's own node, because locally built images are there. */
+static int choose_node(const struct state *s, const struct task *t, const struct node *own,
+                       const struct node **ret, struct err *why) {
     struct place p = {.s = s, .svc = t->service, .spec = t->spec, .def = t->def, .slot = t->slot};
     int r = rule_joined_node(t, &p.only, why);
     if (r < 0) return r;
@@ -143,20 +143,21 @@ static void on_placed(void *ctx, int status, uint64_t idx) {
     (void) idx;
     h->proposed = false;
     if (!h->stream)
-        free_if_over(h);
+        free_if_finished(h);
     else if (status < 0)
-        tell(h, status, "the scheduler cannot accept changes now; nothing was changed");
+        fail_request(h, status, "the scheduler cannot accept changes now; nothing was changed");
     else
-        turn(&h->waiter);
+        relay_if_ready(&h->waiter);
 }
 
-static int place(struct held *h, const struct task *t, const struct node *own, struct err *why) {
+static int propose_placement(struct held *h, const struct task *t, const struct node *own,
+                             struct err *why) {
     const struct node *n;
     if (h->sched->state.rules < RULES_TASK_PLACE)
         return err_say(why, -ENOTSUP,
                        "cannot access files of a container that has never run; start it, or "
                        "upgrade all schedulers first");
-    int r = choose(&h->sched->state, t, own, &n, why);
+    int r = choose_node(&h->sched->state, t, own, &n, why);
     if (!r) r = state_policy.check_place(t, n, why);
     if (r < 0) return r;
     Orlop__EntryTaskPlace e = ORLOP__ENTRY_TASK_PLACE__INIT;
@@ -168,12 +169,12 @@ static int place(struct held *h, const struct task *t, const struct node *own, s
                  : 0;
 }
 
-/* A node that is behind keeps them waiting: one tenant has half of the places. */
+/* A lagging node keeps requests waiting, so one tenant may use at most half of the slots. */
 static bool has_room(const struct sched *s, const char *app) {
     size_t own = 0, tenants = 0, all = 0;
     list_each (it, &s->waiting) {
         struct sched_waiter *w = list_entry(it, struct sched_waiter, link);
-        if (w->turn != turn) continue;
+        if (w->turn != relay_if_ready) continue;
         const char *other = container_of(w, struct held, waiter)->payer;
         all++;
         tenants += tenant_of(other).set;
@@ -183,8 +184,8 @@ static bool has_room(const struct sched *s, const char *app) {
            (!tenant_of(app).set || (own < HELD_MAX / 2 && tenants < shares_all(HELD_MAX)));
 }
 
-static void hold(struct sched *s, struct bus_stream *stream, const struct task *t,
-                 const Orlop__CopyRequest *req) {
+static void defer_request(struct sched *s, struct bus_stream *stream, const struct task *t,
+                          const Orlop__CopyRequest *req) {
     static const struct bus_stream_ops ops = {.data = on_data, .end = on_end, .closed = on_closed};
     const char *own = forward_local_node(s, stream);
     struct held *h = has_room(s, sched_payer(s, req->app)) ? mem_zalloc(sizeof *h) : NULL;
@@ -192,25 +193,25 @@ static void hold(struct sched *s, struct bus_stream *stream, const struct task *
     if (h) h->request = arena_copy(&h->arena, &req->base);
     if (!h || !h->request) {
         bus_fail(stream, -EBUSY, "too many copies into containers that have never run");
-        if (h) free_if_over(h);
+        if (h) free_if_finished(h);
         return;
     }
     h->sched = s;
     h->stream = stream;
     h->payer = sched_payer(s, h->request->app);
-    h->waiter.turn = turn;
+    h->waiter.turn = relay_if_ready;
     buf_init(&h->input, HELD_BYTES_MAX);
     sched_add_waiter(s, &h->waiter);
     bus_stream_accept(stream, &ops, h);
     struct err why = {0};
-    int r = t->node ? 0 : place(h, t, own ? state_node(&s->state, own) : NULL, &why);
-    if (r < 0) tell(h, r, why.text);
-    turn(&h->waiter);
+    int r = t->node ? 0 : propose_placement(h, t, own ? state_node(&s->state, own) : NULL, &why);
+    if (r < 0) fail_request(h, r, why.text);
+    relay_if_ready(&h->waiter);
 }
 
-/* --- which container ------------------------------------------------------------------------- */
+/* --- container lookup ------------------------------------------------------------------------- */
 
-/* Files stay when a container has ended. */
+/* Falls back to an exited container, which still has its files. */
 static const struct task *last_task(const struct state *s, const struct service *svc,
                                     uint32_t slot) {
     const struct task *t = task_report_container(svc, slot);
@@ -235,7 +236,7 @@ void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     }
     out.task = t->id;
     if (never_ran(t))
-        hold(s, stream, t, &out);
+        defer_request(s, stream, t, &out);
     else
         forward_to_node(s, stream, t->node->name, ORLOP__METHOD__COPY, &out.base);
 }

@@ -25,7 +25,7 @@
 #include "scheduler/state/update.h"
 
 struct dry {
-    struct describe d; /* of the copy */
+    struct describe d; /* reads the simulated copy of the state */
     const struct app *before, *after;
     const Orlop__AppApplyRequest *apply; /* NULL: another kind of write */
     Orlop__DryRunAnswer m;
@@ -38,14 +38,14 @@ static bool runs(const struct task *t) {
     return t && !rule_final(t);
 }
 
-static Orlop__DryRunChange__What compare(const struct task *was, const struct task *is) {
+static Orlop__DryRunChange__What classify_change(const struct task *was, const struct task *is) {
     if (!is) return ORLOP__DRY_RUN_CHANGE__WHAT__REMOVED;
     if (runs(is) && !is->node) return ORLOP__DRY_RUN_CHANGE__WHAT__WAITING;
     if (!was) return ORLOP__DRY_RUN_CHANGE__WHAT__CREATED;
     if (runs(was) && !runs(is) && is->want == ORLOP__WANT__WANT_STOP)
         return ORLOP__DRY_RUN_CHANGE__WHAT__STOPPED;
     if (str_eq(was->id, is->id)) return ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
-    bool goes_on = !runs(was) && str_eq(task_root(was), task_root(is)); /* with its files */
+    bool goes_on = !runs(was) && str_eq(task_root(was), task_root(is)); /* keeps its files */
     return goes_on ? ORLOP__DRY_RUN_CHANGE__WHAT__STARTED : ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
 }
 
@@ -72,14 +72,14 @@ static bool is_deployed(const struct dry *y, const struct service *svc) {
     return !q->n_only;
 }
 
-static int add(struct dry *y, const struct task *was, const struct task *is) {
+static int add_change(struct dry *y, const struct task *was, const struct task *is) {
     const struct task *t = is ? is : was;
     char name[STATE_NAME_MAX];
     if (y->m.n_changes == y->room) return -ENOMEM;
     Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
     if (!c) return -ENOMEM;
     orlop__dry_run_change__init(c);
-    c->what = compare(was, is);
+    c->what = classify_change(was, is);
     c->name = arena_strdup(&y->d.arena, state_task_name(t, name));
     c->service = arena_strdup(&y->d.arena, t->service->name);
     c->node = arena_strdup(&y->d.arena, is && is->node ? is->node->name : "");
@@ -106,7 +106,7 @@ static struct service *service_of(const struct app *a, const char *name) {
     return a ? map_get(&a->services, name) : NULL;
 }
 
-/* T, of the copy, has made room, and had not in S. */
+/* Whether T, a task of the simulated state, is preempted there but not in the real state S. */
 static bool is_victim(const struct state *s, const struct task *t) {
     const struct task *was = t && t->node && preemption_left_for(t) ? state_task(s, t->id) : NULL;
     return was && !preemption_left_for(was);
@@ -118,13 +118,13 @@ static int add_replicas(struct dry *y, const struct state *s, const char *name) 
         const struct task *old = was ? rule_newest(s, was, slot) : NULL;
         const struct task *new = is ? rule_newest(y->d.s, is, slot) : NULL;
         if (old && y->after && is_victim(s, state_task(y->d.s, old->id)))
-            continue; /* add_victims() says more of it */
+            continue; /* reported by add_victims() */
         if (old && old->forget) old = NULL;
         if (new && (new->forget || is->removed || slot > rule_replicas(is))) new = NULL;
         if (!old && !new &&slot > (was ? rule_replicas(was) : 0) &&
             slot > (is ? rule_replicas(is) : 0))
             break;
-        if ((old || new) && add(y, old, new) < 0) return -ENOMEM;
+        if ((old || new) && add_change(y, old, new) < 0) return -ENOMEM;
     }
     return 0;
 }
@@ -207,7 +207,7 @@ static int add_victims(struct dry *y, const struct state *s) {
     return r;
 }
 
-static int fill(struct dry *y, const struct state *s) {
+static int list_changes(struct dry *y, const struct state *s) {
     const char *name;
     int r = 0;
     y->room = 2 * map_len(&s->tasks) + map_len(&y->d.s->tasks) + 1;
@@ -224,7 +224,8 @@ static int fill(struct dry *y, const struct state *s) {
     return r ? r : add_victims(y, s);
 }
 
-/* The write, as the log would have it; the app that it is for. NULL: there is none. */
+/* Builds the log entry E for the request. Returns the app's name, or NULL if the request is
+ * empty. */
 static const char *entry_of(struct sched *s, struct bus_stream *stream,
                             const Orlop__DryRunRequest *r, Orlop__AppApplyRequest *apply,
                             Orlop__Entry *e, char key[static TENANT_FULL_MAX]) {
@@ -259,13 +260,14 @@ static const ProtobufCMessage *write_of(const Orlop__Entry *e) {
     return (const void *) e->app_apply; /* all members of the union are pointers to messages */
 }
 
-static bool has_turn(const struct sched_dry_runs *d, const char *app, int64_t now_ns) {
+static bool is_within_rate_limit(const struct sched_dry_runs *d, const char *app, int64_t now_ns) {
     return tenant_owns(&d->last, app) ? now_ns >= d->again_ns
                                       : !ratelimit_delay(&d->all, 0, now_ns);
 }
 
-/* APP's tenant waits twice as long as the others: else who asks most often would have each turn. */
-static void took_turn(struct sched_dry_runs *d, const char *app, int64_t began_ns) {
+/* APP's tenant waits twice as long as the others, so that the most frequent caller cannot starve
+ * them. */
+static void charge_rate_limit(struct sched_dry_runs *d, const char *app, int64_t began_ns) {
     enum { PAUSE_FACTOR = 9 }; /* dry runs get a tenth of the loop's time */
     int64_t now_ns = clock_mono_ns(), pause_ns = PAUSE_FACTOR * (now_ns - began_ns);
     ratelimit_charge(&d->all, pause_ns, now_ns);
@@ -273,7 +275,7 @@ static void took_turn(struct sched_dry_runs *d, const char *app, int64_t began_n
     d->last = tenant_of(app);
 }
 
-/* It copies the whole state, and nobody is served meanwhile: tenants take turns. */
+/* A dry run copies the whole state and blocks the event loop, so tenants are rate limited. */
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__DryRunRequest *request = (const void *) req;
     Orlop__AppApplyRequest apply;
@@ -285,7 +287,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         return;
     }
     int64_t began_ns = clock_mono_ns();
-    if (tenant_of(app).set && !has_turn(&s->dry_runs, app, began_ns)) {
+    if (tenant_of(app).set && !is_within_rate_limit(&s->dry_runs, app, began_ns)) {
         bus_fail(stream, -EAGAIN, "dry runs are rate limited; retry");
         return;
     }
@@ -310,7 +312,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);
     if (r == 0) {
         y.after = state_app(&copy, app);
-        r = fill(&y, &s->state);
+        r = list_changes(&y, &s->state);
     }
     if (r == 0 && y.after && y.m.n_changes && request->preflight)
         preflight_respond(s, stream, &copy, y.after, &y.m);
@@ -320,5 +322,5 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
     arena_fini(&y.d.arena);
     state_fini(&copy);
-    if (tenant_of(app).set) took_turn(&s->dry_runs, app, began_ns);
+    if (tenant_of(app).set) charge_rate_limit(&s->dry_runs, app, began_ns);
 }

@@ -25,8 +25,8 @@ const struct task *api__status_task(const struct state *s, const char *app, cons
     return t && rule_final(t) ? api__container(s, app, name) : t;
 }
 
-static int resolve(const struct state *s, const Orlop__ExecRequest *r, const struct task **ret,
-                   struct err *err) {
+static int resolve_running_task(const struct state *s, const Orlop__ExecRequest *r,
+                                const struct task **ret, struct err *err) {
     const char *name = *r->task ? r->task : r->service;
     const struct service *svc = *r->task ? NULL : state_service(s, r->app, name);
     *ret = svc ? task_report_container(svc, r->slot) : api__container(s, r->app, name);
@@ -53,7 +53,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
                  "tenants cannot use privileged exec, because it gives access to the node");
         return;
     }
-    if (resolve(&s->state, r, &t, &err) < 0) {
+    if (resolve_running_task(&s->state, r, &t, &err) < 0) {
         bus_fail(stream, err.code, "%s", err.text);
         return;
     }
@@ -67,7 +67,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     forward_to_node(s, stream, t->node->name, ORLOP__METHOD__EXEC, &out.base);
 }
 
-/* That of `orlop run`, or who was started so, starts when its client is there. */
+/* A container that was run or started in attached mode does not start until its client attaches. */
 static bool awaits_client(const struct task *t) {
     if (!t || !t->node || t->status.state != ORLOP__TASK_STATE__STARTING) return false;
     const Orlop__OneOff *of = t->def->def->oneoff;
@@ -83,7 +83,7 @@ void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     which.task = out.task;
     struct err err = {0};
     const struct task *t = *out.task ? api__container(&s->state, out.app, out.task) : NULL;
-    if (!awaits_client(t) && resolve(&s->state, &which, &t, &err) < 0) {
+    if (!awaits_client(t) && resolve_running_task(&s->state, &which, &t, &err) < 0) {
         bus_fail(stream, err.code, "%s", err.text);
         return;
     }
@@ -91,7 +91,8 @@ void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     forward_to_node(s, stream, t->node->name, ORLOP__METHOD__ATTACH, &out.base);
 }
 
-/* Of two in a slot the older one: it has shown that it listens. NULL: none is ready. */
+/* During an update, prefers the older task of a slot, which is known to listen. Returns NULL if
+ * none is ready. */
 static const struct task *first_ready(const struct service *svc, uint32_t slot) {
     const struct task *best = NULL;
     list_each (it, &svc->tasks) { /* oldest first */
@@ -112,7 +113,7 @@ void api__port_forward(struct sched *s, struct bus_stream *stream, const Protobu
     struct err err = {0};
     const struct service *svc = *out.task ? NULL : state_service(&s->state, out.app, out.service);
     const struct task *t = svc ? first_ready(svc, out.slot) : NULL;
-    if (!t && resolve(&s->state, &which, &t, &err) < 0) {
+    if (!t && resolve_running_task(&s->state, &which, &t, &err) < 0) {
         bus_fail(stream, err.code, "%s", err.text);
         return;
     }

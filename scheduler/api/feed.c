@@ -70,7 +70,7 @@ int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64
         }
         memcpy(r->key, key, len);
         r->kind = kind;
-        list_add_head(&b->order, &r->link); /* of no change so far */
+        list_add_head(&b->order, &r->link); /* change number 0 sorts first */
     }
     r->mark = mark;
     return write_row(b, r, row);
@@ -106,7 +106,7 @@ int feed_end_pass(struct change_feed *b, uint64_t read) {
 
 uint64_t feed_read(const struct change_feed *b, uint64_t read, size_t most, struct buf *to) {
     struct list *at =
-        read ? b->order.next->prev : b->order.next; /* behind the last, or the first */
+        read ? b->order.next->prev : b->order.next; /* the list end, or the first row */
     while (at->prev != &b->order && list_entry(at->prev, struct board_row, link)->change > read)
         at = at->prev;
     for (; at != &b->order && to->len < most; at = at->next) {

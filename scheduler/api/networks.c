@@ -23,7 +23,8 @@ void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessa
         api__write(s, stream, ORLOP__ENTRY__WHAT_POOLS_SET, req, r->request);
 }
 
-static Orlop__NetworkContainer *container(struct arena *a, const struct task *t, uint32_t address) {
+static Orlop__NetworkContainer *describe_container(struct arena *a, const struct task *t,
+                                                   uint32_t address) {
     char name[STATE_NAME_MAX], text[STR_IPV4_MAX], id[STATE_CONTAINER_MAX];
     Orlop__NetworkContainer *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
@@ -45,7 +46,7 @@ static int add_containers(const struct state *s, struct arena *a, const struct n
         if (only && t->service->app != only) continue;
         for (size_t k = 0; t->holds && k < t->n_addresses; k++) {
             if (t->addresses[k].network != n->id) continue;
-            Orlop__NetworkContainer *c = container(a, t, t->addresses[k].address);
+            Orlop__NetworkContainer *c = describe_container(a, t, t->addresses[k].address);
             if (!c || !(c->address6 = net_ipv6_task_address(s, t, k, a))) return -ENOMEM;
             m->containers[m->n_containers++] = c;
         }
@@ -65,8 +66,9 @@ static int add_apps(const struct state *s, struct arena *a, const struct network
     return 0;
 }
 
-static Orlop__NetworkInfo *describe(const struct state *s, struct arena *a, const struct network *n,
-                                    const struct app *only, bool whole) {
+static Orlop__NetworkInfo *describe_network(const struct state *s, struct arena *a,
+                                            const struct network *n, const struct app *only,
+                                            bool whole) {
     char address[STR_IPV4_MAX], subnet[STR_IPV4_MAX + 4];
     Orlop__NetworkInfo *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
@@ -97,7 +99,7 @@ static int by_name(const void *a, const void *b) {
     return strcmp((*x)->name, (*y)->name);
 }
 
-/* Of one alone, its containers too. */
+/* Containers are only listed if the request names one network. */
 void api__network_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__NetworkListRequest *r = (const void *) req;
     struct arena a;
@@ -111,7 +113,7 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
         if (!ok || n->retired || !str_eq(r->tenant, n->tenant)) continue;
         if (*r->name && !str_eq(r->name, n->name)) continue;
         if (*r->of_app && !(only && net_is_used(n, only))) continue;
-        m.networks[m.n_networks] = describe(&s->state, &a, n, only, *r->name);
+        m.networks[m.n_networks] = describe_network(&s->state, &a, n, only, *r->name);
         ok = m.networks[m.n_networks++] != NULL;
     }
     if (ok) qsort(m.networks, m.n_networks, sizeof *m.networks, by_name);

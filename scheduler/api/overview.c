@@ -23,7 +23,7 @@ enum {
     OVERVIEW_REST_TIMES = 12, /* so it takes below 8 % of a core */
     OVERVIEW_QUIET_MS = 2000,
     OVERVIEW_PIECE = 64 << 10,
-    OVERVIEW_GONE_MAX = 100000, /* that a reader has not taken: then it has to begin anew */
+    OVERVIEW_GONE_MAX = 100000, /* unread deletions at which a slow reader is dropped */
 };
 
 struct overview {
@@ -49,7 +49,7 @@ struct overview_reader {
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
-static void tell_container(const struct state *s, const struct task *t,
+static void fill_container(const struct state *s, const struct task *t,
                            Orlop__OverviewContainer *m) {
     const Orlop__Service *def = t->def->def;
     orlop__overview_container__init(m);
@@ -73,8 +73,9 @@ static void tell_container(const struct state *s, const struct task *t,
     m->oneoff = def->oneoff != NULL;
 }
 
-/* Cheaper than to name and pack it. Its name changes with a revision of its app alone. */
-static uint64_t mark_of_container(const struct task *t, const Orlop__OverviewContainer *m) {
+/* Detects changes without encoding the row. The name is omitted, because it only changes with the
+ * app's revision. */
+static uint64_t container_fingerprint(const struct task *t, const Orlop__OverviewContainer *m) {
     const uint64_t parts[] = {
         t->service->app->spec->revision,
         m->revision,
@@ -94,11 +95,11 @@ static int put_container(struct change_feed *b, struct describe *d, const struct
     char name[STATE_NAME_MAX], unknown[TASK_REPORT_TEXT_MAX];
     struct err trouble;
     if (rule_final(t) && (t->forget || rule_container(d->s, t->service, t->slot) != t)) return 0;
-    tell_container(d->s, t, &m);
+    fill_container(d->s, t, &m);
     describe_trouble(d, t, &trouble);
     if (!m.stopped) m.trouble = trouble.text;
     m.unknown = task_report_unknown(t, d->now_ms, unknown);
-    uint64_t mark = mark_of_container(t, &m);
+    uint64_t mark = container_fingerprint(t, &m);
     if (feed_keep(b, FEED_CONTAINER, t->id, mark)) return 0;
     m.name = (char *) (uintptr_t) state_task_name(t, name);
     row.containers = &list;
@@ -169,7 +170,7 @@ static int put_problems(struct overview *o) {
     return r;
 }
 
-static uint64_t read_by_all(const struct overview *o) {
+static uint64_t min_read_position(const struct overview *o) {
     uint64_t least = o->board.last;
     list_each (it, &o->readers) {
         const struct overview_reader *r = list_entry(it, struct overview_reader, link);
@@ -178,7 +179,7 @@ static uint64_t read_by_all(const struct overview *o) {
     return least;
 }
 
-static int make_pass(struct overview *o) {
+static int update_feed(struct overview *o) {
     struct sched *s = o->sched;
     struct describe d;
     const char *name;
@@ -191,7 +192,7 @@ static int make_pass(struct overview *o) {
     if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;
-    return r < 0 ? r : feed_end_pass(&o->board, read_by_all(o));
+    return r < 0 ? r : feed_end_pass(&o->board, min_read_position(o));
 }
 
 /* --- readers --------------------------------------------------------------------------------- */
@@ -217,8 +218,9 @@ static int send_rows(struct overview_reader *r) {
 
 static void reader_closed(void *ctx, struct bus_stream *stream, const struct err *err);
 
-/* Its client need not end the stream, and the board would keep for it all that goes. */
-static void dismiss(struct overview_reader *r) {
+/* Detaches at once: the client might never close the stream, and the feed would keep deleted rows
+ * for it. */
+static void close_reader(struct overview_reader *r) {
     static const struct bus_stream_ops nobody = {0};
     bus_end(r->stream);
     bus_stream_accept(r->stream, &nobody, NULL);
@@ -230,26 +232,26 @@ static void serve_reader(void *ctx, struct bus_stream *stream) {
     const struct change_feed *b = &r->of->board;
     int e = 0;
     while (!e && (!r->greeted || r->read != b->last)) e = send_rows(r);
-    if (!e && !r->follow) dismiss(r);
+    if (!e && !r->follow) close_reader(r);
     if (e == -EAGAIN && b->last - r->read > OVERVIEW_GONE_MAX && b->n_gone > OVERVIEW_GONE_MAX)
         bus_fail(stream, -EAGAIN, "the client is reading the overview too slowly; retry");
     if (e < 0 && e != -EAGAIN && e != -EPIPE) bus_fail(stream, e, "the overview cannot be sent");
 }
 
-static void on_reader_room(void *ctx, struct bus_stream *stream) {
+static void on_reader_writable(void *ctx, struct bus_stream *stream) {
     ((struct overview_reader *) ctx)->waits = false;
     serve_reader(ctx, stream);
 }
 
-static void on_rested(void *ctx) {
+static void on_refresh_timer(void *ctx) {
     struct overview *o = ctx;
     o->rests_until_ms = 0;
     fairness_run_waiter(o->sched, &o->waiter);
 }
 
-static void refresh(struct overview *o) {
+static void refresh_overview(struct overview *o) {
     int64_t began_ns = cpu_budget_now_ns();
-    int e = o->sched->ready ? make_pass(o) : 0;
+    int e = o->sched->ready ? update_feed(o) : 0;
     list_each_safe (it, &o->readers) {
         struct overview_reader *r = list_entry(it, struct overview_reader, link);
         if (e < 0)
@@ -261,16 +263,16 @@ static void refresh(struct overview *o) {
     int64_t rest_ms = (cpu_budget_now_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
     if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
     o->rests_until_ms = clock_mono_ms() + rest_ms;
-    timer_start(&o->timer, o->sched->loop, rest_ms + OVERVIEW_QUIET_MS, on_rested, o);
+    timer_start(&o->timer, o->sched->loop, rest_ms + OVERVIEW_QUIET_MS, on_refresh_timer, o);
 }
 
-static void on_news(struct sched_waiter *w) {
+static void on_state_changed(struct sched_waiter *w) {
     struct overview *o = container_of(w, struct overview, waiter);
     int64_t left_ms = o->rests_until_ms - clock_mono_ms();
     if (left_ms > 0)
-        timer_start(&o->timer, o->sched->loop, left_ms, on_rested, o);
+        timer_start(&o->timer, o->sched->loop, left_ms, on_refresh_timer, o);
     else
-        refresh(o);
+        refresh_overview(o);
 }
 
 static void free_overview(void *ctx) {
@@ -290,10 +292,11 @@ static void reader_closed(void *ctx, struct bus_stream *stream, const struct err
     (void) map_del(&o->sched->boards, o->whose);
     if (!map_len(&o->sched->boards)) map_fini(&o->sched->boards);
     sched_drop_waiter(&o->waiter);
-    timer_start(&o->timer, o->sched->loop, 0, free_overview, o); /* refresh() may be the caller */
+    timer_start(&o->timer, o->sched->loop, 0, free_overview,
+                o); /* refresh_overview() may be the caller */
 }
 
-/* NULL: no memory. */
+/* Returns NULL if memory runs out. */
 static struct overview *overview_of(struct sched *s, const char *whose) {
     struct overview *o = map_get(&s->boards, whose);
     if (o) return o;
@@ -306,13 +309,14 @@ static struct overview *overview_of(struct sched *s, const char *whose) {
     snprintf(o->whose, sizeof o->whose, "%s", whose);
     feed_init(&o->board);
     list_init(&o->readers);
-    o->waiter = (struct sched_waiter){.turn = on_news, .app = o->whose};
+    o->waiter = (struct sched_waiter){.turn = on_state_changed, .app = o->whose};
     sched_add_waiter(s, &o->waiter);
     return o;
 }
 
 void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct bus_stream_ops ops = {.writable = on_reader_room, .closed = reader_closed};
+    static const struct bus_stream_ops ops = {.writable = on_reader_writable,
+                                              .closed = reader_closed};
     const Orlop__OverviewRequest *q = (const void *) req;
     char whose[TENANT_FULL_MAX];
     struct err why = {0};
@@ -331,8 +335,8 @@ void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     list_add_tail(&o->readers, &r->link);
     bus_stream_accept(stream, &ops, r);
     if (!o->idx ||
-        (!r->follow && o->idx != s->state.applied_idx)) /* who follows hears of it soon */
-        refresh(o);
+        (!r->follow && o->idx != s->state.applied_idx)) /* followers get the next refresh */
+        refresh_overview(o);
     else
         serve_reader(r, stream);
 }

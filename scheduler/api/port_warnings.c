@@ -27,9 +27,9 @@ static const struct agents_firewall *firewall_of(const struct describe *d,
     return NULL;
 }
 
-/* COMMAND with the port's number and protocol for the words PORT and PROTOCOL. */
-static void fill_in(const char *command, uint32_t port, const char *protocol, char *ret,
-                    size_t size) {
+/* Replaces the placeholders PORT and PROTOCOL in COMMAND. */
+static void expand_command(const char *command, uint32_t port, const char *protocol, char *ret,
+                           size_t size) {
     size_t n = 0;
     *ret = 0;
     while (*command && n + 16 < size) {
@@ -50,7 +50,7 @@ char *describe_closed_port(struct describe *d, const char *node, uint32_t port) 
     const struct agents_firewall *f = d->agents ? agents_firewall_of(d->agents, node) : NULL;
     char command[256];
     if (!f || is_open(f, port)) return NULL;
-    fill_in(f->command, port, "tcp", command, sizeof command);
+    expand_command(f->command, port, "tcp", command, sizeof command);
     return describe_printf(d, "its firewall (%s) closes port %u to other machines; to open it: %s",
                            f->name, port, command);
 }
@@ -65,7 +65,7 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
         char command[256];
         if (!p->published || is_open(f, p->published)) continue;
         if (str_starts(p->host_ip, "127.") || str_eq(p->host_ip, "::1")) continue;
-        fill_in(f->command, p->published, protocol, command, sizeof command);
+        expand_command(f->command, p->published, protocol, command, sizeof command);
         char *line = describe_printf(
             d, "port %u/%s is closed to other machines by the node's firewall (%s); to open it: %s",
             p->published, protocol, f->name, command);
@@ -78,7 +78,7 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
 bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
                           size_t *n_notes) {
     const struct spec_service *wanted = rule_wanted(svc);
-    bool others = d->agents && map_len(&d->s->nodes) > 1; /* else its replica says so itself */
+    bool others = d->agents && map_len(&d->s->nodes) > 1; /* on one node, the task reports it */
     for (size_t i = 0; wanted && others && i < wanted->def->n_ports; i++) {
         const Orlop__Port *p = wanted->def->ports[i];
         bool udp = p->protocol == ORLOP__PORT__PROTOCOL__UDP;

@@ -19,8 +19,7 @@ struct node_check {
     struct preflight *of;
     const char *node;
     struct strv services; /* in the order of the request */
-    size_t
-        n_placed; /* the first of them would run on the node; it only publishes the ports of the others */
+    size_t n_placed;      /* how many of `services` would run here; the rest only publish ports */
     struct node_call *call;
     bool responded;
 };
@@ -47,7 +46,7 @@ static void on_client_closed(void *ctx, struct bus_stream *stream, const struct 
     preflight_free(ctx);
 }
 
-static void finish(struct preflight *p) {
+static void respond_and_free(struct preflight *p) {
     static const struct bus_stream_ops detached = {0};
     bus_stream_accept(p->stream, &detached, NULL);
     bus_respond_pb(p->stream, &p->plan->base);
@@ -56,14 +55,14 @@ static void finish(struct preflight *p) {
 
 /* --- findings --- */
 
-static bool starts(const Orlop__DryRunChange *c) {
+static bool starts_container(const Orlop__DryRunChange *c) {
     return *c->node && (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__CREATED ||
                         c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED ||
                         c->what == ORLOP__DRY_RUN_CHANGE__WHAT__STARTED);
 }
 
 /* TEXT may come from an untrusted node. */
-static char *keep_text(struct preflight *p, const char *text) {
+static char *copy_sanitized(struct preflight *p, const char *text) {
     static char no_memory[] = "out of memory";
     struct err bounded;
     (void) err_say(&bounded, -EINVAL, "%s", text);
@@ -73,19 +72,20 @@ static char *keep_text(struct preflight *p, const char *text) {
 }
 
 static void set_unchecked(const struct node_check *n, const char *reason) {
-    char *text = keep_text(n->of, reason);
+    char *text = copy_sanitized(n->of, reason);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
-        if (starts(c) && str_eq(c->node, n->node) && strv_has(&n->services, c->service))
+        if (starts_container(c) && str_eq(c->node, n->node) && strv_has(&n->services, c->service))
             c->unchecked = text;
     }
 }
 
 static void set_error(const struct node_check *n, const char *service, const char *error) {
-    char *text = keep_text(n->of, error);
+    char *text = copy_sanitized(n->of, error);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
-        if (starts(c) && str_eq(c->node, n->node) && str_eq(c->service, service)) c->error = text;
+        if (starts_container(c) && str_eq(c->node, n->node) && str_eq(c->service, service))
+            c->error = text;
     }
 }
 
@@ -95,8 +95,8 @@ static void note_port(const struct node_check *n, const char *service, const cha
     (void) err_say(&note, -EADDRINUSE, "not reachable through node %s, where %s", n->node, error);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
-        if (!starts(c) || !str_eq(c->service, service)) continue;
-        if (!*c->text) c->text = keep_text(n->of, note.text);
+        if (!starts_container(c) || !str_eq(c->service, service)) continue;
+        if (!*c->text) c->text = copy_sanitized(n->of, note.text);
         return;
     }
 }
@@ -118,7 +118,7 @@ static void on_done(void *ctx, const struct node_call *call, const struct err *e
                          : err->code == -ENOSYS ? "the node runs an older release"
                          : err->code            ? err->text
                                                 : "the node's response is invalid");
-    if (--n->of->pending == 0) finish(n->of);
+    if (--n->of->pending == 0) respond_and_free(n->of);
 }
 
 /* --- findings that are the same on every node --- */
@@ -148,7 +148,7 @@ static void check_mount_targets(struct preflight *p, const struct spec *spec,
             &finding, -EPERM,
             "cannot mount on %s: it is a kernel file system; choose a target below /host",
             s->mounts[i]->target);
-        c->error = keep_text(p, finding.text);
+        c->error = copy_sanitized(p, finding.text);
     }
 }
 
@@ -157,7 +157,7 @@ static void note_unread_labels(struct preflight *p, const Orlop__Service *s,
     if (!*s->unread_labels) return;
     auto_free char *note = mem_printf("%s%sits Traefik labels get no route: %s", c->text,
                                       *c->text ? "; " : "", s->unread_labels);
-    if (note) c->text = keep_text(p, note);
+    if (note) c->text = copy_sanitized(p, note);
 }
 
 /* --- requests --- */
@@ -179,8 +179,8 @@ static char *host_path(const struct spec *spec, const Orlop__Service *s, const O
 }
 
 /* Only what the node checks: it may never run the service, so it gets no environment or mount options. */
-static Orlop__Service *reduce(const struct spec *spec, const Orlop__Service *from,
-                              struct arena *a) {
+static Orlop__Service *reduce_service(const struct spec *spec, const Orlop__Service *from,
+                                      struct arena *a) {
     Orlop__Service *s = arena_alloc(a, sizeof *s);
     Orlop__Mount *mounts = arena_alloc(a, (from->n_mounts + 1) * sizeof *mounts);
     Orlop__Mount **list = arena_alloc(a, (from->n_mounts + 1) * sizeof *list);
@@ -257,7 +257,7 @@ static int send_request(struct sched *s, const struct state *after, const struct
     for (size_t i = 0; r == 0 && i < n->services.n; i++) {
         const Orlop__Service *def = spec_find(app->spec, n->services.v[i])->def;
         q.services[q.n_services++] =
-            i < n->n_placed ? reduce(app->spec, def, &a) : ports_of(def, &a);
+            i < n->n_placed ? reduce_service(app->spec, def, &a) : ports_of(def, &a);
         if (!q.services[i]) r = -ENOMEM;
     }
     if (r == 0)
@@ -273,7 +273,7 @@ static struct node_check *add_check(struct preflight *p, const char *node, const
     while (i < p->n_nodes && !str_eq(p->nodes[i].node, node)) i++;
     if (i == NODES_MAX) return NULL;
     if (i == p->n_nodes)
-        p->nodes[p->n_nodes++] = (struct node_check){.of = p, .node = keep_text(p, node)};
+        p->nodes[p->n_nodes++] = (struct node_check){.of = p, .node = copy_sanitized(p, node)};
     struct node_check *n = &p->nodes[i];
     return strv_has(&n->services, service) || strv_add(&n->services, service) == 0 ? n : NULL;
 }
@@ -294,7 +294,7 @@ static void choose_checks(struct preflight *p, const struct state *after, const 
     const char *previous = "";
     for (size_t i = 0; i < p->plan->n_changes; i++) {
         Orlop__DryRunChange *c = p->plan->changes[i];
-        if (!starts(c) || !spec_find(spec, c->service)) continue;
+        if (!starts_container(c) || !spec_find(spec, c->service)) continue;
         struct node_check *n = add_check(p, c->node, c->service);
         if (n)
             n->n_placed = n->services.n;
@@ -303,7 +303,8 @@ static void choose_checks(struct preflight *p, const struct state *after, const 
     }
     for (size_t i = 0; i < p->plan->n_changes; i++) { /* they are grouped by service */
         const Orlop__DryRunChange *c = p->plan->changes[i];
-        if (!starts(c) || str_eq(c->service, previous) || !spec_find(spec, c->service)) continue;
+        if (!starts_container(c) || str_eq(c->service, previous) || !spec_find(spec, c->service))
+            continue;
         previous = c->service;
         check_mount_targets(p, spec, p->plan->changes[i]);
         note_unread_labels(p, spec_find(spec, c->service)->def, p->plan->changes[i]);
@@ -336,5 +337,5 @@ void preflight_respond(struct sched *s, struct bus_stream *stream, const struct 
         else
             set_unchecked(&p->nodes[i], r == -ENOTCONN ? "the node is not connected" : err_text(r));
     }
-    if (!p->pending) finish(p);
+    if (!p->pending) respond_and_free(p);
 }

@@ -6,18 +6,18 @@
 
 static char nothing[] = "";
 
-static const ProtobufCFieldDescriptor *mark_of(const ProtobufCMessageDescriptor *desc) {
+static const ProtobufCFieldDescriptor *redaction_field(const ProtobufCMessageDescriptor *desc) {
     return protobuf_c_message_descriptor_get_field_by_name(desc, "without_values");
 }
 
 void redact_request(ProtobufCMessage *m) {
-    const ProtobufCFieldDescriptor *f = mark_of(m->descriptor);
+    const ProtobufCFieldDescriptor *f = redaction_field(m->descriptor);
     if (f) *(protobuf_c_boolean *) (void *) ((char *) m + f->offset) = 1;
 }
 
 int redact_encoded_request(struct arena *a, const ProtobufCMessageDescriptor *desc,
                            struct scope *q) {
-    if (!mark_of(desc)) return 0;
+    if (!redaction_field(desc)) return 0;
     ProtobufCMessage *m = arena_unpack(a, desc, q->body, q->len);
     if (!m) return -EBADMSG;
     redact_request(m);
@@ -57,7 +57,7 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     if (!s) return NULL;
     redact_options(s->environment, s->n_environment);
     blank_words(s->entrypoint, 1, s->n_entrypoint);
-    blank_words(s->command, 0, s->n_command); /* the image's program may come first */
+    blank_words(s->command, 0, s->n_command); /* even the first word may be an argument */
     if (s->healthcheck) blank_words(s->healthcheck->test, 1, s->healthcheck->n_test);
     blank_hooks(s->post_start, s->n_post_start);
     blank_hooks(s->pre_stop, s->n_pre_stop);
@@ -67,7 +67,7 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     return s;
 }
 
-/* A short password is found by its digest. */
+/* Omits the digest too: a short password could be brute-forced from it. */
 static Orlop__Content *blank_content(struct arena *a, const Orlop__Content *c) {
     Orlop__Content *ret = arena_alloc(a, sizeof *ret);
     if (!ret) return NULL;
@@ -104,7 +104,7 @@ bool redact_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
 
 char *redact_command(struct arena *a, const char *command) {
     size_t n = strcspn(command, " ");
-    if (*command == '-' || memchr(command, '=', n)) n = 0; /* the image has the program */
+    if (*command == '-' || memchr(command, '=', n)) n = 0; /* an argument, not a program */
     char *ret = arena_alloc(a, n + 1);
     if (ret) memcpy(ret, command, n);
     if (ret) ret[n] = 0;

@@ -14,7 +14,7 @@
 #include "scheduler/state/identities.h"
 #include "scheduler/state/policy.h"
 
-/* The tenant of who asks: what the log says of its certificate. *ret "": it is of none. */
+/* Looks up the tenant of the caller's certificate or token. *RET is "" if it has none. */
 static int tenant_name_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
                           struct err *why) {
     bool of_tenant = peer->role == ROLE_TENANT || peer->role == ROLE_TENANT_VIEWER;
@@ -27,7 +27,7 @@ static int tenant_name_of(const struct sched *s, const struct bus_peer *peer, co
                    peer->name);
 }
 
-static int unwrap(struct arena *a, struct scope *ret, struct err *why) {
+static int unwrap_for_tenant(struct arena *a, struct scope *ret, struct err *why) {
     const Orlop__ForTenant *m =
         arena_unpack(a, &orlop__for_tenant__descriptor, ret->body, ret->len);
     if (!m || !*m->tenant || strlen(m->tenant) >= sizeof ret->tenant)
@@ -44,9 +44,10 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
                struct scope *ret, struct err *why) {
     const char *own;
     int r = tenant_name_of(s, peer, &own, why);
-    if (!r && ret->method == ORLOP__METHOD__FOR_TENANT) r = unwrap(a, ret, why);
+    if (!r && ret->method == ORLOP__METHOD__FOR_TENANT) r = unwrap_for_tenant(a, ret, why);
     if (r < 0) return r;
-    /* Whose word it is that the tenant itself asks, can use up its shares. */
+    /* `own` charges the request to the tenant's limits, so only schedulers and local callers may
+     * set it. */
     if (peer->role != ROLE_SCHEDULER && peer->role != ROLE_NONE) ret->own = false;
     if (*own && *ret->tenant && !str_eq(own, ret->tenant))
         return err_say(why, -ESRCH, "no such tenant: %s", ret->tenant);
@@ -71,19 +72,20 @@ int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena 
 
 /* --- the request ----------------------------------------------------------------------------- */
 
-static char **text(ProtobufCMessage *m, const char *name) {
+static char **string_field(ProtobufCMessage *m, const char *name) {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
     bool one = f && f->type == PROTOBUF_C_TYPE_STRING && f->label != PROTOBUF_C_LABEL_REPEATED;
     return one ? (char **) (void *) ((char *) m + f->offset) : NULL;
 }
 
-/* Nothing in it is anybody's. */
+/* An empty request names no resource, so it needs no tenant scope. */
 static bool is_nobodys(const ProtobufCMessage *m) {
     return m->descriptor == &orlop__empty__descriptor;
 }
 
-/* Before check_app has seen them, its services are held against the names of the request, and its mounts against each other. */
+/* Bounds the input early, because some quadratic comparisons of services and mounts run before
+ * check_app. */
 static int check_counts(const Orlop__App *app, struct err *why) {
     size_t all = 0, most = 0;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -102,7 +104,7 @@ static int check_counts(const Orlop__App *app, struct err *why) {
 }
 
 static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, struct err *why) {
-    if (!app) return 0; /* whoever has it says so */
+    if (!app) return 0; /* reported by the handler */
     if (*app->tenant && !str_eq(app->tenant, tenant))
         return err_say(why, -EPERM,
                        "the app belongs to tenant %.64s, but the request is not for that tenant",
@@ -112,23 +114,24 @@ static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, s
     return *tenant ? check_counts(app, why) : 0;
 }
 
-/* Its service is named in full, too: an earlier version among the schedulers finds none by that name, where it
- * would take the app for that of no tenant. */
+/* Qualifies the service name too. An older scheduler then finds no such service, instead of running
+ * it outside the tenant. */
 static int fill_run(const char *tenant, Orlop__AppRunRequest *r, struct arena *a, struct err *why) {
     char full[TENANT_FULL_MAX];
     r->service = arena_strdup(a, tenant_full(tenant, r->service, full));
     return r->service ? fill_manifest(tenant, r->app, a, why) : -ENOMEM;
 }
 
-static int fill(const char *tenant, ProtobufCMessage *req, struct arena *a, struct err *why) {
+static int scope_request(const char *tenant, ProtobufCMessage *req, struct arena *a,
+                         struct err *why) {
     char full[TENANT_FULL_MAX];
     if (req->descriptor == &orlop__app_run_request__descriptor)
         return fill_run(tenant, (void *) req, a, why);
-    char **whose = text(req, "tenant"), **app = text(req, "app");
-    if (*tenant && !whose && !app && !is_nobodys(req)) /* it would reach what is another's */
+    char **whose = string_field(req, "tenant"), **app = string_field(req, "app");
+    if (*tenant && !whose && !app && !is_nobodys(req)) /* cannot be scoped to a tenant */
         return err_say(why, -EPERM, "this operation applies to the whole cluster, not to tenant %s",
                        tenant);
-    if (app && strlen(*app) >= TENANT_FULL_MAX) /* who waits for news of it is kept with it */
+    if (app && strlen(*app) >= TENANT_FULL_MAX) /* long polls store the name */
         return err_say(why, -ENOENT, "no such app: the name is too long");
     if (whose && !(*whose = arena_strdup(a, tenant))) return -ENOMEM;
     if (app && *tenant && !(*app = arena_strdup(a, tenant_full(tenant, *app, full))))
@@ -138,12 +141,13 @@ static int fill(const char *tenant, ProtobufCMessage *req, struct arena *a, stru
 }
 
 int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a, struct err *why) {
-    if (req->descriptor != &orlop__dry_run_request__descriptor) return fill(tenant, req, a, why);
-    const Orlop__DryRunRequest *m = (void *) req; /* one of the others is in it */
+    if (req->descriptor != &orlop__dry_run_request__descriptor)
+        return scope_request(tenant, req, a, why);
+    const Orlop__DryRunRequest *m = (void *) req; /* wraps another request */
     void *const parts[] = {m->apply, m->remove, m->scale, m->life};
     int r = 0;
     for (size_t i = 0; i < array_len(parts) && !r; i++)
-        if (parts[i]) r = fill(tenant, parts[i], a, why);
+        if (parts[i]) r = scope_request(tenant, parts[i], a, why);
     return r;
 }
 

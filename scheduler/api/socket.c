@@ -15,9 +15,9 @@
 
 static const char ended[] = "the calling container has exited, or has no docker.sock";
 
-/* --- who has the right ----------------------------------------------------------------------- */
+/* --- authorized tasks ------------------------------------------------------------------------- */
 
-/* A node that never tells of the end does not keep the right by that. */
+/* Access ends after the stop timeout, even if the node never reports the container's exit. */
 static bool is_overdue(const struct task *t, int64_t now_ms) {
     const Orlop__Service *d = t->def->def;
     uint64_t grace_ms = t->more->orders.has_timeout ? t->more->orders.timeout_ms
@@ -27,13 +27,13 @@ static bool is_overdue(const struct task *t, int64_t now_ms) {
     return t->want == ORLOP__WANT__WANT_STOP && now_ms > t->drain_ms + (int64_t) ms;
 }
 
-static const struct task *holder(const struct state *s, const char *id) {
+static const struct task *authorized_task(const struct state *s, const char *id) {
     const struct task *t = state_task(s, id);
     if (!t || !t->node || rule_final(t) || is_overdue(t, s->now_ms)) return NULL;
     return docker_socket_wanted(t->def->def) ? t : NULL;
 }
 
-/* What is followed, or run by exec, is over with the right. */
+/* Closes open streams, such as logs and exec, when the calling container loses its access. */
 struct grant {
     struct sched_waiter waiter;
     const struct state *state;
@@ -41,9 +41,9 @@ struct grant {
     char task[STATE_TASK_ID_MAX];
 };
 
-static void grant_turn(struct sched_waiter *w) {
+static void revoke_if_ended(struct sched_waiter *w) {
     const struct grant *g = container_of(w, struct grant, waiter);
-    if (!holder(g->state, g->task)) bus_fail(g->stream, -EPERM, "%s", ended);
+    if (!authorized_task(g->state, g->task)) bus_fail(g->stream, -EPERM, "%s", ended);
 }
 
 static void grant_free(void *ctx) {
@@ -52,17 +52,18 @@ static void grant_free(void *ctx) {
     mem_free(g);
 }
 
-static int grant(struct sched *s, struct bus_stream *stream, const char *task, struct err *why) {
+static int track_grant(struct sched *s, struct bus_stream *stream, const char *task,
+                       struct err *why) {
     struct grant *g = mem_zalloc(sizeof *g);
     if (!g) return err_say(why, -ENOMEM, "out of memory");
-    *g = (struct grant){.waiter.turn = grant_turn, .state = &s->state, .stream = stream};
+    *g = (struct grant){.waiter.turn = revoke_if_ended, .state = &s->state, .stream = stream};
     snprintf(g->task, sizeof g->task, "%s", task);
     sched_add_waiter(s, &g->waiter);
     bus_stream_on_free(stream, grant_free, g);
     return 0;
 }
 
-/* --- which methods --------------------------------------------------------------------------- */
+/* --- allowed methods -------------------------------------------------------------------------- */
 
 static int check_method(const struct task *t, const struct method *m, struct err *why) {
     Orlop__Service__DockerApi has = t->def->def->docker_api;
@@ -86,14 +87,15 @@ static int check_method(const struct task *t, const struct method *m, struct err
     return 0;
 }
 
-static void answer_none(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__Empty none = ORLOP__EMPTY__INIT; /* which reads as any list */
+static void respond_empty(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__Empty none = ORLOP__EMPTY__INIT; /* decodes as any empty list */
     (void) s;
     (void) req;
     bus_respond_pb(stream, &none.base);
 }
 
-static void answer_absent(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void respond_not_found(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     (void) s;
     (void) req;
     bus_fail(stream, -ENOENT, "no such object");
@@ -103,11 +105,11 @@ const struct method *socket_stub_method(uint32_t method) {
     static const struct method none = {.effect = METHOD_READS_LOCAL,
                                        .by = BY_THIS,
                                        .request = &orlop__empty__descriptor,
-                                       .stub = answer_none},
+                                       .stub = respond_empty},
                                absent = {.effect = METHOD_READS_LOCAL,
                                          .by = BY_THIS,
                                          .request = &orlop__empty__descriptor,
-                                         .stub = answer_absent};
+                                         .stub = respond_not_found};
     switch (method) {
     case ORLOP__METHOD__NODE_LIST:
     case ORLOP__METHOD__IMAGE_LIST:
@@ -147,9 +149,9 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
     if (!s->ready) return err_say(why, -EAGAIN, "the leader has changed; retry");
     const Orlop__ForTask *m = arena_unpack(a, &orlop__for_task__descriptor, q->body, q->len);
     if (!m) return err_say(why, -EBADMSG, "malformed request");
-    const struct task *t = holder(&s->state, m->task);
+    const struct task *t = authorized_task(&s->state, m->task);
     if (!t || !roles_speaks_for(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
-    /* Its machine was demoted, or given it by older rules. */
+    /* The node was demoted, or an older release placed the task there. */
     if (t->def->for_managers && roles_check(s, peer, NEED_WRITE, NULL) < 0)
         return err_say(why, -EPERM,
                        "service %s has `docker_api: all`, but %s is a worker node; add the "
@@ -161,13 +163,15 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
     memcpy(q->tenant, owner->name, sizeof q->tenant - 1);
     snprintf(q->task, sizeof q->task, "%s", t->id);
     r = find_method(t, q, a, ret, why);
-    return r < 0 ? r : grant(s, stream, t->id, why);
+    return r < 0 ? r : track_grant(s, stream, t->id, why);
 }
 
-/* --- which things ---------------------------------------------------------------------------- */
+/* --- allowed objects -------------------------------------------------------------------------- */
 
-/* It knows its own values. A name that is waited for may come to mean another. */
-static void show_own(const struct state *s, const struct task *own, Orlop__TaskInspectRequest *r) {
+/* A container may see its own definition unredacted. Long polls stay redacted, because the name may
+ * later resolve to another container. */
+static void unredact_own_task(const struct state *s, const struct task *own,
+                              Orlop__TaskInspectRequest *r) {
     const struct task *t = r->hold_ms ? NULL : api__status_task(s, r->app, r->task);
     if (!t || t->def != own->def) return;
     r->task = t->id;
@@ -176,11 +180,11 @@ static void show_own(const struct state *s, const struct task *own, Orlop__TaskI
 
 int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
                   struct arena *a, struct err *why) {
-    const struct task *own = holder(&s->state, q->task);
+    const struct task *own = authorized_task(&s->state, q->task);
     if (!own) return err_say(why, -EPERM, "%s", ended);
     if (req->descriptor == &orlop__empty__descriptor) return 0; /* it names nothing */
     if (own->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__APP)
         return socket__app_narrow(&s->state, own, q->method, req, a, why);
-    if (q->method == ORLOP__METHOD__TASK_INSPECT) show_own(&s->state, own, (void *) req);
+    if (q->method == ORLOP__METHOD__TASK_INSPECT) unredact_own_task(&s->state, own, (void *) req);
     return 0;
 }

@@ -22,7 +22,7 @@ struct asker {
     struct err *why;
 };
 
-/* --- services that may do more --------------------------------------------------------------- */
+/* --- services with access outside the app ----------------------------------------------------- */
 
 static bool has_outside_volume(const Orlop__App *app, const Orlop__Service *d) {
     for (size_t i = 0; i < d->n_mounts; i++)
@@ -34,8 +34,8 @@ static bool has_outside_volume(const Orlop__App *app, const Orlop__Service *d) {
     return false;
 }
 
-/* What D itself has that leads out of its app; NULL: nothing. */
-static const char *own_way_out(const Orlop__App *app, const Orlop__Service *d) {
+/* Describes the setting that gives D access outside its app, or returns NULL. */
+static const char *direct_outside_access(const Orlop__App *app, const Orlop__Service *d) {
     const char *what = check_opens_node(d);
     if (what) return what;
     if (docker_socket_wanted(d) && d->docker_api != ORLOP__SERVICE__DOCKER_API__APP)
@@ -43,17 +43,18 @@ static const char *own_way_out(const Orlop__App *app, const Orlop__Service *d) {
     return has_outside_volume(app, d) ? "a volume that is not the app's own" : NULL;
 }
 
-/* Who is in D has all that O has mounted, by /proc/PID/root. */
-static bool leads_out_by(const Orlop__Service *d, const Orlop__App *app, const Orlop__Service *o) {
-    return str_eq(o->pid_of, d->name) && own_way_out(app, o);
+/* If O joins D's PID namespace, processes in D can reach O's mounts through /proc/PID/root. */
+static bool gains_access_through(const Orlop__Service *d, const Orlop__App *app,
+                                 const Orlop__Service *o) {
+    return str_eq(o->pid_of, d->name) && direct_outside_access(app, o);
 }
 
-/* Such a one is beside T, or is to come. */
-static bool sees_way_out(const struct task *t) {
+/* Whether a container with outside access shares T's PID namespace, or is defined to. */
+static bool has_outside_access_by_pid(const struct task *t) {
     const Orlop__App *now = t->service->app->spec->app;
     char id[STATE_CONTAINER_MAX];
     for (size_t i = 0; i < now->n_services; i++)
-        if (leads_out_by(t->def->def, now, now->services[i])) return true;
+        if (gains_access_through(t->def->def, now, now->services[i])) return true;
     if (!t->node) return false;
     list_each (it, &t->node->tasks) {
         const struct task *o = list_entry(it, struct task, node_link);
@@ -61,31 +62,31 @@ static bool sees_way_out(const struct task *t) {
         if (rule_final(o)) continue;
         if (joined && str_eq(joined, task_container(t, id))) return true;
         if (o->service->app == t->service->app &&
-            leads_out_by(t->def->def, o->spec->app, o->def->def))
+            gains_access_through(t->def->def, o->spec->app, o->def->def))
             return true;
     }
     return false;
 }
 
-static const char *way_out(const Orlop__App *app, const Orlop__Service *d) {
-    const char *what = own_way_out(app, d);
+static const char *outside_access(const Orlop__App *app, const Orlop__Service *d) {
+    const char *what = direct_outside_access(app, d);
     bool joins = *d->pid_of || *d->network_of || *d->ipc_of;
     return !what && joins ? "another service's namespace" : what;
 }
 
-static int check_no_way_out(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
-                            struct err *why) {
-    const char *what = way_out(app, d);
+static int check_confined(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
+                          struct err *why) {
+    const char *what = outside_access(app, d);
     if (!what) return 0;
     return err_say(why, -EPERM,
                    "service %s has `docker_api: app`, but %s has access outside the app through %s",
                    k->own->service->name, d->name, what);
 }
 
-/* What it has itself is no way out. */
-static int check_inside(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
-                        struct err *why) {
-    return d == k->own->def->def ? 0 : check_no_way_out(k, app, d, why);
+/* The caller gains no access from a container with its own definition. */
+static int check_no_escalation(const struct asker *k, const Orlop__App *app,
+                               const Orlop__Service *d, struct err *why) {
+    return d == k->own->def->def ? 0 : check_confined(k, app, d, why);
 }
 
 /* --- names ----------------------------------------------------------------------------------- */
@@ -94,7 +95,7 @@ static bool is_own(const struct asker *k, const struct task *t) {
     return t && t->service->app == k->own->service->app;
 }
 
-static int absent(const struct asker *k, const char *name) {
+static int no_such_container(const struct asker *k, const char *name) {
     return err_say(k->why, -ENOENT, "no such container: %.64s", name);
 }
 
@@ -103,170 +104,172 @@ static int set_text(const struct asker *k, char **field, const char *text) {
     return *field ? 0 : err_say(k->why, -ENOMEM, "out of memory");
 }
 
-/* *APP, which may say none, is its own. */
-static int own_app(const struct asker *k, char **app) {
+/* Sets *APP to the caller's app. Fails if it names another one. */
+static int restrict_to_app(const struct asker *k, char **app) {
     if (*tenant_bare(*app) && !str_eq(*app, k->app))
         return err_say(k->why, -ENOENT, "no such app: %.64s", tenant_bare(*app));
     *app = k->app;
     return 0;
 }
 
-static int own_names(const struct asker *k, char **app, char **names, size_t n) {
+static int restrict_names(const struct asker *k, char **app, char **names, size_t n) {
     char id[STATE_CONTAINER_MAX];
-    int r = own_app(k, app);
+    int r = restrict_to_app(k, app);
     for (size_t i = 0; i < n && !r; i++) {
         if (state_service(k->state, k->app, names[i])) continue;
         const struct task *t = names_task(k->state, k->app, names[i]);
         if (!is_own(k, t))
-            r = absent(k, names[i]);
+            r = no_such_container(k, names[i]);
         else if (!str_eq(names[i], t->id))
             r = set_text(k, &names[i], task_container(t, id));
     }
     return r;
 }
 
-/* For who would be in it. A replica of its own service leads to the node of that one. */
-static int own_container(const struct asker *k, char **app, char **task) {
+/* For exec, attach and copy. A replica of the caller's own service is checked too if it is on
+ * another node, because it could give access to that node. */
+static int restrict_container(const struct asker *k, char **app, char **task) {
     const struct task *t = api__container(k->state, k->app, *task);
-    if (!is_own(k, t)) return absent(k, *task);
-    int r = t->node == k->own->node ? check_inside(k, t->spec->app, t->def->def, k->why)
-                                    : check_no_way_out(k, t->spec->app, t->def->def, k->why);
-    if (r == 0 && t != k->own && sees_way_out(t))
+    if (!is_own(k, t)) return no_such_container(k, *task);
+    int r = t->node == k->own->node ? check_no_escalation(k, t->spec->app, t->def->def, k->why)
+                                    : check_confined(k, t->spec->app, t->def->def, k->why);
+    if (r == 0 && t != k->own && has_outside_access_by_pid(t))
         r = err_say(k->why, -EPERM,
                     "service %s has `docker_api: app`, but %s has access outside the app through a "
                     "container that shares its PID namespace",
                     k->own->service->name, t->service->name);
-    if (r == 0) r = own_app(k, app);
+    if (r == 0) r = restrict_to_app(k, app);
     return r < 0 ? r : set_text(k, task, t->id);
 }
 
 /* --- the methods ----------------------------------------------------------------------------- */
 
-static int list_apps(const struct asker *k, void *req) {
+static int narrow_app_list(const struct asker *k, void *req) {
     Orlop__AppListRequest *r = req;
     r->everybody = false;
-    return own_app(k, &r->app);
+    return restrict_to_app(k, &r->app);
 }
 
-static int show_status(const struct asker *k, void *req) {
-    return own_app(k, &((Orlop__AppStatusRequest *) req)->app);
+static int narrow_status(const struct asker *k, void *req) {
+    return restrict_to_app(k, &((Orlop__AppStatusRequest *) req)->app);
 }
 
-static int show_outline(const struct asker *k, void *req) {
-    return own_app(k, &((Orlop__AppSpecRequest *) req)->app);
+static int narrow_outline(const struct asker *k, void *req) {
+    return restrict_to_app(k, &((Orlop__AppSpecRequest *) req)->app);
 }
 
-static int tell_events(const struct asker *k, void *req) {
-    return own_app(k, &((Orlop__EventsRequest *) req)->app);
+static int narrow_events(const struct asker *k, void *req) {
+    return restrict_to_app(k, &((Orlop__EventsRequest *) req)->app);
 }
 
-static int list_tasks(const struct asker *k, void *req) {
+static int narrow_task_list(const struct asker *k, void *req) {
     Orlop__TaskListRequest *r = req;
-    return own_names(k, &r->app, r->services, r->n_services);
+    return restrict_names(k, &r->app, r->services, r->n_services);
 }
 
-static int read_logs(const struct asker *k, void *req) {
+static int narrow_logs(const struct asker *k, void *req) {
     Orlop__LogsRequest *r = req;
-    return own_names(k, &r->app, r->services, r->n_services);
+    return restrict_names(k, &r->app, r->services, r->n_services);
 }
 
-static int list_networks(const struct asker *k, void *req) {
+static int narrow_network_list(const struct asker *k, void *req) {
     ((Orlop__NetworkListRequest *) req)->of_app = k->app;
     return 0;
 }
 
-static int list_volumes(const struct asker *k, void *req) {
+static int narrow_volume_list(const struct asker *k, void *req) {
     ((Orlop__VolumeListRequest *) req)->of_app = k->app;
     return 0;
 }
 
-/* It sees the values of those that it may enter. */
-static int inspect(const struct asker *k, void *req) {
+/* Values are only shown for containers that give the caller no additional access. */
+static int narrow_inspect(const struct asker *k, void *req) {
     Orlop__TaskInspectRequest *r = req;
     char id[STATE_CONTAINER_MAX];
     const struct task *t = api__status_task(k->state, k->app, r->task);
-    if (!is_own(k, t)) return absent(k, r->task);
+    if (!is_own(k, t)) return no_such_container(k, r->task);
     r->app = k->app;
-    r->without_values = r->hold_ms || check_inside(k, t->spec->app, t->def->def, NULL) < 0;
+    r->without_values = r->hold_ms || check_no_escalation(k, t->spec->app, t->def->def, NULL) < 0;
     r->any_beginning = false;
-    bool by_container = r->hold_ms && !str_eq(r->task, t->id); /* its next task, too */
+    bool by_container = r->hold_ms && !str_eq(r->task, t->id); /* follow restarts */
     return set_text(k, &r->task, by_container ? task_container(t, id) : t->id);
 }
 
-/* It is told which files have changed in those that it may enter. */
-static int show_usage(const struct asker *k, void *req) {
+/* Changed files are only listed for containers that give the caller no additional access. */
+static int narrow_usage(const struct asker *k, void *req) {
     Orlop__TaskUsageRequest *r = req;
     for (size_t i = 0; i < r->n_tasks; i++) {
         const struct task *t = state_task(k->state, r->tasks[i]);
-        if (!is_own(k, t)) return absent(k, r->tasks[i]);
-        int e = r->changes ? check_inside(k, t->spec->app, t->def->def, k->why) : 0;
+        if (!is_own(k, t)) return no_such_container(k, r->tasks[i]);
+        int e = r->changes ? check_no_escalation(k, t->spec->app, t->def->def, k->why) : 0;
         if (e < 0) return e;
     }
     if (r->changes) r->without_values = false;
-    return r->n_tasks ? 0 : absent(k, ""); /* none: all there are */
+    return r->n_tasks ? 0 : no_such_container(k, ""); /* an empty list would mean all tasks */
 }
 
-/* A name is of the whole tenant, and others may be waiting for who has it. */
-static int change_life(const struct asker *k, void *req) {
+/* Renaming is refused: container names are tenant-wide, and another app may be waiting for that
+ * name. */
+static int narrow_lifecycle(const struct asker *k, void *req) {
     Orlop__AppLifeRequest *r = req;
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME)
         return err_say(k->why, -EPERM,
                        "service %s has `docker_api: app`: it cannot rename containers",
                        k->own->service->name);
-    return own_app(k, &r->app); /* its names are looked for there alone */
+    return restrict_to_app(k, &r->app); /* names are resolved only within the app */
 }
 
-/* More replicas of what may do more would bring that to other nodes. */
-static int scale(const struct asker *k, void *req) {
+/* Scaling a service with outside access would extend that access to more nodes. */
+static int narrow_scale(const struct asker *k, void *req) {
     Orlop__AppScaleRequest *r = req;
     const struct spec *now = k->own->service->app->spec;
-    int e = own_app(k, &r->app);
+    int e = restrict_to_app(k, &r->app);
     for (size_t i = 0; i < r->n_services && !e; i++) {
         const struct spec_service *d = spec_find(now, r->services[i]->service);
-        if (d) e = check_inside(k, now->app, d->def, k->why);
+        if (d) e = check_no_escalation(k, now->app, d->def, k->why);
     }
     return e;
 }
 
-static int exec(const struct asker *k, void *req) {
+static int narrow_exec(const struct asker *k, void *req) {
     Orlop__ExecRequest *r = req;
     if (r->privileged)
         return err_say(k->why, -EPERM,
                        "service %s has `docker_api: app`: privileged exec is not allowed",
                        k->own->service->name);
-    return own_container(k, &r->app, &r->task);
+    return restrict_container(k, &r->app, &r->task);
 }
 
-static int attach(const struct asker *k, void *req) {
+static int narrow_attach(const struct asker *k, void *req) {
     Orlop__AttachRequest *r = req;
-    return own_container(k, &r->app, &r->task);
+    return restrict_container(k, &r->app, &r->task);
 }
 
-static int copy(const struct asker *k, void *req) {
+static int narrow_copy(const struct asker *k, void *req) {
     Orlop__CopyRequest *r = req;
-    return own_container(k, &r->app, &r->task);
+    return restrict_container(k, &r->app, &r->task);
 }
 
-/* All that it may ask, but for the version. */
+/* The allowed methods, apart from VERSION. */
 static const struct narrowing {
     uint32_t method;
     int (*narrow)(const struct asker *k, void *req);
 } narrowings[] = {
-    {ORLOP__METHOD__APP_LIST, list_apps},
-    {ORLOP__METHOD__APP_STATUS, show_status},
-    {ORLOP__METHOD__APP_OUTLINE, show_outline},
-    {ORLOP__METHOD__EVENTS, tell_events},
-    {ORLOP__METHOD__TASK_LIST, list_tasks},
-    {ORLOP__METHOD__LOGS, read_logs},
-    {ORLOP__METHOD__NETWORK_LIST, list_networks},
-    {ORLOP__METHOD__VOLUME_LIST, list_volumes},
-    {ORLOP__METHOD__TASK_INSPECT, inspect},
-    {ORLOP__METHOD__TASK_USAGE, show_usage},
-    {ORLOP__METHOD__APP_LIFE, change_life},
-    {ORLOP__METHOD__APP_SCALE, scale},
-    {ORLOP__METHOD__EXEC, exec},
-    {ORLOP__METHOD__ATTACH, attach},
-    {ORLOP__METHOD__COPY, copy},
+    {ORLOP__METHOD__APP_LIST, narrow_app_list},
+    {ORLOP__METHOD__APP_STATUS, narrow_status},
+    {ORLOP__METHOD__APP_OUTLINE, narrow_outline},
+    {ORLOP__METHOD__EVENTS, narrow_events},
+    {ORLOP__METHOD__TASK_LIST, narrow_task_list},
+    {ORLOP__METHOD__LOGS, narrow_logs},
+    {ORLOP__METHOD__NETWORK_LIST, narrow_network_list},
+    {ORLOP__METHOD__VOLUME_LIST, narrow_volume_list},
+    {ORLOP__METHOD__TASK_INSPECT, narrow_inspect},
+    {ORLOP__METHOD__TASK_USAGE, narrow_usage},
+    {ORLOP__METHOD__APP_LIFE, narrow_lifecycle},
+    {ORLOP__METHOD__APP_SCALE, narrow_scale},
+    {ORLOP__METHOD__EXEC, narrow_exec},
+    {ORLOP__METHOD__ATTACH, narrow_attach},
+    {ORLOP__METHOD__COPY, narrow_copy},
 };
 
 static const struct narrowing *narrowing_of(uint32_t method) {

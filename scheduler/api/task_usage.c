@@ -17,13 +17,13 @@ static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMess
     return 0;
 }
 
-static void sift_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                       const char *node) {
+static void filter_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
+                         const char *node) {
     const Orlop__TaskUsageRequest *r = (const void *) req;
     Orlop__TaskUsageAnswer *m = (void *) one;
     struct map asked = {0};
     for (size_t i = 0; i < r->n_tasks; i++)
-        (void) !map_set(&asked, r->tasks[i], m); /* without memory its row is missing */
+        (void) !map_set(&asked, r->tasks[i], m); /* a failure only omits its row */
     size_t n = 0;
     for (size_t i = 0; i < m->n_tasks; i++) {
         const struct task *t = state_task(&s->state, m->tasks[i]->task);
@@ -34,23 +34,23 @@ static void sift_usage(const struct sched *s, const ProtobufCMessage *req, Proto
     m->n_tasks = n;
 }
 
-/* Those of the tenant: who names others' is told the same as of ones that are not there. */
-static bool are_own(const struct state *s, const Orlop__TaskUsageRequest *r) {
+/* Another tenant's task is treated like a missing one, so that its existence does not leak. */
+static bool all_belong_to_tenant(const struct state *s, const Orlop__TaskUsageRequest *r) {
     char own[TENANT_FULL_MAX];
     tenant_full(r->tenant, "", own);
     for (size_t i = 0; i < r->n_tasks; i++) {
         const struct task *t = state_task(s, r->tasks[i]);
         if (!t || !tenant_same(own, t->service->app->name)) return false;
     }
-    return r->n_tasks > 0; /* none: all there are */
+    return r->n_tasks > 0; /* an empty list would mean all tasks */
 }
 
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__task_usage_answer__descriptor,
                                            .merge = merge_usage_of_tasks,
-                                           .sift = sift_usage};
+                                           .sift = filter_usage};
     const Orlop__TaskUsageRequest *r = (const void *) req;
-    if (*r->tenant && !are_own(&s->state, r)) {
+    if (*r->tenant && !all_belong_to_tenant(&s->state, r)) {
         bus_fail(stream, -ENOENT, "one of the requested containers does not exist");
         return;
     }

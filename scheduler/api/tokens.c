@@ -10,7 +10,8 @@
 void api__principal_remove(struct sched *s, struct bus_stream *stream,
                            const ProtobufCMessage *req) {
     const Orlop__PrincipalRemoveRequest *r = (const void *) req;
-    /* As a member it would still be sent the log, and nodes would still dial it and obey it. */
+    /* A Raft member would still receive the log, and nodes would still connect to it and trust
+     * it. */
     if (state_member_on(&s->state, r->name))
         bus_fail(stream, -EBUSY, "node %s is a scheduler: `orlop node demote %s` first", r->name,
                  r->name);
@@ -32,8 +33,8 @@ void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *i
     m->of_older_ca = identities_is_of_older_ca(s, t);
 }
 
-static Orlop__TokenInfo *describe(const struct state *s, struct arena *a,
-                                  const Orlop__StoredToken *t) {
+static Orlop__TokenInfo *describe_token(const struct state *s, struct arena *a,
+                                        const Orlop__StoredToken *t) {
     Orlop__TokenInfo *m = arena_alloc(a, sizeof *m);
     char *id = arena_alloc(a, TOKEN_ID_MAX);
     if (!m || !id) return NULL;
@@ -51,7 +52,7 @@ void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     m.tokens = arena_alloc(&a, (map_len(table) + 1) * sizeof(void *));
     bool ok = m.tokens != NULL;
     for (size_t i = 0; ok && (t = identities_next(table, &i));)
-        ok = (m.tokens[m.n_tokens++] = describe(&s->state, &a, t)) != NULL;
+        ok = (m.tokens[m.n_tokens++] = describe_token(&s->state, &a, t)) != NULL;
     if (ok)
         bus_respond_pb(stream, &m.base);
     else

@@ -15,15 +15,17 @@
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/volname.h"
 
-/* Who uses it goes there. Should this be lost, its first container says the same. */
-static void note_home(struct sched *s, const char *volume, const char *node) {
+/* Tasks that mount VOLUME are placed on NODE. Best effort: the first such task records the home
+ * too. */
+static void record_home(struct sched *s, const char *volume, const char *node) {
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     e.volume = (char *) (uintptr_t) volume;
     e.node = (char *) (uintptr_t) node;
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
 }
 
-/* One word and no option, also without its tenant. */
+/* Names from nodes are untrusted and may become command arguments, so they must not contain spaces
+ * or look like options. */
 static bool is_volume_name(const char *name) {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-@";
@@ -31,8 +33,8 @@ static bool is_volume_name(const char *name) {
     return !name[strspn(name, allowed)] && *name != '-' && *bare && *bare != '-';
 }
 
-static void sift_volumes(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                         const char *node) {
+static void drop_invalid_volumes(const struct sched *s, const ProtobufCMessage *req,
+                                 ProtobufCMessage *one, const char *node) {
     Orlop__VolumeListAnswer *m = (void *) one;
     size_t n = 0;
     (void) s, (void) req, (void) node;
@@ -54,27 +56,27 @@ static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *in
     return 0;
 }
 
-static void tell_volume(struct sched *s, const char *kind, const char *name) {
+static void emit_volume_event(struct sched *s, const char *kind, const char *name) {
     events_emit(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
     sched__soon(s);
 }
 
-static void created(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                    const char *node) {
+static void on_volume_created(struct sched *s, const ProtobufCMessage *req,
+                              const ProtobufCMessage *one, const char *node) {
     (void) one;
     const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
-    if (!locality_node(&s->state, name)) tell_volume(s, "volume.created", name);
-    note_home(s, name, node);
+    if (!locality_node(&s->state, name)) emit_volume_event(s, "volume.created", name);
+    record_home(s, name, node);
 }
 
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {
-        .answer = &orlop__volume_info__descriptor, .first = true, .done = created};
+        .answer = &orlop__volume_info__descriptor, .first = true, .done = on_volume_created};
     const Orlop__VolumeCreateRequest *r = (const void *) req;
     const char *home = locality_node(&s->state, r->name);
     struct err why = {0};
     if (locality_check_volume(&s->state, r->name, &why) <
-        0) /* Docker's Compose makes what it misses */
+        0) /* Compose would recreate a lost volume */
         bus_fail(stream, why.code, "%s", why.text);
     else
         fanout_one(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,
@@ -88,7 +90,8 @@ static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
     m->n_volumes = n;
 }
 
-/* Those of the tenant, by the names that it knows; and what who asks may see of them. */
+/* Keeps only the caller's volumes, strips the tenant prefix, and redacts what the caller may not
+ * see. */
 static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
     const Orlop__VolumeListRequest *r = (const void *) req;
     Orlop__VolumeListAnswer *m = (void *) one;
@@ -101,11 +104,11 @@ static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
     tenant_full(r->tenant, "", own);
     for (size_t i = 0; i < m->n_volumes; i++) {
         Orlop__VolumeInfo *v = m->volumes[i];
-        const char *name = tenant_of(v->name).set ? v->name : v->app; /* unnamed: as its app */
+        const char *name = tenant_of(v->name).set ? v->name : v->app; /* anonymous: use its app */
         if (!tenant_same(own, name)) continue;
         v->name = (char *) (uintptr_t) tenant_bare(v->name);
         v->app = (char *) (uintptr_t) tenant_bare(v->app);
-        v->path = (char *) (uintptr_t) ""; /* of the node */
+        v->path = (char *) (uintptr_t) ""; /* hide host paths */
         m->volumes[n++] = v;
     }
     m->n_volumes = n;
@@ -114,10 +117,10 @@ static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
 void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops all = {.answer = &orlop__volume_list_answer__descriptor,
                                           .merge = merge_volumes,
-                                          .sift = sift_volumes},
+                                          .sift = drop_invalid_volumes},
                                    some = {.answer = &orlop__volume_list_answer__descriptor,
                                            .merge = merge_volumes,
-                                           .sift = sift_volumes,
+                                           .sift = drop_invalid_volumes,
                                            .narrow = narrow_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
     bool narrow = *r->tenant || r->without_values || *r->of_app;
@@ -136,7 +139,7 @@ struct giving_up {
     char volume[];
 };
 
-static void on_giver_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct giving_up *g = ctx;
     (void) stream;
     (void) err;
@@ -144,12 +147,12 @@ static void on_giver_gone(void *ctx, struct bus_stream *stream, const struct err
     if (!g->proposed) mem_free(g);
 }
 
-static void on_given_up(void *ctx, int status, uint64_t idx) {
+static void on_record_removed(void *ctx, int status, uint64_t idx) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     struct giving_up *g = ctx;
     (void) idx;
     g->proposed = false;
-    if (status == 0) tell_volume(g->sched, "volume.removed", g->volume);
+    if (status == 0) emit_volume_event(g->sched, "volume.removed", g->volume);
     if (!g->stream)
         mem_free(g);
     else if (status < 0)
@@ -158,16 +161,16 @@ static void on_given_up(void *ctx, int status, uint64_t idx) {
         bus_respond_pb(g->stream, &empty.base);
 }
 
-/* Of a volume that is lost, the log has all that is left. */
-static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
-                    const struct err *why) {
-    static const struct bus_stream_ops ops = {.closed = on_giver_gone};
+/* A lost volume exists only in the state, so removing it just deletes that record. */
+static bool remove_lost_volume(struct sched *s, struct bus_stream *stream,
+                               const ProtobufCMessage *req, const struct err *why) {
+    static const struct bus_stream_ops ops = {.closed = on_client_closed};
     const Orlop__VolumeRef *r = (const void *) req;
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     if (why->code != -ENOENT || !names_lost(&s->state, r)) return false;
     struct giving_up *g = mem_alloc(sizeof *g + strlen(r->name) + 1);
     e.volume = r->name;
-    if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_given_up, g) < 0) {
+    if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_record_removed, g) < 0) {
         mem_free(g);
         bus_fail(stream, -EAGAIN, "the scheduler cannot accept changes now; nothing was changed");
         return true;
@@ -178,21 +181,21 @@ static bool give_up(struct sched *s, struct bus_stream *stream, const ProtobufCM
     return true;
 }
 
-static void removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                    const char *node) {
+static void on_volume_removed(struct sched *s, const ProtobufCMessage *req,
+                              const ProtobufCMessage *one, const char *node) {
     (void) one;
     const Orlop__VolumeRef *r = (const void *) req;
     const char *home = locality_node(&s->state, r->name);
     char copy[LOCALITY_COPY_MAX];
-    tell_volume(s, "volume.removed", r->name);
-    if (home && (str_eq(home, node) || names_lost(&s->state, r))) note_home(s, r->name, "");
+    emit_volume_event(s, "volume.removed", r->name);
+    if (home && (str_eq(home, node) || names_lost(&s->state, r))) record_home(s, r->name, "");
     if (locality_node(&s->state, locality_copy_key(r->name, node, copy)) ||
         data_records_has_volume(&s->state, r->name, node))
-        note_home(s, copy, "");
+        record_home(s, copy, "");
 }
 
-/* The log has a volume on a node as soon as a task is placed, and that may be stopped before it has made any. Else the
- * volume would count for its tenant for ever. */
+/* A volume is recorded when its task is placed, but the task may stop before the node creates it.
+ * The record must still be removable, or it would count against the tenant's quota forever. */
 static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
     const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
     const char *home = locality_node(&s->state, name);
@@ -204,7 +207,8 @@ static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, c
            locality_node(&s->state, locality_copy_key(name, node, copy));
 }
 
-/* Each node decides about its own: the others would have removed theirs when this one refuses. NULL: there is none. */
+/* Returns a node on which VOLUME is in use, or NULL. Checked first, because nodes act
+ * independently: the others would delete their copies although this one refuses. */
 static const struct node *node_using(const struct state *s, const char *volume) {
     void *value;
     for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
@@ -223,9 +227,9 @@ static const struct node *unreachable_home(const struct state *s, const Orlop__V
 
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
-                                           .done = removed,
+                                           .done = on_volume_removed,
                                            .lacks = was_never_made,
-                                           .nobody = give_up};
+                                           .nobody = remove_lost_volume};
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);

@@ -13,7 +13,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
 
-enum { ABSENT = 1 }; /* seen_mark of who waits for it to come */
+enum { ABSENT = 1 }; /* seen_mark for a container that does not exist */
 
 struct task_watch {
     struct long_poll poll;
@@ -22,8 +22,8 @@ struct task_watch {
     char name[TENANT_FULL_MAX];
 };
 
-/* Its id, its start, how far it has come and why no further; never 0 or ABSENT. */
-static uint64_t mark_of(const struct task *t) {
+/* Hashes the task's ID, start attempt, state and reason for waiting. Never 0 or ABSENT. */
+static uint64_t task_fingerprint(const struct task *t) {
     const char *why = t->status.state < ORLOP__TASK_STATE__RUNNING ? t->status.reason : "";
     uint64_t parts[] = {
         str_hash(t->id, strlen(t->id)), t->status.boot,         t->status.attempt,
@@ -31,8 +31,8 @@ static uint64_t mark_of(const struct task *t) {
     return str_hash(parts, sizeof parts) | 3;
 }
 
-static void answer(struct sched *s, struct bus_stream *stream, const char *app, const char *name,
-                   bool without_values) {
+static void send_task_info(struct sched *s, struct bus_stream *stream, const char *app,
+                           const char *name, bool without_values) {
     const struct task *t = api__status_task(&s->state, app, name);
     if (!t) {
         bus_fail(stream, -ENOENT, "no such container: %s", name);
@@ -46,7 +46,7 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
     m.info = describe_task(&d, t);
     m.spec = without_values ? redact_service(&d.arena, t->def->def)
                             : (Orlop__Service *) (uintptr_t) t->def->def;
-    m.mark = mark_of(t);
+    m.mark = task_fingerprint(t);
     struct blockers blockers = {.d = &d};
     if (m.info) m.info->blocker = blocker_of_task(&blockers, t);
     blockers_fini(&blockers);
@@ -60,16 +60,18 @@ static void answer(struct sched *s, struct bus_stream *stream, const char *app, 
 static bool task_changed(const struct long_poll *p) {
     const struct task_watch *w = (const void *) p;
     const struct task *t = api__status_task(&p->sched->state, p->app, w->name);
-    return (t ? mark_of(t) : ABSENT) != w->seen_mark;
+    return (t ? task_fingerprint(t) : ABSENT) != w->seen_mark;
 }
 
-static void respond(const struct long_poll *p) {
+static void respond_to_watch(const struct long_poll *p) {
     const struct task_watch *w = (const void *) p;
-    answer(p->sched, p->stream, p->app, w->name, w->without_values);
+    send_task_info(p->sched, p->stream, p->app, w->name, w->without_values);
 }
 
-static void hold(struct sched *s, struct bus_stream *stream, const Orlop__TaskInspectRequest *r) {
-    static const struct long_poll_ops ops = {sizeof(struct task_watch), task_changed, respond};
+static void start_watch(struct sched *s, struct bus_stream *stream,
+                        const Orlop__TaskInspectRequest *r) {
+    static const struct long_poll_ops ops = {sizeof(struct task_watch), task_changed,
+                                             respond_to_watch};
     struct task_watch *w = long_poll_new(s, stream, r->app, &ops);
     if (!w) return;
     w->seen_mark = r->seen_mark;
@@ -84,10 +86,10 @@ void api__task_inspect(struct sched *s, struct bus_stream *stream, const Protobu
                                ? names_container(&s->state, r->app, r->task)
                                : NULL;
     if (t)
-        answer(s, stream, r->app, t->id, r->without_values);
+        send_task_info(s, stream, r->app, t->id, r->without_values);
     else if (r->hold_ms && r->seen_mark &&
              strlen(r->task) < TENANT_FULL_MAX) /* no name is longer */
-        hold(s, stream, r);
+        start_watch(s, stream, r);
     else
-        answer(s, stream, r->app, r->task, r->without_values);
+        send_task_info(s, stream, r->app, r->task, r->without_values);
 }

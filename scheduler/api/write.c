@@ -22,7 +22,7 @@ struct write_call {
     bool proposed;
     write_amend amend;
     char whose[TENANT_FULL_MAX]; /* "<tenant>@" */
-    char app[TENANT_FULL_MAX];   /* that is applied; "": it is another write */
+    char app[TENANT_FULL_MAX];   /* the app of an APP_APPLY, otherwise "" */
 
     /* While it waits for admission: */
     struct list link; /* in sched.admission */
@@ -49,8 +49,8 @@ static void write_closed(void *ctx, struct bus_stream *stream, const struct err 
     write_free(w);
 }
 
-/* What apply has stored for the client is the answer, also to a repeated request. */
-static void answer(struct write_call *w) {
+/* Apply stores each client's last response, so a retry gets the same one. */
+static void send_stored_response(struct write_call *w) {
     const struct client *c = state_client(&w->sched->state, w->client);
     if (!c || c->number != w->number) {
         bus_fail(w->stream, -ESTALE, "superseded by a newer request from the same client");
@@ -65,8 +65,8 @@ static void answer(struct write_call *w) {
     }
 }
 
-/* By this proposal, or by an earlier one of the same request whose answer was lost. */
-static bool done(const struct write_call *w) {
+/* Also true if an earlier attempt of the same request was applied and its response was lost. */
+static bool is_applied(const struct write_call *w) {
     const struct client *c = state_client(&w->sched->state, w->client);
     return c && c->number == w->number;
 }
@@ -83,12 +83,12 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     w->proposed = false;
     cpu_budget_write_end(w->sched, w->whose);
-    /* Right behind its entry. One that changes nothing, or is refused, has taken its time as well. */
+    /* This runs right after the entry was applied. Rejected and no-op entries are charged too. */
     if (status == 0)
         cpu_budget_charge(w->sched, w->whose, CPU_BUDGET_REQUESTS, w->sched->applied_ns);
-    cpu_budget_begin(&work, w->whose); /* its warnings take searches */
-    if (w->stream && (status == 0 ? is_settled(w) : done(w)))
-        answer(w);
+    cpu_budget_begin(&work, w->whose); /* warnings may need placement searches */
+    if (w->stream && (status == 0 ? is_settled(w) : is_applied(w)))
+        send_stored_response(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status,
                  "the disk with the scheduler's log is full; nothing was changed. Stops and "
@@ -99,12 +99,12 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     write_free(w);
 }
 
-static void refuse(struct write_call *w, int code, const char *text) {
+static void reject_write(struct write_call *w, int code, const char *text) {
     cpu_budget_write_end(w->sched, w->whose);
     bus_fail(w->stream, code, "%s", code == -ENOMEM ? "out of memory" : text);
 }
 
-static void propose(struct write_call *w, Orlop__Entry *e) {
+static void propose_write(struct write_call *w, Orlop__Entry *e) {
     struct sched *s = w->sched;
     struct err why = {0};
     /* An entry identifies its tenant only by name, and the backup may have another one of that name, or none. */
@@ -114,7 +114,7 @@ static void propose(struct write_call *w, Orlop__Entry *e) {
     if (!r && (r = sched_propose(s, &e, 1, write_applied, w)) < 0)
         (void) err_say(&why, r, "the scheduler cannot accept changes now; nothing was changed");
     w->proposed = r == 0;
-    if (r < 0) refuse(w, r, why.text);
+    if (r < 0) reject_write(w, r, why.text);
 }
 
 /* --- admission ------------------------------------------------------------------------------- */
@@ -137,30 +137,31 @@ static int64_t tenant_created_ms(const struct write_call *w) {
     return t ? t->created_unix_ms : -1;
 }
 
-static void admit(struct write_call *w, uint64_t idx) {
+static void admit_write(struct write_call *w, uint64_t idx) {
     struct sched *s = w->sched;
     struct arena arena;
     auto_free uint8_t *encoded = steal_ptr(&w->entry);
     arena_init(&arena, APPLY_BUDGET_BYTES);
     Orlop__Entry *e = arena_unpack(&arena, &orlop__entry__descriptor, encoded, w->entry_len);
     if (!e) {
-        refuse(w, -ENOMEM, "");
+        reject_write(w, -ENOMEM, "");
     } else if (!s->ready) {
-        refuse(w, -EAGAIN, "the leader has changed; retry");
+        reject_write(w, -EAGAIN, "the leader has changed; retry");
     } else if (w->inc != s->state.inc || w->tenant_created_ms != tenant_created_ms(w)) {
-        refuse(w, -EAGAIN, "the tenant was removed or restored while the request waited; retry");
+        reject_write(w, -EAGAIN,
+                     "the tenant was removed or restored while the request waited; retry");
     } else if (is_settled(w)) {
         cpu_budget_write_end(s, w->whose);
-        answer(w);
+        send_stored_response(w);
     } else {
         e->admitted_idx = idx;
-        propose(w, e);
+        propose_write(w, e);
     }
     arena_fini(&arena);
 }
 
 /* Takes the first write, and moves the others of its tenant to the end. */
-static struct write_call *take_turn(struct list *queue) {
+static struct write_call *dequeue_fairly(struct list *queue) {
     struct write_call *first = list_entry(queue->next, struct write_call, link);
     struct list later;
     list_init(&later);
@@ -178,19 +179,19 @@ static void on_drained(void *ctx, uint64_t next_idx) {
     struct sched *s = ctx;
     struct cpu_budget_work work;
     if (list_empty(&s->admission)) return;
-    struct write_call *w = take_turn(&s->admission);
+    struct write_call *w = dequeue_fairly(&s->admission);
     cpu_budget_begin(&work, w->whose);
-    admit(w, next_idx);
+    admit_write(w, next_idx);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
     if (!list_empty(&s->admission)) store_when_drained(s->store, on_drained, s);
 }
 
 /* A write that needs no admission may overtake a queued one. A queued write is dropped if its client disconnects. */
-static void enqueue(struct write_call *w, const Orlop__Entry *e) {
+static void enqueue_write(struct write_call *w, const Orlop__Entry *e) {
     struct sched *s = w->sched;
     w->entry = pb_pack(&e->base, &w->entry_len);
     if (!w->entry) {
-        refuse(w, -ENOMEM, "");
+        reject_write(w, -ENOMEM, "");
         return;
     }
     (void) sanitize_strings(e->base.descriptor, w->entry, w->entry_len);
@@ -202,8 +203,8 @@ static void enqueue(struct write_call *w, const Orlop__Entry *e) {
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static void submit(struct write_call *w, Orlop__Entry__WhatCase what, const ProtobufCMessage *req,
-                   ProtobufCBinaryData audit) {
+static void submit_write(struct write_call *w, Orlop__Entry__WhatCase what,
+                         const ProtobufCMessage *req, ProtobufCBinaryData audit) {
     struct sched *s = w->sched;
     char buf[TENANT_NAME_MAX];
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -215,13 +216,14 @@ static void submit(struct write_call *w, Orlop__Entry__WhatCase what, const Prot
         bus_fail(w->stream, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
                  CPU_BUDGET_CHANGES_MAX, tenant);
     else if (*tenant && s->state.rules >= RULES_LEADER_ADMITS && uses_quota(&e))
-        enqueue(w, &e);
+        enqueue_write(w, &e);
     else
-        propose(w, &e);
+        propose_write(w, &e);
 }
 
-static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
-                  const ProtobufCMessage *req, const Orlop__RequestId *id, write_amend amend) {
+static void start_write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
+                        const ProtobufCMessage *req, const Orlop__RequestId *id,
+                        write_amend amend) {
     static const struct bus_stream_ops ops = {.closed = write_closed};
     if (!id || id->client.len != 16 || id->number == 0 || plan_is_client(id->client.data)) {
         bus_fail(stream, -EINVAL, "missing or invalid request ID");
@@ -240,18 +242,18 @@ static void begin(struct sched *s, struct bus_stream *stream, Orlop__Entry__What
     const ProtobufCBinaryData audit = s->audit;
     s->audit = (ProtobufCBinaryData){0};
     if (is_settled(w))
-        answer(w);
+        send_stored_response(w);
     else
-        submit(w, what, req, audit);
+        submit_write(w, what, req, audit);
     mem_free(audit.data);
 }
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
                 const ProtobufCMessage *req, const Orlop__RequestId *id) {
-    begin(s, stream, what, req, id, NULL);
+    start_write(s, stream, what, req, id, NULL);
 }
 
 void api__write_app(struct sched *s, struct bus_stream *stream, const Orlop__AppApplyRequest *req,
                     write_amend amend) {
-    begin(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &req->base, req->request, amend);
+    start_write(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &req->base, req->request, amend);
 }

@@ -58,7 +58,7 @@ void member_list_save(const struct cluster *c) {
     arena_fini(&a);
 }
 
-static void add_to_book(struct cluster *c, const Orlop__Member *m) {
+static void add_member(struct cluster *c, const Orlop__Member *m) {
     if (c->n_book == STATE_MEMBERS_MAX) return;
     struct member *b = &c->book[c->n_book++];
     *b = (struct member){.id = m->id};
@@ -69,7 +69,7 @@ static void add_to_book(struct cluster *c, const Orlop__Member *m) {
 void member_list_set(struct cluster *c, const Orlop__Members *m) {
     c->n_book = 0;
     c->book_idx = m->idx;
-    for (size_t i = 0; i < m->n_members; i++) add_to_book(c, m->members[i]);
+    for (size_t i = 0; i < m->n_members; i++) add_member(c, m->members[i]);
 }
 
 void member_list_load(struct cluster *c) {

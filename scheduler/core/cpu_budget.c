@@ -10,7 +10,7 @@ enum { BURST_NS = 2000000000, PARTS = 8 };
 struct row {
     struct ratelimit of[CPU_BUDGET__COUNT];
     struct ratelimit events;
-    unsigned changes; /* on their way to the log */
+    unsigned changes; /* writes in progress */
 };
 
 int64_t cpu_budget_now_ns(void) {
@@ -65,7 +65,7 @@ bool cpu_budget_write_begin(struct sched *s, const char *of) {
     return true;
 }
 
-/* Its limit may have come or gone meanwhile, and so may the tenant. */
+/* The tenant or its limit may have been added or removed since the write began. */
 void cpu_budget_write_end(struct sched *s, const char *of) {
     struct row *r = map_get(&s->tenants_times, tenant_of(of).name);
     if (r && r->changes) r->changes--;

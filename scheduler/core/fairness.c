@@ -5,8 +5,9 @@
 #include "proto/base/mem.h"
 #include "scheduler/plan/plan.h"
 
-/* 0: W has had its turn, and may be gone. Else how long it has to wait. Who no longer leads tells everybody at once. */
-static int64_t look(struct sched *s, struct sched_waiter *w) {
+/* Runs W, which may free it, and returns 0; or returns the delay in ms if its tenant is throttled.
+ * A former leader does not throttle, so that all clients fail over at once. */
+static int64_t run_within_budget(struct sched *s, struct sched_waiter *w) {
     struct cpu_budget_work work;
     const char *app = w->app ? w->app : "";
     int64_t wait_ms = s->ready ? cpu_budget_wait_ms(s, app, CPU_BUDGET_WAITERS) : 0;
@@ -23,7 +24,7 @@ void fairness_run_waiters(struct sched *s) {
     list_init(&later);
     s->turning = true;
     list_each_safe (it, &s->waiting) {
-        int64_t wait_ms = look(s, list_entry(it, struct sched_waiter, link));
+        int64_t wait_ms = run_within_budget(s, list_entry(it, struct sched_waiter, link));
         if (!wait_ms) continue;
         if (wait_ms < first_ms) first_ms = wait_ms;
         list_del(it);
@@ -39,11 +40,12 @@ void fairness_run_waiters(struct sched *s) {
 }
 
 void fairness_run_waiter(struct sched *s, struct sched_waiter *w) {
-    if (look(s, w)) sched__soon(s);
+    if (run_within_budget(s, w)) sched__soon(s);
 }
 
-/* For all apps before any is planned: else a tenant's first app could take the time of its others for ever. */
-static void put_off(struct sched *s, int64_t now_ms) {
+/* Checks all budgets before planning any app. Otherwise a tenant's first app could starve its
+ * others. */
+static void defer_throttled_apps(struct sched *s, int64_t now_ms) {
     const char *name;
     void *value;
     for (size_t i = 0; map_len(&s->tenants_times) && map_next(&s->apps, &i, &name, &value);) {
@@ -71,7 +73,7 @@ static void plan_one(struct sched *s, struct plan *p, const char *name, struct a
         mem_free(map_del(&s->apps, name));
 }
 
-/* The dirty apps at the places behind FROM, up to TO. */
+/* Plans the dirty apps at map positions after FROM, up to TO. */
 static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to) {
     const char *name;
     void *value;
@@ -84,7 +86,7 @@ static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to
 void fairness_plan(struct sched *s, struct plan *p) {
     size_t from = s->plan_from;
     s->plan_from = 0;
-    put_off(s, p->now_ms);
+    defer_throttled_apps(s, p->now_ms);
     plan_between(s, p, from, SIZE_MAX);
     plan_between(s, p, 0, from);
     if (!map_len(&s->apps)) map_fini(&s->apps); /* frees the slots of deleted entries */

@@ -25,8 +25,8 @@ static const char *next_line(const char *line) {
     return line + (*line == '\n');
 }
 
-/* Behind the N-th colon of LINE; NULL: it has fewer. */
-static const char *field(const char *line, int n) {
+/* Returns the text after the Nth colon of LINE, or NULL if it has fewer. */
+static const char *nth_field(const char *line, int n) {
     for (; n > 0; n--) {
         line += strcspn(line, ":\n");
         if (*line++ != ':') return NULL;
@@ -39,8 +39,8 @@ static const char *find_group(const char *group) {
     return *group ? group : NULL;
 }
 
-/* -1: it is none. */
-static long number(const char *at) {
+/* Returns -1 if AT is not a numeric field. */
+static long parse_id(const char *at) {
     char *end;
     if (!at || *at < '0' || *at > '9') return -1;
     long n = strtol(at, &end, 10);
@@ -49,10 +49,10 @@ static long number(const char *at) {
 
 long group_parse_id(const char *group) {
     const char *line = find_group(group);
-    return line ? number(field(line, 2)) : -1;
+    return line ? parse_id(nth_field(line, 2)) : -1;
 }
 
-static bool lists(const char *names, const char *name, size_t len) {
+static bool list_contains(const char *names, const char *name, size_t len) {
     for (size_t n; *names && *names != '\n'; names += n + (names[n] == ',')) {
         n = strcspn(names, ",\n");
         if (n == len && memcmp(names, name, n) == 0) return true;
@@ -62,16 +62,16 @@ static bool lists(const char *names, const char *name, size_t len) {
 }
 
 bool group_parse_member(const char *group, const char *passwd, uid_t uid) {
-    const char *line = find_group(group), *names = line ? field(line, 3) : NULL;
+    const char *line = find_group(group), *names = line ? nth_field(line, 3) : NULL;
     long gid = group_parse_id(group);
     for (const char *user = passwd; names && gid >= 0 && *user; user = next_line(user))
-        if (number(field(user, 2)) == (long) uid &&
-            (number(field(user, 3)) == gid || lists(names, user, strcspn(user, ":"))))
+        if (parse_id(nth_field(user, 2)) == (long) uid &&
+            (parse_id(nth_field(user, 3)) == gid || list_contains(names, user, strcspn(user, ":"))))
             return true;
     return false;
 }
 
-/* --- the machine ------------------------------------------------------------------------------ */
+/* --- the host's users and groups -------------------------------------------------------------- */
 
 static char *read_text(const char *path) {
     char *text = NULL;
@@ -111,7 +111,7 @@ static void name_root(pid_t pid, char *ret, size_t size) {
 static void name_uid(uid_t uid, char *ret, size_t size) {
     auto_free char *passwd = read_text("/etc/passwd");
     const char *user = passwd ? passwd : "";
-    while (*user && number(field(user, 2)) != (long) uid) user = next_line(user);
+    while (*user && parse_id(nth_field(user, 2)) != (long) uid) user = next_line(user);
     if (*user)
         snprintf(ret, size, "%.*s", (int) strcspn(user, ":"), user);
     else

@@ -8,8 +8,8 @@
 #include "proto/base/str.h"
 #include "scheduler/state/members.h"
 
-/* Root, who we run as, or a member of the group: the socket's mode says the same, but it may be changed
- * by hand. */
+/* Root, the scheduler's user, or a member of the group orlop. The socket's mode enforces the same,
+ * but an administrator could change it. */
 static bool is_local(const struct bus_peer *p) {
     return p->uid == 0 || p->uid == geteuid() || (p->uid != (uid_t) -1 && group_has(p->uid));
 }
@@ -21,7 +21,7 @@ static bool role_has(enum role role, enum roles_need need) {
         [ROLE_SCHEDULER] = ALL | 1 << NEED_NODE | 1 << NEED_PEER,
         [ROLE_VIEWER] = 1 << NEED_READ,
         [ROLE_ADMIN] = ALL,
-        [ROLE_TENANT] = ALL, /* of its own: api/scope.c */
+        [ROLE_TENANT] = ALL, /* limited to its tenant by api/scope.c */
         [ROLE_TENANT_VIEWER] = 1 << NEED_READ,
     };
     return need == NEED_NOTHING || (has[role] & 1u << need);
@@ -61,11 +61,11 @@ bool roles_is_member(const struct sched *s, const struct bus_peer *p) {
     return !identities_ca(&s->state) || roles_find(s, p, &row, NULL) != -EKEYREVOKED;
 }
 
-/* Who is at the other end cannot be held against the state: it has no CA, as long as there is no log, or a follower
- * has not heard of this scheduler yet. Who was removed is not known either, so nobody is let in but whom the log may
- * come from. What that one may say besides, RAFT and MEMBER_HELLO hold against the book. */
-static int check_unheld(const struct sched *s, const struct bus_peer *p, enum roles_need need,
-                        struct err *why) {
+/* The peer cannot be checked against the state: the log is still empty, or this follower has not
+ * applied the peer's join yet. Removals are unknown too, so only schedulers, which supply the log,
+ * are admitted. RAFT and MEMBER_HELLO also check them against the member list. */
+static int check_unverifiable_peer(const struct sched *s, const struct bus_peer *p,
+                                   enum roles_need need, struct err *why) {
     if (p->role == ROLE_SCHEDULER && (need == NEED_PEER || state_member_on(&s->state, p->name)))
         return 0;
     return err_say(why, -EAGAIN,
@@ -73,20 +73,20 @@ static int check_unheld(const struct sched *s, const struct bus_peer *p, enum ro
                    "use another scheduler");
 }
 
-/* *ROLE: as the row has it. Whoever has left, or has joined again since, has none. */
+/* Sets *ROLE from the stored principal. Fails if the peer was removed, or has rejoined with a new
+ * identity. */
 static int check_row(const struct sched *s, const struct bus_peer *p, enum roles_need need,
                      enum role *role, struct err *why) {
     const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
     if (!identities_ca(&s->state) || (!row && !s->ready && p->role == ROLE_SCHEDULER))
-        return check_unheld(s, p, need, why);
+        return check_unverifiable_peer(s, p, need, why);
     if (need == NEED_PEER && is_successor(s, p, row)) return 0;
     int r = roles_find(s, p, &row, why);
     if (r == 0) *role = role_of_name(row->role);
     return r;
 }
 
-/* The least that will do. */
-static const char *wanted(enum roles_need need) {
+static const char *required_role_name(enum roles_need need) {
     return need == NEED_READ     ? "viewer or admin"
            : need == NEED_WRITE  ? "admin"
            : need == NEED_TENANT ? "tenant"
@@ -108,7 +108,7 @@ int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need
     if (need == NEED_PEER && p->role == ROLE_SCHEDULER)
         return err_say(why, -EKEYREVOKED, "%s is no longer a scheduler", p->name);
     return err_say(why, -EPERM, "%s has the role %s; this needs %s", p->name, role_name(role),
-                   wanted(need));
+                   required_role_name(need));
 }
 
 bool roles_speaks_for(const struct bus_peer *p, const char *node) {

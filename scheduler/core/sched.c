@@ -32,8 +32,8 @@ int64_t sched_now_ms(struct sched *s) {
 
 /* --- proposals ------------------------------------------------------------------------------- */
 
-/* What the log gets is readable only with STATE/cluster/key. Where the disk has no room for that file,
- * as at the first start after an upgrade, starting matters more. */
+/* Encrypts log data with STATE/cluster/key. If that fails, as when a full disk prevents creating
+ * the key after an upgrade, the data stays unencrypted so that the scheduler can start. */
 int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
     struct err err = {0};
     int r = s->seal ? seal_encrypt(s->seal, data, len, &err) : 0;
@@ -67,7 +67,7 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
     return sched_propose(s, list, 1, cb, ctx);
 }
 
-/* --- the next turn --------------------------------------------------------------------------- */
+/* --- the next loop iteration ------------------------------------------------------------------ */
 
 void sched__soon(struct sched *s) {
     if (!s->closing) ensure(uv_idle_start(&s->soon, s->turn) == 0);

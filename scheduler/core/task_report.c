@@ -13,7 +13,7 @@
 
 enum { SPAN_MAX = 32 };
 
-static const char *span(int64_t ms, char ret[static SPAN_MAX]) {
+static const char *format_duration(int64_t ms, char ret[static SPAN_MAX]) {
     static const struct {
         int64_t ms;
         const char *name;
@@ -34,7 +34,7 @@ bool task_report_down(const struct node *n, int64_t now_ms, char ret[static TASK
         snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is reconnecting", n->name);
     else if (n->down_ms && now_ms >= n->down_ms)
         snprintf(ret, TASK_REPORT_TEXT_MAX, "%s has been down for %s", n->name,
-                 span(now_ms - n->down_ms, since));
+                 format_duration(now_ms - n->down_ms, since));
     else
         snprintf(ret, TASK_REPORT_TEXT_MAX, "%s is down", n->name);
     return true;
@@ -107,10 +107,10 @@ bool task_report_restarts(const struct task *t, int64_t now_ms,
     if (!st->restarts || rule_final(t)) return false;
     if (st->state == ORLOP__TASK_STATE__RUNNING && st->started_unix_ms > 0) {
         int64_t ms = now_ms - st->started_unix_ms; /* by its node's clock */
-        snprintf(up, sizeof up, "up for %s; ", span(ms > 0 ? ms : 0, since));
+        snprintf(up, sizeof up, "up for %s; ", format_duration(ms > 0 ? ms : 0, since));
     }
     snprintf(ret, TASK_REPORT_TEXT_MAX, "%srestarted %u time%s in %s%s%s", up, st->restarts,
-             st->restarts == 1 ? "" : "s", span(now_ms - t->created_ms, since),
+             st->restarts == 1 ? "" : "s", format_duration(now_ms - t->created_ms, since),
              *t->more->last_end ? ", last: " : "", t->more->last_end);
     return true;
 }

@@ -28,7 +28,7 @@ struct gathering {
 
 /* Whether OWNER's gathers may use more memory. All tenants share one half of it. Viewers stop early
  * enough to leave room for an administrator. */
-static bool has_bytes(const struct sched *s, struct tenant_id owner, bool viewer) {
+static bool has_memory_budget(const struct sched *s, struct tenant_id owner, bool viewer) {
     size_t own = 0, group = 0, most = viewer ? GATHERINGS_BYTES / 4 : GATHERINGS_BYTES / 2;
     list_each (it, &s->gatherings) {
         const struct gathering *x = list_entry(it, struct gathering, share.node);
@@ -64,7 +64,7 @@ static void on_client_slow(void *client) {
     bus_fail(client, -ETIMEDOUT, "the client is reading the response too slowly");
 }
 
-static void complete(struct gathering *x) {
+static void finish_gather(struct gathering *x) {
     timer_start(&x->read_timeout, x->g.sched->loop, GATHER_READ_MS, on_client_slow, x->g.client);
     if (x->g.arena.over)
         bus_fail(x->g.client, -E2BIG, "the response is too large; query one node at a time");
@@ -82,7 +82,7 @@ static void on_metrics(void *ctx, struct node_call *call, const uint8_t *body, s
     struct gathering *x = ctx;
     struct cpu_budget_work work;
     SCOPED_ARENA(a, GATHER_ANSWER_BYTES);
-    if (!has_bytes(x->g.sched, x->share.owner, x->viewer)) x->g.arena.exhausted = true;
+    if (!has_memory_budget(x->g.sched, x->share.owner, x->viewer)) x->g.arena.exhausted = true;
     cpu_budget_begin(&work, x->share.app);
     report_node(x, call->node, arena_unpack(&a, x->answer, body, len));
     cpu_budget_end(x->g.sched, &work, CPU_BUDGET_REQUESTS);
@@ -94,7 +94,7 @@ static void on_metrics_done(void *ctx, const struct node_call *call, const struc
     struct gathering *x = ctx;
     (void) err;
     if (!call->responses) report_node(x, call->node, NULL);
-    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) complete(x);
+    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) finish_gather(x);
 }
 
 static bool gather_next(void *ctx, struct node_call **handle) {
@@ -117,7 +117,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
                                                  .closed = on_client_closed};
     of = sched_payer(s, of);
     if (!fair_share_is_free(&s->gatherings, of, GATHERINGS_MAX / 2, shares_one(GATHERINGS_MAX)) ||
-        !has_bytes(s, tenant_of(of), s->for_onlooker)) {
+        !has_memory_budget(s, tenant_of(of), s->for_onlooker)) {
         bus_fail(stream, -EAGAIN, "too many concurrent metrics requests; retry");
         return NULL;
     }
@@ -146,5 +146,5 @@ void gather_send(struct gather *g, uint32_t method, const ProtobufCMessage *req,
     x->req = req;
     x->answer = answer;
     x->deadline_ms = clock_mono_ms() + GATHER_ALL_MS;
-    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) complete(x);
+    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) finish_gather(x);
 }

@@ -12,33 +12,34 @@
 #include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 
-/* The blocks with room that nodes have of a network. Those of a node are by address, in the part that its number leads to. */
+/* A network's address blocks that are not full, bucketed by owner (node number & mask) and sorted
+ * by owner and address. */
 struct owned {
     uint32_t mask;
-    uint32_t *ends;   /* of the parts */
+    uint32_t *ends;   /* end offset of each bucket */
     uint64_t *blocks; /* index_pair(node, address); NULL: not listed yet */
 };
 
-/* In one network. It lasts as long as the plan. */
+/* Address allocation state for one network, kept for the duration of a plan. */
 struct search {
     struct plan *p;
     const struct network *n;
     const Orlop__Network *def;
-    uint32_t first, hosts, prefix_len; /* ip_range, or all of it */
-    uint32_t next_host;                /* behind the last one that was given */
-    uint32_t passed;                   /* hosts in whose blocks in_new() has found nothing */
-    bool used_up;                      /* none was free, and none becomes so during a plan */
+    uint32_t first, hosts, prefix_len; /* ip_range, or the whole subnet */
+    uint32_t next_host;                /* follows the last allocated host number */
+    uint32_t passed;                   /* hosts that find_in_new_block() has already skipped */
+    bool used_up;                      /* no free address; none is released during a plan */
     struct owned owned;
-    uint32_t node; /* for whom, this time */
+    uint32_t node; /* the node of the current allocation */
     const struct service *svc;
 };
 
 /* --- blocks ---------------------------------------------------------------------------------- */
 
-/* What the plan has done to a block, as the value of an index. */
+/* The plan's changes to a block, packed into an index value. */
 struct picked {
-    uint16_t bits;  /* addresses that it has given away */
-    uint16_t owner; /* the node that has got the block; 0: it had one */
+    uint16_t bits;  /* allocated addresses */
+    uint16_t owner; /* the new owner; 0 if the block already had one */
 };
 
 static struct picked picked_of(const struct search *x, uint32_t block) {
@@ -46,7 +47,7 @@ static struct picked picked_of(const struct search *x, uint32_t block) {
     return (struct picked){(uint16_t) v, (uint16_t) (v >> 16)};
 }
 
-/* Who has BLOCK, or gets it by this plan. */
+/* The node that owns BLOCK, including assignments in this plan. */
 static uint32_t owner_of(const struct search *x, uint32_t block) {
     const struct block *b = blocks_of(x->n, block);
     return b ? b->owner : picked_of(x, block).owner;
@@ -57,13 +58,13 @@ static uint32_t aux_of(const struct search *x, uint32_t block) {
     return (uint32_t) (uintptr_t) index_get(&x->p->aux, index_pair(x->n->id, block));
 }
 
-/* A bit for each address of BLOCK that a task has, or gets by this plan, or that none is to get. */
+/* A bit for each address of BLOCK that is in use, allocated by this plan, or reserved. */
 static uint32_t taken_of(const struct search *x, uint32_t block) {
     const struct block *b = blocks_of(x->n, block);
     return (b ? b->held : 0U) | picked_of(x, block).bits | aux_of(x, block);
 }
 
-/* ADDRESS is not taken. USED: also one that has rested. */
+/* ADDRESS must not be taken. USED also allows a released address that is ready for reuse. */
 static bool is_usable(const struct search *x, uint32_t address, bool used) {
     const struct network *n = x->n;
     if (address - x->first >= x->hosts || index_get(&n->reserved, address)) return false;
@@ -73,7 +74,7 @@ static bool is_usable(const struct search *x, uint32_t address, bool used) {
            net_ipv6_automatic_is_free(n, address);
 }
 
-static uint32_t in_block(const struct search *x, uint32_t block, bool used) {
+static uint32_t find_in_block(const struct search *x, uint32_t block, bool used) {
     uint32_t taken = taken_of(x, block);
     for (uint32_t i = 0; i < BLOCK_SIZE; i++)
         if (!(taken >> i & 1) && is_usable(x, block + i, used)) return block + i;
@@ -85,7 +86,8 @@ static int by_value(const void *a, const void *b) {
     return x < y ? -1 : x > y;
 }
 
-/* Each plan does this for each network, and most parts have one block or none: so they are counted, not sorted. */
+/* A counting sort, because this runs for each network in each plan, and most buckets have at most
+ * one block. */
 static void list_owned(const struct network *n, struct owned *o) {
     const struct block *b;
     for (struct blocks_walk w = {0}; (b = blocks_next(n, &w));)
@@ -119,12 +121,12 @@ static const struct owned *owned_of(struct search *x) {
     return o;
 }
 
-static uint32_t in_own(struct search *x, bool used) {
+static uint32_t find_in_owned_blocks(struct search *x, bool used) {
     const struct owned *o = owned_of(x);
     if (!o) return 0;
     uint32_t address = 0, number = x->node, part = number & o->mask;
     for (uint32_t i = part ? o->ends[part - 1] : 0; !address && i < o->ends[part]; i++)
-        if (o->blocks[i] >> 32 == number) address = in_block(x, (uint32_t) o->blocks[i], used);
+        if (o->blocks[i] >> 32 == number) address = find_in_block(x, (uint32_t) o->blocks[i], used);
     return address;
 }
 
@@ -132,22 +134,22 @@ static uint64_t given_key(const struct search *x) {
     return index_pair(x->n->id, x->node);
 }
 
-/* The last one that this plan has given to the node, or the next that nobody has. What was passed over has not become
- * free since, so the search goes on from there. */
-static uint32_t in_new(struct search *x) {
+/* Tries the block that this plan last assigned to the node, then the next unowned one. Skipped
+ * blocks cannot become free during a plan, so the search resumes where it stopped. */
+static uint32_t find_in_new_block(struct search *x) {
     uintptr_t given = (uintptr_t) index_get(&x->p->given, given_key(x));
-    uint32_t address = given ? in_block(x, (uint32_t) given, true) : 0;
+    uint32_t address = given ? find_in_block(x, (uint32_t) given, true) : 0;
     while (!address && x->passed < x->hosts) {
         uint32_t block = blocks_first(x->first + (x->n->next_host + x->passed) % x->hosts);
-        if (!owner_of(x, block)) address = in_block(x, block, true);
+        if (!owner_of(x, block)) address = find_in_block(x, block, true);
         if (!address) x->passed += BLOCK_SIZE;
     }
     return address;
 }
 
-/* --- all of it ------------------------------------------------------------------------------- */
+/* --- allocation ------------------------------------------------------------------------------- */
 
-static uint32_t anywhere(const struct search *x) {
+static uint32_t find_anywhere(const struct search *x) {
     for (uint32_t i = 0; i < x->hosts; i++) {
         uint32_t address = x->first + (x->next_host + i) % x->hosts;
         uint32_t block = blocks_first(address);
@@ -157,7 +159,7 @@ static uint32_t anywhere(const struct search *x) {
     return 0;
 }
 
-static int note(struct search *x, uint32_t address) {
+static int record_allocation(struct search *x, uint32_t address) {
     struct plan *p = x->p;
     uint32_t block = blocks_first(address);
     struct picked was = picked_of(x, block);
@@ -168,7 +170,7 @@ static int note(struct search *x, uint32_t address) {
     return r < 0 || !is_new ? r : index_set(&p->given, given_key(x), (void *) (uintptr_t) block);
 }
 
-static struct search begin(struct plan *p, const struct network *n) {
+static struct search init_search(struct plan *p, const struct network *n) {
     struct search x = {.p = p,
                        .n = n,
                        .def = net_definition(n),
@@ -181,48 +183,48 @@ static struct search begin(struct plan *p, const struct network *n) {
     return x;
 }
 
-static int set_aside(const struct search *x, uint32_t address) {
+static int reserve_address(const struct search *x, uint32_t address) {
     uint32_t block = blocks_first(address);
     uintptr_t bits = aux_of(x, block) | 1U << (address - block);
     return index_set(&x->p->aux, index_pair(x->n->id, block), (void *) bits);
 }
 
 /* No task may get a service's ipv6_address as its automatic address, even before that service starts. */
-static int set_aside_static_ipv6(const struct search *x) {
+static int reserve_static_ipv6(const struct search *x) {
     if (!x->n->ipv6 || !x->n->app) return 0;
     const Orlop__App *app = x->n->app->spec->app;
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_networks; k++) {
             uint32_t owner =
                 net_ipv6_automatic_owner(x->n, app->services[i]->networks[k]->ipv6_address);
-            if (owner && set_aside(x, owner) < 0) return -ENOMEM;
+            if (owner && reserve_address(x, owner) < 0) return -ENOMEM;
         }
     return 0;
 }
 
-/* Once for a plan: the blocks that they fill are passed for each task. */
-static int note_aux(const struct search *x) {
+/* Done once per plan, because every allocation has to skip these addresses. */
+static int reserve_aux_addresses(const struct search *x) {
     uint32_t address;
-    int r = set_aside_static_ipv6(x);
+    int r = reserve_static_ipv6(x);
     for (size_t i = 0; !r && x->def && i < x->def->n_aux_addresses; i++)
-        if (str_to_ipv4(x->def->aux_addresses[i], &address) == 0) r = set_aside(x, address);
+        if (str_to_ipv4(x->def->aux_addresses[i], &address) == 0) r = reserve_address(x, address);
     return r;
 }
 
-/* NULL: no memory. */
+/* Returns NULL if memory runs out. */
 static struct search *search_in(struct plan *p, const struct network *n) {
     struct search *x = index_get(&p->networks, n->id);
     if (x) return x;
     x = arena_alloc(&p->arena, sizeof *x);
     if (!x || index_set(&p->networks, n->id, x) < 0) return NULL;
-    *x = begin(p, n);
-    return note_aux(x) < 0 ? NULL : x;
+    *x = init_search(p, n);
+    return reserve_aux_addresses(x) < 0 ? NULL : x;
 }
 
 int address_none(struct plan *p, const struct network *n, struct err *why) {
     uint32_t room = 0;
     if (!why) return -ENOSPC;
-    const struct search x = begin(p, n);
+    const struct search x = init_search(p, n);
     for (uint32_t at = x.first; at - x.first < x.hosts; at++) {
         bool is_aux = aux_of(&x, blocks_first(at)) >> at % BLOCK_SIZE & 1;
         room += blocks_holder(n, at) || state_holding(p->s, n->id, at) ||
@@ -254,12 +256,12 @@ uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
     x->node = node;
     x->svc = svc;
     if (map_len(&p->s->nodes) > 1) {
-        address = in_own(x, false);
-        if (!address) address = in_own(x, true);
-        if (!address) address = in_new(x);
+        address = find_in_owned_blocks(x, false);
+        if (!address) address = find_in_owned_blocks(x, true);
+        if (!address) address = find_in_new_block(x);
     }
-    if (!address) address = anywhere(x);
+    if (!address) address = find_anywhere(x);
     x->used_up = !address;
-    if (address && note(x, address) < 0) p->error = -ENOMEM;
+    if (address && record_allocation(x, address) < 0) p->error = -ENOMEM;
     return address;
 }

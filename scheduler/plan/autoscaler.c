@@ -8,15 +8,15 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/scale.h"
 
-/* --- one look -------------------------------------------------------------------------------- */
+/* --- advice from the current metrics ---------------------------------------------------------- */
 
-/* Nodes may say anything: a figure is cut before it becomes a whole number, or a text. */
+/* Metrics from nodes are untrusted, so they are clamped before conversion to an integer or text. */
 static double at_most(double value, double most) {
     return value < most ? value : most;
 }
 
-static void say_figure(const Orlop__Service *def, enum sample_kind f, double each,
-                       struct advice *ret) {
+static void format_reason(const Orlop__Service *def, enum sample_kind f, double each,
+                          struct advice *ret) {
     const Orlop__Autoscale *a = def->autoscale;
     const double mib = 1 << 20, most = 1e9;
     size_t size = sizeof ret->reason;
@@ -45,7 +45,7 @@ void autoscaler_advise(const Orlop__Service *def, uint32_t replicas, const struc
     for (enum sample_kind f = 0; l->measured && f < SAMPLE__COUNT; f++) {
         if (aims[f] <= 0 || l->sum[f] / aims[f] <= needed) continue;
         needed = l->sum[f] / aims[f];
-        say_figure(def, f, l->sum[f] / l->measured, ret);
+        format_reason(def, f, l->sum[f] / l->measured, ret);
     }
     bool more = needed > replicas * (1 + AUTOSCALE_TOLERANCE);
     bool fewer = needed >= 0 && needed < replicas * (1 - AUTOSCALE_TOLERANCE) && !l->unknown;
@@ -55,7 +55,7 @@ void autoscaler_advise(const Orlop__Service *def, uint32_t replicas, const struc
     ret->replicas = autoscale_within(def, whole + (whole < needed));
 }
 
-/* --- over time ------------------------------------------------------------------------------- */
+/* --- stabilization window --------------------------------------------------------------------- */
 
 static int direction(uint32_t from, uint32_t to) {
     return (to > from) - (to < from);
@@ -94,7 +94,7 @@ static void add_step(struct plan *p, const struct service *svc, const struct tre
     if (!e->reason) p->error = -ENOMEM;
 }
 
-static int look(struct plan *p, const struct service *svc, struct samples *f) {
+static int plan_service_scaling(struct plan *p, const struct service *svc, struct samples *f) {
     const Orlop__Service *def = scale_def(svc);
     struct trend *t = samples_trend(f, svc);
     if (!t) return -ENOMEM;
@@ -102,10 +102,10 @@ static int look(struct plan *p, const struct service *svc, struct samples *f) {
     struct demand l = samples_demand(f, svc, p->now_ms);
     struct advice advice;
     autoscaler_advise(def, replicas, &l, &advice);
-    /* What is measured during an update, or while some are stopped, is no part of a window. */
+    /* Samples taken during an update, or while replicas are stopped, reset the window. */
     if (scale_may_step(svc, replicas, NULL) < 0) advice.replicas = replicas;
     if (!autoscaler_follow(t, def->autoscale, replicas, &advice, p->now_ms)) return 0;
-    t->to = autoscale_within(def, t->to); /* a revision may have come since */
+    t->to = autoscale_within(def, t->to); /* a new revision may have changed the limits */
     if (t->to != replicas && scale_may_step(svc, t->to, NULL) == 0) add_step(p, svc, t);
     return p->error;
 }
@@ -114,7 +114,7 @@ int autoscaler_plan(struct plan *p, const struct app *a, struct samples *f) {
     int r = 0;
     for (size_t i = 0; a->spec->scales && !r && i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
-        if (svc && scale_def(svc)) r = look(p, svc, f);
+        if (svc && scale_def(svc)) r = plan_service_scaling(p, svc, f);
     }
     return r;
 }

@@ -10,20 +10,20 @@
 #include "proto/base/mem.h"
 #include "scheduler/state/swap_locks.h"
 
-enum { LEAVES_A_MARK = 32 }; /* that are scanned in the time of one */
+enum { LEAVES_A_MARK = 32 }; /* one mark costs as much as scanning this many leaves */
 /* Tuned with tests/bench/place. */
 enum { DENSE_NODES_PER_BUCKET = 8, DENSE_BUCKETS_PER_LEAF = 4 };
 
-/* What a node is to the service at hand. */
+/* Per-node data for the current service. "Mates" are that service's replicas. */
 struct local {
-    uint16_t turn;       /* of another one: it is to be looked up */
-    int16_t mates, more; /* its replicas there; those of them that the plan gives */
-    int16_t near;        /* beside PLACE_NEUTRAL */
+    uint16_t turn;       /* the entry is stale unless this equals fit.turn */
+    int16_t mates, more; /* replicas on the node; how many of them this plan adds */
+    int16_t near;        /* affinity penalty, relative to PLACE_NEUTRAL */
 };
 
 /* A class in its heap. */
 struct head {
-    uint32_t mates, class; /* in its zone of the second spread */
+    uint32_t mates, class; /* mates: replicas in its zone of the second spread */
     uint64_t key;
 };
 
@@ -37,34 +37,34 @@ struct group {
 
 struct fit {
     struct fit_nodes nodes;
-    uint64_t plan;  /* whose steps the rows have, */
-    uint32_t steps; /* and how many of them */
+    uint64_t plan;  /* the plan whose steps are applied to the rows */
+    uint32_t steps; /* how many steps are applied */
 
-    /* The service at hand. NULL: none. */
+    /* The service being placed, or NULL. */
     const struct service *svc;
     const struct spec_service *def;
     struct load one;
     struct affinities leanings;
     const struct fit_results *answers[FIT_QUERIES];
-    uint32_t most; /* on a node; 0: any number */
+    uint32_t most; /* max_replicas_per_node; 0: unlimited */
     bool joined, has_ports, may_have_home, of_tenant, reserves;
-    const struct mates *avoided[2 * LIMIT_AFFINITIES]; /* those of them that are looked up */
+    const struct mates *avoided[2 * LIMIT_AFFINITIES]; /* avoided services, looked up lazily */
     size_t n_avoided;
-    bool is_new;     /* there is nothing to look up: it is on no node, nor are those */
-    bool has_locals; /* of this turn */
+    bool is_new;     /* no replicas and no avoided services, so lookups can be skipped */
+    bool has_locals; /* some entry of `locals` is current */
     uint16_t turn;
     struct local *locals;              /* by row */
     uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
 
-    uint32_t surprises; /* leaves that were not as good as they said */
+    uint32_t surprises; /* leaves whose true key was worse than the stored one */
     uint16_t *scanned;  /* by class: the turn in which all of its leaves were looked at */
 
-    bool asked;  /* for a node, since it is at hand */
-    bool heaped; /* the heaps hold nothing worse than the truth */
+    bool asked;  /* a pick was already attempted for this service */
+    bool heaped; /* the heaps are built, and their keys are valid lower bounds */
     struct head *heads;
     struct group *groups;
     uint32_t n_groups;
-    uint32_t picked;     /* the row at the top of them; NO_ROW: not known */
+    uint32_t picked;     /* the row at the top of the heaps; NO_ROW: unknown */
     uint32_t *penalties; /* scan_dense(), by column position: what replicas add to a plain key */
     uint32_t *scratch;   /* 3 for each row, and for one more */
     struct map misses;   /* fit_misses.h */
@@ -84,7 +84,7 @@ static void fit_free(struct fit *f) {
     mem_free(f);
 }
 
-static int make(struct state *s) {
+static int create_index(struct state *s) {
     struct fit *f = s->derived.fit = mem_zalloc(sizeof *f);
     size_t n = map_len(&s->nodes) + 1;
     s->derived.fit_free = fit_free;
@@ -101,7 +101,7 @@ static int make(struct state *s) {
     return f->locals && f->scanned && f->heads && f->groups && f->scratch ? 0 : -ENOMEM;
 }
 
-/* --- what the service has where -------------------------------------------------------------- */
+/* --- replica counts by node and zone ---------------------------------------------------------- */
 
 static inline struct local look_up(const struct fit *f, uint32_t row) {
     uint32_t number = f->nodes.number_of[row];
@@ -118,7 +118,7 @@ static inline struct local local_of(const struct fit *f, uint32_t row) {
     return f->is_new ? (struct local){.turn = f->turn} : look_up(f, row);
 }
 
-/* KEY with these in the place of its own. */
+/* Returns KEY with its affinity and replica count fields replaced. */
 static inline uint64_t key_with(uint64_t key, int near, uint16_t mates) {
     return (uint64_t) (uint8_t) (PLACE_NEUTRAL + near) << FIT_NEAR_SHIFT |
            (uint64_t) (mates & INT16_MAX) << FIT_MATES_SHIFT |
@@ -132,7 +132,7 @@ __attribute__((noinline)) static int gpu_sharing_on(const struct fit *f, uint32_
     return (int) devices_gpu_sharing(r->filling.has.gpus + f->one.gpus, r->n_gpus);
 }
 
-/* The true one for a leaf that has KEY. */
+/* Adds the current service's penalties to a leaf's KEY. */
 __attribute__((always_inline)) static inline uint64_t true_key(const struct fit *f, uint64_t key) {
     const struct local l = local_of(f, fit_row_in(key));
     int sharing = f->one.gpus ? gpu_sharing_on(f, fit_row_in(key)) : 0;
@@ -167,7 +167,8 @@ static void count_step(struct fit *f, uint32_t row, int32_t by) {
     count_in_zones(f, f->nodes.rows[row].class, (uint32_t) by);
 }
 
-/* Those on nodes that are down are in no zone. The service keeps its sums by class where these take less room than its table. */
+/* Replicas on nodes that are down count for no zone. The service caches its counts per class if
+ * that is smaller than its hash table. */
 static int count_zones(struct fit *f, struct service *svc) {
     const struct fit_nodes *x = &f->nodes;
     const struct mates *m = &svc->mates;
@@ -191,8 +192,9 @@ static int count_zones(struct fit *f, struct service *svc) {
     return 0;
 }
 
-/* Nodes that have a service which is avoided are only worse than their leaves say: that can wait until one comes to the top. */
-static bool can_wait(const struct fit *f, const struct loads *l, size_t leaning) {
+/* An avoided service only makes a node worse than its stored key, so the penalty can wait until the
+ * node reaches the top of the heap. */
+static bool can_look_up_lazily(const struct fit *f, const struct loads *l, size_t leaning) {
     return f->leanings.services[leaning].avoid && !loads_last(l, f->leanings.services[leaning].svc);
 }
 
@@ -207,7 +209,7 @@ static int count_mates(struct fit *f, const struct loads *l, struct service *svc
     for (size_t i = 0; i < f->leanings.n_services; i++) {
         struct service *other = f->leanings.services[i].svc;
         if (derived_mates(other) < 0) return -ENOMEM;
-        if (can_wait(f, l, i)) f->avoided[f->n_avoided++] = &other->mates;
+        if (can_look_up_lazily(f, l, i)) f->avoided[f->n_avoided++] = &other->mates;
     }
     f->is_new = !svc->mates.used && !f->n_avoided;
     for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
@@ -215,7 +217,8 @@ static int count_mates(struct fit *f, const struct loads *l, struct service *svc
     return 0;
 }
 
-/* A node that has what is preferred is better than its plain leaf says: it is marked at once. */
+/* A preferred service makes a node better than its stored key, so the leaf must be updated at
+ * once. */
 static void count_neighbour(struct fit *f, uint32_t row, bool avoid) {
     struct local here = local_of(f, row);
     here.near = (int16_t) (here.near + (avoid ? 1 : -1));
@@ -226,7 +229,7 @@ static void count_neighbour(struct fit *f, uint32_t row, bool avoid) {
 
 static void count_neighbours(struct fit *f, const struct loads *l, const struct service *svc,
                              bool avoid) {
-    enum { NOTED = 1 << 30 }; /* beside its count: the row is in ROWS */
+    enum { NOTED = 1 << 30 }; /* added to the count of each row listed in ROWS */
     const struct fit_nodes *x = &f->nodes;
     const struct mates *m = &svc->mates;
     uint32_t *of_row = f->scratch, *rows = of_row + x->n_rows, n = 0;
@@ -248,7 +251,7 @@ static bool has_host_port(const Orlop__Service *def) {
     return false;
 }
 
-static int begin(struct fit *f, const struct place *p, bool joined) {
+static int select_service(struct fit *f, const struct place *p, bool joined) {
     const Orlop__Service *def = p->def->def;
     struct affinities *l = &f->leanings;
     place__affinities(p, l);
@@ -259,7 +262,7 @@ static int begin(struct fit *f, const struct place *p, bool joined) {
     if (r < 0) return r;
     fit_nodes_unmark(&f->nodes);
     for (size_t i = 0; i < l->n_services; i++)
-        if (!can_wait(f, p->loads, i))
+        if (!can_look_up_lazily(f, p->loads, i))
             count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
     f->def = p->def;
     f->reserves = devices_reserves(def);
@@ -284,7 +287,7 @@ static bool group_less(const struct group *a, const struct group *b) {
     return (a->worth < b->worth) | ((a->worth == b->worth) & head_less(&a->best, &b->best));
 }
 
-/* The item at I has become worse: it goes down. */
+/* Sifts down the item at I after its key has increased. */
 #define SINK(name, type, less)                                                                     \
     static void name(type *heap, uint32_t n, uint32_t i) {                                         \
         const type item = heap[i];                                                                 \
@@ -309,7 +312,7 @@ static inline uint64_t worth_of(const struct fit *f, uint32_t class) {
     return index_pair(tiers ? tiers->of_class[class] : 0, mates_around(f, 0, class));
 }
 
-/* RET: 1 + the group of each class, 0 for one that has nothing to offer. */
+/* RET receives each class's group index plus 1, or 0 if the class has no eligible node. */
 static void make_groups(struct fit *f, uint32_t *ret) {
     const struct fit_results *zones = f->answers[FIT_ZONE];
     uint32_t *of_zone = ret + f->nodes.n_rows + 1,
@@ -333,7 +336,7 @@ static void make_groups(struct fit *f, uint32_t *ret) {
     }
 }
 
-static void expect_row(const struct fit *f, uint64_t key) {
+static void prefetch_row(const struct fit *f, uint64_t key) {
     fit_prefetch(&f->nodes, fit_row_in(key));
     expect(&f->locals[fit_row_in(key)]);
 }
@@ -355,7 +358,7 @@ static void make_heaps(struct fit *f) {
         if (!group_of[c]) continue;
         struct group *g = &f->groups[group_of[c] - 1];
         f->heads[g->first + g->n++] = (struct head){mates_around(f, 1, c), c, root_of(f, c)};
-        expect_row(f, root_of(f, c));
+        prefetch_row(f, root_of(f, c));
     }
     for (uint32_t i = 0; i < f->n_groups; i++) order_heads(f, &f->groups[i]);
     for (uint32_t i = f->n_groups / 2; i--;) sink_group(f->groups, f->n_groups, i);
@@ -397,7 +400,8 @@ static inline uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) 
     return own_alone ? scan_own(f, c, best) : scan_any(f, c, best);
 }
 
-/* Where nearly every node has mates, a few more replicas are not worth a mark for each: a class is scanned once before that. */
+/* If nearly every node has replicas, marking each leaf is too expensive for a few placements. So
+ * each class is scanned once before marking continues. */
 static bool is_worth_a_scan(struct fit *f, const struct head *h) {
     if (h->key != fit_root(&f->nodes, h->class) || true_key(f, h->key) == h->key) return false;
     if (++f->surprises <= f->nodes.classes[h->class].n / LEAVES_A_MARK ||
@@ -407,8 +411,8 @@ static bool is_worth_a_scan(struct fit *f, const struct head *h) {
     return true;
 }
 
-/* The key of H, if that is the truth; else another that is no worse than the truth. */
-static uint64_t look_again(struct fit *f, const struct head *h) {
+/* Returns H's key if it is exact, otherwise a new lower bound. */
+static uint64_t refresh_key(struct fit *f, const struct head *h) {
     struct fit_nodes *x = &f->nodes;
     uint32_t row = fit_row_in(h->key);
     if (is_worth_a_scan(f, h)) return scan(f, h->class, FIT_OUT);
@@ -419,14 +423,14 @@ static uint64_t look_again(struct fit *f, const struct head *h) {
     return fit_root(x, h->class);
 }
 
-/* One step for the group at the top. True: the head at its top is the best of all. */
-static bool settle(struct fit *f) {
+/* Refreshes the top group once. Returns true if its top entry is exact, and so the best overall. */
+static bool refine_top_group(struct fit *f) {
     struct group *g = &f->groups[0];
     struct head *heap = &f->heads[g->first];
-    const struct head now = {mates_around(f, 1, heap->class), heap->class, look_again(f, heap)};
+    const struct head now = {mates_around(f, 1, heap->class), heap->class, refresh_key(f, heap)};
     uint64_t worth = index_pair((uint32_t) (g->worth >> 32), f->zone_mates[0][g->zone]);
     if (now.key == heap->key && now.mates == heap->mates && worth == g->worth) return true;
-    if (now.key != FIT_OUT) expect_row(f, now.key);
+    if (now.key != FIT_OUT) prefetch_row(f, now.key);
     *heap = now.key == FIT_OUT ? heap[--g->n] : now;
     if (g->n) {
         sink_head(heap, g->n, 0);
@@ -578,8 +582,9 @@ static bool is_neighbour(const struct fit *f, const struct service *svc) {
     return false;
 }
 
-/* The heaps go on after one more replica on the node that was picked: no other has become better, and it is at the top. */
-static void take_step(struct fit *f, const struct load_step *s) {
+/* The heaps stay valid if the step adds a replica to the picked node: that node is at the top, and
+ * no other has improved. */
+static void apply_load_step(struct fit *f, const struct load_step *s) {
     struct fit_nodes *x = &f->nodes;
     bool own = f->svc && s->svc == f->svc && s->def == f->def;
     bool picked = f->picked != NO_ROW && x->rows[f->picked].node == s->node;
@@ -597,7 +602,7 @@ static void take_step(struct fit *f, const struct load_step *s) {
         f->groups[0].best.key = f->heads[f->groups[0].first].key = key;
 }
 
-static void catch_up(struct fit *f, struct state *s, const struct place *p) {
+static void sync_with_plan(struct fit *f, struct state *s, const struct place *p) {
     struct loads *l = p->loads;
     if (!l->plan) l->plan = ++s->derived.plans;
     if (f->plan != l->plan || !list_empty(&s->derived.stirred)) {
@@ -609,13 +614,14 @@ static void catch_up(struct fit *f, struct state *s, const struct place *p) {
         f->picked = NO_ROW;
     }
     if (f->svc != p->svc || f->def != p->def) f->svc = NULL;
-    while (f->steps < l->n) take_step(f, &l->steps[f->steps++]);
+    while (f->steps < l->n) apply_load_step(f, &l->steps[f->steps++]);
 }
 
 /* --- the choice ------------------------------------------------------------------------------ */
 
-/* The rules that look at a node's tasks. Fewer count towards its most than are mates, never more. */
-static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
+/* Checks the rules that depend on the node's tasks. `mates` is an upper bound of the replicas that
+ * count towards max_replicas_per_node. */
+static bool passes_task_rules(const struct fit *f, const struct place *p, uint32_t row) {
     if (f->of_tenant && place__has_share(p, f->nodes.rows[row].node, NULL) < 0) return false;
     if (f->reserves &&
         loads_check_reservations(p->loads, f->nodes.rows[row].node, p->def, NULL) < 0)
@@ -628,32 +634,34 @@ static bool belongs(const struct fit *f, const struct place *p, uint32_t row) {
     return place__belongs(p, f->nodes.rows[row].node, (uint32_t) l.more, f->joined, NULL) == 0;
 }
 
-/* As a rule the best one takes it. NULL: the heaps have to tell. */
-static const struct node *first(struct fit *f, const struct place *p) {
+/* Fast path: the best-ranked node usually accepts the task. Returns NULL if the heaps are
+ * needed. */
+static const struct node *pick_without_heaps(struct fit *f, const struct place *p) {
     f->asked = true;
     f->picked = best_row(f);
     if (f->picked == NO_ROW) return NULL;
     const struct fit_row *r = &f->nodes.rows[f->picked];
-    bool takes = r->node != p->but && fit_has_room(r, &f->one) && belongs(f, p, f->picked);
+    bool takes =
+        r->node != p->but && fit_has_room(r, &f->one) && passes_task_rules(f, p, f->picked);
     return takes ? r->node : NULL;
 }
 
-static const struct node *best(struct fit *f, const struct place *p) {
+static const struct node *pick_best_node(struct fit *f, const struct place *p) {
     struct fit_nodes *x = &f->nodes;
-    const struct node *n = f->asked ? NULL : first(f, p);
+    const struct node *n = f->asked ? NULL : pick_without_heaps(f, p);
     uint32_t but = NO_ROW;
     if (n) return n;
     if (!f->heaped) make_heaps(f);
     for (f->picked = NO_ROW; f->n_groups && f->picked == NO_ROW;) {
-        if (!settle(f)) continue;
+        if (!refine_top_group(f)) continue;
         uint32_t row = fit_row_in(f->groups[0].best.key);
         if (x->rows[row].node == p->but) but = row;
-        if (row != but && belongs(f, p, row))
+        if (row != but && passes_task_rules(f, p, row))
             f->picked = row;
         else
             fit_nodes_mark(x, row, FIT_OUT);
     }
-    if (but != NO_ROW) { /* others may have it */
+    if (but != NO_ROW) { /* excluded for this pick only */
         fit_nodes_mark(x, but, key_of(f, but));
         f->heaped = false;
     }
@@ -666,10 +674,10 @@ static int pick_sole(const struct place *p, const struct node *sole, bool joined
     return place__takes(p, sole, joined, NULL) == 0 ? 0 : -ENOSPC;
 }
 
-static int prepare(struct state *s, const struct place *p, bool joined) {
-    int r = s->derived.fit ? 0 : make(s);
-    if (!r) catch_up(s->derived.fit, s, p);
-    if (!r && !s->derived.fit->svc) r = begin(s->derived.fit, p, joined);
+static int prepare_index(struct state *s, const struct place *p, bool joined) {
+    int r = s->derived.fit ? 0 : create_index(s);
+    if (!r) sync_with_plan(s->derived.fit, s, p);
+    if (!r && !s->derived.fit->svc) r = select_service(s->derived.fit, p, joined);
     if (r < 0) derived_invalidate(s);
     return r;
 }
@@ -698,9 +706,9 @@ int fit_pick(const struct place *p, const struct node **ret) {
     if (*ret) return pick_sole(p, *ret, joined);
     if (!map_len(&s->nodes)) return -EAGAIN;
     if (f && map_len(&f->misses) && fit_known_miss(p)) return -ENOSPC;
-    int r = prepare(s, p, joined);
+    int r = prepare_index(s, p, joined);
     if (r < 0) return r;
-    *ret = best(s->derived.fit, p);
+    *ret = pick_best_node(s->derived.fit, p);
     if (*ret) return 0;
     /* With fewer nodes, the explanation names a node instead of counting them. */
     if (s->derived.fit->nodes.n_up > 2 && is_plain_demand(p))

@@ -11,9 +11,9 @@
 enum {
     QUESTIONS_MAX = 1024,
     QUESTIONS_BYTES = 1 << 20,
-    CLASSES_MAX = 1024, /* each costs every service something */
+    CLASSES_MAX = 1024, /* placement cost grows with the number of classes */
     AHEAD = 8,
-    MARKED_MANY = 8, /* one row of so many: all trees anew are cheaper than a path for each */
+    MARKED_MANY = 8, /* if over 1/8 of the rows are marked, rebuild whole trees */
 };
 
 _Static_assert(2 * STATE_NODES_MAX < UINT16_MAX, "rows, leaves and numbers have 16 bits");
@@ -28,7 +28,7 @@ static struct fit_vertex leaf_of(const struct fit_row *r, uint64_t key) {
         fit_narrow((fit_left(has->memory_bytes, r->memory_bytes) >> 20) + 1)};
 }
 
-static struct fit_vertex join(struct fit_vertex a, struct fit_vertex b) {
+static struct fit_vertex merge_vertices(struct fit_vertex a, struct fit_vertex b) {
     return (struct fit_vertex){a.key < b.key ? a.key : b.key,
                                a.cpu_millis > b.cpu_millis ? a.cpu_millis : b.cpu_millis,
                                a.memory_mib > b.memory_mib ? a.memory_mib : b.memory_mib};
@@ -55,17 +55,17 @@ static inline struct fit_vertex set_leaf(struct fit_nodes *x, const struct fit_r
 static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
     struct fit_vertex *tree = &x->twigs[x->classes[r->class].tree], twig = set_leaf(x, r, key);
     for (uint32_t i = r->leaf; i > 1; i /= 2) {
-        twig = join(twig, tree[i ^ 1]);
+        twig = merge_vertices(twig, tree[i ^ 1]);
         tree[i / 2] = twig;
     }
     x->classes[r->class].lowest = twig.key;
 }
 
-static void grow_trees(struct fit_nodes *x) {
+static void rebuild_inner_vertices(struct fit_nodes *x) {
     for (uint32_t c = 0; c < x->n_classes; c++) {
         struct fit_vertex *tree = &x->twigs[x->classes[c].tree];
         for (size_t i = x->classes[c].n - 1; i > 0; i--)
-            tree[i] = join(tree[2 * i], tree[2 * i + 1]);
+            tree[i] = merge_vertices(tree[2 * i], tree[2 * i + 1]);
         x->classes[c].lowest = tree[1].key;
     }
 }
@@ -93,14 +93,15 @@ static void unmark(struct fit_nodes *x, bool all_trees) {
             set_path(x, r, key);
     }
     x->n_marked = 0;
-    if (all_trees) grow_trees(x);
+    if (all_trees) rebuild_inner_vertices(x);
 }
 
 void fit_nodes_unmark(struct fit_nodes *x) {
     unmark(x, x->n_marked > x->n_rows / MARKED_MANY);
 }
 
-/* The lower key first, and past what has too little, or nothing better than the best so far. */
+/* Branch and bound: visits the lower key first, and prunes subtrees that lack capacity or cannot
+ * beat the best key. */
 uint64_t fit_nodes_search(const struct fit_nodes *x, uint32_t class, const struct load *one) {
     const struct fit_class *c = &x->classes[class];
     const struct fit_vertex *tree = &x->twigs[c->tree];
@@ -150,8 +151,8 @@ static void read_row(struct fit_nodes *x, uint32_t row) {
     note_marked(x, row);
 }
 
-/* Of the loaded rows from FIRST on. Waits for memory overlap when they follow each other at once. */
-static void expect_loaded(const struct fit_nodes *x, uint32_t first) {
+/* Prefetches a batch of loaded rows from FIRST on, so that their cache misses overlap. */
+static void prefetch_loaded(const struct fit_nodes *x, uint32_t first) {
     uint32_t end = first + 2 * AHEAD < x->n_loaded ? first + 2 * AHEAD : x->n_loaded;
     for (uint32_t i = first; i < end; i++) fit_prefetch(x, x->loaded[i]);
     for (uint32_t i = first; i < end; i++) {
@@ -165,7 +166,7 @@ static void expect_loaded(const struct fit_nodes *x, uint32_t first) {
 void fit_nodes_sync(struct fit_nodes *x, struct state *s) {
     for (uint32_t i = 0; i < x->n_loaded; i++) {
         struct fit_row *r = &x->rows[x->loaded[i]];
-        if (i % (2 * AHEAD) == 0) expect_loaded(x, i);
+        if (i % (2 * AHEAD) == 0) prefetch_loaded(x, i);
         r->loaded = false;
         list_del(&r->node->stirred);
         read_row(x, x->loaded[i]);
@@ -189,8 +190,8 @@ void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, i
 
 /* --- classes --------------------------------------------------------------------------------- */
 
-/* By the class of each row. */
-static void plant(struct fit_nodes *x) {
+/* Builds one tree for each class. */
+static void rebuild_trees(struct fit_nodes *x) {
     uint32_t at = 0;
     x->derived->division++;
     memset(x->classes, 0, x->n_classes * sizeof *x->classes);
@@ -213,7 +214,7 @@ static void plant(struct fit_nodes *x) {
     unmark(x, true);
 }
 
-static void forget_questions(struct fit_nodes *x) {
+static void clear_query_cache(struct fit_nodes *x) {
     void *value;
     for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
         mem_free(((struct fit_results *) value)->of_class);
@@ -227,19 +228,20 @@ void fit_nodes_make_room(struct fit_nodes *x) {
     if (map_len(&x->questions) < QUESTIONS_MAX && x->questions_bytes < QUESTIONS_BYTES &&
         x->n_classes < CLASSES_MAX)
         return;
-    forget_questions(x);
+    clear_query_cache(x);
     for (uint32_t i = 0; i < x->n_rows; i++) x->rows[i].class = 0;
     x->n_classes = 1;
-    plant(x);
+    rebuild_trees(x);
 }
 
 const struct fit_results *fit_nodes_results(const struct fit_nodes *x, const char *question) {
     return map_get(&x->questions, question);
 }
 
-/* Those of a class that answer as its first row does keep its number. OF_CLASS and PARENT have room for a class for each row. */
-static int split(struct fit_nodes *x, const uint16_t *values, uint16_t *of_class,
-                 uint16_t *parent) {
+/* Splits classes whose rows have different VALUES. Rows that match the first row of their class
+ * stay in it. OF_CLASS and PARENT need one element per row. */
+static int split_classes(struct fit_nodes *x, const uint16_t *values, uint16_t *of_class,
+                         uint16_t *parent) {
     struct index known = {0};
     int r = 0;
     for (uint32_t i = x->n_rows; i--;) of_class[x->rows[i].class] = values[i];
@@ -260,8 +262,8 @@ static int split(struct fit_nodes *x, const uint16_t *values, uint16_t *of_class
     return r;
 }
 
-/* The classes from FIRST on are new, and answer what was asked before as their parents did. */
-static int inherit(struct fit_nodes *x, uint32_t first, const uint16_t *parent) {
+/* The new classes, from FIRST on, inherit their parents' cached query results. */
+static int inherit_results(struct fit_nodes *x, uint32_t first, const uint16_t *parent) {
     void *value;
     for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
         struct fit_results *a = value;
@@ -278,24 +280,27 @@ int fit_nodes_add_query(struct fit_nodes *x, const char *question, const uint16_
     auto_free uint16_t *of_class = mem_array(2 * (size_t) x->n_rows, sizeof *of_class);
     auto_free struct fit_results *a = mem_alloc(sizeof *a);
     uint32_t before = x->n_classes;
-    if (!a || !of_class || split(x, values, of_class, of_class + x->n_rows) < 0) return -ENOMEM;
-    if (x->n_classes > before && inherit(x, before, of_class + x->n_rows) < 0) return -ENOMEM;
+    if (!a || !of_class || split_classes(x, values, of_class, of_class + x->n_rows) < 0)
+        return -ENOMEM;
+    if (x->n_classes > before && inherit_results(x, before, of_class + x->n_rows) < 0)
+        return -ENOMEM;
     auto_free uint16_t *kept = mem_dup(of_class, x->n_classes * sizeof *kept);
     if (!kept || map_set(&x->questions, question, a) < 0) return -ENOMEM;
     *steal_ptr(&a) = (struct fit_results){n_values, steal_ptr(&kept)};
     x->questions_bytes += strlen(question);
-    if (x->n_classes > before) plant(x);
+    if (x->n_classes > before) rebuild_trees(x);
     return 0;
 }
 
-/* --- all of it ------------------------------------------------------------------------------- */
+/* --- lifecycle -------------------------------------------------------------------------------- */
 
 static int by_number(const void *a, const void *b) {
     uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
     return x < y ? -1 : x > y;
 }
 
-/* Machines of one size side by side: a twig's most free processors and memory are then often of one node. */
+/* Groups nodes of equal size, so that a subtree's maximum free CPU and memory often come from the
+ * same node, which improves pruning. */
 static int sort_by_size(struct fit_nodes *x) {
     auto_free uint64_t *keys = mem_array(x->n_rows, sizeof *keys);
     if (!keys) return -ENOMEM;
@@ -351,12 +356,12 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
         x->row_of[x->number_of[i]] = (uint16_t) i;
         read_row(x, i);
     }
-    plant(x);
+    rebuild_trees(x);
     return 0;
 }
 
 void fit_nodes_fini(struct fit_nodes *x) {
-    forget_questions(x);
+    clear_query_cache(x);
     mem_free(x->columns);
     mem_free(x->twigs);
     mem_free(x->classes);

@@ -11,7 +11,7 @@
 #include "scheduler/state/node_support.h"
 #include "scheduler/state/reach.h"
 
-/* With its length, so that no two lists read the same. */
+/* The length prefix keeps different lists from producing the same key. */
 static void add_text(struct buf *b, char kind, const char *text) {
     buf_putc(b, kind);
     for (size_t len = strlen(text); len; len /= 10) buf_putc(b, (char) ('0' + len % 10));
@@ -39,9 +39,9 @@ static void add_link_needs(struct buf *b, const struct place *p) {
     }
 }
 
-/* Nothing: it is not asked. */
-static void write_question(const struct place *p, const struct affinities *l, size_t which,
-                           struct buf *b) {
+/* Writes nothing if the query does not apply to the service. */
+static void write_query_key(const struct place *p, const struct affinities *l, size_t which,
+                            struct buf *b) {
     const Orlop__Service *def = p->def->def;
     const Orlop__Placement *how = def->placement;
     if (which == FIT_ALLOWS) {
@@ -66,7 +66,7 @@ static void write_question(const struct place *p, const struct affinities *l, si
 }
 
 void fit_query_requirements(const struct place *p, struct buf *b) {
-    write_question(p, NULL, FIT_ALLOWS, b);
+    write_query_key(p, NULL, FIT_ALLOWS, b);
 }
 
 static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t *ret,
@@ -84,8 +84,8 @@ static int number_zones(const struct fit_nodes *x, const char *spread, uint16_t 
     return r;
 }
 
-static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struct affinities *l,
-                         size_t which, const char *question) {
+static int evaluate_query(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+                          size_t which, const char *question) {
     enum { MISSES = 2 * LIMIT_AFFINITIES + 1 };
     auto_free uint16_t *values = mem_array(x->n_rows, sizeof *values);
     uint32_t n_values = (uint32_t) PLACE_HANDICAPS * MISSES;
@@ -103,9 +103,9 @@ static int ask_all_nodes(struct fit_nodes *x, const struct place *p, const struc
     return fit_nodes_add_query(x, question, values, n_values);
 }
 
-static int answer(struct fit_nodes *x, const struct place *p, const struct affinities *l,
-                  struct buf questions[static FIT_QUERIES],
-                  const struct fit_results *ret[static FIT_QUERIES]) {
+static int resolve_queries(struct fit_nodes *x, const struct place *p, const struct affinities *l,
+                           struct buf questions[static FIT_QUERIES],
+                           const struct fit_results *ret[static FIT_QUERIES]) {
     bool known = true;
     for (size_t i = 0; i < FIT_QUERIES; i++) {
         if (buf_error(&questions[i]) < 0) return -ENOMEM;
@@ -117,7 +117,7 @@ static int answer(struct fit_nodes *x, const struct place *p, const struct affin
     for (size_t i = 0; i < FIT_QUERIES; i++) {
         if (!questions[i].len) continue;
         const char *text = buf_str(&questions[i]);
-        if (!fit_nodes_results(x, text) && ask_all_nodes(x, p, l, i, text) < 0) return -ENOMEM;
+        if (!fit_nodes_results(x, text) && evaluate_query(x, p, l, i, text) < 0) return -ENOMEM;
         ret[i] = fit_nodes_results(x, text);
     }
     return 0;
@@ -128,9 +128,9 @@ int fit_query(struct fit_nodes *x, const struct place *p, const struct affinitie
     struct buf questions[FIT_QUERIES];
     for (size_t i = 0; i < FIT_QUERIES; i++) {
         buf_init(&questions[i], SPEC_BUDGET_BYTES);
-        write_question(p, l, i, &questions[i]);
+        write_query_key(p, l, i, &questions[i]);
     }
-    int r = answer(x, p, l, questions, ret);
+    int r = resolve_queries(x, p, l, questions, ret);
     for (size_t i = 0; i < FIT_QUERIES; i++) buf_fini(&questions[i]);
     return r;
 }

@@ -4,7 +4,7 @@
 #include "scheduler/state/net.h"
 #include "scheduler/state/net_growth.h"
 
-/* For what A wants of it, or for all that are there, if those of others are more. */
+/* Sizes N for the tasks that A wants on it, or for all its current users if those are more. */
 static uint32_t next_prefix_len(const struct state *s, const struct app *a, const char *key,
                                 const struct network *n) {
     uint64_t tasks = net_tasks_wanted(s, a, key);

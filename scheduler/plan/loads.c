@@ -8,7 +8,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules_place.h"
 
-enum { MATES_ZERO = 1 << 20 }; /* of what an index holds: fewer are negative */
+enum { MATES_ZERO = 1 << 20 }; /* bias for counts in an index, which can be negative */
 
 void loads_fini(struct loads *l) {
     void *load;
@@ -49,8 +49,8 @@ int loads_check_reservations(const struct loads *l, const struct node *n,
     return devices_check_free(n, def->def, l ? index_get(&l->reservations, n->number) : NULL, why);
 }
 
-static int step(struct loads *l, const struct node *n, const struct service *svc,
-                const struct spec_service *def, int32_t by, bool of_claim) {
+static int add_step(struct loads *l, const struct node *n, const struct service *svc,
+                    const struct spec_service *def, int32_t by, bool of_claim) {
     if (l->n == l->cap && array_grow(&l->steps, &l->cap, l->cap + 1) < 0) return -ENOMEM;
     const struct service *other = l->n ? l->steps[l->n - 1].svc : svc;
     if (other != svc && index_set(&l->last, (uintptr_t) other, (void *) (uintptr_t) l->n) < 0)
@@ -64,16 +64,16 @@ static int step(struct loads *l, const struct node *n, const struct service *svc
 
 int loads_add(struct loads *l, const struct node *n, const struct service *svc,
               const struct spec_service *def) {
-    return step(l, n, svc, def, 1, false);
+    return add_step(l, n, svc, def, 1, false);
 }
 
 int loads_take(struct loads *l, const struct node *n, const struct service *svc,
                const struct spec_service *def) {
-    return step(l, n, svc, def, -1, false);
+    return add_step(l, n, svc, def, -1, false);
 }
 
 int loads_release_claim(struct loads *l, const struct node *n, const struct spec_service *def) {
-    return step(l, n, NULL, def, -1, true);
+    return add_step(l, n, NULL, def, -1, true);
 }
 
 /* --- by node --------------------------------------------------------------------------------- */
@@ -101,7 +101,7 @@ static uint32_t mates_of(const struct loads *l, const struct node *n, const stru
     return v ? (uint32_t) v - MATES_ZERO : 0;
 }
 
-static int sum(struct loads *l, const struct load_step *s) {
+static int accumulate_step(struct loads *l, const struct load_step *s) {
     struct load *load = index_get(&l->nodes, s->node->number);
     if (!load) {
         load = mem_zalloc(sizeof *load);
@@ -122,7 +122,7 @@ static int sum(struct loads *l, const struct load_step *s) {
 
 int loads_sum_up(struct loads *l) {
     for (; l && l->summed < l->n; l->summed++)
-        if (sum(l, &l->steps[l->summed]) < 0) return -ENOMEM;
+        if (accumulate_step(l, &l->steps[l->summed]) < 0) return -ENOMEM;
     return 0;
 }
 
@@ -141,18 +141,18 @@ uint32_t loads_replicas(const struct loads *l, const struct node *n, const struc
 
 struct told {
     struct quota_spec_bytes sum;
-    uint32_t steps; /* that are in it */
+    uint32_t steps; /* steps included in `sum` */
 };
 
-/* Not what was taken for a try, and is put back. */
-static bool comes_to(const struct loads *l, uint32_t i, const struct node *n) {
+/* Excludes a step that only undoes a trial removal. */
+static bool adds_task_to(const struct loads *l, uint32_t i, const struct node *n) {
     const struct load_step *s = &l->steps[i], *before = i ? s - 1 : s;
     return s->node == n && s->svc && s->by > 0 &&
            !(before->by < 0 && before->node == n && before->svc == s->svc);
 }
 
-/* NULL: it is not kept, and is counted anew each time. */
-static struct told *kept_told(struct loads *l, const struct node *n, const struct app *a) {
+/* Returns NULL if memory runs out; the caller then recomputes the sum. */
+static struct told *cached_spec_bytes(struct loads *l, const struct node *n, const struct app *a) {
     uint64_t key =
         (uint64_t) (uintptr_t) state_tenant(a->state, a->spec->app->tenant) << 16 | n->number;
     struct told *t = index_get(&l->told, key);
@@ -166,11 +166,11 @@ static struct told *kept_told(struct loads *l, const struct node *n, const struc
 struct quota_spec_bytes loads_spec_bytes(struct loads *l, const struct node *n, const struct app *a,
                                          const struct spec_service *def) {
     struct index *logins = l ? &l->logins : NULL;
-    struct told anew = {0}, *t = l ? kept_told(l, n, a) : NULL;
+    struct told anew = {0}, *t = l ? cached_spec_bytes(l, n, a) : NULL;
     if (!t) (t = &anew)->sum = quota_nodes_spec_bytes(n, a, logins);
     for (; l && t->steps < l->n; t->steps++) {
         const struct load_step *s = &l->steps[t->steps];
-        if (comes_to(l, t->steps, n)) quota_nodes_add(&t->sum, a, s->svc->app, s->def, logins);
+        if (adds_task_to(l, t->steps, n)) quota_nodes_add(&t->sum, a, s->svc->app, s->def, logins);
     }
     struct quota_spec_bytes sum = t->sum;
     quota_nodes_add(&sum, a, a, def, logins);

@@ -12,9 +12,9 @@
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/reach.h"
 
-/* --- how full -------------------------------------------------------------------------------- */
+/* --- utilization ------------------------------------------------------------------------------ */
 
-static uint64_t believed(uint64_t says, uint64_t most) {
+static uint64_t cap_reported(uint64_t says, uint64_t most) {
     return most && most < says ? most : says;
 }
 
@@ -23,18 +23,18 @@ struct utilization place__utilization(const struct node *n) {
     const struct placing *how = &n->state->placing;
     return (struct utilization){
         .has = place__has(n),
-        .cpu_millis = place_policy_share(believed(inv->cpu_millis, inv->believed_cpu_millis),
+        .cpu_millis = place_policy_share(cap_reported(inv->cpu_millis, inv->believed_cpu_millis),
                                          how->cpu_percent),
-        .memory_bytes = place_policy_share(believed(inv->memory_bytes, inv->believed_memory_bytes),
-                                           how->memory_percent)};
+        .memory_bytes = place_policy_share(
+            cap_reported(inv->memory_bytes, inv->believed_memory_bytes), how->memory_percent)};
 }
 
 enum {
     TASKS_BITS = 18,
-    SIZE_BITS = 13, /* of quarters of a processor, and of 256 MiB */
+    SIZE_BITS = 13, /* in units of 0.25 CPUs, or of 256 MiB */
     RANK_EMPTY = 1 << 2 * SIZE_BITS,
     RANK_CROWDED = 2 * RANK_EMPTY,
-    CROWD_LEAST = 64, /* light tasks; and more than one for each sixteenth of a processor */
+    CROWD_LEAST = 64, /* minimum light tasks on a crowded node; also at least 16 per CPU */
 };
 
 static uint32_t at_most(uint64_t n, unsigned bits) {
@@ -58,9 +58,9 @@ bool place__is_open(uint32_t packed_rank) {
 
 /* --- prefer and avoid ------------------------------------------------------------------------ */
 
-/* A service that the app does not have is on no node. */
-static void add_leanings(const struct place *p, char *const *list, size_t n, bool avoid,
-                         struct affinities *l) {
+/* Affinities to services that the app does not have are ignored. */
+static void add_affinities(const struct place *p, char *const *list, size_t n, bool avoid,
+                           struct affinities *l) {
     for (size_t i = 0; i < n && i < LIMIT_AFFINITIES; i++) {
         struct constraint c;
         if (constraint_parse_affinity(list[i], &c, NULL) < 0) continue;
@@ -81,8 +81,8 @@ void place__affinities(const struct place *p, struct affinities *ret) {
     const Orlop__Choice *c = preemption_choice(p->svc);
     ret->n_nodes = ret->n_services = 0;
     ret->apart = !p->s->placing.pack;
-    add_leanings(p, c->prefer, c->n_prefer, false, ret);
-    add_leanings(p, c->avoid, c->n_avoid, true, ret);
+    add_affinities(p, c->prefer, c->n_prefer, false, ret);
+    add_affinities(p, c->avoid, c->n_avoid, true, ret);
 }
 
 uint32_t place__misses(const struct affinities *l, const struct node *n) {
@@ -121,8 +121,8 @@ bool place__is_joined(const struct place *p) {
     return sharers_of(p->svc) != NULL;
 }
 
-/* Who shares its namespaces comes to the same node, and must be able to. */
-static int mates_belong(const struct place *p, const struct node *n, struct err *why) {
+/* Services that share its namespaces must be able to run on N too. */
+static int check_namespace_sharers(const struct place *p, const struct node *n, struct err *why) {
     const struct spec *spec = p->svc->app->spec;
     int r = 0;
     for (const struct spec_sharer *o = sharers_of(p->svc); o && !r; o = o->next) {
@@ -160,18 +160,19 @@ int place__has_share(const struct place *p, const struct node *n, struct err *wh
         n->name, a->spec->app->tenant);
 }
 
-/* What its tenant, and those that share with it, ask of N. */
-static int suits(const struct place *p, const struct node *n, bool joined, struct err *why) {
+/* Checks the tenant's share, device reservations, volume copies and namespace sharers on N. */
+static int check_shares_and_sharers(const struct place *p, const struct node *n, bool joined,
+                                    struct err *why) {
     int r = place__has_share(p, n, why);
     if (!r) r = loads_check_reservations(p->loads, n, p->def, why);
     if (!r) r = locality_check_copies(p->s, p->spec, p->def, p->slot, n, why);
-    return !r && joined ? mates_belong(p, n, why) : r;
+    return !r && joined ? check_namespace_sharers(p, n, why) : r;
 }
 
 int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
                    struct err *why) {
     int r = rule_belongs(n, p->svc, p->def, more, why);
-    return r ? r : suits(p, n, joined, why);
+    return r ? r : check_shares_and_sharers(p, n, joined, why);
 }
 
 int place__takes(const struct place *p, const struct node *n, bool joined, struct err *why) {
@@ -180,7 +181,7 @@ int place__takes(const struct place *p, const struct node *n, bool joined, struc
     int r = rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_spec_fits(&shadow, p->def, why);
-    return r ? r : suits(p, n, joined, why);
+    return r ? r : check_shares_and_sharers(p, n, joined, why);
 }
 
 /* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. Also true if DEF

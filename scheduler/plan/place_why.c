@@ -12,8 +12,8 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 
-/* The constraint that no node meets; NULL: there is not one that all lack. */
-static const char *nobody_has(const struct place *p, size_t *ret_nodes) {
+/* Returns a constraint that no node meets, or NULL. */
+static const char *unmet_constraint(const struct place *p, size_t *ret_nodes) {
     const Orlop__Placement *how = p->def->def->placement;
     for (size_t i = 0; how && i < how->n_constraints; i++) {
         bool met = false;
@@ -33,7 +33,7 @@ int place__refuse(const struct place *p, const struct node *home, const char *wh
     if (home && !home->up)
         return err_say(why, -EHOSTDOWN, "%s is on node %s, which is down", what, home->name);
     size_t nodes;
-    const char *lacking = map_len(&p->s->nodes) > 1 ? nobody_has(p, &nodes) : NULL;
+    const char *lacking = map_len(&p->s->nodes) > 1 ? unmet_constraint(p, &nodes) : NULL;
     if (lacking)
         return err_say(why, -ENOSPC, "%s requires a node with %s: no node has it (%zu checked)",
                        p->def->def->name, lacking, nodes);
@@ -63,12 +63,12 @@ enum barrier {
     BARRIERS
 };
 
-/* What a node has less than the task needs. */
+/* The resources that a node lacks for the task. */
 struct gap {
     uint64_t memory_bytes, cpu_millis;
 };
 
-static uint64_t missing(uint64_t want, uint64_t reserved, uint64_t capacity) {
+static uint64_t shortfall(uint64_t want, uint64_t reserved, uint64_t capacity) {
     uint64_t left = reserved < capacity ? capacity - reserved : 0;
     return want > left ? want - left : 0;
 }
@@ -77,10 +77,10 @@ static struct gap gap_of(const struct place *p, const struct node *n) {
     const struct node has = place__loaded(p, n);
     const Orlop__Resources *r = p->def->def->resources;
     return (struct gap){
-        missing(rule_memory(p->def->def), has.memory_reserved_bytes + has.memory_claimed_bytes,
-                place_policy_memory_bytes(n)),
-        missing(r ? r->cpu_reservation_millis : 0, has.cpu_reserved_millis + has.cpu_claimed_millis,
-                place_policy_cpu_millis(n))};
+        shortfall(rule_memory(p->def->def), has.memory_reserved_bytes + has.memory_claimed_bytes,
+                  place_policy_memory_bytes(n)),
+        shortfall(r ? r->cpu_reservation_millis : 0,
+                  has.cpu_reserved_millis + has.cpu_claimed_millis, place_policy_cpu_millis(n))};
 }
 
 static enum barrier barrier_of(const struct place *p, const struct node *n, const struct gap *gap) {
@@ -96,8 +96,9 @@ static enum barrier barrier_of(const struct place *p, const struct node *n, cons
     return place__has_share(p, n, NULL) < 0 ? TOLD : JOINED;
 }
 
-/* Whether a node that takes nothing now would take it, cannot be said from its numbers alone. */
-static bool is_counted(const struct place *p) {
+/* Whether free CPU and memory alone cannot tell if a cordoned or down node would accept the
+ * task. */
+static bool depends_on_node_tasks(const struct place *p) {
     const Orlop__Service *def = p->def->def;
     for (size_t i = 0; i < def->n_ports; i++)
         if (def->ports[i]->host) return true;
@@ -116,7 +117,7 @@ static uint64_t weight_of(const struct place *p, const struct gap *gap) {
 
 struct place_tally {
     size_t nodes[BARRIERS];
-    const struct node *closed, *down, *closest; /* with room, but for that; who lacks least */
+    const struct node *closed, *down, *closest; /* cordoned or down with room; smallest gap */
     struct gap gap;                             /* of the closest */
     const struct node *lacks_device;            /* the one that explains NO_DEVICE best */
 };
@@ -125,11 +126,11 @@ static size_t device_relevance(const struct node *n) {
     return *n->inventory->device_error ? SIZE_MAX : n->inventory->n_devices;
 }
 
-static void count(const struct place *p, const struct node *n, struct place_tally *t) {
+static void tally_node(const struct place *p, const struct node *n, struct place_tally *t) {
     const struct gap gap = gap_of(p, n);
     enum barrier b = barrier_of(p, n, &gap);
-    bool has_room =
-        !gap.memory_bytes && !gap.cpu_millis && !is_counted(p) && rule_allows(n, p->def, NULL) == 0;
+    bool has_room = !gap.memory_bytes && !gap.cpu_millis && !depends_on_node_tasks(p) &&
+                    rule_allows(n, p->def, NULL) == 0;
     t->nodes[b]++;
     if (b == MODE && has_room && !t->closed) t->closed = n;
     if (b == DOWN && has_room && !t->down) t->down = n;
@@ -142,7 +143,7 @@ static void count(const struct place *p, const struct node *n, struct place_tall
     t->gap = gap;
 }
 
-static const char *kind_wanted(const struct place *p, char buf[static 64]) {
+static const char *describe_exclusion(const struct place *p, char buf[static 64]) {
     const Orlop__Placement *how = p->def->def->placement;
     if (p->def->for_managers)
         return how && how->n_constraints
@@ -162,7 +163,7 @@ static void add_barriers(const struct place *p, const struct place_tally *t, str
         [DOWN] = "down",
         [UNSUPPORTED] = "without support for its security or IPv6 settings",
         [MODE] = "cordoned",
-        [OTHER_KIND] = kind_wanted(p, kind),
+        [OTHER_KIND] = describe_exclusion(p, kind),
         [TAKEN] = most ? "at the replica limit" : "with its port taken",
         [NO_DEVICE] = devices_gpu_load(p->def->def)
                           ? "without the GPUs or devices that it needs"
@@ -208,7 +209,7 @@ void place__sum_up(const struct place *p, struct place_tally **cache, struct err
     void *value;
     buf_init(&b, 1024);
     for (size_t i = 0; !cached && map_next(&p->s->nodes, &i, NULL, &value);)
-        if (value != p->but) count(p, value, &t);
+        if (value != p->but) tally_node(p, value, &t);
     if (cache && !cached) *cache = mem_dup(&t, sizeof t);
     buf_printf(&b, "cannot place %s on any of %zu nodes", p->def->def->name, map_len(&p->s->nodes));
     add_barriers(p, &t, &b);

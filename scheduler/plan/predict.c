@@ -23,9 +23,9 @@ static int copy_state(const struct state *s, struct state *copy, struct err *why
     return r;
 }
 
-/* > 0: one of them was taken. */
-static int apply(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t n,
-                 struct err *first) {
+/* Returns 1 if any entry was accepted, 0 if none was, or a negative errno. */
+static int apply_entries(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t n,
+                         struct err *first) {
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
     struct err *results = mem_array(n + 1, sizeof *results);
     if (!results) return -ENOMEM;
@@ -39,14 +39,16 @@ static int apply(struct state *s, int64_t now_ms, Orlop__Entry **entries, size_t
     return r;
 }
 
-/* Others wait for its end. */
-static bool is_job(const struct service *svc) {
+/* Whether another service waits for SVC to complete. */
+static bool is_awaited(const struct service *svc) {
     const struct spec_service *def = spec_find(svc->app->spec, svc->name);
     return def && def->awaited;
 }
 
-/* What the node of T says next, when all goes well. False: nothing. */
-static bool obey(const struct task *t, bool job, int64_t now_ms, Orlop__TaskStatus *ret) {
+/* Fills in the next status that T's node would report if nothing fails. Returns false if there is
+ * none. */
+static bool simulate_status(const struct task *t, bool job, int64_t now_ms,
+                            Orlop__TaskStatus *ret) {
     const struct task_status *st = &t->status;
     if (!t->node || !t->holds || !t->node->up) return false;
     bool stops = t->want == ORLOP__WANT__WANT_STOP || st->state == ORLOP__TASK_STATE__STOPPING;
@@ -90,23 +92,23 @@ static Orlop__Entry *as_entry(struct report *r, const struct node *n) {
     return &r->entry;
 }
 
-/* An entry a task, many at a time. > 0: something was said. */
+/* Applies a batch with one status entry per task. Returns 1 if any was accepted. */
 static int report_with(struct state *s, const struct app *a, int64_t now_ms, struct report *r,
                        Orlop__Entry **list) {
     size_t n = 0;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        bool job = is_job(svc);
+        bool job = is_awaited(svc);
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (n == REPORTS_MAX) break;
-            if (!obey(t, job, now_ms, &r[n].said)) continue;
+            if (!simulate_status(t, job, now_ms, &r[n].said)) continue;
             list[n] = as_entry(&r[n], t->node);
             n++;
         }
     }
-    return n ? apply(s, now_ms, list, n, NULL) : 0;
+    return n ? apply_entries(s, now_ms, list, n, NULL) : 0;
 }
 
 int predict_report(struct state *s, const char *app, int64_t now_ms) {
@@ -121,7 +123,7 @@ int predict_report(struct state *s, const char *app, int64_t now_ms) {
     return e;
 }
 
-/* The apps of those that P makes leave have a part from now on. */
+/* Adds the apps of tasks that P preempts to the simulation. */
 static int note_victims(const struct plan *p, struct map *apps) {
     for (size_t i = 0; i < p->n; i++) {
         if (p->entries[i]->what_case != ORLOP__ENTRY__WHAT_TASK_CLAIM) continue;
@@ -142,7 +144,7 @@ int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *a
     int r = a ? plan_app(p, a) : 0;
     if (r == 0) r = note_victims(p, apps);
     if (ret_wake_ms) *ret_wake_ms = p->wake_ms;
-    if (r == 0 && p->n) r = apply(s, now_ms, p->entries, p->n, NULL);
+    if (r == 0 && p->n) r = apply_entries(s, now_ms, p->entries, p->n, NULL);
     plan_fini(p);
     mem_free(p);
     return r;
@@ -150,14 +152,15 @@ int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *a
 
 int predict_write(struct state *s, int64_t now_ms, Orlop__Entry *write, struct err *why) {
     struct err refused = {0};
-    int r = apply(s, now_ms, &write, 1, &refused);
+    int r = apply_entries(s, now_ms, &write, 1, &refused);
     if (r < 0) return r;
     if (refused.code) *why = refused;
     return refused.code;
 }
 
-/* Of one round. For each dependency the tasks of that service are looked at, unless there is a note of them (gate.h). */
-static size_t steps_of(const struct app *a) {
+/* Estimates the work of one round. Each dependency costs a scan of that service's tasks, unless the
+ * result is memoized (gate.h). */
+static size_t round_cost(const struct app *a) {
     enum { LOOKS_A_STEP = 16 };
     size_t looks = 0;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
@@ -170,13 +173,13 @@ static size_t steps_of(const struct app *a) {
     return a->n_tasks + map_len(&a->services) + looks / LOOKS_A_STEP;
 }
 
-/* One plan for each of APPS, and what their nodes say. > 0: something has happened. */
-static int round_of(struct state *s, struct map *apps, int64_t now_ms, size_t *steps) {
+/* Plans each of APPS once and applies the simulated reports. Returns 1 if anything changed. */
+static int simulate_round(struct state *s, struct map *apps, int64_t now_ms, size_t *steps) {
     const char *app;
     int any = 0;
     for (size_t i = 0; map_next(apps, &i, &app, NULL);) {
         const struct app *a = state_app(s, app);
-        if (a) *steps += steps_of(a);
+        if (a) *steps += round_cost(a);
         int planned = predict_plan(s, app, now_ms, apps, NULL);
         int said = planned < 0 ? 0 : predict_report(s, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;
@@ -194,7 +197,7 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
     size_t steps = 0;
     r = map_set(&apps, app, &apps);
     for (int i = 0, quiet = 0; r >= 0 && i < PREDICT_ROUNDS_MAX && quiet < 3; i++) {
-        r = round_of(copy, &apps, now_ms, &steps);
+        r = simulate_round(copy, &apps, now_ms, &steps);
         if (r >= 0 && tenant_of(app).set && steps > PREDICT_TENANT_STEPS)
             r = err_say(why, -E2BIG, "this change to app %s is too large for a tenant's dry run",
                         tenant_bare(app));

@@ -17,7 +17,7 @@ struct candidate {
     uint64_t cost[COSTS];
 };
 
-/* Who would leave which node. */
+/* A node, and the tasks to preempt on it. */
 struct eviction {
     const struct node *node; /* NULL: none has been found */
     uint64_t cost[COSTS];
@@ -41,8 +41,9 @@ static int compare_costs(const uint64_t *a, const uint64_t *b, size_t n) {
     return 0;
 }
 
-/* Who stays first: the dearest; of equals by SIZE (1: the small ones), then the oldest. */
-static int compare(const struct candidate *a, const struct candidate *b, int size) {
+/* Sorts the tasks to spare first: highest cost, then by size (SIZE 1: smallest first), then
+ * oldest. */
+static int compare_candidates(const struct candidate *a, const struct candidate *b, int size) {
     int c = compare_costs(b->cost, a->cost, VICTIMS);
     if (!c) c = size * compare_costs(&a->cost[SIZE], &b->cost[SIZE], 1);
     if (!c && a->task->created_ms != b->task->created_ms)
@@ -52,11 +53,11 @@ static int compare(const struct candidate *a, const struct candidate *b, int siz
 }
 
 static int small_first(const void *a, const void *b) {
-    return compare(a, b, 1);
+    return compare_candidates(a, b, 1);
 }
 
 static int large_first(const void *a, const void *b) {
-    return compare(a, b, -1);
+    return compare_candidates(a, b, -1);
 }
 
 static void reserve(struct node *n, struct reservation room, int by) {
@@ -69,7 +70,7 @@ static struct candidate candidate_of(const struct search *s, const struct task *
     c.cost[PRIORITY] = preemption_rank(&s->who, t->service);
     c.cost[LASTING] = rule_replicas(t->service) == 1 || data_pins_task(t, NULL);
     c.cost[SERVING] = rule_serving(t);
-    c.cost[SIZE] = c.room.cpu_millis + (c.room.memory_bytes >> 22); /* 4 GiB for a processor */
+    c.cost[SIZE] = c.room.cpu_millis + (c.room.memory_bytes >> 22); /* 4 GiB count as one CPU */
     return c;
 }
 
@@ -79,7 +80,8 @@ static bool is_leaving(const struct search *s, const struct task *t) {
     return preemption_rank(&s->who, t->service) != UINT32_MAX;
 }
 
-/* THEN: N without all who leave, or may be made to. Returns how many the latter are. */
+/* Lists the preemptible tasks of N, and returns their number. Subtracts them, and the tasks that
+ * are already leaving, from THEN. */
 static size_t list_candidates(const struct search *s, const struct node *n, struct node *then,
                               struct candidate *ret, uint64_t *mates) {
     size_t count = 0;
@@ -96,9 +98,10 @@ static size_t list_candidates(const struct search *s, const struct node *n, stru
     return count;
 }
 
-/* One after the other may stay, if the task fits beside it. E has the node, and what does not depend on the victims. */
-static void spare(struct search *s, struct node then, const struct candidate *v, size_t n,
-                  struct eviction e) {
+/* Spares each candidate in turn if the new task still fits. E has the node and the costs that do
+ * not depend on the victims. */
+static void minimize_victims(struct search *s, struct node then, const struct candidate *v,
+                             size_t n, struct eviction e) {
     for (size_t i = 0; i < n; i++) {
         reserve(&then, v[i].room, 1);
         if (rule_fits(&then, s->x.def, NULL) == 0) continue;
@@ -113,8 +116,8 @@ static void spare(struct search *s, struct node then, const struct candidate *v,
     if (!s->best.node || compare_costs(e.cost, s->best.cost, COSTS) < 0) s->best = e;
 }
 
-/* Replicas that are to come to N. */
-static uint32_t coming(const struct search *s, const struct node *n) {
+/* Counts the service's replicas that are planned for N or have a claim on it. */
+static uint32_t incoming_replicas(const struct search *s, const struct node *n) {
     uint32_t more = loads_replicas(s->x.loads, n, s->x.svc);
     list_each (it, &n->claims) {
         const struct task *t = list_entry(it, struct preemption, link)->task;
@@ -123,10 +126,10 @@ static uint32_t coming(const struct search *s, const struct node *n) {
     return more;
 }
 
-/* 1: room can be made on N; -ENOMEM. */
-static int consider(struct search *s, const struct node *n) {
+/* Returns 1 if preemption can make room on N, 0 if not, or -ENOMEM. */
+static int evaluate_node(struct search *s, const struct node *n) {
     if (!n->up || n == s->x.but || (s->x.only && n != s->x.only)) return 0;
-    struct eviction e = {.node = n, .cost[MATES] = coming(s, n)};
+    struct eviction e = {.node = n, .cost[MATES] = incoming_replicas(s, n)};
     struct node then = place__loaded(&s->x, n);
     if (place__belongs(&s->x, n, (uint32_t) e.cost[MATES], s->joined, NULL) < 0 ||
         rule_spec_fits(&then, s->x.def, NULL) < 0)
@@ -136,24 +139,24 @@ static int consider(struct search *s, const struct node *n) {
     size_t count = list_candidates(s, n, &then, v, &e.cost[MATES]);
     if (rule_fits(&then, s->x.def, NULL) < 0) return 0;
     e.cost[MISSES] = place__misses(&s->leanings, n);
-    /* One large victim may do for many small ones, or a small one for a large one. */
+    /* Try both orders: one large victim may replace many small ones, or a small one may suffice. */
     qsort(v, count, sizeof *v, small_first);
-    spare(s, then, v, count, e);
+    minimize_victims(s, then, v, count, e);
     qsort(v, count, sizeof *v, large_first);
-    spare(s, then, v, count, e);
+    minimize_victims(s, then, v, count, e);
     return 1;
 }
 
 /* --- all nodes ------------------------------------------------------------------------------- */
 
-static int look_at_nodes(struct search *s) {
+static int search_nodes(struct search *s) {
     const struct node *home = place__home(&s->x, s->joined), *sole = home ? home : s->x.only;
     size_t found = 0;
     void *n;
-    if (sole) return consider(s, sole);
+    if (sole) return evaluate_node(s, sole);
     if (s->p->preempting.in_vain == PREEMPT_PLAN_MAX) return 0;
     for (size_t i = 0; found < PREEMPT_NODES_MAX && map_next(&s->x.s->nodes, &i, NULL, &n);) {
-        int r = consider(s, n);
+        int r = evaluate_node(s, n);
         if (r < 0) return r;
         found += (size_t) r;
     }
@@ -161,9 +164,10 @@ static int look_at_nodes(struct search *s) {
     return 0;
 }
 
-/* T: NULL, or who wants the room; what it has claimed comes first, while nobody else would have to leave there. */
-static bool find(struct plan *p, const struct place *x, const struct task *t,
-                 struct eviction *ret) {
+/* T is the task that needs room, or NULL. It keeps the node that it has claimed, if that needs no
+ * further victims. */
+static bool find_eviction(struct plan *p, const struct place *x, const struct task *t,
+                          struct eviction *ret) {
     const struct preemption *claim = t ? preemption_claim(t) : NULL;
     struct search s = {.p = p, .x = *x, .joined = place__is_joined(x)};
     s.x.claimant = t;
@@ -172,8 +176,8 @@ static bool find(struct plan *p, const struct place *x, const struct task *t,
     int r = loads_sum_up(x->loads);
     if (!r) r = preemption_claimant(x->svc, &s.who);
     const struct node *home = claim ? place__home(x, s.joined) : NULL;
-    if (!r && claim && (!home || home == claim->node)) r = consider(&s, claim->node);
-    if (r >= 0 && (!s.best.node || s.best.cost[VICTIMS])) r = look_at_nodes(&s);
+    if (!r && claim && (!home || home == claim->node)) r = evaluate_node(&s, claim->node);
+    if (r >= 0 && (!s.best.node || s.best.cost[VICTIMS])) r = search_nodes(&s);
     preemption_claimant_fini(&s.who);
     if (r < 0) p->error = r;
     *ret = s.best;
@@ -194,7 +198,7 @@ static bool may_search(struct plan *p) {
     return false;
 }
 
-/* It is asked for each replica on a node that is lost or drained, and the answer is the same. */
+/* The result is cached, because this is called for every replica of a lost or drained node. */
 int preempt_would(struct plan *p, const struct place *x, const struct node **ret) {
     struct preempting *m = &p->preempting;
     struct eviction e;
@@ -203,7 +207,7 @@ int preempt_would(struct plan *p, const struct place *x, const struct node **ret
     if (!any || m->def != x->def || (m->node && m->steps != x->loads->n)) {
         if (any && !may_search(p)) return -ENOSPC;
         if (preempt_is_spent(p, x->svc)) return -EAGAIN;
-        m->node = find(p, x, NULL, &e) ? e.node : NULL;
+        m->node = find_eviction(p, x, NULL, &e) ? e.node : NULL;
         m->def = any ? x->def : NULL;
         m->steps = x->loads->n;
         m->found += any && m->node;
@@ -229,7 +233,7 @@ static Orlop__EntryTaskClaim *add_entry(struct plan *p, const struct task *t) {
 }
 
 void preempt_give_up(struct plan *p, const struct task *t) {
-    if (preemption_claim(t)) (void) add_entry(p, t); /* a full plan has it the next time */
+    if (preemption_claim(t)) (void) add_entry(p, t); /* retried if the plan is full */
 }
 
 static void claim_room(struct plan *p, const struct task *t, const struct eviction *from) {
@@ -248,7 +252,7 @@ static void claim_room(struct plan *p, const struct task *t, const struct evicti
     p->preempting.found++;
 }
 
-static bool stands(const struct task *t, const struct eviction *e) {
+static bool claim_is_unchanged(const struct task *t, const struct eviction *e) {
     return preemption_claim(t) && preemption_claim(t)->node == e->node && !e->cost[VICTIMS];
 }
 
@@ -259,27 +263,27 @@ bool preempt_for(struct plan *p, const struct place *x, const struct task *t) {
         return preemption_claim(t) != NULL;
     }
     if (!has_priority(t->service) || !(preemption_claim(t) || may_search(p)) ||
-        !find(p, x, t, &e)) {
+        !find_eviction(p, x, t, &e)) {
         preempt_give_up(p, t);
         return false;
     }
-    if (!stands(t, &e)) claim_room(p, t, &e);
+    if (!claim_is_unchanged(t, &e)) claim_room(p, t, &e);
     plan__wake(p, p->now_ms + PREEMPT_POLL_MS);
     return true;
 }
 
-/* --- why ------------------------------------------------------------------------------------- */
+/* --- explanations ----------------------------------------------------------------------------- */
 
 int preempt_explain(struct plan *p, const struct place *x, const struct task *t, struct err *why) {
     struct eviction e;
     if (!why || !has_priority(t->service)) return -ENOSPC;
     uint32_t priority = preemption_choice(t->service)->priority;
     const struct err without = *why;
-    if (!find(p, x, t, &e))
+    if (!find_eviction(p, x, t, &e))
         return err_say(why, -ENOSPC,
                        "%s; preempting containers below priority %u would not make room",
                        without.text, priority);
-    if (stands(t, &e))
+    if (claim_is_unchanged(t, &e))
         return err_say(why, -EBUSY,
                        "has priority %u: capacity on node %s is reserved for it, waiting for other "
                        "containers to stop",

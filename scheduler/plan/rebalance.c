@@ -20,7 +20,8 @@ static bool may_move(const struct task *t) {
            !spec_is_global(t->def) && !data_pins_task(t, NULL);
 }
 
-static Orlop__NodeMove *describe(struct arena *a, const struct task *t, const struct node *to) {
+static Orlop__NodeMove *describe_move(struct arena *a, const struct task *t,
+                                      const struct node *to) {
     Orlop__NodeMove *m = arena_alloc(a, sizeof *m);
     char name[STATE_NAME_MAX];
     if (!m) return NULL;
@@ -32,8 +33,9 @@ static Orlop__NodeMove *describe(struct arena *a, const struct task *t, const st
     return m->name ? m : NULL;
 }
 
-/* Where T would be better off; NULL = it is well where it is. */
-static const struct node *better(const struct state *s, const struct task *t, struct loads *loads) {
+/* Returns NULL if T should stay on its node. */
+static const struct node *find_better_node(const struct state *s, const struct task *t,
+                                           struct loads *loads) {
     const struct node *to;
     const struct place x = {.s = s,
                             .svc = t->service,
@@ -53,11 +55,12 @@ int rebalance_find(const struct state *s, struct arena *a, Orlop__NodeMove ***re
     *ret_n = 0;
     for (size_t i = 0; !r && *ret_n < REBALANCE_MAX && map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        const struct node *to = may_move(t) && !is_joined(t->service) ? better(s, t, &loads) : NULL;
+        const struct node *to =
+            may_move(t) && !is_joined(t->service) ? find_better_node(s, t, &loads) : NULL;
         if (!to) continue;
         r = loads_add(&loads, to, t->service, t->def);
         if (!r) r = loads_take(&loads, t->node, t->service, t->def);
-        if (!r && !(v[(*ret_n)++] = describe(a, t, to))) r = -ENOMEM;
+        if (!r && !(v[(*ret_n)++] = describe_move(a, t, to))) r = -ENOMEM;
     }
     loads_fini(&loads);
     *ret = v;

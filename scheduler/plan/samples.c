@@ -37,15 +37,15 @@ int64_t samples_period_ms(const Orlop__Autoscale *a) {
                                                                    : SAMPLES_EVERY_MS;
 }
 
-static void *row(struct map *m, const char *key, size_t size) {
+static void *find_or_add(struct map *m, const char *key, size_t size) {
     void *value = map_get(m, key);
     if (value || !(value = mem_zalloc(size)) || map_set(m, key, value) == 0) return value;
     mem_free(value);
     return NULL;
 }
 
-/* What a program takes while it starts is no load; nor is a counter that began anew a rate. */
-static bool follows(const struct sample *was, const struct sample *is) {
+/* Usage during startup is not load, and a counter that was reset yields no rate. */
+static bool can_compute_rates(const struct sample *was, const struct sample *is) {
     return was->was_ready && was->boot == is->boot && was->attempt == is->attempt &&
            is->time_usec > was->time_usec && is->cpu_usec >= was->cpu_usec &&
            is->accepted >= was->accepted;
@@ -57,7 +57,7 @@ int samples_record(struct samples *f, const struct state *s, const char *node,
     const Orlop__Service *def = t ? scale_def(t->service) : NULL;
     if (!def || !t->node || !str_eq(t->node->name, node) || !u->time_usec) return 0;
     if (def->autoscale->requests && !u->has_accepted) return 0; /* an agent of an older release */
-    struct sample *was = row(&f->tasks, t->id, sizeof *was);
+    struct sample *was = find_or_add(&f->tasks, t->id, sizeof *was);
     if (!was) return -ENOMEM;
     struct sample is = {.heard_ms = now_ms,
                         .time_usec = u->time_usec,
@@ -66,7 +66,7 @@ int samples_record(struct samples *f, const struct state *s, const char *node,
                         .boot = t->status.boot,
                         .attempt = t->status.attempt,
                         .was_ready = rule_serving(t)};
-    if ((is.has_rates = follows(was, &is))) {
+    if ((is.has_rates = can_compute_rates(was, &is))) {
         double usec = (double) (is.time_usec - was->time_usec);
         is.rates[SAMPLE_CPU] = (double) (is.cpu_usec - was->cpu_usec) * 1e3 / usec;
         is.rates[SAMPLE_MEMORY] = (double) u->memory_bytes;
@@ -87,7 +87,8 @@ void samples_expire(struct samples *f, int64_t now_ms) {
             mem_free(map_del(&f->trends, key));
 }
 
-/* One that has no node yet, or has ended for good, is known to take nothing: else replicas that fit nowhere would stay for ever. */
+/* Unplaced and finished replicas count as idle, not unknown. Otherwise unschedulable replicas would
+ * block scaling down forever. */
 struct demand samples_demand(const struct samples *f, const struct service *svc, int64_t now_ms) {
     int64_t fresh_ms = SAMPLES_FRESH * samples_period_ms(scale_def(svc)->autoscale);
     struct demand l = {0};
@@ -117,5 +118,5 @@ const struct trend *samples_trend_peek(const struct samples *f, const struct ser
 
 struct trend *samples_trend(struct samples *f, const struct service *svc) {
     char key[STATE_SLOT_KEY_MAX];
-    return row(&f->trends, key_of(svc, key), sizeof(struct trend));
+    return find_or_add(&f->trends, key_of(svc, key), sizeof(struct trend));
 }

@@ -24,8 +24,8 @@ static bool same_v6(const Orlop__Inventory *a, const Orlop__Inventory *b) {
            memcmp(a->address6.data, b->address6.data, b->address6.len) == 0;
 }
 
-/* Where S's connection comes from. The agent of this machine is believed. */
-static struct host_ip origin(const struct session *s) {
+/* The source address of S's connection. For the local agent, the address that it reports. */
+static struct host_ip source_address(const struct session *s) {
     const struct bus_conn *c = bus_stream_conn(s->stream);
     const Orlop__Inventory *inv = s->hello->inventory;
     if (bus_conn_peer(c).uid == (uid_t) -1) return bus_conn_peer_ip(c);
@@ -41,9 +41,9 @@ static struct session *session_of(const struct agents *a, const struct node *n) 
 
 typedef bool (*same_address)(const Orlop__Inventory *a, const Orlop__Inventory *b);
 
-/* Another node than that of S which has INV's, and is up or comes back with it. */
-static const struct node *owner(const struct session *s, const Orlop__Inventory *inv,
-                                same_address same) {
+/* Returns another node that has INV's address, and is up or reconnecting with it. */
+static const struct node *find_address_owner(const struct session *s, const Orlop__Inventory *inv,
+                                             same_address same) {
     void *value;
     for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
@@ -64,9 +64,9 @@ static bool is_from_v6(const Orlop__Inventory *inv, const struct host_ip *from) 
 
 void address_check(struct session *s) {
     Orlop__Inventory *inv = s->hello->inventory;
-    struct host_ip from = origin(s);
-    const struct node *v4 = is_from_v4(inv, &from) ? NULL : owner(s, inv, same_v4);
-    const struct node *v6 = is_from_v6(inv, &from) ? NULL : owner(s, inv, same_v6);
+    struct host_ip from = source_address(s);
+    const struct node *v4 = is_from_v4(inv, &from) ? NULL : find_address_owner(s, inv, same_v4);
+    const struct node *v6 = is_from_v6(inv, &from) ? NULL : find_address_owner(s, inv, same_v6);
     if (v4) inv->address = 0;
     if (v6) inv->address6.len = 0;
     if (v4 || v6)
@@ -80,20 +80,20 @@ void address_check_again(struct agents *a, const char *node) {
     const struct node *n = state_node(&a->sched->state, node);
     struct session *s = n ? session_of(a, n) : NULL;
     if (!s) return;
-    if (s->stage > SESSION_REGISTER) { /* it was welcomed with what the state had before */
+    if (s->stage > SESSION_REGISTER) { /* its Welcome was based on the earlier state */
         session_fail(s, -EAGAIN, "an earlier registration of this node was applied late");
         return;
     }
     const Orlop__Inventory *inv = n->inventory;
-    struct host_ip from = origin(s);
-    if ((!is_from_v4(inv, &from) && owner(s, inv, same_v4)) ||
-        (!is_from_v6(inv, &from) && owner(s, inv, same_v6)))
+    struct host_ip from = source_address(s);
+    if ((!is_from_v4(inv, &from) && find_address_owner(s, inv, same_v4)) ||
+        (!is_from_v6(inv, &from) && find_address_owner(s, inv, same_v6)))
         session_fail(s, -EAGAIN, "another node has this address");
 }
 
 void address_claim(struct session *s) {
     const Orlop__Inventory *inv = s->hello->inventory;
-    struct host_ip from = origin(s);
+    struct host_ip from = source_address(s);
     void *value;
     for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
@@ -102,7 +102,7 @@ void address_claim(struct session *s) {
             !nat_shares_address(o->hello->inventory))
             session_fail(o, -EAGAIN, "a node at another site has the same private address");
         if (!o || o == s || !(same_v4(inv, n->inventory) || same_v6(inv, n->inventory))) continue;
-        struct host_ip other = origin(o); /* a system call: not for each of thousands */
+        struct host_ip other = source_address(o); /* a system call, so filter first */
         if ((is_from_v4(inv, &from) && same_v4(inv, n->inventory) &&
              !is_from_v4(n->inventory, &other)) ||
             (is_from_v6(inv, &from) && same_v6(inv, n->inventory) &&

@@ -27,7 +27,7 @@ bool agents__is_worker(const struct agents *a, const struct bus_peer *p) {
 bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_share what,
                         size_t len) {
     static const struct {
-        uint32_t a_second, bytes; /* each counts once, and once more for so many bytes */
+        uint32_t a_second, bytes; /* a message costs 1, plus 1 per `bytes` */
     } rates[AGENTS_SHARE__COUNT] = {
         [AGENTS_SHARE_MESSAGES] = {16384, 64},
         [AGENTS_SHARE_VIEWS] = {2, BUS_FRAME_MAX},
@@ -61,7 +61,7 @@ void agents__renew_all(struct agents *a) {
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
         struct agent *g = value;
         g->heard_ms = now;
-        g->lag = (struct agents_lag){0}; /* others have led, and given leases, since */
+        g->lag = (struct agents_lag){0}; /* other leaders may have granted leases */
     }
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
         struct agent *g = agents__agent(a, ((const struct node *) value)->name);

@@ -12,9 +12,9 @@
 
 /* --- host name and size ---------------------------------------------------------------------- */
 
-/* As constraints compare it. */
-static const struct node *other_called(const struct state *s, const struct node *but,
-                                       const char *hostname) {
+/* Case-insensitive, like placement constraints. */
+static const struct node *find_other_named(const struct state *s, const struct node *but,
+                                           const char *hostname) {
     void *value;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
@@ -28,7 +28,7 @@ static const struct node *other_called(const struct state *s, const struct node 
 static void check_hostname(const struct state *s, const struct node *n, struct arena *a,
                            Orlop__Inventory *said) {
     if (strcasecmp(n->inventory->hostname, said->hostname) == 0) return;
-    const struct node *other = other_called(s, n, said->hostname);
+    const struct node *other = find_other_named(s, n, said->hostname);
     if (!other) return;
     log_warn("session.claim",
              "node=\"%s\" what=\"it claims the host name of %s\" next=\"it keeps its own\"",
@@ -40,19 +40,20 @@ static void check_hostname(const struct state *s, const struct node *n, struct a
         *said->hostname = 0;
 }
 
-/* 0: as much as it says. */
-static uint64_t believed(uint64_t says, uint64_t said_before, uint64_t believed_before) {
+/* Returns the earlier capacity as a cap on the reported one, or 0 if they are equal. */
+static uint64_t capacity_limit(uint64_t says, uint64_t said_before, uint64_t believed_before) {
     uint64_t most = believed_before ? believed_before : said_before ? said_before : 1;
     return says == most ? 0 : most;
 }
 
 static void check_size(const struct node *n, Orlop__Inventory *said) {
     const Orlop__Inventory *was = n->inventory;
-    uint64_t memory = believed(said->memory_bytes, was->memory_bytes, was->believed_memory_bytes),
-             cpu = believed(said->cpu_millis, was->cpu_millis, was->believed_cpu_millis);
+    uint64_t memory =
+                 capacity_limit(said->memory_bytes, was->memory_bytes, was->believed_memory_bytes),
+             cpu = capacity_limit(said->cpu_millis, was->cpu_millis, was->believed_cpu_millis);
     said->believed_memory_bytes = memory;
     said->believed_cpu_millis = cpu;
-    /* A little more memory is the kernel's doing, from one boot to the next. */
+    /* The kernel's usable memory varies slightly between boots. */
     if ((memory && said->memory_bytes / 9 * 8 > memory) || (cpu && said->cpu_millis > cpu))
         log_warn("session.claim",
                  "node=\"%s\" what=\"it reports more CPU or memory\" next=\"spreading uses the old "
@@ -106,7 +107,8 @@ static bool is_known(const Orlop__Inventory *inv, uint32_t address) {
                    by_value);
 }
 
-/* INV's IPv4 addresses into RET, which has room for one more than it lists: how many. The first one may be 0. */
+/* Copies INV's IPv4 addresses to RET, which needs n_addresses + 1 elements, and returns their
+ * number. The first may be 0. */
 static size_t addresses_of(const Orlop__Inventory *inv, uint32_t *ret) {
     size_t n = 0;
     ret[n++] = inv->address;
@@ -114,7 +116,7 @@ static size_t addresses_of(const Orlop__Inventory *inv, uint32_t *ret) {
     return n;
 }
 
-/* What is known stays so, also while a device is down. */
+/* Known addresses are never dropped, so they survive an interface going down. */
 int claims_know_addresses(const struct state *s, const char *node, uint32_t from, struct arena *a,
                           Orlop__Inventory *inv) {
     const struct node *self = state_node(s, node);

@@ -14,7 +14,7 @@ static void drop_removed_tasks(struct agent *g, const struct state *s) {
         if (!state_task(s, task)) mem_free(map_del(&g->denials, task));
 }
 
-static void note(struct agent *g, const struct state *s, const Orlop__EgressDenials *m) {
+static void record_denials(struct agent *g, const struct state *s, const Orlop__EgressDenials *m) {
     const struct task *t = state_task(s, m->task);
     if (!t || !t->node || !str_eq(t->node->name, g->name)) return;
     struct denials *d = map_get(&g->denials, t->id);
@@ -36,7 +36,7 @@ static void note(struct agent *g, const struct state *s, const Orlop__EgressDeni
 
 void denials_note(struct agent *g, const struct state *s, const Orlop__Heartbeat *h) {
     for (size_t i = 0; i < h->n_egress_denials && i < REPORTS_MAX; i++)
-        note(g, s, h->egress_denials[i]);
+        record_denials(g, s, h->egress_denials[i]);
 }
 
 void denials_fini(struct agent *g) {

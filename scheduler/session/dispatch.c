@@ -10,7 +10,7 @@ void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
         if (session_within_rate(s, AGENTS_SHARE_VIEWS, 0)) session_hello(s, m->hello);
         return;
     }
-    /* Of another session, or before Hello: dropped. */
+    /* Drop messages that precede Hello or belong to another session. */
     if (session_over(s) || m->session != s->number || m->inc != s->agents->sched->state.inc) return;
     switch (m->what_case) {
     case ORLOP__AGENT_UP__WHAT_REPORT:
@@ -33,6 +33,6 @@ void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
     case ORLOP__AGENT_UP__WHAT_HELLO:
     case ORLOP__AGENT_UP__WHAT__NOT_SET:
     case _ORLOP__AGENT_UP__WHAT__CASE_IS_INT_SIZE:
-        break; /* of a newer version: passed over */
+        break; /* ignore messages from newer versions */
     }
 }

@@ -19,7 +19,7 @@
 #include "up.h"
 #include "volumes.h"
 
-enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* an agent names so many, once a minute */
+enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* agents report once a minute */
 
 void session_applied(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;
@@ -30,7 +30,8 @@ void session_applied(struct session *s, const Orlop__Applied *a) {
     sched_acks_changed(s->agents->sched);
 }
 
-/* People are advised to run it, as root: only what runtime/net/firewall.c says. */
+/* Users are advised to run this untrusted text as root, so only the commands that
+ * runtime/net/firewall.c produces are accepted. */
 static bool is_firewall_command(const char *command) {
     static const char *const fixed[] = {
         "firewall-cmd --add-port=PORT/PROTOCOL", "ufw allow PORT/PROTOCOL",
@@ -82,7 +83,8 @@ static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
     str_make_printable(p->fault, "");
 }
 
-/* Of tenants that there are, which bounds it. Without memory some are left out. */
+/* Only existing tenants are recorded, which bounds the map. An allocation failure omits an
+ * entry. */
 static void note_images(const struct state *s, struct agent *g, const Orlop__ImageUse *m) {
     map_fini(&g->images);
     for (size_t i = 0; i < m->n_tenants; i++) {
@@ -102,7 +104,7 @@ static void note_ipv4_only(const struct state *s, struct agent *g, const Orlop__
     }
 }
 
-static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
+static void report_connection_limits(struct session *s, const Orlop__Heartbeat *h) {
     struct sched *sched = s->agents->sched;
     char text[EVENTS_TEXT_MAX];
     struct agent *g = s->agent;
@@ -119,18 +121,19 @@ static void tell_crowded(struct session *s, const Orlop__Heartbeat *h) {
                            .time_ms = sched_now_ms(sched),
                            .tenant = t->name,
                            .text = text};
-        events_repeat(sched->events, &c); /* any node leads to its ports, and so may name it */
+        events_repeat(sched->events, &c); /* every node may report the same tenant */
     }
 }
 
 static void leased_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
-    (void) status, (void) idx; /* else its next heartbeat says it again */
+    (void) status, (void) idx; /* the next heartbeat retries */
     s->leased_proposed = false;
     session_unref(s);
 }
 
-/* The node has learnt that it is not alone any more; its tasks may be replaced once it is down. */
+/* Records that the node now fences itself by a lease, so that its tasks may be replaced when it is
+ * down. */
 static void propose_leased(struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
     if (s->leased_proposed) return;
@@ -148,7 +151,8 @@ struct beat {
     uint64_t n;
 };
 
-/* I15: we have led after it came in, its end is not proposed, and this is its session. */
+/* Invariant I15: respond only if leadership was confirmed after the heartbeat arrived, no NodeDown
+ * is proposed, and this is the node's current session. */
 static void answer_heartbeat(void *ctx, int status) {
     struct beat *b = ctx;
     struct session *s = b->session;
@@ -159,9 +163,9 @@ static void answer_heartbeat(void *ctx, int status) {
         Orlop__HeartbeatAnswer a = ORLOP__HEARTBEAT_ANSWER__INIT;
         Orlop__AgentDown m = ORLOP__AGENT_DOWN__INIT;
         a.n = b->n;
-        /* It overtakes what waits here, which the agent must not take for lost. */
+        /* This response overtakes queued messages, which the agent must not consider lost. */
         a.last_idx = list_empty(&s->out) ? s->sent_idx : s->acked_idx;
-        a.fence = map_len(&sched->state.nodes) > 1; /* else nobody else would run its tasks */
+        a.fence = map_len(&sched->state.nodes) > 1; /* a single node needs no fencing */
         a.tenants = map_len(&sched->state.tenants) > 0;
         a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
                      !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
@@ -194,7 +198,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     note_dates(g, h);
     note_proxy(&g->proxy, h->proxy);
     note_ipv4_only(&s->agents->sched->state, g, h);
-    tell_crowded(s, h);
+    report_connection_limits(s, h);
     denials_note(g, &s->agents->sched->state, h);
     if (h->images) note_images(&s->agents->sched->state, g, h->images);
     if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;
@@ -202,7 +206,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
         s->acked_idx = h->idx;
         sched_acks_changed(s->agents->sched);
     }
-    if (s->n_ahead) { /* what it cannot apply may be put right by the next set */
+    if (s->n_ahead) { /* the next task set may fix what the agent cannot apply */
         s->n_ahead = 0;
         sched__soon(s->agents->sched);
     }
@@ -210,7 +214,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     session_propose_up(s);
     relieve_disk(s->agents, g);
     if (h->leased) propose_leased(s);
-    session_flush(s); /* what a full disk has refused */
+    session_flush(s); /* retry statuses rejected by a full disk */
     struct beat *b = mem_zalloc(sizeof *b);
     if (!b) return; /* the next one is answered */
     *b = (struct beat){s, h->n};

@@ -14,10 +14,10 @@
 #include "proto/validate/check.h"
 #include "scheduler/core/roles.h"
 
-enum { RAISE_MAX = 64 }; /* incarnations at once: each is a restore, or a recovery, by hand */
+enum { RAISE_MAX = 64 }; /* largest incarnation jump; each step is a manual restore or recovery */
 enum { WAITING_MAX = 8 };
 
-static void welcome(struct session *s) {
+static void send_welcome(struct session *s) {
     Orlop__Welcome w = ORLOP__WELCOME__INIT;
     Orlop__AgentDown m = ORLOP__AGENT_DOWN__INIT;
     w.inc = s->agents->sched->state.inc;
@@ -31,7 +31,7 @@ static void welcome(struct session *s) {
     if (s->stream) address_claim(s);
 }
 
-static bool registered(const struct session *s) {
+static bool is_registered(const struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->hello->node);
     if (!n || memcmp(n->store, s->hello->store.data, 16) != 0 || n->boot != s->hello->boot)
         return false;
@@ -55,12 +55,12 @@ static void register_applied(void *ctx, int status, uint64_t idx) {
     else if (!n || memcmp(n->store, s->hello->store.data, 16) != 0)
         session_fail(s, -EEXIST, "a node of this name is up with another state directory");
     else
-        welcome(s);
+        send_welcome(s);
     session_unref(s);
 }
 
 /* A newer session voids the older one of the same node. */
-static int become(struct session *s) {
+static int attach_to_agent(struct session *s) {
     struct agent *g = agents__agent(s->agents, s->hello->node);
     if (!g) return -ENOMEM;
     if (g->session && g->session != s)
@@ -71,9 +71,9 @@ static int become(struct session *s) {
     return 0;
 }
 
-/* Another machine has this name, with a store of its own or with a copy of this one: who has booted
- * anew has no connection of before. Such an agent neither ends the other's session nor renews its
- * lease: so when the other is gone its node is down soon, and this one gets in. */
+/* Whether another machine is up under this name. Its store ID differs or, for a clone, its boot
+ * number does while its session is still open. The new agent neither ends that session nor renews
+ * the lease, so it is admitted soon after the other machine has gone. */
 static bool other_is_up(const struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->hello->node);
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
@@ -82,9 +82,10 @@ static bool other_is_up(const struct session *s) {
            (g && g->session && g->session->hello->boot != s->hello->boot);
 }
 
-/* The backup was older than what this node has been told since: it would refuse us for ever. A node that
- * has been here in this incarnation has its higher one from others, who go on without us. */
-static bool knows_more(const struct session *s) {
+/* Whether the node has seen newer state than the restored backup, and so would reject this cluster
+ * forever. If it has already synced in this incarnation, its higher one comes from another
+ * cluster. */
+static bool is_ahead_of_restore(const struct session *s) {
     const struct state *st = &s->agents->sched->state;
     const struct node *n = state_node(st, s->hello->node);
     const Orlop__Version *v = s->hello->acked;
@@ -92,13 +93,13 @@ static bool knows_more(const struct session *s) {
     return v->inc > st->inc || (v->inc == st->inc && v->idx);
 }
 
-static void raised(void *ctx, int status, uint64_t idx) {
+static void on_incarnation_raised(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     struct agents *a = s->agents;
     struct agent *g = agents__agent(a, s->hello->node);
     (void) idx;
     if (g && status == 0) g->raised_after = a->sched->restores;
-    if (status == 0) { /* all say Hello to the new one */
+    if (status == 0) { /* all agents must reconnect to the new incarnation */
         session_fail_all(a);
         agents__renew_all(a);
     } else {
@@ -108,13 +109,13 @@ static void raised(void *ctx, int status, uint64_t idx) {
     session_unref(s);
 }
 
-/* Above what the node knows, one by one, as apply wants it. */
-static void raise_inc(struct session *s) {
+/* Raises the incarnation above the node's, with one entry per step as apply requires. */
+static void raise_incarnation(struct session *s) {
     Orlop__EntryIncarnation incs[RAISE_MAX];
     Orlop__Entry entries[RAISE_MAX], *list[RAISE_MAX];
     uint64_t from = s->agents->sched->state.inc, more = s->hello->acked->inc - from;
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
-    if (g && g->raised_after == s->agents->sched->restores) { /* others want to rest */
+    if (g && g->raised_after == s->agents->sched->restores) { /* a raise ends all sessions */
         session_fail(
             s, -ESTALE,
             "this node has already requested a new state generation since the restore from backup");
@@ -136,14 +137,14 @@ static void raise_inc(struct session *s) {
     }
     log_info("session.raise", "node=\"%s\" inc=%lu", s->hello->node,
              (unsigned long) (from + 1 + more));
-    int r = sched_propose(s->agents->sched, list, more + 1, raised, s);
+    int r = sched_propose(s->agents->sched, list, more + 1, on_incarnation_raised, s);
     if (r < 0)
         session_fail(s, r, "cannot record a new state generation after the restore from backup");
     else
         s->refs++;
 }
 
-/* S's inventory is made fit for the log, or refused. */
+/* Validates and normalizes S's inventory before it is logged. */
 static int check_claims(struct session *s, struct err *why) {
     const struct state *st = &s->agents->sched->state;
     const struct bus_conn *c = bus_stream_conn(s->stream);
@@ -164,11 +165,11 @@ static int check_claims(struct session *s, struct err *why) {
     return claims_check_key(st, node, said, why);
 }
 
-static void start(struct session *s) {
+static void start_session(struct session *s) {
     struct sched *sched = s->agents->sched;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     struct err err = {0};
-    int r = roles_check(sched, &peer, NEED_NODE, &err); /* a follower may not have known better */
+    int r = roles_check(sched, &peer, NEED_NODE, &err); /* a follower's state may be stale */
     if (r < 0) {
         session_fail(s, r, err.text);
         return;
@@ -179,25 +180,26 @@ static void start(struct session *s) {
                      "identity (orlop join --again)");
         return;
     }
-    if (knows_more(s)) {
-        raise_inc(s);
+    if (is_ahead_of_restore(s)) {
+        raise_incarnation(s);
         return;
     }
     if ((r = check_claims(s, &err)) < 0) {
         session_fail(s, r, err.text);
         return;
     }
-    if (become(s) < 0) {
+    if (attach_to_agent(s) < 0) {
         session_fail(s, -ENOMEM, "out of memory");
         return;
     }
-    /* A Raft of one keeps its term over a restart: the idx of our start is what is unique. */
+    /* A single-member Raft keeps its term across restarts, so use the leader's start index, which
+     * is unique. */
     s->number = sched->started_idx << 24 | (++s->agents->counter & 0xffffff);
     s->stage = SESSION_REGISTER;
     log_info("session.hello", "node=\"%s\" boot=%lu", s->agent->name,
              (unsigned long) s->hello->boot);
-    if (registered(s)) {
-        welcome(s);
+    if (is_registered(s)) {
+        send_welcome(s);
         return;
     }
     Orlop__EntryNodeRegister e = ORLOP__ENTRY_NODE_REGISTER__INIT;
@@ -213,10 +215,10 @@ static void start(struct session *s) {
 }
 
 void session_lead(struct session *s) {
-    if (s->stage == SESSION_HELLO && s->hello) start(s);
+    if (s->stage == SESSION_HELLO && s->hello) start_session(s);
 }
 
-/* Where nobody leads, or another one, each is kept until its connection ends. */
+/* A non-leader keeps these sessions until they disconnect, so their number is limited. */
 static size_t count_waiting(const struct agents *a, const char *node) {
     size_t n = 0;
     list_each (it, &a->sessions) {
@@ -248,5 +250,5 @@ void session_hello(struct session *s, const Orlop__Hello *h) {
     struct agent *g = agents__agent(s->agents, h->node);
     if (g) g->seen = true;
     session_send_members(s);
-    if (s->agents->sched->ready && s->stream) start(s); /* else session_lead goes on */
+    if (s->agents->sched->ready && s->stream) start_session(s); /* else session_lead starts it */
 }

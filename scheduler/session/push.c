@@ -22,8 +22,9 @@ static bool is_due(struct session *s, enum view_news least) {
     return news >= least && (news == VIEW_NEWS_OWN || !s->n_ahead);
 }
 
-/* Those with LEAST, until one PART of what a turn may do is done. True: there are more of them. */
-static bool serve(struct agents *a, struct turn *t, enum view_news least, size_t part) {
+/* Pushes to sessions whose changes rank at least LEAST, within 1/PART of this iteration's budget.
+ * Returns true if more sessions are due. */
+static bool push_to_sessions(struct agents *a, struct turn *t, enum view_news least, size_t part) {
     list_each_safe (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         if (!is_due(s, least)) continue;
@@ -55,7 +56,8 @@ bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
     enum view_news most = VIEW_NEWS_NONE;
     size_t n = 0;
     list_init(&t.served);
-    /* Each answer of a node is a turn: as a rule this is its one walk over all. */
+    /* This runs after every response from a node, so the usual case scans the sessions only
+     * once. */
     list_each (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         t.unsent_bytes += unsent_bytes(s, now_ms);
@@ -65,10 +67,10 @@ bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
     if (plans && n <= PUSH_SETS && most != VIEW_NEWS_NONE && waits_for_plan(a, now_ms)) return true;
     if (!a->round_ms) a->round_ms = now_ms + PUSH_PLANS_MS;
     if (!plans || n <= PUSH_SETS) a->round_ms = now_ms;
-    /* The other half is for all: nobody waits for ever. */
-    if (most == VIEW_NEWS_OWN) (void) serve(a, &t, VIEW_NEWS_OWN, 2);
+    /* Nodes whose own tasks changed get half of the budget first, so the others cannot starve. */
+    if (most == VIEW_NEWS_OWN) (void) push_to_sessions(a, &t, VIEW_NEWS_OWN, 2);
     if (now_ms < a->round_ms) t.work = PUSH_SHORT_SETS;
-    bool more = most != VIEW_NEWS_NONE && serve(a, &t, VIEW_NEWS_OTHERS, 1);
+    bool more = most != VIEW_NEWS_NONE && push_to_sessions(a, &t, VIEW_NEWS_OTHERS, 1);
     if (!more) a->round_ms = 0;
     list_move_all(&a->sessions, &t.served);
     return more;

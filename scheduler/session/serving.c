@@ -38,7 +38,7 @@ static bool has_watched_ports(const struct task *t) {
     return def->n_routes > 0;
 }
 
-/* That it runs says little: a program may take a while until it answers. */
+/* Running is not enough: a program may need time before it accepts requests. */
 static bool is_known_to_answer(const struct task *t) {
     return !t->status.failures && !t->status.n_silent_ports && !canary_is_unproven(t) &&
            !reach_lost_by(t, NULL) &&
@@ -53,12 +53,12 @@ static bool is_on(const struct task *t, uint32_t network) {
     return network == ANY_NETWORK;
 }
 
-static bool could_take(const struct serving *v, const struct task *t, uint32_t network) {
+static bool can_serve(const struct serving *v, const struct task *t, uint32_t network) {
     return rule_serving_to(t, v->node) && t->status.n_silent_ports <= v->least_silent &&
            is_on(t, network);
 }
 
-/* A port of mode host leads to tasks of that machine alone. */
+/* A host-mode port only reaches tasks on the same node. */
 static bool can_stand_in(const struct task *t, const struct task *o) {
     for (size_t i = 0; i < t->def->def->n_ports; i++)
         if (t->def->def->ports[i]->host && t->node != o->node) return false;
@@ -71,19 +71,19 @@ static bool yields_to_accepted(const struct serving *v, const struct task *t, ui
     if (t->service->held || canary_lost_partner(t)) return true;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
-        if (could_take(v, o, network) && !canary_is_unproven(o) && can_stand_in(t, o)) return true;
+        if (can_serve(v, o, network) && !canary_is_unproven(o) && can_stand_in(t, o)) return true;
     }
     return false;
 }
 
-/* The newer one of a slot has the requests once it is known to answer, and the older one until then:
- * whoever asks never hears two versions by turns. */
+/* A slot's older task gets the requests until the newer one is known to respond, so clients never
+ * alternate between two versions of a replica. */
 bool serving_takes(const struct serving *v, const struct task *t, uint32_t network) {
-    if (!could_take(v, t, network) || yields_to_accepted(v, t, network)) return false;
+    if (!can_serve(v, t, network) || yields_to_accepted(v, t, network)) return false;
     for (const struct task *o = t->newer; o; o = o->newer)
-        if (could_take(v, o, network) && is_known_to_answer(o) && can_stand_in(t, o)) return false;
+        if (can_serve(v, o, network) && is_known_to_answer(o) && can_stand_in(t, o)) return false;
     for (const struct task *o = t->older; o && !is_known_to_answer(t); o = o->older)
-        if (could_take(v, o, network) && can_stand_in(o, t) && !yields_to_accepted(v, o, network))
+        if (can_serve(v, o, network) && can_stand_in(o, t) && !yields_to_accepted(v, o, network))
             return false;
     return true;
 }

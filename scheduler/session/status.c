@@ -15,7 +15,7 @@
 static void send_committed(struct session *s, Orlop__TaskStatus *const *tasks, size_t n) {
     auto_free Orlop__TaskStatus *bare = mem_array(n + 1, sizeof *bare);
     auto_free Orlop__TaskStatus **list = mem_array(n + 1, sizeof *list);
-    if (!bare || !list) return; /* the agent says it again with its next report */
+    if (!bare || !list) return; /* the agent resends unacknowledged statuses */
     for (size_t i = 0; i < n; i++) {
         orlop__task_status__init(&bare[i]);
         bare[i].task = tasks[i]->task;
@@ -48,7 +48,7 @@ static void sync_applied(void *ctx, int status, uint64_t idx) {
         s->stage = SESSION_SYNCED;
         s->sync_idx = idx;
         s->synced_ms = clock_mono_ms();
-        s->want_full = true; /* in the turn that follows each entry */
+        s->want_full = true; /* sent in the next loop iteration */
         if (s->hello->acked && s->hello->acked->inc == s->agents->sched->state.inc)
             s->acked_idx = s->hello->acked->idx;
         send_committed(s, c->batch.list, c->batch.n);
@@ -78,9 +78,10 @@ static bool is_own(const struct session *s, const Orlop__TaskStatus *st) {
     return t && t->node && str_eq(t->node->name, s->agent->name);
 }
 
-/* B's statuses of tasks that are on S's node come first: how many. The others would change nothing, so they stay out of
- * the log; the agent hears all the same that it may forget them. B takes no more afterwards. */
-static size_t own_first(const struct session *s, struct session_batch *b) {
+/* Moves the statuses of tasks on S's node to the front, and returns their number. The others are
+ * acknowledged but not logged, as they would change nothing. This invalidates B's index, so nothing
+ * may be added afterwards. */
+static size_t partition_own(const struct session *s, struct session_batch *b) {
     size_t n = 0;
     for (size_t i = 0; i < b->n; i++) {
         Orlop__TaskStatus *st = b->list[i];
@@ -102,7 +103,7 @@ static int propose_sync(struct session *s, const Orlop__Report *report) {
     e.node = s->agent->name;
     e.acked = report->acked;
     e.tasks = c->batch.list;
-    e.n_tasks = own_first(s, &c->batch);
+    e.n_tasks = partition_own(s, &c->batch);
     if (!r)
         r = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_SYNC, &e, sync_applied, c);
     if (r < 0) {
@@ -134,10 +135,9 @@ struct status_call {
     struct session_batch batch;
 };
 
-/* A full disk, most likely: B is certainly not in the log. The node stays connected (exec and logs
- * need no log of ours) and its statuses wait for the next heartbeat; what came meanwhile is
- * newer. */
-static void refused(struct session *s, const struct session_batch *b, int status) {
+/* B was rejected, usually by a full disk. The node stays connected, since exec and logs need no log
+ * entry. The statuses are retried at the next heartbeat, unless newer ones have arrived. */
+static void requeue_statuses(struct session *s, const struct session_batch *b, int status) {
     int r = status == -ENOSPC || status == -EAGAIN ? 0 : status;
     for (size_t i = 0; i < b->n && !r; i++)
         if (!map_get(&s->pending.index, b->list[i]->task)) r = batch_add(&s->pending, b->list[i]);
@@ -150,15 +150,15 @@ static void status_applied(void *ctx, int status, uint64_t idx) {
     (void) idx;
     s->batch_in_flight = false;
     if (!session_over(s) && status == 0) send_committed(s, c->batch.list, c->batch.n);
-    if (!session_over(s) && status < 0) refused(s, &c->batch, status);
-    if (status == 0) session_flush(s); /* what came meanwhile, together */
+    if (!session_over(s) && status < 0) requeue_statuses(s, &c->batch, status);
+    if (status == 0) session_flush(s); /* statuses that arrived meanwhile */
     if (status == 0 && !session_over(s)) session_propose_up(s);
     session_batch_fini(&c->batch);
     mem_free(c);
     session_unref(s);
 }
 
-/* The first of a burst goes at once, the rest together as soon as that is in the log. */
+/* At most one proposal is in flight; statuses that arrive meanwhile form the next batch. */
 void session_flush(struct session *s) {
     if (session_over(s) || s->stage != SESSION_SYNCED || !s->pending.n || s->batch_in_flight)
         return;
@@ -175,7 +175,7 @@ void session_flush(struct session *s) {
     Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
     e.node = s->agent->name;
     e.tasks = c->batch.list;
-    e.n_tasks = own_first(s, &c->batch);
+    e.n_tasks = partition_own(s, &c->batch);
     int r =
         sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_TASK_STATUS, &e, status_applied, c);
     if (r < 0) {
@@ -190,7 +190,7 @@ void session_flush(struct session *s) {
 
 void session_statuses(struct session *s, const Orlop__StatusBatch *b) {
     struct err err = {0};
-    if (s->stage < SESSION_SYNCING) return; /* the Report will have it; what follows that waits */
+    if (s->stage < SESSION_SYNCING) return; /* the Report will include them */
     int r = check_statuses(b->tasks, b->n_tasks, &err);
     if (!r && s->pending.n > CHECK_REPORT_TASKS_MAX) r = -ENOBUFS;
     for (size_t i = 0; i < b->n_tasks && !r; i++) r = batch_add(&s->pending, b->tasks[i]);

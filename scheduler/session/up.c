@@ -10,9 +10,9 @@ static void up_applied(void *ctx, int status, uint64_t idx) {
     session_unref(s);
 }
 
-/* Something runs there that was replaced while nothing was heard of it. It ends before the node
- * counts as up, unless it does not end at all. */
-static bool is_superseded(const struct session *s, const struct node *n) {
+/* Whether N still runs tasks that were replaced while it was unreachable. It is marked up only
+ * after they stop, or after AGENTS_RETURN_MS. */
+static bool runs_orphaned_tasks(const struct session *s, const struct node *n) {
     if (clock_mono_ms() - s->synced_ms > AGENTS_RETURN_MS) return false;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
@@ -21,10 +21,11 @@ static bool is_superseded(const struct session *s, const struct node *n) {
     return false;
 }
 
-/* Looked at again with each heartbeat: the disk may have been full. */
+/* Retried with each heartbeat, because a full disk can reject the proposal. */
 void session_propose_up(struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
-    if (!n || n->up || s->up_proposed || s->acked_idx < s->sync_idx || is_superseded(s, n)) return;
+    if (!n || n->up || s->up_proposed || s->acked_idx < s->sync_idx || runs_orphaned_tasks(s, n))
+        return;
     Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
     e.node = s->agent->name;
     e.acked_idx = s->acked_idx;

@@ -21,8 +21,8 @@ struct told {
 
 struct log {
     uint64_t id, number;
-    uint64_t idx;      /* it has all changes up to here */
-    uint64_t full_set; /* the last one that has asked for it */
+    uint64_t idx;      /* changes are complete up to this index */
+    uint64_t full_set; /* the last full task set that used this log */
     struct told *told; /* as of IDX, in the order of the service's tasks */
     size_t n_told;
     struct buf changes;
@@ -37,14 +37,14 @@ static void free_log(struct log *l) {
     mem_free(l);
 }
 
-/* The endpoints of now. */
+/* A current endpoint. */
 struct listing {
     Orlop__Endpoint e;
     bool is_new; /* since the log's idx */
 };
 
-static struct listing *list_all(const struct service *svc, uint32_t network, uint64_t since,
-                                size_t *ret_n) {
+static struct listing *list_endpoints(const struct service *svc, uint32_t network, uint64_t since,
+                                      size_t *ret_n) {
     size_t n = 0;
     list_each (it, &svc->tasks) n++;
     struct listing *all = mem_resize(NULL, n + 1, sizeof *all);
@@ -60,8 +60,9 @@ static struct listing *list_all(const struct service *svc, uint32_t network, uin
     return all;
 }
 
-/* Tasks keep their order, and none becomes an endpoint but by its assignment: the old ones are found in one pass. What
- * is gone comes first, as a new one may have its address. False: the log cannot say it. */
+/* Tasks keep their order and only become endpoints when assigned, so one pass matches the old
+ * endpoints. Removals are written before additions, which may reuse the address. Returns false if
+ * the change cannot be encoded as a delta. */
 static bool put_changes(struct log *l, const struct listing *now, size_t n) {
     struct endpoints_writer w = {.to = &l->changes};
     size_t at = 0;
@@ -81,10 +82,10 @@ static bool put_changes(struct log *l, const struct listing *now, size_t n) {
     return !buf_error(&l->changes);
 }
 
-static int catch_up(struct view_shared *v, struct log *l, const struct service *svc,
-                    uint32_t network) {
+static int update_log(struct view_shared *v, struct log *l, const struct service *svc,
+                      uint32_t network) {
     size_t n;
-    auto_free struct listing *now = list_all(svc, network, l->idx, &n);
+    auto_free struct listing *now = list_endpoints(svc, network, l->idx, &n);
     struct told *told = now ? mem_array(n, sizeof *told) : NULL;
     if (!told) return -ENOMEM;
     if (!l->number || !put_changes(l, now, n) ||
@@ -102,7 +103,7 @@ static int catch_up(struct view_shared *v, struct log *l, const struct service *
     return 0;
 }
 
-static int make_all(struct log *l, const struct service *svc, uint32_t network) {
+static int encode_all_endpoints(struct log *l, const struct service *svc, uint32_t network) {
     struct endpoints_writer w = {.to = &l->all};
     const struct serving v = serving_of(svc, NULL);
     Orlop__Endpoint e;
@@ -135,9 +136,9 @@ int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint
     l->full_set = v->full_sets;
     bool has_all = l->idx == svc->app->state->applied_idx ||
                    (l->number && l->idx >= svc->ver && *place >> PLACE_BITS == l->number);
-    int r = has_all ? 0 : catch_up(v, l, svc, network);
+    int r = has_all ? 0 : update_log(v, l, svc, network);
     out->keeps_endpoints = *place >> PLACE_BITS == l->number;
-    if (!r && !out->keeps_endpoints && !l->all.len) r = make_all(l, svc, network);
+    if (!r && !out->keeps_endpoints && !l->all.len) r = encode_all_endpoints(l, svc, network);
     if (r < 0) return r;
     const struct buf *b = out->keeps_endpoints ? &l->changes : &l->all;
     size_t from = out->keeps_endpoints ? *place % (1 << PLACE_BITS) : 0;
@@ -160,13 +161,13 @@ void view_shared_end_full(struct view_shared *v) {
     for (size_t i = 0; (l = index_next(&v->services, &i));) {
         if (l->full_set == v->full_sets) continue;
         view_shared_forget(v, l->id);
-        i--; /* another one may have moved up */
+        i--; /* the deletion may have moved another entry here */
     }
 }
 
 /* --- routes ---------------------------------------------------------------------------------- */
 
-/* Each as the field ViewNetwork.routes has it, one behind the other. */
+/* Concatenated routes, each encoded as an element of ViewNetwork.routes. */
 struct routes {
     struct buf packed;
     size_t n;
@@ -202,7 +203,8 @@ static void add_route(struct routes *r, const struct state *s, uint32_t address,
     r->each[r->n++].end = (uint32_t) r->packed.len;
 }
 
-/* A block to whom most of it belongs, and what others have in it one by one. */
+/* One route per block to its owner, plus a /32 route for each address in it that another node
+ * holds. */
 static const struct routes *routes_of(struct view_shared *v, const struct state *s,
                                       const struct network *n) {
     const struct block *k;
@@ -229,7 +231,8 @@ static const struct routes *routes_of(struct view_shared *v, const struct state 
     return r;
 }
 
-/* protobuf-c writes an unknown field as its tag and its bytes: so all routes go as one, without the first one's tag. */
+/* protobuf-c writes an unknown field as its tag and raw bytes, so the pre-encoded routes are
+ * attached as one such field, minus the first tag. */
 int view_shared_routes(struct view_shared *v, const struct state *s, const struct network *n,
                        const struct node *self, struct arena *a, Orlop__ViewNetwork *out) {
     const struct routes *r = routes_of(v, s, n);

@@ -34,7 +34,7 @@ static Orlop__Entry *entry_for(struct session *s, char *volume, struct arena *a)
     return e;
 }
 
-/* Each once, and all in one proposal: the log's queue is everybody's. */
+/* Deduplicated and sent as one proposal, so that a node cannot fill the shared proposal queue. */
 static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, struct arena *a) {
     struct sched *sched = s->agents->sched;
     struct map seen = {0};
@@ -59,7 +59,7 @@ static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, st
 static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct session *s = ctx;
     struct arena a;
-    bus_cancel(stream); /* one answer is all that it may give */
+    bus_cancel(stream); /* accept only one response */
     if (session_over(s) || !session_within_rate(s, AGENTS_SHARE_MESSAGES, len)) return;
     arena_init(&a, VOLUMES_BUDGET_BYTES);
     const Orlop__VolumeListAnswer *m =

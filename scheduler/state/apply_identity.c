@@ -15,7 +15,7 @@
 
 enum { ROW_BUDGET = 64 << 10 };
 static const int64_t day_ms = 24 * 3600 * 1000;
-static const uint8_t nobodys_key[CERT_KEY_LEN];
+static const uint8_t placeholder_key[CERT_KEY_LEN];
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
@@ -30,7 +30,7 @@ static void free_row(struct identity_row *row) {
     mem_free(row);
 }
 
-/* A copy of M, in the place of one that is there. */
+/* Stores a copy of M, replacing any existing row. */
 static int set_row(struct map *table, const char *key, const ProtobufCMessage *m) {
     struct identity_row *row = mem_zalloc(sizeof *row), *old = map_get(table, key);
     if (!row) return -ENOMEM;
@@ -75,8 +75,9 @@ const Orlop__StoredCa *identities_ca(const struct state *s) {
     return ca;
 }
 
-/* People come when they like: what the older CA has signed for them has run out by then. */
-static bool counts(const struct state *s, const Orlop__StoredPrincipal *p) {
+/* Users may never return to renew, so they only keep the old CA alive until their certificates must
+ * have expired. */
+static bool blocks_ca_removal(const struct state *s, const Orlop__StoredPrincipal *p) {
     enum role role = role_of_name(p->role);
     bool machine = role == ROLE_NODE || role == ROLE_SCHEDULER;
     return machine || s->rules < RULES_CA_ENDS ||
@@ -86,7 +87,7 @@ static bool counts(const struct state *s, const Orlop__StoredPrincipal *p) {
 bool identities_need_ca(const struct state *s, const char *ca) {
     const Orlop__StoredPrincipal *p;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
-        if (!p->removed_unix_ms && str_eq(p->ca, ca) && counts(s, p)) return true;
+        if (!p->removed_unix_ms && str_eq(p->ca, ca) && blocks_ca_removal(s, p)) return true;
     return false;
 }
 
@@ -100,7 +101,8 @@ static int add_ca(struct state *s, const Orlop__StoredCa *ca, struct err *why) {
     return set_row(&s->identities.cas, ca->name, &ca->base);
 }
 
-/* A CA that has come meanwhile gets a key of its own: who was removed before it may have this one. */
+/* Ignored if the CA was rotated meanwhile: a member that was removed before the rotation may know
+ * this key. */
 static int change_log_key(struct state *s, const Orlop__EntryCa *e) {
     const Orlop__StoredCa *last = identities_ca(s);
     if (!last || !str_eq(last->name, e->log_key_of) || last->log_key.len) return 0;
@@ -123,7 +125,7 @@ int apply__ca(struct state *s, const Orlop__EntryCa *e, struct err *why) {
 
 /* --- tokens ---------------------------------------------------------------------------------- */
 
-static bool is_over(const Orlop__StoredToken *t, int64_t now_ms) {
+static bool is_token_spent(const Orlop__StoredToken *t, int64_t now_ms) {
     return now_ms >= t->until_unix_ms || (t->uses && t->used >= t->uses);
 }
 
@@ -136,7 +138,7 @@ static const Orlop__StoredToken *find_token(const struct state *s, ProtobufCBina
 
 bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t) {
     const Orlop__StoredCa *ca = identities_ca(s);
-    if (ca && t->kind && !*ca->joined) return false; /* the first one has replaced none */
+    if (ca && t->kind && !*ca->joined) return false; /* the first CA is no rotation */
     return ca && t->created_unix_ms < ca->created_unix_ms;
 }
 
@@ -147,7 +149,7 @@ static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int6
         return err_say(why, -EACCES,
                        "the cluster does not know this token: it was removed or mistyped; run "
                        "'orlop token create' on a scheduler for a new one");
-    if (is_over(t, now_ms))
+    if (is_token_spent(t, now_ms))
         return err_say(why, -EACCES,
                        "this token %s; run 'orlop token create' on a scheduler for a new one",
                        now_ms >= t->until_unix_ms ? "has expired" : "was used up");
@@ -168,7 +170,8 @@ const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t
                                             int64_t now_ms) {
     const Orlop__StoredToken *t =
         find_token(s, (ProtobufCBinaryData){TOKEN_HASH_LEN, (uint8_t *) (uintptr_t) hash});
-    return t && t->kind && !is_over(t, now_ms) && !identities_is_of_older_ca(s, t) ? t : NULL;
+    return t && t->kind && !is_token_spent(t, now_ms) && !identities_is_of_older_ca(s, t) ? t
+                                                                                          : NULL;
 }
 
 static bool is_of_browser(const Orlop__StoredToken *t) {
@@ -187,7 +190,7 @@ static void forget_old_tokens(struct state *s) {
             forget_token(s, t);
 }
 
-/* Browsers that were never logged out keep no machine from joining: the oldest goes. */
+/* Evicts the oldest browser token, so that abandoned sessions cannot prevent joins. */
 static int make_room_for_token(struct state *s, struct err *why) {
     const Orlop__StoredToken *t;
     if (map_len(&s->identities.tokens) < IDENTITIES_TOKENS_MAX) return 0;
@@ -234,7 +237,7 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
     return 0;
 }
 
-/* The link is used up, and T has its rights. */
+/* Consumes the login link, and gives T its role and tenant. */
 static int add_session(struct state *s, Orlop__StoredToken *t, ProtobufCBinaryData hash,
                        struct err *why) {
     const Orlop__StoredToken *link =
@@ -260,7 +263,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.hash = r->hash;
     t.role = r->role;
     t.tenant = r->tenant;
-    if (*r->tenant) /* another word than the administrator's: an older version takes it for none */
+    if (*r->tenant) /* a distinct role name, to which older versions grant nothing */
         t.role = (char *) (uintptr_t) role_name(
             role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER);
     t.kind = kind_of_token(s, r);
@@ -344,7 +347,7 @@ bool identities_knows_keys(const Orlop__StoredPrincipal *p) {
 }
 
 bool identities_keeps_key(const Orlop__StoredPrincipal *p) {
-    return p->only_key.len && memcmp(p->only_key.data, nobodys_key, CERT_KEY_LEN) != 0;
+    return p->only_key.len && memcmp(p->only_key.data, placeholder_key, CERT_KEY_LEN) != 0;
 }
 
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]) {
@@ -356,17 +359,17 @@ bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[stati
     return false;
 }
 
-/* FROM's behind those that M has. */
+/* Appends FROM's keys to those of M. */
 static void add_keys(Orlop__StoredPrincipal *m, const Orlop__StoredPrincipal *from) {
     for (size_t i = 0; i < from->n_keys && m->n_keys < IDENTITIES_KEYS_MAX; i++)
         if (from->keys[i].len == CERT_KEY_LEN && !identities_has_key(m, from->keys[i].data))
             m->keys[m->n_keys++] = from->keys[i];
 }
 
-/* It has another certificate, with another key, or of another CA. Who is in from several machines with copies of one
- * certificate asks with the same key again and again: it stays in front. The key that one keeps ends all others, and
- * is changed by no entry: who has written this one may have been taken over. */
-static int move_principal(struct state *s, const Orlop__StoredPrincipal *p, struct err *why) {
+/* Records a renewed certificate's key and CA. The newest keys come first, so one that several
+ * machines share and keep presenting is not evicted. `only_key` replaces all other keys and is
+ * immutable, because a later entry could come from a compromised scheduler. */
+static int update_principal(struct state *s, const Orlop__StoredPrincipal *p, struct err *why) {
     const Orlop__StoredPrincipal *old = identities_find(s, p->name);
     if (!old || old->id != p->id)
         return err_say(why, -ENOENT, "%s is no longer a member of the cluster", p->name);
@@ -403,8 +406,8 @@ static int count_use(struct state *s, const Orlop__StoredToken *t) {
     return set_row(&s->identities.tokens, token_id(t->hash.data, id), &m.base);
 }
 
-/* A join that was cut short is repeated with the same key: it has its name already. */
-static int join(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
+/* Idempotent: an interrupted join is retried with the same key. */
+static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
     const Orlop__StoredToken *t = NULL;
     if (identities_find_key(s, e->principal->key)) return 0;
     int r = s->rules >= RULES_TOKENS_END ? identities_admit(s, e->token, s->now_ms, &t, why)
@@ -421,10 +424,10 @@ int apply__principal(struct state *s, const Orlop__EntryPrincipal *e, struct err
         return err_say(why, -EINVAL, "the log entry for a certificate names no node or user");
     int r = check_principal(s, e->principal, why);
     if (r < 0) return r;
-    if (e->token.len) return join(s, e, why);
+    if (e->token.len) return join_with_token(s, e, why);
     if (map_len(&s->identities.principals) == 0)
         return add_principal(s, e->principal, e->principal->role, e->principal->tenant);
-    return move_principal(s, e->principal, why);
+    return update_principal(s, e->principal, why);
 }
 
 int identities_demote(struct state *s, const char *name) {
@@ -451,7 +454,7 @@ int identities_vacate(struct state *s) {
     const Orlop__StoredPrincipal *p = identities_scheduler(s);
     if (!p || !p->only_key.len) return 0;
     Orlop__StoredPrincipal m = *p;
-    m.only_key.data = (uint8_t *) (uintptr_t) nobodys_key;
+    m.only_key.data = (uint8_t *) (uintptr_t) placeholder_key;
     return set_row(&s->identities.principals, p->name, &m.base);
 }
 
@@ -462,8 +465,8 @@ static void forget_removed(struct state *s) {
             free_row(map_del(&s->identities.principals, p->name));
 }
 
-/* The row of P is another one then. */
-static int revoke(struct state *s, const Orlop__StoredPrincipal *p) {
+/* Replaces the row, which invalidates P. */
+static int revoke_principal(struct state *s, const Orlop__StoredPrincipal *p) {
     Orlop__StoredPrincipal m = *p;
     m.removed_unix_ms = s->now_ms;
     state__emit(s, CHANGE_PRINCIPAL_REMOVED, NULL, NULL, NULL, p->name);
@@ -475,7 +478,7 @@ int apply__principal_remove(struct state *s, const Orlop__PrincipalRemoveRequest
     const Orlop__StoredPrincipal *p = identities_find(s, r->name);
     if (!p) return err_say(why, -ENOENT, "%.64s has no certificate of this cluster", r->name);
     forget_removed(s);
-    return revoke(s, p);
+    return revoke_principal(s, p);
 }
 
 int identities_forget_tenant(struct state *s, const char *tenant) {
@@ -487,7 +490,7 @@ int identities_forget_tenant(struct state *s, const char *tenant) {
         if (str_eq(t->tenant, tenant))
             free_row(map_del(&s->identities.tokens, token_id(t->hash.data, id)));
     for (size_t i = 0; !r && (p = identities_next(&s->identities.principals, &i));)
-        if (str_eq(p->tenant, tenant) && !p->removed_unix_ms) r = revoke(s, p);
+        if (str_eq(p->tenant, tenant) && !p->removed_unix_ms) r = revoke_principal(s, p);
     return r;
 }
 

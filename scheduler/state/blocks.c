@@ -6,7 +6,7 @@
 #include "changes.h"
 #include "proto/base/mem.h"
 
-/* Blocks are given away one after the other, so they are kept side by side. */
+/* Blocks are allocated sequentially, so they are stored in pages of adjacent blocks. */
 enum { PAGE_BLOCKS = 8, PAGE_ADDRESSES = PAGE_BLOCKS * BLOCK_SIZE };
 
 static struct block *page_of(const struct network *n, uint32_t address) {
@@ -45,18 +45,18 @@ uint32_t blocks_holder(const struct network *n, uint32_t address) {
     return b ? b->holders[address - b->address] : 0;
 }
 
-static unsigned count(const struct block *b, uint16_t node) {
+static unsigned count_held_by(const struct block *b, uint16_t node) {
     unsigned n = 0;
     for (size_t i = 0; i < BLOCK_SIZE; i++) n += b->holders[i] == node;
     return n;
 }
 
-/* Of those that have equally many, the first. */
-static uint16_t has_most(const struct block *b) {
-    unsigned most = 0, all = BLOCK_SIZE - count(b, 0);
+/* Ties go to the holder of the lowest address. */
+static uint16_t majority_holder(const struct block *b) {
+    unsigned most = 0, all = BLOCK_SIZE - count_held_by(b, 0);
     uint16_t best = 0;
     for (size_t i = 0; i < BLOCK_SIZE && 2 * most <= all; i++) {
-        unsigned n = b->holders[i] ? count(b, b->holders[i]) : 0;
+        unsigned n = b->holders[i] ? count_held_by(b, b->holders[i]) : 0;
         if (n <= most) continue;
         most = n;
         best = b->holders[i];
@@ -64,20 +64,20 @@ static uint16_t has_most(const struct block *b) {
     return best;
 }
 
-/* One holder more or less is no news as long as the block is all its owner's. */
-static bool is_news(const struct block *b) {
-    return !b->owner || count(b, b->owner) + count(b, 0) < BLOCK_SIZE;
+/* Routes do not change while one node holds all used addresses of the block. */
+static bool affects_routes(const struct block *b) {
+    return !b->owner || count_held_by(b, b->owner) + count_held_by(b, 0) < BLOCK_SIZE;
 }
 
 static void set_holder(struct state *s, struct network *n, struct block *b, uint32_t address,
                        uint32_t node) {
-    bool news = is_news(b);
+    bool news = affects_routes(b);
     uint32_t at = address - b->address;
     b->holders[at] = (uint16_t) node;
     b->held = (uint16_t) (node ? b->held | 1U << at : b->held & ~(1U << at));
-    b->owner = has_most(b);
-    /* A single node routes nothing; who joins it begins with a full set. */
-    if ((news || is_news(b)) && map_len(&s->nodes) > 1) state__touch_network(s, n);
+    b->owner = majority_holder(b);
+    /* A single node needs no routes, and a joining node gets a full task set. */
+    if ((news || affects_routes(b)) && map_len(&s->nodes) > 1) state__touch_network(s, n);
 }
 
 int blocks_take(struct state *s, struct network *n, uint32_t address, const struct node *node) {

@@ -75,13 +75,13 @@ void state__volume_back(struct state *s, const char *name) {
     list_each_safe (it, &s->volumes_gone) {
         struct tomb *t = list_entry(it, struct tomb, link);
         if (!str_eq(t->name, name)) continue;
-        state__free_tomb(t); /* NAME may be its own */
+        state__free_tomb(t); /* NAME may point into T */
         s->n_volumes_gone--;
         return;
     }
 }
 
-/* The removed volumes from the entry SINCE on: of the tenant that NAME is of (or of none), and of all tenants. */
+/* Counts of volume tombstones: those of one owner, and those of all tenants. */
 struct gone {
     size_t own, tenants;
     const struct tomb *oldest_own, *oldest_of_tenants;
@@ -98,8 +98,9 @@ static struct gone count_gone(const struct state *s, const char *name, uint64_t 
     return g;
 }
 
-/* What makes room for NAME, which has just come; NULL: there is room. A tenant that has an eighth of what all have loses its own. */
-static const struct tomb *pushed_out(const struct state *s, const char *name) {
+/* Returns the tombstone to evict after NAME was added, or NULL. A tenant above its share evicts its
+ * own oldest. */
+static const struct tomb *tomb_to_evict(const struct state *s, const char *name) {
     if (s->n_volumes_gone <= STATE_VOLUMES_GONE_MAX) return NULL;
     if (s->rules < RULES_SHARES_HOLD) return list_entry(s->volumes_gone.next, struct tomb, link);
     const struct gone g = count_gone(s, name, 0);
@@ -123,7 +124,7 @@ int state__volume_gone(struct state *s, const char *name, uint64_t idx) {
     t->idx = idx;
     list_add_tail(&s->volumes_gone, &t->link);
     s->n_volumes_gone++;
-    const struct tomb *out = pushed_out(s, name);
+    const struct tomb *out = tomb_to_evict(s, name);
     if (out) state__volume_back(s, out->name);
     return 0;
 }

@@ -8,7 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
 
-/* Lists of one app, with tokens of the greatest length. */
+/* Enough for one app's logins at their maximum size. */
 enum { BUDGET_BYTES = 2 * CHECK_LOGINS_MAX * 4 * CHECK_LOGIN_BYTES };
 
 const Orlop__RegistryLogin *credentials_find(Orlop__RegistryLogin *const *v, size_t n,
@@ -18,7 +18,7 @@ const Orlop__RegistryLogin *credentials_find(Orlop__RegistryLogin *const *v, siz
     return NULL;
 }
 
-static uint64_t of_registry(Orlop__RegistryLogin *const *v, size_t n, const char *image) {
+static uint64_t logins_for_image(Orlop__RegistryLogin *const *v, size_t n, const char *image) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     uint64_t bits = 0;
@@ -32,23 +32,24 @@ static uint64_t of_registry(Orlop__RegistryLogin *const *v, size_t n, const char
 _Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
 
 uint64_t credentials_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
-    uint64_t bits = of_registry(v, n, s->image);
+    uint64_t bits = logins_for_image(v, n, s->image);
     for (size_t i = 0; n && i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
-            bits |= of_registry(v, n, s->mounts[i]->source);
+            bits |= logins_for_image(v, n, s->mounts[i]->source);
     return bits;
 }
 
-static int add(struct credentials *to, const Orlop__RegistryLogin *one) {
+static int append_login(struct credentials *to, const Orlop__RegistryLogin *one) {
     Orlop__RegistryLogin *copy = arena_copy(&to->arena, &one->base);
     if (!copy) return -ENOMEM;
     to->v[to->n++] = copy;
     return 0;
 }
 
-/* L is empty; OLD are those of before. */
-static int fill(struct credentials *l, const struct credentials *old,
-                Orlop__RegistryLogin *const *fresh, size_t n) {
+/* Fills the empty L with OLD and FRESH. FRESH overrides OLD, and the oldest logins beyond the limit
+ * are dropped. */
+static int merge_logins(struct credentials *l, const struct credentials *old,
+                        Orlop__RegistryLogin *const *fresh, size_t n) {
     size_t stay = 0, most = n < CHECK_LOGINS_MAX ? CHECK_LOGINS_MAX - n : 0;
     int r = 0;
     l->v = arena_alloc(&l->arena, (old->n + n) * sizeof *l->v);
@@ -56,8 +57,8 @@ static int fill(struct credentials *l, const struct credentials *old,
     for (size_t i = 0; i < old->n; i++) stay += !credentials_find(fresh, n, old->v[i]->registry);
     for (size_t i = 0; i < old->n && !r; i++)
         if (!credentials_find(fresh, n, old->v[i]->registry) && stay-- <= most)
-            r = add(l, old->v[i]);
-    for (size_t i = 0; i < n && !r; i++) r = add(l, fresh[i]);
+            r = append_login(l, old->v[i]);
+    for (size_t i = 0; i < n && !r; i++) r = append_login(l, fresh[i]);
     return r;
 }
 
@@ -68,7 +69,7 @@ int credentials_merge(const struct credentials *old, Orlop__RegistryLogin *const
     *ret = l;
     if (!n) return 0;
     arena_init(&l.arena, BUDGET_BYTES);
-    if (fill(&l, old ? old : &none, fresh, n) < 0) {
+    if (merge_logins(&l, old ? old : &none, fresh, n) < 0) {
         int r = arena_error(&l.arena, "registry credentials", why);
         arena_fini(&l.arena);
         return r;

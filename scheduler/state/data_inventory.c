@@ -174,7 +174,7 @@ void data__reported(struct task *t, const Orlop__TaskStatus *st) {
     if (!state_version_at_least(t->service, RULES_TASK_DATA) || !t->status.anonymous) return;
     if (st->anonymous)
         release_inherited(t);
-    else if (t != anonymous_holder(t->service, t->slot)) /* a holder waits for its heir's report */
+    else if (t != anonymous_holder(t->service, t->slot)) /* wait for its successor's report */
         t->anonymous_released = true;
 }
 

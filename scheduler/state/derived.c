@@ -108,8 +108,8 @@ void derived_forget_mates(struct service *svc) {
     svc->mates = (struct mates){0};
 }
 
-/* Without the nodes that have none any more; at most half full. */
-static int renew(struct mates *m) {
+/* Drops nodes without replicas, and sizes the table to be at most half full. */
+static int rehash_mates(struct mates *m) {
     struct mates next = *m;
     uint32_t cap = MATES_LEAST;
     next.used = 0;
@@ -125,11 +125,11 @@ static int renew(struct mates *m) {
     return 0;
 }
 
-static int count(struct mates *m, uint32_t number, int by) {
+static int adjust_count(struct mates *m, uint32_t number, int by) {
     struct mate *at = derived_mate(m, number);
     m->used += !at->node;
     *at = (struct mate){(uint16_t) number, (uint16_t) (at->count + by)};
-    return m->used > m->mask - m->mask / 4 ? renew(m) : 0;
+    return m->used > m->mask - m->mask / 4 ? rehash_mates(m) : 0;
 }
 
 void derived_task(struct task *t) {
@@ -143,16 +143,16 @@ void derived_task(struct task *t) {
         uint16_t *around = &m->of_class[d->class_of[t->node->number]];
         *around = (uint16_t) (*around + (is ? 1 : -1));
     }
-    if (count(m, t->node->number, is ? 1 : -1) < 0) derived_forget_mates(t->service);
+    if (adjust_count(m, t->node->number, is ? 1 : -1) < 0) derived_forget_mates(t->service);
 }
 
 int derived_mates(struct service *svc) {
     struct mates *m = &svc->mates;
     if (m->table) return 0;
-    if (renew(m) < 0) return -ENOMEM;
+    if (rehash_mates(m) < 0) return -ENOMEM;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!t->mate || count(m, t->node->number, 1) == 0) continue;
+        if (!t->mate || adjust_count(m, t->node->number, 1) == 0) continue;
         derived_forget_mates(svc);
         return -ENOMEM;
     }

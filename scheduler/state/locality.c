@@ -15,9 +15,9 @@
 #include "swap_locks.h"
 #include "volname.h"
 
-enum { PART = STATE_HOMES_MAX / 8 }; /* of the homes: what one tenant may have */
+enum { TENANT_HOMES_MAX = STATE_HOMES_MAX / 8 };
 
-/* --- what is everywhere ---------------------------------------------------------------------- */
+/* --- resources available on every node -------------------------------------------------------- */
 
 static bool is_below(const char *path, const char *const *roots, size_t n) {
     for (size_t i = 0; i < n; i++) {
@@ -49,8 +49,9 @@ bool locality_is_remote(const Orlop__Volume *v) {
 
 /* --- what a service needs -------------------------------------------------------------------- */
 
-/* The name of the volume that the replica SLOT has at the I-th mount, if only one node has that. What is called for each placement
- * declares BUF within its loop: the compiler zeroes it, and most have no mounts. */
+/* Returns the name of the node-local volume at mount I of replica SLOT, or NULL. Hot callers
+ * declare BUF inside their loop, because the compiler zeroes it and most services have no
+ * mounts. */
 static const char *local_volume(const struct spec *spec, const Orlop__Service *def, uint32_t slot,
                                 size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
     const Orlop__Mount *m = def->mounts[i];
@@ -86,7 +87,7 @@ static bool is_bound_to(const struct node *n, const Orlop__Service *def, char *w
                                                            : needs_host_path(def, what);
 }
 
-/* What a node that is not heard holds cannot be given to another. */
+/* A static address that an unreachable node holds cannot move to another node. */
 static bool holds_address(const struct task *t, char *what) {
     const Orlop__Service *def = t->def->def;
     for (size_t i = 0; t->node && !t->node->up && i < def->n_networks; i++) {
@@ -203,19 +204,19 @@ const char *locality_named_on(const struct state *s, const struct node *n) {
     return NULL;
 }
 
-/* What is forgotten for VOLUME, a new one; NULL: nothing. A tenant has a part of the places, and then loses its own
- * oldest: a database that began on another node would begin empty. */
-static const char *to_forget(const struct state *s, const char *volume) {
+/* Returns the home to evict for the new VOLUME, or NULL. A tenant at its share evicts its own
+ * oldest, because a service that loses its home may start elsewhere with an empty volume. */
+static const char *home_to_evict(const struct state *s, const char *volume) {
     const char *name, *oldest = NULL, *own = NULL;
     size_t all = map_len(&s->homes), n = 0;
     bool shares = tenant_of(volume).set && s->rules >= RULES_VOLUMES_LEFT;
-    if (all < (shares ? PART : STATE_HOMES_MAX)) return NULL;
+    if (all < (shares ? TENANT_HOMES_MAX : STATE_HOMES_MAX)) return NULL;
     for (size_t i = 0; map_next(&s->homes, &i, &name, NULL);) {
         if (!oldest) oldest = name;
         if (!shares) break;
         if (tenant_same(name, volume) && n++ == 0) own = name;
     }
-    if (n >= PART) return own;
+    if (n >= TENANT_HOMES_MAX) return own;
     return all < STATE_HOMES_MAX ? NULL : own ? own : oldest;
 }
 
@@ -223,8 +224,9 @@ bool locality_removal_is_final(const struct state *s, const char *volume) {
     return tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES;
 }
 
-/* KEY is of a volume or of a copy, and new: a node that hears of its removal late would remove this one. */
-static void call_off_removal(struct state *s, const char *key) {
+/* KEY names a new volume or copy. Its old tombstone must go, or a node that receives it late would
+ * delete the new data. */
+static void cancel_removal(struct state *s, const char *key) {
     char volume[LOCALITY_COPY_MAX];
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
     state__volume_back(s, volume);
@@ -232,8 +234,8 @@ static void call_off_removal(struct state *s, const char *key) {
 
 int locality_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
     if (locality_removal_is_final(s, volume) && !locality_node(s, volume))
-        call_off_removal(s, volume);
-    const char *old = locality_node(s, volume) ? NULL : to_forget(s, volume);
+        cancel_removal(s, volume);
+    const char *old = locality_node(s, volume) ? NULL : home_to_evict(s, volume);
     if (old) locality_forget(s, old);
     return locality_restore(s, volume, node, size_bytes);
 }
@@ -253,7 +255,7 @@ int locality_restore(struct state *s, const char *volume, const char *node, uint
     return -ENOMEM;
 }
 
-/* By older rules nobody keeps it. */
+/* Sizes are not recorded before RULES_SHARES. */
 static uint64_t size_of(const struct state *s, const struct spec *spec, const char *key) {
     const Orlop__Volume *v = s->rules >= RULES_SHARES ? spec_volume(spec, key) : NULL;
     return v && !v->external ? v->size_bytes : 0;
@@ -270,14 +272,14 @@ uint64_t locality_size_on(const struct state *s, const char *volume, const char 
 }
 
 /* A tenant's quota counts each node's copy, with the largest size that it has had: a smaller limit removes no data. */
-static int settle_counted(struct state *s, const struct task *t, const char *volume,
-                          const Orlop__Volume *v) {
+static int record_tenant_volume(struct state *s, const struct task *t, const char *volume,
+                                const Orlop__Volume *v) {
     char key[LOCALITY_COPY_MAX];
     const char *node = t->node->name;
     const struct home *home = map_get(&s->homes, volume);
     const struct home *copy = map_get(&s->homes, locality_copy_key(volume, node, key));
     uint64_t size_bytes = larger(v->external ? 0 : v->size_bytes, copy);
-    if (v->external && !copy) return 0; /* no node makes it */
+    if (v->external && !copy) return 0; /* nodes do not create external volumes */
     if (home ? !str_eq(home->node, node) : spec_is_global(t->def))
         return locality_remember(s, key, node, size_bytes);
     size_bytes = larger(size_bytes, home);
@@ -292,7 +294,7 @@ int locality_record_task(struct state *s, const struct task *t) {
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         const char *key = t->def->def->mounts[i]->source;
         if (volume && tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES)
-            r = settle_counted(s, t, volume, spec_volume(t->spec, key));
+            r = record_tenant_volume(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
             r = locality_remember(s, volume, t->node->name, size_of(s, t->spec, key));
         else if (volume)
@@ -311,7 +313,8 @@ void locality_set_lost(struct state *s, const char *volume, bool lost) {
     n->has_lost |= lost;
 }
 
-/* Nobody waits for a copy, and no quota is to count what is not there. */
+/* Copies are dropped instead of marked lost: no task waits for them, and they must not count
+ * against a quota. */
 void locality_lose_disk(struct state *s, const struct node *n) {
     const char *key;
     void *home;
@@ -341,9 +344,10 @@ int locality_check_volume(const struct state *s, const char *volume, struct err 
                    node, tenant_bare(volume));
 }
 
-/* --- volumes that are waited for ------------------------------------------------------------- */
+/* --- volumes that block placement ------------------------------------------------------------- */
 
-/* A global service has each node's own; but where that is the lost one, it would make it anew for who shares it. */
+/* A global service is only blocked on the volume's home node, where it would recreate the volume
+ * empty for the other services too. */
 static int check_lost(const struct state *s, const struct task *t, const char *volume,
                       struct err *why) {
     if (!locality_is_lost(s, volume)) return 0;
@@ -381,7 +385,8 @@ int locality_check_volumes(const struct task *t, struct err *why) {
     return r;
 }
 
-/* Older releases have made such copies: one without a size may come while nobody can be at the limit of their number. */
+/* Refuses to create another copy of a tenant's volume on N. Older releases made such copies, so one
+ * without a size is allowed while no tenant can be at its limit of homes. */
 int locality_check_copies(const struct state *s, const struct spec *spec,
                           const struct spec_service *def, uint32_t slot, const struct node *n,
                           struct err *why) {
@@ -392,13 +397,13 @@ int locality_check_copies(const struct state *s, const struct spec *spec,
         const char *home = volume ? locality_node(s, volume) : NULL;
         if (!home || locality_is_on(s, volume, n->name)) continue;
         const Orlop__Volume *v = spec_volume(spec, def->def->mounts[i]->source);
-        if (!v->external && (v->size_bytes || map_len(&s->homes) >= PART))
+        if (!v->external && (v->size_bytes || map_len(&s->homes) >= TENANT_HOMES_MAX))
             return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);
     }
     return 0;
 }
 
-static bool is_unheard(const struct state *s, const char *volume, uint64_t acked_idx) {
+static bool has_unacked_removal(const struct state *s, const char *volume, uint64_t acked_idx) {
     for (struct list *it = s->volumes_gone.prev; it != &s->volumes_gone; it = it->prev) {
         const struct tomb *gone = list_entry(it, struct tomb, link);
         if (gone->idx <= acked_idx) break;
@@ -412,7 +417,7 @@ int locality_check_removals(const struct task *t, uint64_t acked_idx, struct err
     for (size_t i = 0; t->service->app->owner.set && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
-        if (volume && !locality_node(s, volume) && is_unheard(s, volume, acked_idx))
+        if (volume && !locality_node(s, volume) && has_unacked_removal(s, volume, acked_idx))
             return err_say(why, -ENODATA, "waits until all nodes know that volume %s was removed",
                            tenant_bare(volume));
     }

@@ -20,13 +20,13 @@ const struct member *state_member_on(const struct state *s, const char *node) {
     return NULL;
 }
 
-static void take_out(struct state *s, const struct member *m) {
+static void delete_member(struct state *s, const struct member *m) {
     size_t at = (size_t) (m - s->members);
     s->n_members--;
     memmove(&s->members[at], &s->members[at + 1], (s->n_members - at) * sizeof *m);
 }
 
-static int put(struct state *s, uint64_t id, const Orlop__Member *m, struct err *why) {
+static int append_member(struct state *s, uint64_t id, const Orlop__Member *m, struct err *why) {
     if (!*m->node || strlen(m->node) >= sizeof s->members->node ||
         strlen(m->address) >= sizeof s->members->address)
         return err_say(why, -EINVAL, "a scheduler needs a node's name and an address");
@@ -40,7 +40,7 @@ static int put(struct state *s, uint64_t id, const Orlop__Member *m, struct err 
     return 0;
 }
 
-static void changed(struct state *s) {
+static void emit_members_changed(struct state *s) {
     s->members_idx = s->applied_idx;
     state__emit(s, CHANGE_MEMBERS, NULL, NULL, NULL, NULL);
 }
@@ -51,12 +51,13 @@ static int remove_member(struct state *s, uint64_t id, struct err *why) {
     if (s->n_members == 1) return err_say(why, -EBUSY, "%s is the only scheduler", m->node);
     int r = identities_demote(s, m->node);
     if (r < 0) return r;
-    take_out(s, m);
-    changed(s);
+    delete_member(s, m);
+    emit_members_changed(s);
     return 0;
 }
 
-/* The node's last one goes: it has moved, or comes back with an empty disk. Number 1 began alone. */
+/* Replaces the node's previous entry, as after an address change or a rejoin with an empty disk. ID
+ * 1 is reserved for the founding scheduler. */
 int apply__member(struct state *s, const Orlop__EntryMember *e, struct err *why) {
     if (!e->member) return err_say(why, -EINVAL, "the membership log entry names no scheduler");
     if (e->remove) return remove_member(s, e->member->id, why);
@@ -68,12 +69,12 @@ int apply__member(struct state *s, const Orlop__EntryMember *e, struct err *why)
     struct member was[STATE_MEMBERS_MAX];
     size_t n = s->n_members;
     memcpy(was, s->members, sizeof was);
-    if (state_member(s, id)) take_out(s, state_member(s, id));
+    if (state_member(s, id)) delete_member(s, state_member(s, id));
     const struct member *same = state_member_on(s, e->member->node);
-    if (same) take_out(s, same);
-    int r = put(s, id ? id : next, e->member, why);
+    if (same) delete_member(s, same);
+    int r = append_member(s, id ? id : next, e->member, why);
     if (r == 0) {
-        changed(s);
+        emit_members_changed(s);
         return 0;
     }
     memcpy(s->members, was, sizeof was);
@@ -100,7 +101,7 @@ int members_restore(struct state *s, const Orlop__Snapshot *m, struct err *err) 
     for (size_t i = 0; i < m->n_members; i++) {
         struct err why = {0};
         if (!m->members[i]->id || state_member(s, m->members[i]->id) ||
-            put(s, m->members[i]->id, m->members[i], &why) < 0)
+            append_member(s, m->members[i]->id, m->members[i], &why) < 0)
             return err_say(err, -EBADMSG, "the list of schedulers is damaged");
     }
     if (m->next_member > s->next_member) s->next_member = m->next_member;

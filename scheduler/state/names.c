@@ -10,7 +10,7 @@
 #include "proto/model/tenant.h"
 #include "rules.h"
 
-enum { ID_MIN = 12 }; /* as people see them; a shorter one may be a word */
+enum { ID_MIN = 12 }; /* the displayed length; a shorter ID could be a name */
 
 bool names_app(const char *app, const char *name) {
     return *tenant_bare(app) ? str_eq(app, name) : tenant_same(app, name);
@@ -80,7 +80,7 @@ bool names_has(const struct names *names, const char *name) {
     return map_get(&names->said, name) != NULL;
 }
 
-/* A service of the app at hand comes before a container of that name. */
+/* A service of APP takes precedence over a container of the same name. */
 static bool means_container(const struct state *s, const char *app, const struct names *names,
                             const char *name) {
     return names_has(names, name) && !state_service(s, app, name);
@@ -117,7 +117,7 @@ int names_check(const struct state *s, const char *app, const char *name, struct
     return t && !t->forget ? 0 : names_unknown(s, app, name, why);
 }
 
-/* --- what there is ----------------------------------------------------------------------------- */
+/* --- suggestions for unknown names ------------------------------------------------------------ */
 
 struct listing {
     char text[ERR_TEXT_MAX / 2];

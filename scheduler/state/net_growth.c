@@ -8,7 +8,8 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 
-/* Nobody can give a guest another route. With one network that leads outside, its default route will do. */
+/* A running micro-VM's routes cannot be changed. With a single non-internal network, its default
+ * route covers the larger subnet. */
 static bool keeps_its_routes(const struct task *t, const struct network *n) {
     if (!t->holds || (t->n_addresses == 1 && !n->internal)) return false;
     for (size_t i = 0; i < t->n_addresses; i++)
@@ -35,7 +36,7 @@ static int check_nodes(const struct state *s, struct err *why) {
     return 0;
 }
 
-/* Tenants' quotas count subnets of one size. */
+/* Tenant networks cannot grow, because quotas assume a fixed subnet size. */
 int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
                  struct err *why) {
     const Orlop__Network *def = n->retired ? NULL : net_definition(n);

@@ -20,7 +20,7 @@ const Orlop__Network *net_definition(const struct network *n) {
     return n->app ? spec_network(n->app->spec, n->key) : n->def;
 }
 
-/* --- who uses it ----------------------------------------------------------------------------- */
+/* --- users of a network ----------------------------------------------------------------------- */
 
 static bool joins(const struct spec *p, const struct network *n) {
     for (size_t i = 0; i < p->app->n_networks; i++)
@@ -124,7 +124,7 @@ int net_reattach(struct state *s, struct app *a) {
     return r < 0 ? r : net_settle_vips(s, svc);
 }
 
-/* --- by hand --------------------------------------------------------------------------------- */
+/* --- `network create` and `network rm` -------------------------------------------------------- */
 
 void net_emit(struct state *s, enum change_kind kind, const struct network *n, const char *text) {
     const struct change c = {.kind = kind,
@@ -136,7 +136,8 @@ void net_emit(struct state *s, enum change_kind kind, const struct network *n, c
     if (s->observer) s->observer(s->observer_ctx, &c);
 }
 
-/* What counts against TENANT's next one. However many tenants have, they leave a part to the administrators. */
+/* Counts the networks against the limit for TENANT. For administrators, tenants' networks only
+ * count up to their share. */
 static size_t count_standing(const struct state *s, const char *tenant) {
     size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDALONE_MAX);
     list_each (it, &s->standing) {
@@ -199,7 +200,8 @@ int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r,
     return 0;
 }
 
-static struct network *find(const struct state *s, const char *tenant, const char *name) {
+static struct network *find_standalone(const struct state *s, const char *tenant,
+                                       const char *name) {
     list_each (it, &s->standing) {
         struct network *n = list_entry(it, struct network, app_link);
         if (str_eq(n->name, name) && str_eq(n->tenant, tenant)) return n;
@@ -208,7 +210,7 @@ static struct network *find(const struct state *s, const char *tenant, const cha
 }
 
 int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, struct err *why) {
-    const struct network *n = find(s, r->tenant, r->name);
+    const struct network *n = find_standalone(s, r->tenant, r->name);
     const struct network *other = n ? NULL : state_network_named(s, r->tenant, r->name);
     if (other && other->app)
         return err_say(why, -EBUSY, "network %s belongs to app %s, and is removed with it",
@@ -217,8 +219,8 @@ int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, 
     size_t idle_vips;
     int e = check_users(s, n, &idle_vips, why);
     if (e < 0) return e;
-    /* A one-off that has waited is in the network that had the name when it was placed, without a VIP there. Retired, N would
-     * stay for it, and its app could take it back so. */
+    /* A one-off that was pending joins whichever network has the name at placement, without a VIP.
+     * N would then linger as retired, and the one-off's app could reclaim it. */
     if (n->n_users == idle_vips || s->rules < RULES_NETWORKS_IN_USE) return 0;
     return err_say(why, -EBUSY, "network %s is in use by a container", n->name);
 }
@@ -226,7 +228,7 @@ int net_may_remove(const struct state *s, const Orlop__NetworkRemoveRequest *r, 
 int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r, struct err *why) {
     int e = net_may_remove(s, r, why);
     if (e < 0) return e;
-    struct network *n = find(s, r->tenant, r->name);
+    struct network *n = find_standalone(s, r->tenant, r->name);
     if ((e = detach_stopped(s, n)) < 0) return e;
     net_emit(s, CHANGE_NETWORK_REMOVED, n, NULL);
     return net_retire(s, n);
@@ -234,20 +236,20 @@ int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r,
 
 /* --- left by an app -------------------------------------------------------------------------- */
 
-static void move(struct state *s, struct network *n, struct list *to) {
+static void move_network(struct state *s, struct network *n, struct list *to) {
     list_del(&n->app_link);
     list_add_tail(to, &n->app_link);
     state__touch_network(s, n);
 }
 
 int net_leave(struct state *s, struct network *n) {
-    Orlop__Network bare = ORLOP__NETWORK__INIT; /* of one that no revision has any more */
+    Orlop__Network bare = ORLOP__NETWORK__INIT; /* for a network that no revision defines */
     bare.key = n->key;
     bare.name = n->name;
     int r = n->retired ? net_define(n, &bare, "")
                        : net_define(n, net_definition(n), tenant_bare(n->app->name));
     n->app = NULL;
-    move(s, n, &s->standing);
+    move_network(s, n, &s->standing);
     return r;
 }
 
@@ -263,5 +265,5 @@ void net_take_back(struct state *s, struct app *a, struct network *n) {
     n->def = NULL;
     n->left_by = NULL;
     n->app = a;
-    move(s, n, &a->networks);
+    move_network(s, n, &a->networks);
 }

@@ -21,7 +21,7 @@ static struct repeated list_of(const ProtobufCMessage *m, const ProtobufCFieldDe
     return l;
 }
 
-/* The text that entries of such a mapping are known by; NULL: the list is none. */
+/* Returns the key field if a list of D represents a mapping, otherwise NULL. */
 static const ProtobufCFieldDescriptor *key_of(const ProtobufCMessageDescriptor *d) {
     const char *name = d == &orlop__key_value__descriptor         ? "key"
                        : d == &orlop__service_network__descriptor ? "network"
@@ -31,57 +31,61 @@ static const ProtobufCFieldDescriptor *key_of(const ProtobufCMessageDescriptor *
     return name ? protobuf_c_message_descriptor_get_field_by_name(d, name) : NULL;
 }
 
-static const char *text(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *key) {
+static const char *key_text(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *key) {
     const char *s;
     memcpy(&s, (const char *) m + key->offset, sizeof s);
     return s;
 }
 
-/* What OLD lacks follows, in its own order. Without memory all stays as it is. */
-static void order(struct repeated l, struct repeated old, const ProtobufCFieldDescriptor *key) {
+/* Reorders L to match OLD; new entries follow in their own order. L stays unchanged if memory runs
+ * out. */
+static void reorder_like(struct repeated l, struct repeated old,
+                         const ProtobufCFieldDescriptor *key) {
     size_t done = 0;
-    while (done < l.n && done < old.n && str_eq(text(l.v[done], key), text(old.v[done], key)))
+    while (done < l.n && done < old.n &&
+           str_eq(key_text(l.v[done], key), key_text(old.v[done], key)))
         done++;
     if (done == l.n || done == old.n) return;
     struct entry {
-        const ProtobufCMessage *m; /* NULL: it has its place */
+        const ProtobufCMessage *m; /* NULL once placed */
         struct entry *next;        /* of the same key */
     };
     auto_free struct entry *all = mem_array(l.n, sizeof *all);
     struct map first = {0};
     int r = all ? 0 : -ENOMEM;
     for (size_t k = l.n; !r && k-- > done;) {
-        all[k] = (struct entry){l.v[k], map_get(&first, text(l.v[k], key))};
-        r = map_set(&first, text(l.v[k], key), &all[k]);
+        all[k] = (struct entry){l.v[k], map_get(&first, key_text(l.v[k], key))};
+        r = map_set(&first, key_text(l.v[k], key), &all[k]);
     }
     for (size_t i = done; !r && i < old.n; i++) {
-        struct entry *e = map_get(&first, text(old.v[i], key));
+        struct entry *e = map_get(&first, key_text(old.v[i], key));
         if (!e || !e->m) continue;
         l.v[done++] = steal_ptr(&e->m);
-        if (e->next) (void) !map_set(&first, text(old.v[i], key), e->next); /* its key is there */
+        if (e->next) (void) !map_set(&first, key_text(old.v[i], key), e->next); /* cannot fail */
     }
     for (size_t k = 0; !r && k < l.n; k++)
         if (all[k].m) l.v[done++] = all[k].m;
     map_fini(&first);
 }
 
-static void align(const ProtobufCMessage *m, const ProtobufCMessage *old, bool ranked) {
+static void align_lists(const ProtobufCMessage *m, const ProtobufCMessage *old, bool ranked) {
     for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         if (f->label != PROTOBUF_C_LABEL_REPEATED || f->type != PROTOBUF_C_TYPE_MESSAGE) continue;
         if (ranked && f->descriptor == &orlop__service_network__descriptor) continue;
         struct repeated l = list_of(m, f), before = list_of(old, f);
         const ProtobufCFieldDescriptor *key = key_of(f->descriptor);
-        if (key) order(l, before, key);
-        /* Hooks have variables, too. */
-        for (size_t k = 0; !key && k < l.n && k < before.n; k++) align(l.v[k], before.v[k], false);
+        if (key) reorder_like(l, before, key);
+        /* Recurse, because hooks have environment lists too. */
+        for (size_t k = 0; !key && k < l.n && k < before.n; k++)
+            align_lists(l.v[k], before.v[k], false);
     }
 }
 
-/* M is made like the one of OLD that has its name, unless another of that name was. */
+/* Aligns M with the entry of OLD that has its name. Each entry is used only once. */
 static void align_once(struct map *old, const char *name, const ProtobufCMessage *m, bool ranked) {
     const ProtobufCMessage *before = map_del(old, name);
-    if (before) align(m, before, ranked);
+    if (before) align_lists(m, before, ranked);
 }
 
 void order_as_before(const Orlop__AppApplyRequest *r, const Orlop__App *old) {

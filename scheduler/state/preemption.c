@@ -11,7 +11,7 @@
 #include "rules_move.h"
 #include "update.h"
 
-/* --- who for whom ---------------------------------------------------------------------------- */
+/* --- eligibility ------------------------------------------------------------------------------ */
 
 const Orlop__Choice *preemption_choice(const struct service *svc) {
     static const Orlop__Choice none = ORLOP__CHOICE__INIT;
@@ -19,7 +19,7 @@ const Orlop__Choice *preemption_choice(const struct service *svc) {
     return newest && newest->def->choice ? newest->def->choice : &none;
 }
 
-static int note_needs(const struct spec *spec, const Orlop__Service *def, struct map *needs) {
+static int add_dependencies(const struct spec *spec, const Orlop__Service *def, struct map *needs) {
     for (size_t i = 0; i < def->n_depends_on; i++) {
         const struct spec_service *d = spec_find(spec, def->depends_on[i]->service);
         if (d && map_set(needs, d->def->name, (void *) (uintptr_t) d->def) < 0) return -ENOMEM;
@@ -31,10 +31,10 @@ int preemption_claimant(const struct service *svc, struct claimant *ret) {
     const struct spec *spec = state_spec_of(svc);
     const struct spec_service *def = spec_find(spec, svc->name);
     *ret = (struct claimant){.svc = svc, .priority = preemption_choice(svc)->priority};
-    int r = def && ret->priority ? note_needs(spec, def->def, &ret->needs) : 0;
+    int r = def && ret->priority ? add_dependencies(spec, def->def, &ret->needs) : 0;
     void *next; /* the map is its own queue: it keeps the order, and nothing is deleted */
     for (size_t i = 0; !r && map_next(&ret->needs, &i, NULL, &next);)
-        r = note_needs(spec, next, &ret->needs);
+        r = add_dependencies(spec, next, &ret->needs);
     if (r < 0) preemption_claimant_fini(ret);
     return r;
 }
@@ -43,16 +43,16 @@ void preemption_claimant_fini(struct claimant *c) {
     map_fini(&c->needs);
 }
 
-static bool is_of_the_same(const struct service *a, const struct service *b) {
+static bool has_same_tenant(const struct service *a, const struct service *b) {
     return tenant_same(a->app->name, b->app->name);
 }
 
 uint32_t preemption_rank(const struct claimant *c, const struct service *victim) {
-    if (is_of_the_same(c->svc, victim)) return preemption_choice(victim)->priority;
+    if (has_same_tenant(c->svc, victim)) return preemption_choice(victim)->priority;
     return c->svc->app->owner.set ? UINT32_MAX : 0;
 }
 
-/* It would not come back by itself, or not alone. */
+/* Such a task would not be rescheduled, or only together with others. */
 static bool is_fixed(const struct task *t) {
     const char *joined[SHARED_NS_MAX];
     return t->service->oneoff || spec_is_global(t->def) || t->def->sharers ||
@@ -80,7 +80,7 @@ bool preemption_is_leaving(const struct claimant *c, const struct task *t) {
             !rule_wants(t->service, t->slot));
 }
 
-/* --- the rows -------------------------------------------------------------------------------- */
+/* --- claims and victim marks ------------------------------------------------------------------ */
 
 void preemption__free(struct task *t) {
     struct preemption *p = t->more->preemption;
@@ -92,7 +92,7 @@ void preemption__free(struct task *t) {
         derived_mark_dirty(p->node);
     }
     mem_free(p);
-    task__more(t)->preemption = NULL; /* it has its own already */
+    task__more(t)->preemption = NULL; /* already allocated, so it cannot fail */
 }
 
 void preemption__give_up(struct task *t) {

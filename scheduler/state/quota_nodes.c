@@ -10,9 +10,10 @@
 #include "rules_place.h"
 
 enum {
-    TASK_BYTES = 192, /* of a task, beside its definition: ids, addresses, orders */
-    WAY_BYTES = 80,   /* of a replica in a network: where it is, and which node leads there */
-    /* On one node a task counts for no less: a Report has the statuses of all of them, in one message. */
+    TASK_BYTES = 192, /* per task, excluding its definition: IDs, addresses, orders */
+    WAY_BYTES = 80,   /* per replica and network: its endpoint and route */
+    /* Minimum charge per task, which bounds the tasks on a node so that their statuses fit in one
+     * Report. */
     TASK_LEAST_BYTES = 5 << 10,
 };
 _Static_assert(RULE_SPEC_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
@@ -21,7 +22,7 @@ struct told {
     uint64_t view, tasks;
 };
 
-static void add(struct told *to, const struct told *more) {
+static void add_sizes(struct told *to, const struct told *more) {
     to->view += more->view;
     to->tasks += more->tasks;
 }
@@ -35,15 +36,15 @@ static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin 
     return bytes;
 }
 
-/* That a task of DEF gets, when Q has come. */
+/* The size of the registry logins that a task of DEF gets once Q is applied. */
 static uint64_t logins_of(const struct quota_nodes *q, const Orlop__Service *def) {
     uint64_t bytes = bytes_of_logins(def, q->logins, q->n_logins, NULL, 0);
     if (!q->app) return bytes;
     return bytes + bytes_of_logins(def, q->app->logins.v, q->app->logins.n, q->logins, q->n_logins);
 }
 
-/* As many replicas as WANTED says, each as SVC does. */
-static struct told told_as(const struct state *s, const struct quota_nodes *q,
+/* Uses the replica count of WANTED and the sizes of SVC. */
+static struct told size_as(const struct state *s, const struct quota_nodes *q,
                            const struct spec_service *wanted, const struct spec_service *svc) {
     uint64_t n = wanted->def->replicas;
     if (!n) return (struct told){.view = svc->view_bytes};
@@ -54,13 +55,13 @@ static struct told told_as(const struct state *s, const struct quota_nodes *q,
     };
 }
 
-static struct told told_of(const struct state *s, const struct quota_nodes *q,
-                           const struct spec_service *svc) {
+static struct told service_size(const struct state *s, const struct quota_nodes *q,
+                                const struct spec_service *svc) {
     const struct spec_service *back =
         q->app && *q->spec->app->tenant
             ? rule_reverted_def(map_get(&q->app->services, svc->def->name))
             : NULL;
-    struct told most = told_as(s, q, svc, svc), then = back ? told_as(s, q, svc, back) : most;
+    struct told most = size_as(s, q, svc, svc), then = back ? size_as(s, q, svc, back) : most;
     if (then.view > most.view) most.view = then.view;
     if (then.tasks > most.tasks) most.tasks = then.tasks;
     return most;
@@ -71,8 +72,8 @@ static struct told sum_spec(const struct state *s, const struct quota_nodes *q) 
     for (size_t i = 0; i < q->spec->app->n_services; i++) {
         const struct spec_service *svc = &q->spec->services[i];
         if (q->oneoff && !str_eq(svc->def->name, q->oneoff)) continue;
-        struct told one = told_of(s, q, svc);
-        add(&sum, &one);
+        struct told one = service_size(s, q, svc);
+        add_sizes(&sum, &one);
     }
     return sum;
 }
@@ -85,7 +86,7 @@ static struct told sum_oneoffs(const struct state *s, const struct app *a) {
         if (!svc->oneoff) continue;
         const struct quota_nodes q = {.app = a, .spec = svc->oneoff, .oneoff = svc->name};
         struct told one = sum_spec(s, &q);
-        add(&sum, &one);
+        add_sizes(&sum, &one);
     }
     return sum;
 }
@@ -108,9 +109,9 @@ static int refuse_view(uint64_t bytes, uint64_t most, const char *whose, struct 
         (unsigned long) (most >> 20));
 }
 
-/* PART of 4 is for WHOSE ("": for all). */
-static int check(const struct state *s, const struct told *sum, unsigned part, const char *whose,
-                 struct err *why) {
+/* The limit is PART quarters of the capacity. WHOSE is a tenant, or "" for the whole cluster. */
+static int check_limits(const struct state *s, const struct told *sum, unsigned part,
+                        const char *whose, struct err *why) {
     uint64_t nodes = map_len(&s->nodes) ? map_len(&s->nodes) : 1;
     uint64_t tasks = nodes * LIMIT_NODE_TASKS_BYTES / 4 * part, view = LIMIT_VIEW_BYTES / 4 * part;
     if (sum->tasks > tasks) return refuse_tasks(sum->tasks, tasks, whose, why);
@@ -121,7 +122,7 @@ static int check(const struct state *s, const struct told *sum, unsigned part, c
 static struct told sum_app(const struct app *a) {
     const struct quota_nodes present = {.app = a, .spec = a->spec};
     struct told is = sum_spec(a->state, &present), oneoffs = sum_oneoffs(a->state, a);
-    add(&is, &oneoffs);
+    add_sizes(&is, &oneoffs);
     return is;
 }
 
@@ -130,13 +131,14 @@ void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_ta
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct told one = sum_app(value);
-        add(&all, &one);
+        add_sizes(&all, &one);
     }
     *ret_view = all.view;
     *ret_tasks = all.tasks;
 }
 
-/* What a tenant's app takes also changes as its update goes back: with one of these nothing is known. */
+/* Updates the cached upper bound. A tenant's app invalidates it, because its size also changes when
+ * an update rolls back. */
 void quota_nodes_note(const struct app *a) {
     struct derived_most *m = &a->state->derived.most;
     m->has_told &= !*a->spec->app->tenant && m->nodes == map_len(&a->state->nodes);
@@ -151,14 +153,14 @@ static bool is_far_from_full(const struct state *s, struct told next) {
     if (map_len(&s->tenants)) return false;
     if (!m->has_told || m->nodes != map_len(&s->nodes)) quota_nodes_all(s, &m->view, &m->tasks);
     m->nodes = map_len(&s->nodes);
-    add(&next, &(struct told){m->view, m->tasks});
-    m->has_told = check(s, &next, 4, "", NULL) == 0; /* else much of it may have gone */
+    add_sizes(&next, &(struct told){m->view, m->tasks});
+    m->has_told = check_limits(s, &next, 4, "", NULL) == 0; /* else recount next time */
     return m->has_told;
 }
 
-/* NEXT takes the place of what Q's app has, or comes beside it. */
-static int check_beside(const struct state *s, const struct quota_nodes *q, struct told next,
-                        struct err *why) {
+/* NEXT replaces the usage of Q's app or, for a one-off, adds to it. */
+static int check_cluster_total(const struct state *s, const struct quota_nodes *q, struct told next,
+                               struct err *why) {
     const char *tenant = q->spec->app->tenant;
     struct told own = next, all = next;
     void *value;
@@ -171,26 +173,26 @@ static int check_beside(const struct state *s, const struct quota_nodes *q, stru
             if (next.view <= is.view && next.tasks <= is.tasks) return 0;
             is = (struct told){0};
         }
-        add(&is, &oneoffs);
-        add(&all, &is);
-        if (str_eq(a->spec->app->tenant, tenant)) add(&own, &is);
+        add_sizes(&is, &oneoffs);
+        add_sizes(&all, &is);
+        if (str_eq(a->spec->app->tenant, tenant)) add_sizes(&own, &is);
     }
-    int r = *tenant ? check(s, &own, 2, tenant, why) : 0;
-    return r ? r : check(s, &all, *tenant ? 3 : 4, "", why);
+    int r = *tenant ? check_limits(s, &own, 2, tenant, why) : 0;
+    return r ? r : check_limits(s, &all, *tenant ? 3 : 4, "", why);
 }
 
 /* --- on one node ----------------------------------------------------------------------------- */
 
-static void count(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
-                  uint64_t bytes) {
+static void add_task_bytes(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
+                           uint64_t bytes) {
     bytes = bytes + TASK_BYTES > TASK_LEAST_BYTES ? bytes + TASK_BYTES : TASK_LEAST_BYTES;
     to->tenants += bytes;
     if (tenant_eq(&app->owner, &of->owner)) to->own += bytes;
 }
 
-/* Each of its images is read for that, and its tasks may be on thousands of nodes. */
-static uint64_t logins_once(const struct quota_nodes *q, const struct spec_service *def,
-                            struct index *known) {
+/* Cached, because it parses each image name and a service can be on thousands of nodes. */
+static uint64_t cached_login_bytes(const struct quota_nodes *q, const struct spec_service *def,
+                                   struct index *known) {
     if (!q->n_logins && !q->app->logins.n) return 0;
     uintptr_t more = known ? (uintptr_t) index_get(known, (uintptr_t) def) : 0;
     if (more) return more - 1;
@@ -203,9 +205,10 @@ static uint64_t bytes_as(const struct task *t, const struct spec_service *def) {
     return !def ? 0 : rule_final(t) ? def->ended_bytes : def->task_bytes;
 }
 
-/* When Q has come. A task that it may take along counts with the larger of its two definitions. */
-static struct quota_spec_bytes told_to(const struct node *n, const struct quota_nodes *q,
-                                       struct index *logins) {
+/* Usage on N once Q is applied. A task that Q may update in place counts with the larger of its two
+ * definitions. */
+static struct quota_spec_bytes node_spec_bytes(const struct node *n, const struct quota_nodes *q,
+                                               struct index *logins) {
     struct quota_spec_bytes told = {0};
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
@@ -215,22 +218,23 @@ static struct quota_spec_bytes told_to(const struct node *n, const struct quota_
         uint64_t bytes = bytes_as(t, t->def);
         uint64_t then = along ? bytes_as(t, spec_find(q->spec, t->service->name)) : 0;
         if (then > bytes) bytes = then;
-        bytes += logins_once(present.app == q->app ? q : &present, t->def, logins);
-        count(&told, q->app, present.app, bytes);
+        bytes += cached_login_bytes(present.app == q->app ? q : &present, t->def, logins);
+        add_task_bytes(&told, q->app, present.app, bytes);
     }
     return told;
 }
 
 struct quota_spec_bytes quota_nodes_spec_bytes(const struct node *n, const struct app *app,
                                                struct index *logins) {
-    return told_to(n, &(struct quota_nodes){.app = app}, logins);
+    return node_spec_bytes(n, &(struct quota_nodes){.app = app}, logins);
 }
 
 void quota_nodes_add(struct quota_spec_bytes *to, const struct app *app, const struct app *of,
                      const struct spec_service *def, struct index *logins) {
     if (!of->owner.set) return;
-    count(to, app, of,
-          def->task_bytes + logins_once(&(struct quota_nodes){.app = of}, def, logins));
+    add_task_bytes(to, app, of,
+                   def->task_bytes +
+                       cached_login_bytes(&(struct quota_nodes){.app = of}, def, logins));
 }
 
 bool quota_nodes_has_room(struct quota_spec_bytes told) {
@@ -246,13 +250,13 @@ static int refuse_on_node(const char *what, const struct app *a, struct err *why
 
 static int check_on(const struct node *n, const struct quota_nodes *q, struct index *before,
                     struct index *after, struct err *why) {
-    const struct quota_spec_bytes then = told_to(n, q, after);
+    const struct quota_spec_bytes then = node_spec_bytes(n, q, after);
     if (quota_nodes_has_room(then) || then.own <= quota_nodes_spec_bytes(n, q->app, before).own)
         return 0;
     return refuse_on_node(q->takes_along ? "definition" : "logins", q->app, why);
 }
 
-/* Tasks that are on their nodes already pass no placement again. */
+/* Assigned tasks are not placed again, so their nodes must be checked here. */
 static int check_placed(const struct quota_nodes *q, struct err *why) {
     struct index seen = {0}, before = {0}, after = {0};
     void *svc;
@@ -310,9 +314,9 @@ int quota_tally_take(struct quota_tally *y, const struct task *t, const struct n
 
 /* --- a change -------------------------------------------------------------------------------- */
 
-/* A task goes to its node in one message. A tenant's leaves room there for all logins that it may get later, and for what else is
- * in that part of the set. */
-static int check_each(const struct quota_nodes *q, struct err *why) {
+/* A task must fit in one message to its node. A tenant's limit leaves room for later registry
+ * logins and for the rest of that message. */
+static int check_task_sizes(const struct quota_nodes *q, struct err *why) {
     size_t most = *q->spec->app->tenant ? QUOTA_TASK_BYTES : CHECK_TASK_CONTENT_BYTES;
     for (size_t i = 0; i < q->spec->app->n_services; i++) {
         const struct spec_service *svc = &q->spec->services[i];
@@ -328,8 +332,8 @@ static int check_each(const struct quota_nodes *q, struct err *why) {
 }
 
 int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
-    int r = check_each(q, why);
-    if (!r) r = check_beside(s, q, sum_spec(s, q), why);
+    int r = check_task_sizes(q, why);
+    if (!r) r = check_cluster_total(s, q, sum_spec(s, q), why);
     bool reaches_tasks = q->app && (q->n_logins || q->takes_along);
     return !r && reaches_tasks && q->app->owner.set ? check_placed(q, why) : r;
 }
@@ -338,9 +342,9 @@ int quota_nodes_check_back(const struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
     const struct quota_nodes q = {.app = svc->app, .spec = svc->app->spec};
     const struct spec_service *wanted = spec_find(q.spec, svc->name);
-    struct told next = sum_spec(s, &q), is = told_of(s, &q, wanted);
-    struct told then = told_as(s, &q, wanted, spec_find(svc->update.good, svc->name));
+    struct told next = sum_spec(s, &q), is = service_size(s, &q, wanted);
+    struct told then = size_as(s, &q, wanted, spec_find(svc->update.good, svc->name));
     if (then.view > is.view) next.view += then.view - is.view;
     if (then.tasks > is.tasks) next.tasks += then.tasks - is.tasks;
-    return check_beside(s, &q, next, why);
+    return check_cluster_total(s, &q, next, why);
 }

@@ -78,7 +78,7 @@ int rule_spec_fits(const struct node *n, const struct spec_service *def, struct 
                    (unsigned long) (most >> 20), (unsigned long) (n->told_bytes >> 20));
 }
 
-/* How many tasks of SVC node N has, without those that leave when the next one is there. */
+/* Counts SVC's tasks on N, except those that stop once their replacement has started. */
 static uint32_t count_on(const struct service *svc, const struct node *n,
                          const struct task **ret_last) {
     uint32_t here = 0;
@@ -92,15 +92,16 @@ static uint32_t count_on(const struct service *svc, const struct node *n,
     return here;
 }
 
-/* count_on() and MORE are surely below MOST; without a look at the node's tasks. */
+/* Fast check, without scanning the node's tasks, that count_on() plus MORE is below MOST. */
 static bool has_fewer(const struct service *svc, const struct node *n, uint32_t most,
                       uint32_t more) {
     return more < most && derived_mates((struct service *) (uintptr_t) svc) == 0 &&
            derived_mate(&svc->mates, n->number)->count < most - more;
 }
 
-/* "0.0.0.0" and "::" are all of a machine's, and one of IPv6 has many spellings. */
-static bool may_be_one(const char *a, const char *b) {
+/* Compares parsed addresses: "0.0.0.0" and "::" are wildcards, and an IPv6 address has many
+ * spellings. */
+static bool addresses_overlap(const char *a, const char *b) {
     struct host_ip x, y;
     return !host_to_ip(a, &x) || !host_to_ip(b, &y) ||
            (x.v4 == y.v4 && memcmp(x.v6, y.v6, sizeof x.v6) == 0);
@@ -109,7 +110,8 @@ static bool may_be_one(const char *a, const char *b) {
 bool rule_ports_conflict(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
                          bool strangers) {
     if (!a->published || a->published != b->published || a->protocol != b->protocol) return false;
-    if (strangers && s->rules >= RULES_PORTS_OF_OTHERS) return may_be_one(a->host_ip, b->host_ip);
+    if (strangers && s->rules >= RULES_PORTS_OF_OTHERS)
+        return addresses_overlap(a->host_ip, b->host_ip);
     return !*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip);
 }
 
@@ -120,8 +122,9 @@ static bool publishes(const struct state *s, const struct spec_service *def,
     return false;
 }
 
-/* Nothing leads to the tasks of SVC by PORT any more, and no quota counts it: but they may take a day to end. */
-static bool has_given_up(const struct service *svc, const Orlop__Port *port) {
+/* Whether SVC no longer publishes PORT. Its old tasks may take a day to stop, but get no traffic on
+ * it and use no quota for it. */
+static bool has_unpublished(const struct service *svc, const Orlop__Port *port) {
     const struct state *s = svc->app->state;
     const struct spec *good = svc->update.good;
     return s->rules >= RULES_PORTS_OF_OTHERS && !publishes(s, rule_wanted(svc), port) &&
@@ -129,8 +132,8 @@ static bool has_given_up(const struct service *svc, const Orlop__Port *port) {
 }
 
 /* The task of another service on N that has PORT there; NULL: none. */
-static const struct task *has_port(const struct node *n, const struct service *but,
-                                   const Orlop__Port *port) {
+static const struct task *find_port_holder(const struct node *n, const struct service *but,
+                                           const Orlop__Port *port) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (t->service == but || !t->holds || rule_final(t)) continue;
@@ -138,24 +141,25 @@ static const struct task *has_port(const struct node *n, const struct service *b
             const Orlop__Port *other = t->def->def->ports[i];
             bool strangers = !tenant_same(but->app->name, t->service->app->name);
             if (!other->host || !rule_ports_conflict(n->state, other, port, strangers)) continue;
-            if (!strangers || !has_given_up(t->service, port)) return t;
+            if (!strangers || !has_unpublished(t->service, port)) return t;
         }
     }
     return NULL;
 }
 
-/* mode: host: a node gives it to one task. HERE: how many the service has on N, HOLDER one of them. */
-static int has_ports(const struct node *n, const struct service *svc,
-                     const struct spec_service *def, uint32_t here, const struct task *holder,
-                     struct err *why) {
+/* Only one task per node can have a host-mode port. HERE counts the service's tasks on N; HOLDER is
+ * one of them. */
+static int check_host_ports(const struct node *n, const struct service *svc,
+                            const struct spec_service *def, uint32_t here,
+                            const struct task *holder, struct err *why) {
     for (size_t i = 0; i < def->def->n_ports; i++) {
         const Orlop__Port *port = def->def->ports[i];
-        const struct task *other = port->host ? has_port(n, svc, port) : NULL;
+        const struct task *other = port->host ? find_port_holder(n, svc, port) : NULL;
         if (!port->host || (!here && !other)) continue;
         char name[STATE_NAME_MAX];
         bool anothers =
             other && svc->app->owner.set && !tenant_same(svc->app->name, other->service->app->name);
-        if (anothers) /* whose is not for it to know */
+        if (anothers) /* do not reveal another tenant's container */
             snprintf(name, sizeof name, "another container");
         else if (other || holder)
             state_task_name(other ? other : holder, name);
@@ -211,10 +215,10 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
                        n->name);
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
-    if (r < 0 || (!most && !rule_has_host_port(def))) return r; /* a count takes long */
+    if (r < 0 || (!most && !rule_has_host_port(def))) return r; /* avoid the slow count */
     if (!rule_has_host_port(def) && has_fewer(svc, n, most, more)) return 0;
     uint32_t here = count_on(svc, n, &holder) + more;
-    r = has_ports(n, svc, def, here, holder, why);
+    r = check_host_ports(n, svc, def, here, holder, why);
     if (r < 0) return r;
     if (!most || here < most) return 0;
     return err_say(why, -ENOSPC, "%s allows at most %u replicas on a node; node %s has %u",
@@ -254,9 +258,9 @@ const struct node *rule_home(const struct state *s, const struct service *svc,
     return pinned;
 }
 
-/* What only one node has, and the slot of a global service, which is that of a node. */
-static int is_where_it_must(const struct state *s, const struct task *t, const struct node *n,
-                            struct err *why) {
+/* Node-local data pins a task to its node, and a global service's slot is a node number. */
+static int check_required_node(const struct state *s, const struct task *t, const struct node *n,
+                               struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     const struct node *home = rule_home(s, t->service, t->spec, t->def, t->slot, what);
     if (home && home != n)
@@ -295,7 +299,7 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
     if (r == 0 && joined && joined != n)
         r = err_say(why, -ESTALE, "task %s shares namespaces with a task on node %s", t->id,
                     joined->name);
-    if (r == 0) r = is_where_it_must(s, t, n, why);
+    if (r == 0) r = check_required_node(s, t, n, why);
     if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);
     if (r == 0 && s->rules >= RULES_DEVICES) r = devices_check_free(n, t->def->def, NULL, why);

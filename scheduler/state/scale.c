@@ -21,7 +21,7 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
         return err_say(why, -ERANGE, "%u replicas is outside the service's autoscaling range", to);
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
     if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
-    /* Its most was within the quota when it was written; that may have been lowered. */
+    /* The maximum was within the quota at deployment, but the quota may have been lowered since. */
     return to > rule_replicas(svc) ? state_policy.check_quota(a->state, a, a->spec->app, why) : 0;
 }
 

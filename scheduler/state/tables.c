@@ -118,8 +118,7 @@ int state__push_history(struct app *a, struct spec *old) {
     return 0;
 }
 
-/* One that a task runs, or that a service may go back to, has a reference of theirs and is kept
- * beyond STATE_HISTORY. */
+/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. */
 void state__trim_history(struct app *a) {
     size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
     for (size_t i = kept; i < a->n_history; i++) {
@@ -172,8 +171,8 @@ void state__add_fact(struct service *svc, const char *hash) {
     svc->n_facts++;
 }
 
-/* In a circle: that of a node that was removed comes last. */
-static uint32_t free_number(struct state *s) {
+/* Allocates round-robin, so that a removed node's number is reused as late as possible. */
+static uint32_t next_free_number(struct state *s) {
     uint32_t number;
     do number = s->next_node++ % state_nodes_max(s) + 1;
     while (state_node_numbered(s, number));
@@ -216,7 +215,7 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
         free_node(n);
         return -ENOMEM;
     }
-    if (state__number_node(n, free_number(s)) < 0) return -ENOMEM;
+    if (state__number_node(n, next_free_number(s)) < 0) return -ENOMEM;
     state__touch_node(s, n);
     *ret = n;
     return 0;
@@ -313,7 +312,7 @@ int state__delete_task(struct state *s, struct task *t) {
     if (!r && t->node) r = state__tomb(s, TOMB_TASK, 0, t->id, t->node->name);
     if (!r) r = app_history_record_deletion(t);
     if (r < 0) return r;
-    if (!t->newer) t->service->newest[t->slot] = t->older; /* for the observer already */
+    if (!t->newer) t->service->newest[t->slot] = t->older; /* before the observer runs */
     state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);
     map_del(&s->tasks, t->id);
     derived_forget_heads(s);
@@ -350,7 +349,7 @@ static void account(struct node *n, const struct task *t, int sign) {
 void state__place(struct task *t, struct node *n, bool holds) {
     t->node = n;
     t->holds = holds;
-    n->has_moves |= t->move; /* out of a snapshot */
+    n->has_moves |= t->move; /* when loading a snapshot */
     list_add_tail(&n->tasks, &t->node_link);
     if (holds) account(n, t, +1);
     preemption__give_up(t);
@@ -384,7 +383,7 @@ void state__respec(struct task *t, struct spec *p) {
     spec_unref(t->spec);
     t->spec = spec_ref(p);
     t->def = spec_find(p, t->service->name);
-    preemption__give_up(t); /* it may want another room now */
+    preemption__give_up(t); /* its reservation may have changed */
     if (t->holds) account(t->node, t, +1);
 }
 

@@ -33,7 +33,7 @@ uint16_t task_head(struct task *t) {
     return t->container_head;
 }
 
-/* --- as messages ----------------------------------------------------------------------------- */
+/* --- conversion to messages ------------------------------------------------------------------- */
 
 void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     const struct task_status *st = &t->status;
@@ -136,7 +136,7 @@ Orlop__TaskOrders *task__orders(struct task *t) {
 
 int task__set_orders(struct task *t, const Orlop__TaskOrders *orders) {
     Orlop__TaskOrders known = *orders;
-    known.base = no_more.orders.base; /* without what a newer version has added */
+    known.base = no_more.orders.base; /* drop unknown fields */
     if (t->more == &no_more && !orlop__task_orders__get_packed_size(&known)) return 0;
     Orlop__TaskOrders *own = task__orders(t);
     if (own) *own = known;
@@ -152,21 +152,21 @@ int task__set_root(struct task *t, const char *root) {
     return 0;
 }
 
-/* There is room for as many as the edge lets in. */
+/* Input validation enforces the same limit. */
 static uint8_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t *from, size_t n) {
     n = n < LIMIT_STATUS_PORTS ? n : LIMIT_STATUS_PORTS;
     if (n) memcpy(to, from, n * sizeof *to);
     return (uint8_t) n;
 }
 
-static bool says_more(const Orlop__TaskStatus *m) {
+static bool has_rare_fields(const Orlop__TaskStatus *m) {
     return m->signal || m->n_silent_ports || m->n_heard_ports || !str_empty(m->health_output) ||
            !str_empty(m->last_end) || m->last_exit_known || m->last_exit_code ||
            m->last_ended_unix_ms || m->resumed || !str_empty(m->not_resumed);
 }
 
 static int set_more(struct task *t, const Orlop__TaskStatus *from) {
-    if (t->more == &no_more && !says_more(from)) return 0;
+    if (t->more == &no_more && !has_rare_fields(from)) return 0;
     struct task_more *to = task__more(t);
     if (!to) return -ENOMEM;
     to->signal = from->signal;
@@ -201,7 +201,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     to->anonymous = from->anonymous;
     to->anonymous_unchanged = from->anonymous_unchanged;
     int r = set_text(&to->reason, from->reason);
-    /* It never changes, and an agent that was started anew does not know it. */
+    /* The command never changes, and a restarted agent no longer reports it. */
     if (!r && !str_empty(from->command)) r = set_text(&to->command, from->command);
     return r < 0 ? r : set_more(t, from);
 }

@@ -36,8 +36,9 @@ static bool mounts(const Orlop__Service *def, const Orlop__Volume *v) {
     return false;
 }
 
-/* NAME is PATTERN with the N DIGITS for each line feed, as far as the name of a volume goes. */
-static bool is_filled_in(const char *pattern, const char *digits, size_t n, const char *name) {
+/* Whether NAME equals PATTERN with each newline replaced by the N DIGITS, truncated to the maximum
+ * volume name length. */
+static bool matches_with_slot(const char *pattern, const char *digits, size_t n, const char *name) {
     const size_t most = TEMPLATE_VOLUME_MAX - 1;
     size_t len = 0;
     while (*pattern && len < most) {
@@ -50,22 +51,23 @@ static bool is_filled_in(const char *pattern, const char *digits, size_t n, cons
     return !name[len];
 }
 
-/* As template_gives_volume. A tenant's names are each held against all of its patterns, so nothing is filled in here. */
-static bool is_of_pattern(const char *pattern, const char *name) {
+/* Like template_gives_volume, but avoids expanding the pattern, because each of a tenant's names is
+ * compared with all of its patterns. */
+static bool matches_pattern(const char *pattern, const char *name) {
     enum { DIGITS_MAX = 11 };
     size_t at = strcspn(pattern, "\n");
     if (strncmp(pattern, name, at) != 0) return false;
     if (!pattern[at]) return !name[at];
     for (size_t n = 0; n < DIGITS_MAX && name[at] != '0' && isdigit((unsigned char) name[at + n]);
          n++)
-        if (is_filled_in(pattern, name + at, n + 1, name)) return true;
+        if (matches_with_slot(pattern, name + at, n + 1, name)) return true;
     return false;
 }
 
-/* As volname_is, of a sealed P, for names with placeholders. V NULL: any. */
-static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
+/* Like volname_is, for templated names in a sealed P. If V is NULL, any volume matches. */
+static bool matches_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
     for (size_t i = 0; i < p->n_templates; i++)
-        if ((!v || p->templates[i].volume == v) && is_of_pattern(p->templates[i].pattern, name))
+        if ((!v || p->templates[i].volume == v) && matches_pattern(p->templates[i].pattern, name))
             return true;
     return false;
 }
@@ -73,7 +75,7 @@ static bool is_of_template(const struct spec *p, const Orlop__Volume *v, const c
 bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name) {
     if (str_eq(v->name, name)) return true;
     if (!strstr(v->name, "{{")) return false;
-    if (p->services) return is_of_template(p, v, name);
+    if (p->services) return matches_template(p, v, name);
     for (size_t i = 0; i < p->app->n_services; i++)
         if (mounts(p->app->services[i], v) &&
             template_gives_volume(v->name, service_of(p->app->services[i]), name))
@@ -93,7 +95,7 @@ bool volname_of_task(const struct task *t, const char *name) {
     return false;
 }
 
-/* Nodes' copies of its volumes are known, and its placeholders are counted. */
+/* Whether A's volumes are tracked per node, and its templated volumes count against a quota. */
 static bool is_counted(const struct app *a) {
     return a->owner.set && a->state->rules >= RULES_VOLUMES_ON_NODES;
 }
@@ -106,13 +108,14 @@ static int add_known(const struct state *s, const struct app *a, const Orlop__Vo
     for (size_t i = 0; !r && map_next(&s->homes, &i, &key, NULL);) {
         if (!tenant_same(v->name, key)) continue;
         snprintf(name, sizeof name, "%.*s", (int) strcspn(key, "/"),
-                 key); /* of a copy: locality.h */
-        if (is_of_template(a->spec, v, name)) r = strv_add(ret, name);
+                 key); /* strip a copy's /NODE */
+        if (matches_template(a->spec, v, name)) r = strv_add(ret, name);
     }
     return r;
 }
 
-/* Of a global service a slot is a node's number. A tenant has no more of these than its quota has counted. */
+/* A global service's slots are node numbers. For a tenant only existing nodes are listed, as its
+ * quota counts them. */
 static int add_wanted(const struct state *s, const struct app *a, const Orlop__Volume *v,
                       const Orlop__Service *def, struct strv *ret) {
     char name[TEMPLATE_VOLUME_MAX];
@@ -153,26 +156,27 @@ int volname_list(const struct state *s, const struct app *a, const Orlop__Volume
 }
 
 static bool is_in(const struct spec *p, const char *name, uint64_t hash) {
-    return spec_has_volume(p, name, hash) || is_of_template(p, NULL, name);
+    return spec_has_volume(p, name, hash) || matches_template(p, NULL, name);
 }
 
 bool volname_in(const struct spec *p, const char *name) {
     return is_in(p, name, spec_hash_of(name));
 }
 
-/* Of the revision that SVC may go back to. Each service may have another, so of a tenant's only its own placeholders count. */
+/* Searches SVC's rollback revision. Each service can have a different one, so for a tenant only the
+ * service's own templates are checked. */
 static bool is_in_good(const struct service *svc, const char *name, uint64_t hash) {
     const struct spec *p = svc->update.good;
     if (!is_counted(svc->app)) return is_in(p, name, hash);
     const struct spec_service *def = p->n_templates ? spec_find(p, svc->name) : NULL;
     for (uint32_t i = 0; def && i < def->n_templates; i++)
-        if (is_of_pattern(p->templates[def->first_template + i].pattern, name)) return true;
+        if (matches_pattern(p->templates[def->first_template + i].pattern, name)) return true;
     return spec_has_volume(p, name, hash);
 }
 
-/* True: it may run with VOLUME, now or when its update fails. */
+/* Whether A uses VOLUME now, or would after a failed update rolls back. */
 static bool names_volume(const struct app *a, const char *volume, uint64_t hash) {
-    const struct spec *seen = NULL; /* the services of one update go back to the same */
+    const struct spec *seen = NULL; /* services often share a rollback revision */
     void *value;
     if (a->owner.set && !tenant_same(a->name, volume)) return false;
     if (is_in(a->spec, volume, hash)) return true;

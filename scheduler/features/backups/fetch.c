@@ -130,8 +130,8 @@ static bool is_saved_per_node(const Orlop__BackupApp *app, const Orlop__SnapPlac
     return n > 1;
 }
 
-/* A path is downloaded where it will be restored. If the parts are on several nodes by now, those with another
- * destination are downloaded whole, and sent on. */
+/* Downloads a path to the node on which it will be restored. If the parts now belong on several
+ * nodes, those for other nodes are downloaded whole and then transferred. */
 static const struct node *destination_of_path(struct fetch_op *x, const struct node *usual) {
     const Orlop__NodeBackupRequest *q = &x->op.request;
     const struct node *chosen = NULL;

@@ -37,7 +37,7 @@ struct recovery {
     op_step *proceed; /* after check_repeated */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
-    struct err failure; /* the first one */
+    struct err failure; /* the first failure */
 };
 
 static op_step restore_next_app, restore_app;

@@ -26,10 +26,10 @@ struct backup_run {
     Orlop__BackupRecord *record;
     Orlop__BackupCatalog catalog;
     Orlop__BackupInfo info;
-    Orlop__BackupRecord found; /* only its notes */
+    Orlop__BackupRecord found; /* only the notes field is used */
     struct map visited;        /* names of apps, and digests of images */
     struct data_list data;     /* the inventory, once the deployed apps are saved */
-    struct err failure;        /* the first one */
+    struct err failure;        /* the first failure */
     uint64_t added_bytes;
     bool needs_previous, has_previous, verify_started, verified;
 
@@ -78,7 +78,7 @@ static int unlock_then(struct operation *op, op_step *next) {
     return r < 0 ? r : unlock_next(op);
 }
 
-/* --- the end --------------------------------------------------------------------------------- */
+/* --- finishing a backup ----------------------------------------------------------------------- */
 
 static int report_result(struct operation *op) {
     struct backup_run *x = run_of(op);
@@ -459,7 +459,7 @@ static int save_next(struct operation *op) {
     return op_read_catalog(op, 0, previous_read);
 }
 
-/* --- the start ------------------------------------------------------------------------------- */
+/* --- starting a backup ------------------------------------------------------------------------ */
 
 /* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
 static int open_repository(struct operation *op) {

@@ -34,7 +34,7 @@ static const struct service *next_canary(const struct state *s, struct canary_cu
     return NULL;
 }
 
-/* Whether T gets a part of the share. */
+/* Whether T receives canary traffic. */
 static bool canary_serves(const struct task *t) {
     return rule_serving(t) && rule_current(t) && !update_is_silent(t);
 }
@@ -114,8 +114,8 @@ static bool awaits_new_client(const struct service *svc, const Orlop__CanaryCoun
            verdict_missed_share(counts, canary_config(svc)->percent, reason);
 }
 
-static enum verdict decide(const struct service *svc, const struct canary_tally *tally,
-                           int64_t now_ms, char reason[static VERDICT_REASON_MAX]) {
+static enum verdict decide_from_counts(const struct service *svc, const struct canary_tally *tally,
+                                       int64_t now_ms, char reason[static VERDICT_REASON_MAX]) {
     const Orlop__CanaryCounts *counts = &tally->counts;
     const int64_t until_ms = canary_until_ms(svc);
     const bool finished = until_ms && now_ms >= until_ms && !tally->missing;
@@ -137,11 +137,11 @@ static enum verdict decide(const struct service *svc, const struct canary_tally 
     return missed ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
-static void judge(struct sched *s, const struct service *svc) {
+static void evaluate_canary(struct sched *s, const struct service *svc) {
     char reason[VERDICT_REASON_MAX] = "no node serves routes";
     const struct canary_tally tally = canary_reports_sum(feature_data(s, &canary_feature), svc);
     enum verdict verdict = ingress_settings(&s->state)->routing->n_nodes
-                               ? decide(svc, &tally, sched_now_ms(s), reason)
+                               ? decide_from_counts(svc, &tally, sched_now_ms(s), reason)
                                : VERDICT_PROMOTE;
     if (verdict == VERDICT_PROMOTE && tally.known && !tally.counts.new_requests)
         verdict = decide_without_requests(svc, sched_now_ms(s), reason);
@@ -166,7 +166,7 @@ static void tick_canaries(struct sched *s, bool may_plan) {
     struct canary_cursor at = {0};
     bool any = false;
     for (const struct service *svc; s->ready && (svc = next_canary(&s->state, &at)); any = true)
-        if (may_plan) judge(s, svc);
+        if (may_plan) evaluate_canary(s, svc);
     if (any)
         proxy_reports_poll(feature_data(s, &canary_feature), s,
                            ORLOP__TRAFFIC_METHOD__NODE_CANARIES, &orlop__node_canaries__descriptor);

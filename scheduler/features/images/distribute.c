@@ -32,7 +32,7 @@ struct spread_image {
     char digest[IMAGE_SEARCH_DIGEST_MAX];
     struct image_sources holders;
     struct list takers;
-    struct image_search *find; /* nobody is known to have it: all are asked */
+    struct image_search *find; /* the running search for sources, or NULL */
     int64_t used_ms;
 };
 
@@ -41,13 +41,13 @@ struct taker {
     struct spread_image *image;
     struct bus_stream *stream;
     char node[IMAGE_SOURCES_NODE_MAX], not_from[IMAGE_SOURCES_NODE_MAX];
-    struct holder *from, *self; /* NULL: nobody was chosen yet */
-    struct node_call *offer;    /* to FROM; NULL: it is over, or there was none */
+    struct holder *from, *self; /* NULL until a source is selected */
+    struct node_call *offer;    /* the open IMAGE_OFFER call to FROM, or NULL */
     uint8_t ticket[TICKET_LEN];
     bool told, whole;
 };
 
-static const struct bus_stream_ops nobody = {0};
+static const struct bus_stream_ops no_callbacks = {0};
 
 /* ---- images ---- */
 
@@ -58,8 +58,7 @@ static void image_free(struct spread_image *i) {
     mem_free(i);
 }
 
-/* What is known of it is worth nothing, or old. */
-static void forget_old(struct sched *s) {
+static void free_idle_images(struct sched *s) {
     int64_t now = clock_mono_ms();
     void *value;
     for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
@@ -68,19 +67,19 @@ static void forget_old(struct sched *s) {
     }
 }
 
-/* Several that have it from the start are several sources. */
-static void add_runs(struct spread_image *i) {
+/* Nodes that already run the image can all serve as sources. */
+static void add_running_nodes(struct spread_image *i) {
     void *value;
     for (size_t k = 0; map_next(&i->sched->state.tasks, &k, NULL, &value);) {
         const struct task *t = value;
         if (t->node && t->status.state == ORLOP__TASK_STATE__RUNNING &&
             image_authz_task_uses(t, i->digest))
             (void) image_sources_add(&i->holders,
-                                     t->node->name); /* without memory: one source less */
+                                     t->node->name); /* a failure only omits one source */
     }
 }
 
-static struct spread_image *image_of(struct sched *s, const char *digest) {
+static struct spread_image *find_or_add_image(struct sched *s, const char *digest) {
     struct map *all = &images_leader(s)->transfers;
     struct spread_image *i = map_get(all, digest);
     if (i) return i;
@@ -94,13 +93,13 @@ static struct spread_image *image_of(struct sched *s, const char *digest) {
         mem_free(i);
         return NULL;
     }
-    add_runs(i);
+    add_running_nodes(i);
     return i;
 }
 
-/* ---- who gets it from whom ---- */
+/* --- source assignment ------------------------------------------------------------------------ */
 
-static void assign(struct taker *t, struct holder *from, struct holder *self) {
+static void assign_source(struct taker *t, struct holder *from, struct holder *self) {
     holder_ref(from);
     holder_ref(self);
     from->gives++;
@@ -109,7 +108,7 @@ static void assign(struct taker *t, struct holder *from, struct holder *self) {
     t->self = self;
 }
 
-static void release(struct taker *t) {
+static void release_source(struct taker *t) {
     if (!t->from) return;
     t->from->gives--;
     t->from->failed += t->told && !t->whole;
@@ -122,15 +121,15 @@ static void release(struct taker *t) {
 
 static void taker_free(struct taker *t) {
     node_call_cancel(t->offer);
-    release(t);
+    release_source(t);
     list_del(&t->link);
     t->image->used_ms = clock_mono_ms();
     mem_free(t);
 }
 
-/* ---- to the node that asks ---- */
+/* --- response to the requesting node ---------------------------------------------------------- */
 
-static void tell(struct taker *t, uint32_t port) {
+static void send_source(struct taker *t, uint32_t port) {
     Orlop__ImageSource m = ORLOP__IMAGE_SOURCE__INIT;
     char address[HOST_MAX];
     node_call_address(t->image->sched, t->node, t->from->node, port,
@@ -142,17 +141,17 @@ static void tell(struct taker *t, uint32_t port) {
     if (bus_send_pb(t->stream, &m.base) < 0) bus_fail(t->stream, -ENOMEM, "out of memory");
 }
 
-/* ---- to the node that has it ---- */
+/* --- offer to the source node ----------------------------------------------------------------- */
 
-static void serve(struct taker *t);
-static void look_for_others(struct spread_image *i);
+static void select_source(struct taker *t);
+static void search_more_sources(struct spread_image *i);
 
 static void on_ready(void *ctx, struct node_call *call, const void *message) {
     const Orlop__ImageOffered *m = message;
     struct taker *t = ctx;
     timer_stop(&call->timeout);
     if (m && m->port <= UINT16_MAX && !t->told)
-        tell(t, m->port);
+        send_source(t, m->port);
     else
         bus_fail(call->stream, -EBADMSG, "malformed response");
 }
@@ -163,7 +162,7 @@ static void on_offer_closed(void *ctx, const struct node_call *call, const struc
     if (t->told) return;
     struct holder *from = t->from;
     holder_ref(from);
-    release(t);
+    release_source(t);
     if (err->code == -ENOENT || err->code == -ETIMEDOUT)
         from->gone = true;
     else if (err->code == -ENOSYS || err->code == -EOPNOTSUPP)
@@ -172,11 +171,11 @@ static void on_offer_closed(void *ctx, const struct node_call *call, const struc
         from->not_before_ms = clock_mono_ms() + IMAGE_SOURCES_REFUSED_MS;
     bool refuses = !from->gone && !from->by_scheduler;
     holder_unref(from);
-    if (refuses) look_for_others(t->image);
-    serve(t);
+    if (refuses) search_more_sources(t->image);
+    select_source(t);
 }
 
-static int offer(struct taker *t) {
+static int send_offer(struct taker *t) {
     static const struct node_call_ops ops = {.type = &orlop__image_offered__descriptor,
                                              .decode_bytes = ANSWER_BUDGET,
                                              .streaming = true,
@@ -194,55 +193,55 @@ static int offer(struct taker *t) {
     return r;
 }
 
-/* ---- nobody is known to have it ---- */
+/* --- searching for sources -------------------------------------------------------------------- */
 
-static void serve_all(struct spread_image *i) {
+static void select_missing_sources(struct spread_image *i) {
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
-        if (!t->from) serve(t);
+        if (!t->from) select_source(t);
     }
 }
 
 static bool on_found(void *ctx, const char *node) {
     struct spread_image *i = ctx;
-    (void) image_sources_add(&i->holders,
-                             node); /* without memory nobody is served: they ask again */
+    (void) image_sources_add(&i->holders, node); /* on failure, the requesters retry */
     bool enough = image_sources_count(&i->holders) >= FOUND_MAX;
     if (enough) i->find = NULL;
-    serve_all(i);
+    select_missing_sources(i);
     return enough;
 }
 
-static void refuse(const struct taker *t, int code, const char *text) {
+static void fail_request(const struct taker *t, int code, const char *text) {
     bus_fail(t->stream, code, "%s %s", text, t->image->digest);
 }
 
-static void on_nobody(void *ctx) {
+static void on_search_ended(void *ctx) {
     struct spread_image *i = ctx;
     i->find = NULL;
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
-        if (!t->from) refuse(t, -ENOENT, "no available node has image");
+        if (!t->from) fail_request(t, -ENOENT, "no available node has image");
     }
 }
 
-static int ask_all(struct spread_image *i) {
-    static const struct image_search_ops ops = {on_found, on_nobody};
+static int start_search(struct spread_image *i) {
+    static const struct image_search_ops ops = {on_found, on_search_ended};
     return i->find ? 0 : image_search_begin(i->sched, i->digest, NULL, &ops, i, &i->find);
 }
 
-static void look_for_it(struct taker *t) {
-    if (ask_all(t->image) < 0) refuse(t, -ENOENT, "no available node has image");
+static void search_or_fail(struct taker *t) {
+    if (start_search(t->image) < 0) fail_request(t, -ENOENT, "no available node has image");
 }
 
-/* One that is known has not given it, and may never do so: who only keeps a copy is not known until he is asked. */
-static void look_for_others(struct spread_image *i) {
-    if (image_sources_count(&i->holders) < FOUND_MAX) (void) ask_all(i); /* or there is no other */
+/* Called when a source has refused or failed. Nodes that store the image without running it can
+ * only be found by a search. */
+static void search_more_sources(struct spread_image *i) {
+    if (image_sources_count(&i->holders) < FOUND_MAX) (void) start_search(i); /* best effort */
 }
 
-/* ---- */
+/* --- requests --------------------------------------------------------------------------------- */
 
-static void serve(struct taker *t) {
+static void select_source(struct taker *t) {
     struct spread_image *i = t->image;
     struct holder *from, *self;
     bool busy;
@@ -251,42 +250,43 @@ static void serve(struct taker *t) {
         !agents_conn(i->sched->agents, from->node))
         image_sources_drop(from);
     if (busy) {
-        refuse(t, -EAGAIN, "no source node is free to send image");
+        fail_request(t, -EAGAIN, "no source node is free to send image");
     } else if (!from) {
-        look_for_it(t);
+        search_or_fail(t);
     } else if (!(self = image_sources_add(&i->holders, t->node))) {
-        refuse(t, -ENOMEM, "out of memory while locating image");
+        fail_request(t, -ENOMEM, "out of memory while locating image");
     } else {
-        if (from->failed) look_for_others(i);
-        assign(t, from, self);
+        if (from->failed) search_more_sources(i);
+        assign_source(t, from, self);
         if (from->by_scheduler)
-            tell(t, 0);
-        else if (offer(t) < 0)
-            refuse(t, -EAGAIN, "too many open requests to the node that has image");
+            send_source(t, 0);
+        else if (send_offer(t) < 0)
+            fail_request(t, -EAGAIN, "too many open requests to the node that has image");
     }
 }
 
-static void on_whole(void *ctx, struct bus_stream *stream) {
+static void on_transfer_complete(void *ctx, struct bus_stream *stream) {
     ((struct taker *) ctx)->whole = true;
     bus_end(stream);
 }
 
-static void on_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct taker *t = ctx;
     struct spread_image *i = t->image;
     (void) stream;
     (void) err;
     taker_free(t);
-    if (list_empty(&i->takers) && list_empty(&i->holders.all)) image_free(i); /* nobody has it */
+    if (list_empty(&i->takers) && list_empty(&i->holders.all)) image_free(i); /* no node has it */
 }
 
-/* A node has one place for an image, or it could take all of them. It gives that up by naming who has failed it. */
-static bool has_place_already(struct spread_image *i, const Orlop__ImageWanted *m) {
+/* Allows one request per node and image, so that a node cannot occupy every source. A request that
+ * names the current source as failed cancels the earlier request. */
+static bool has_active_request(struct spread_image *i, const Orlop__ImageWanted *m) {
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
         if (!str_eq(t->node, m->node)) continue;
         if (!t->from || !str_eq(t->from->node, m->not_from)) return true;
-        bus_stream_accept(t->stream, &nobody, NULL);
+        bus_stream_accept(t->stream, &no_callbacks, NULL);
         bus_cancel(t->stream);
         taker_free(t);
         break;
@@ -295,10 +295,11 @@ static bool has_place_already(struct spread_image *i, const Orlop__ImageWanted *
 }
 
 void distribute_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct bus_stream_ops ops = {.end = on_whole, .closed = on_gone};
+    static const struct bus_stream_ops ops = {.end = on_transfer_complete,
+                                              .closed = on_request_closed};
     const Orlop__ImageWanted *m = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
-    forget_old(s);
+    free_idle_images(s);
     if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= IMAGE_SOURCES_NODE_MAX) {
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
@@ -307,8 +308,8 @@ void distribute_request(struct sched *s, struct bus_stream *stream, const Protob
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", m->digest);
         return;
     }
-    struct spread_image *i = image_of(s, m->digest);
-    if (i && has_place_already(i, m)) {
+    struct spread_image *i = find_or_add_image(s, m->digest);
+    if (i && has_active_request(i, m)) {
         bus_fail(stream, -EAGAIN, "image %s is already being sent to that node", i->digest);
         return;
     }
@@ -323,7 +324,7 @@ void distribute_request(struct sched *s, struct bus_stream *stream, const Protob
     snprintf(t->not_from, sizeof t->not_from, "%s", m->not_from);
     list_add_tail(&i->takers, &t->link);
     bus_stream_accept(stream, &ops, t);
-    serve(t);
+    select_source(t);
 }
 
 void distribute_close(struct sched *s) {
@@ -332,7 +333,7 @@ void distribute_close(struct sched *s) {
         struct spread_image *i = value;
         list_each_safe (it, &i->takers) {
             struct taker *t = list_entry(it, struct taker, link);
-            bus_stream_accept(t->stream, &nobody, NULL);
+            bus_stream_accept(t->stream, &no_callbacks, NULL);
             taker_free(t);
         }
         image_free(i);

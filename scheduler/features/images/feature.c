@@ -15,7 +15,7 @@
 #include "scheduler/state/update.h"
 #include "state/images.h"
 
-/* A replica is still to get its image, or could not. */
+/* Whether a replica is still fetching its image, or may have failed to. */
 static bool lacks_image(const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -27,9 +27,10 @@ static bool lacks_image(const struct service *svc) {
     return false;
 }
 
-/* The image of DEF came as a file to a node that is down: no registry need have it. */
-static bool is_image_away(const struct describe *d, const Orlop__Service *def,
-                          char text[static ERR_TEXT_MAX]) {
+/* Whether the image of DEF was imported on a node that is down. Such an image may not exist in any
+ * registry. */
+static bool is_import_node_down(const struct describe *d, const Orlop__Service *def,
+                                char text[static ERR_TEXT_MAX]) {
     const Orlop__ImageName *m = images_given(d->s, def->image, def->image_digest);
     const struct node *n = m ? state_node(d->s, m->node) : NULL;
     if (!n || n->up) return false;
@@ -46,7 +47,8 @@ static bool update_stops_on_failure(const struct service *svc) {
            svc->update.phase;
 }
 
-static int note_image(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
+static int add_image_status(struct describe *d, const struct service *svc,
+                            Orlop__ServiceStatus *out) {
     char text[ERR_TEXT_MAX];
     const struct spec_service *wanted = rule_wanted(svc);
     if (!d->sched || !wanted) return 0;
@@ -59,7 +61,7 @@ static int note_image(struct describe *d, const struct service *svc, Orlop__Serv
     if (!fetch &&
         !image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
                            text) &&
-        !(lacks_image(svc) && is_image_away(d, wanted->def, text)))
+        !(lacks_image(svc) && is_import_node_down(d, wanted->def, text)))
         return 0;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);
     return out->notes[out->n_notes++] ? 0 : -ENOMEM;
@@ -70,17 +72,17 @@ static void view_task(const struct task *t, Orlop__TaskSpec *out) {
     out->image_bytes = images_share_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
 }
 
-static void start(struct sched *s) {
+static void start_images(struct sched *s) {
     images_leader(s)->copies.sched = s;
     list_init(&images_leader(s)->searches);
 }
 
-static void tick(struct sched *s, bool may_plan) {
+static void tick_images(struct sched *s, bool may_plan) {
     (void) may_plan;
     if (s->cluster) image_copies_scan(&images_leader(s)->copies); /* the simulator copies nothing */
 }
 
-static void stop(struct sched *s) {
+static void stop_images(struct sched *s) {
     image_copies_clear(&images_leader(s)->copies);
     image_access_clear_tags(s);
     image_prefetch_clear(s);
@@ -90,14 +92,14 @@ static void stop(struct sched *s) {
 const struct feature images_feature = {
     .methods = images_methods,
     .data_size = sizeof(struct images_leader),
-    .start = start,
-    .tick = tick,
-    .stop = stop,
+    .start = start_images,
+    .tick = tick_images,
+    .stop = stop_images,
     .fini = image_access_fini,
     .check_images = image_prefetch_check,
     .image_status = image_prefetch_status,
     .disk_pressure = node_gc_start,
     .admit_images = image_access_check,
-    .service_status = note_image,
+    .service_status = add_image_status,
     .view_task = view_task,
 };

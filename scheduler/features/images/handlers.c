@@ -16,7 +16,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/images/state/images.h"
 
-static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
+static int append_unique(struct arena *a, char ***list, size_t *n, char *text) {
     for (size_t i = 0; i < *n; i++)
         if (str_eq((*list)[i], text)) return 0;
     char **v = fanout_grow(a, *list, *n, 1);
@@ -26,7 +26,7 @@ static int add_text(struct arena *a, char ***list, size_t *n, char *text) {
     return 0;
 }
 
-/* In what filters go by. */
+/* Compares the fields that list filters use. */
 static bool images_differ(const Orlop__ImageInfo *a, const Orlop__ImageInfo *b) {
     if (a->created_unix_ms != b->created_unix_ms || a->n_labels != b->n_labels) return true;
     for (size_t i = 0; i < a->n_labels; i++)
@@ -34,9 +34,9 @@ static bool images_differ(const Orlop__ImageInfo *a, const Orlop__ImageInfo *b) 
     return false;
 }
 
-/* The same image on another node is one image. */
-static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__ImageInfo *one) {
-    struct map had = {0}; /* a plain node may say a million */
+/* Merges another node's entry for the same digest into INTO. */
+static int merge_image_info(struct arena *a, Orlop__ImageInfo *into, const Orlop__ImageInfo *one) {
+    struct map had = {0}; /* avoids quadratic time: a worker may report very many names */
     size_t n = into->n_names;
     int r = 0;
     into->in_use |= one->in_use;
@@ -54,7 +54,7 @@ static int same_image(struct arena *a, Orlop__ImageInfo *into, const Orlop__Imag
     return r;
 }
 
-static void sift_names(Orlop__ImageInfo *m) {
+static void drop_invalid_names(Orlop__ImageInfo *m) {
     char hex[IMAGE_HEX_MAX];
     size_t n = 0;
     for (size_t i = 0; i < m->n_names; i++) {
@@ -64,16 +64,17 @@ static void sift_names(Orlop__ImageInfo *m) {
     m->n_names = n;
 }
 
-/* What is listed becomes words of a command: `orlop image rm $(orlop image ls -q)`. */
-static void sift_images(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                        const char *node) {
+/* Node responses are untrusted, and the output is used as command arguments: `orlop image rm
+ * $(orlop image ls -q)`. */
+static void drop_invalid_images(const struct sched *s, const ProtobufCMessage *req,
+                                ProtobufCMessage *one, const char *node) {
     Orlop__ImageListAnswer *m = (void *) one;
     char hex[IMAGE_HEX_MAX];
     size_t n = 0;
     (void) s, (void) req, (void) node;
     for (size_t i = 0; i < m->n_images; i++) {
         if (image_digest_parse(m->images[i]->digest, hex, NULL) < 0) continue;
-        sift_names(m->images[i]);
+        drop_invalid_names(m->images[i]);
         m->images[n++] = m->images[i];
     }
     m->n_images = n;
@@ -87,17 +88,17 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
     if (!all->images) return -ENOMEM;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = map_get(seen, m->images[i]->digest);
-        if (x && x->n_nodes && x->nodes[x->n_nodes - 1] == node) continue; /* said twice */
-        if (x) r = same_image(a, x, m->images[i]);
+        if (x && x->n_nodes && x->nodes[x->n_nodes - 1] == node) continue; /* duplicate entry */
+        if (x) r = merge_image_info(a, x, m->images[i]);
         if (!x) r = map_set(seen, m->images[i]->digest, m->images[i]);
-        if (!x) m->images[i]->n_nodes = 0; /* who has it is for us to say */
+        if (!x) m->images[i]->n_nodes = 0; /* ignore the node's own list */
         if (!x) x = all->images[all->n_images++] = m->images[i];
-        if (!r) r = add_text(a, &x->nodes, &x->n_nodes, (char *) (uintptr_t) node);
+        if (!r) r = append_unique(a, &x->nodes, &x->n_nodes, (char *) (uintptr_t) node);
     }
     return r;
 }
 
-/* What any revision names may be wanted again: `app rollback`. */
+/* Keeps the images of all stored revisions and snapshots, because a rollback may need them. */
 static int keep_revisions(struct map *keep, const struct state *state) {
     void *value;
     int r = 0;
@@ -106,7 +107,8 @@ static int keep_revisions(struct map *keep, const struct state *state) {
     return r < 0 ? r : images_of_snapshots(state, keep);
 }
 
-/* Nodes know of containers alone. What no prune removes is in use, too. */
+/* Nodes only know which images their containers use. Images that are protected from pruning count
+ * as in use too. */
 static int mark_images(const struct sched *s, ProtobufCMessage *sum) {
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map keep = {0};
@@ -122,14 +124,14 @@ struct listed_image {
     size_t bytes;
 };
 
-/* Those without a name first, which tenants' are; of these the largest. */
+/* Sorts untagged images, which include those of tenants, first; then by descending size. */
 static int by_cost(const void *left, const void *right) {
     const struct listed_image *a = left, *b = right;
     if (!a->image->n_names != !b->image->n_names) return a->image->n_names ? 1 : -1;
     return (a->bytes < b->bytes) - (a->bytes > b->bytes);
 }
 
-/* What fits for each node need not for all: labels and layers go until the list is one message. */
+/* The merged list may exceed the frame limit, so labels and layers are dropped until it fits. */
 static int finish_images(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
     enum { MOST_BYTES = BUS_FRAME_MAX - (64 << 10) };
     const Orlop__ImageListAnswer *m = (const void *) sum;
@@ -149,8 +151,9 @@ static int finish_images(const struct sched *s, struct arena *a, ProtobufCMessag
     return 0;
 }
 
-/* TEXT at the end of LIST, which has room, unless it is there. SEEN: text -> bits of lists. */
-static int add_new(struct map *seen, uintptr_t bit, char **list, size_t *n, char *text) {
+/* Appends TEXT to LIST, which must have room, unless it is a duplicate. SEEN maps each text to a
+ * bit mask of the lists that contain it. */
+static int append_unseen(struct map *seen, uintptr_t bit, char **list, size_t *n, char *text) {
     uintptr_t in = (uintptr_t) map_get(seen, text);
     if (in & bit) return 0;
     list[(*n)++] = text;
@@ -168,9 +171,9 @@ static int merge_removed(struct arena *a, struct map *seen, ProtobufCMessage *in
     all->deleted = fanout_grow(a, all->deleted, all->n_deleted, m->n_deleted);
     if (!all->untagged || !all->deleted) return -ENOMEM;
     for (size_t i = 0; i < m->n_untagged && !r; i++)
-        r = add_new(seen, UNTAGGED, all->untagged, &all->n_untagged, m->untagged[i]);
+        r = append_unseen(seen, UNTAGGED, all->untagged, &all->n_untagged, m->untagged[i]);
     for (size_t i = 0; i < m->n_deleted && !r; i++)
-        r = add_new(seen, DELETED, all->deleted, &all->n_deleted, m->deleted[i]);
+        r = append_unseen(seen, DELETED, all->deleted, &all->n_deleted, m->deleted[i]);
     return r;
 }
 
@@ -183,7 +186,7 @@ static void handle_image_list(struct sched *s, struct bus_stream *stream,
                               const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
-                                           .sift = sift_images,
+                                           .sift = drop_invalid_images,
                                            .finish = finish_images,
                                            .mark = mark_images};
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
@@ -248,13 +251,14 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
         r.ask = ORLOP__IMAGE_REF__ASK__NEVER;
     }
     const char *at = strchr(r.name, '@');
-    /* What somebody's login has brought here is not everybody's: a tenant asks the registry itself, once. */
+    /* A cached image may have been pulled with another user's credentials, so a tenant must first
+     * prove its access at the registry. */
     r.imported = *r.tenant && !(at && image_access_has(s, r.tenant, at + 1));
     if (r.ask != ORLOP__IMAGE_REF__ASK__NEVER) {
         image_names_query_registry(s, stream, &r);
         return;
     }
-    r.login = NULL; /* all nodes are asked, and no registry */
+    r.login = NULL; /* the request goes to all nodes, which need no credentials */
     image_names_resolve(s, stream, &r);
 }
 
@@ -335,7 +339,7 @@ static void handle_image_usage(struct sched *s, struct bus_stream *stream,
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
 }
 
-/* Their names went with a machine, and may come back with it. */
+/* Keeps images whose tag is stored on an unavailable node; other nodes see them as untagged. */
 static int keep_orphans(struct map *keep, const struct sched *s) {
     const Orlop__ImageName *m;
     int r = 0;

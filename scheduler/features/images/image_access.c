@@ -19,10 +19,10 @@ struct tag {
 };
 
 struct given {
-    int64_t since_ms; /* the tenant is of then: another one had its name before */
+    int64_t since_ms; /* the tenant's creation time; detects a reused tenant name */
     struct map tags;  /* "NAME:TAG" -> struct tag */
     struct strv digests;
-    size_t next; /* once there are IMAGE_ACCESS_MAX: whose place is taken */
+    size_t next; /* index to overwrite once there are IMAGE_ACCESS_MAX digests */
 };
 
 static void clear_tags(struct given *g) {
@@ -31,19 +31,19 @@ static void clear_tags(struct given *g) {
     map_fini(&g->tags);
 }
 
-static void forget(struct given *g) {
+static void clear_grants(struct given *g) {
     strv_fini(&g->digests);
     clear_tags(g);
     g->next = 0;
 }
 
-static struct given *find(const struct sched *s, const Orlop__Tenant *t) {
+static struct given *find_grants(const struct sched *s, const Orlop__Tenant *t) {
     struct given *g = map_get(&images_leader(s)->grants, t->name);
     return g && g->since_ms == t->created_unix_ms ? g : NULL;
 }
 
-/* Rows stay when their tenant has gone, until there are too many. */
-static struct given *make(struct sched *s, const Orlop__Tenant *t) {
+/* Entries of deleted tenants are only removed when the table is full. */
+static struct given *find_or_add_grants(struct sched *s, const Orlop__Tenant *t) {
     struct map *all = &images_leader(s)->grants;
     struct given *g = map_get(all, t->name);
     const char *name;
@@ -51,7 +51,7 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
     if (!g && map_len(all) >= TENANTS_MAX)
         for (size_t i = 0; map_next(all, &i, &name, &value);) {
             if (state_tenant(&s->state, name)) continue;
-            forget(value);
+            clear_grants(value);
             mem_free(map_del(all, name));
         }
     if (!g) {
@@ -61,7 +61,7 @@ static struct given *make(struct sched *s, const Orlop__Tenant *t) {
             return NULL;
         }
     }
-    if (g->since_ms != t->created_unix_ms) forget(g);
+    if (g->since_ms != t->created_unix_ms) clear_grants(g);
     g->since_ms = t->created_unix_ms;
     return g;
 }
@@ -75,10 +75,10 @@ static bool is_bind_image(const struct state *s, const char *digest) {
 
 void image_access_grant(struct sched *s, const char *tenant, const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
-    struct given *g = t && *digest ? make(s, t) : NULL;
+    struct given *g = t && *digest ? find_or_add_grants(s, t) : NULL;
     if (!g || strv_has(&g->digests, digest) || is_bind_image(&s->state, digest)) return;
     if (g->digests.n < IMAGE_ACCESS_MAX) {
-        (void) !strv_add(&g->digests, digest); /* without memory it is asked for again */
+        (void) !strv_add(&g->digests, digest); /* on failure, access is verified again */
         return;
     }
     char *one = mem_strdup(digest);
@@ -91,7 +91,7 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
-    struct given *g = t ? find(s, t) : NULL;
+    struct given *g = t ? find_grants(s, t) : NULL;
     if (!g || !strv_has(&g->digests, digest)) return;
     mem_free(map_del(&g->tags, full));
     if (map_len(&g->tags) == IMAGE_ACCESS_MAX) clear_tags(g);
@@ -106,7 +106,7 @@ void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
 const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
                              uint64_t max_age_ms) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
-    const struct given *g = t ? find(s, t) : NULL;
+    const struct given *g = t ? find_grants(s, t) : NULL;
     const struct tag *tag = g ? map_get(&g->tags, full) : NULL;
     return tag && (uint64_t) (clock_mono_ms() - tag->resolved_ms) <= max_age_ms ? tag->pinned
                                                                                 : NULL;
@@ -117,9 +117,9 @@ void image_access_clear_tags(struct sched *s) {
     for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);) clear_tags(value);
 }
 
-/* --- what it may run ------------------------------------------------------------------------- */
+/* --- images that a tenant may run ------------------------------------------------------------- */
 
-static int add_apps(const struct state *s, const char *tenant, struct map *ret) {
+static int add_app_images(const struct state *s, const char *tenant, struct map *ret) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
@@ -129,7 +129,7 @@ static int add_apps(const struct state *s, const char *tenant, struct map *ret) 
     return r;
 }
 
-static int add_files(const struct state *s, struct map *ret) {
+static int add_imported_images(const struct state *s, struct map *ret) {
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(s, &i));)
@@ -138,24 +138,24 @@ static int add_files(const struct state *s, struct map *ret) {
     return r;
 }
 
-static int add_given(const struct given *g, struct map *ret) {
+static int add_granted_images(const struct given *g, struct map *ret) {
     int r = 0;
     for (size_t i = 0; g && !r && i < g->digests.n; i++)
         r = map_set(ret, g->digests.v[i], g->digests.v[i]);
     return r;
 }
 
-/* The digests of all that T may run are keys of RET, which borrows them. */
-static int collect(const struct sched *s, const Orlop__Tenant *t, struct map *ret) {
-    int r = add_apps(&s->state, t->name, ret);
-    if (!r) r = add_files(&s->state, ret);
-    return r ? r : add_given(find(s, t), ret);
+/* Adds the digests of all images that T may run to RET. The values are borrowed. */
+static int collect_allowed_images(const struct sched *s, const Orlop__Tenant *t, struct map *ret) {
+    int r = add_app_images(&s->state, t->name, ret);
+    if (!r) r = add_imported_images(&s->state, ret);
+    return r ? r : add_granted_images(find_grants(s, t), ret);
 }
 
 bool image_access_has(const struct sched *s, const char *tenant, const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct map may = {0};
-    bool has = t && *digest && collect(s, t, &may) == 0 && map_get(&may, digest);
+    bool has = t && *digest && collect_allowed_images(s, t, &may) == 0 && map_get(&may, digest);
     map_fini(&may);
     return has;
 }
@@ -165,8 +165,8 @@ struct check {
     struct map may;
 };
 
-static int check_one(void *ctx, const Orlop__Service *d, const char *image, const char *digest,
-                     struct err *why) {
+static int check_image_allowed(void *ctx, const Orlop__Service *d, const char *image,
+                               const char *digest, struct err *why) {
     const struct check *c = ctx;
     if (map_get(&c->may, digest)) return 0;
     return err_say(why, -EPERM,
@@ -179,10 +179,10 @@ int image_access_check(const struct sched *s, const Orlop__App *app, char *const
                        size_t n_only, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? state_tenant(&s->state, app->tenant) : NULL;
     struct check c = {.tenant = app->tenant};
-    if (!t) return 0; /* of nobody: the log says so */
-    int r = collect(s, t, &c.may);
+    if (!t) return 0; /* no tenant, or an unknown one, which apply rejects */
+    int r = collect_allowed_images(s, t, &c.may);
     r = r < 0 ? err_say(why, r, "out of memory")
-              : tenants_images(app, only, n_only, check_one, &c, why);
+              : tenants_images(app, only, n_only, check_image_allowed, &c, why);
     map_fini(&c.may);
     return r;
 }
@@ -190,7 +190,7 @@ int image_access_check(const struct sched *s, const Orlop__App *app, char *const
 void image_access_fini(struct sched *s) {
     void *value;
     for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);) {
-        forget(value);
+        clear_grants(value);
         mem_free(value);
     }
     map_fini(&images_leader(s)->grants);

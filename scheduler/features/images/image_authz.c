@@ -31,8 +31,8 @@ static bool is_moving_there(const struct state *s, const Orlop__Swap *w, const c
 
 bool image_authz_node(const struct sched *s, const char *node, const char *digest) {
     const struct node *n = state_node(&s->state, node);
-    if (state_member_on(&s->state, node)) return true; /* it saves what plain nodes have */
-    if (!n || !*digest) return false;                  /* as each mount has it that is no image */
+    if (state_member_on(&s->state, node)) return true; /* it exports images for workers */
+    if (!n || !*digest) return false;                  /* "" would match every non-image mount */
     list_each (it, &n->tasks)
         if (image_authz_task_uses(list_entry(it, struct task, node_link), digest)) return true;
     const Orlop__Swap *w;

@@ -21,13 +21,11 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/policy.h"
 
-enum { HEARD_BYTES = 16 << 20 }; /* an image's config is in it */
+enum { RESPONSE_BYTES = 16 << 20 }; /* a response includes the image config */
 enum { ID_DIGITS = 12 };
-enum {
-    PLAIN_NAMES_MAX = 64
-}; /* of an image that came to a plain node: each is an entry of the log */
+enum { WORKER_NAMES_MAX = 64 }; /* tags accepted per image; each costs a log entry */
 
-/* NULL: no name, or one that has or is a digest, which needs no help. */
+/* Returns the fully qualified name, or NULL if TEXT is invalid or already specifies a digest. */
 static char *full_name(const char *text) {
     char *full = NULL, hex[IMAGE_HEX_MAX];
     if (image_name_parse(text, &full, hex, NULL) < 0) return NULL;
@@ -35,13 +33,13 @@ static char *full_name(const char *text) {
     return full;
 }
 
-/* ---- what is kept ---- */
+/* --- recording names -------------------------------------------------------------------------- */
 
-/* Should this be lost: the apps have the digest, too. */
-static void keep(struct sched *s, const char *full, const char *digest, const char *node,
-                 Orlop__ImageOrigin origin) {
+/* Best effort: if the proposal is lost, deployed apps still record the digest. */
+static void record_name(struct sched *s, const char *full, const char *digest, const char *node,
+                        Orlop__ImageOrigin origin) {
     char hex[IMAGE_HEX_MAX];
-    if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* a node may say megabytes */
+    if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* untrusted input */
     const Orlop__ImageName *was = images_find(&s->state, full);
     bool same = was && str_eq(was->digest, digest) && was->origin == origin;
     if (same && (str_eq(was->node, node) || !*digest || agents_conn(s->agents, was->node))) return;
@@ -53,49 +51,52 @@ static void keep(struct sched *s, const char *full, const char *digest, const ch
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_IMAGE_NAME, &m, NULL, NULL);
 }
 
-static void tell(struct sched *s, const char *kind, const char *name, const char *digest) {
+static void emit_image_event(struct sched *s, const char *kind, const char *name,
+                             const char *digest) {
     events_emit(s->events, kind, sched_now_ms(s), "", name, digest);
     sched__soon(s);
 }
 
-/* A plain node would name the digest of anybody's image: the tenant could run it there, and it would be sent it. */
-static void note_given(struct sched *s, const char *tenant, const char *digest, const char *node) {
+/* A compromised worker could report the digest of any private image. The tenant could then run that
+ * image, and the worker would receive it. */
+static void grant_if_trusted(struct sched *s, const char *tenant, const char *digest,
+                             const char *node) {
     if (forward_is_trusted(s, node)) image_access_grant(s, tenant, digest);
 }
 
 struct arrival {
     struct sched *sched;
     uint32_t method;
-    bool arrived;                 /* a node says so once */
-    char *full;                   /* NULL: those that came with it */
-    char tenant[TENANT_NAME_MAX]; /* it gives no name, there or here */
+    bool arrived;                 /* only the first reported image is recorded */
+    char *full;                   /* the requested name; NULL: use the names in the response */
+    char tenant[TENANT_NAME_MAX]; /* a tenant's pull creates no cluster-wide name */
 };
 
-static void keep_arrived(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
+static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
     if (*w->tenant) {
-        note_given(w->sched, w->tenant, m->digest, node);
+        grant_if_trusted(w->sched, w->tenant, m->digest, node);
         if (w->full && forward_is_trusted(w->sched, node))
             image_access_set_tag(w->sched, w->tenant, w->full, m->digest);
         return;
     }
-    tell(w->sched, file ? "image.imported" : "image.pulled",
-         w->full      ? image_name_short(w->full)
-         : m->n_names ? m->names[0]
-                      : m->digest,
-         m->digest);
+    emit_image_event(w->sched, file ? "image.imported" : "image.pulled",
+                     w->full      ? image_name_short(w->full)
+                     : m->n_names ? m->names[0]
+                                  : m->digest,
+                     m->digest);
     if (!file && !w->full && !forward_is_trusted(w->sched, node)) return; /* pulled by its digest */
-    size_t left = w->full ? 1 : forward_is_trusted(w->sched, node) ? SIZE_MAX : PLAIN_NAMES_MAX;
+    size_t left = w->full ? 1 : forward_is_trusted(w->sched, node) ? SIZE_MAX : WORKER_NAMES_MAX;
     for (size_t i = 0; left && i < m->n_names; i++) {
         auto_free char *full = full_name(m->names[i]);
         if (!full || (w->full && !str_eq(full, w->full))) continue;
-        keep(w->sched, full, m->digest, node,
-             file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        record_name(w->sched, full, m->digest, node,
+                    file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
         left--;
     }
 }
 
-static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t len) {
+static void on_forwarded_response(void *ctx, const char *node, const uint8_t *body, size_t len) {
     struct arrival *w = ctx;
     if (!body) {
         mem_free(w->full);
@@ -103,7 +104,7 @@ static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t le
         return;
     }
     if (w->arrived) return;
-    SCOPED_ARENA(a, HEARD_BYTES);
+    SCOPED_ARENA(a, RESPONSE_BYTES);
     const Orlop__ImageInfo *m = NULL;
     if (w->method != ORLOP__METHOD__IMAGE_PULL) {
         m = arena_unpack(&a, &orlop__image_info__descriptor, body, len);
@@ -112,12 +113,13 @@ static void on_heard(void *ctx, const char *node, const uint8_t *body, size_t le
             arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
         if (p && p->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) m = p->image;
     }
-    if (m) keep_arrived(w, m, node);
+    if (m) record_new_image(w, m, node);
     w->arrived = m != NULL;
 }
 
-static void pass_on(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                    const ProtobufCMessage *req, const char *name, const char *tenant) {
+static void forward_and_record(struct sched *s, struct bus_stream *stream, const char *node,
+                               uint32_t method, const ProtobufCMessage *req, const char *name,
+                               const char *tenant) {
     struct arrival *w = mem_alloc(sizeof *w);
     if (!w) {
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -125,12 +127,12 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const char *node
     }
     *w = (struct arrival){.sched = s, .method = method, .full = *name ? full_name(name) : NULL};
     snprintf(w->tenant, sizeof w->tenant, "%s", tenant);
-    forward_observed(s, stream, node, method, req, on_heard, w);
+    forward_observed(s, stream, node, method, req, on_forwarded_response, w);
 }
 
 void image_names_import(struct sched *s, struct bus_stream *stream,
                         const Orlop__ImageImportRequest *r) {
-    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base, r->name, "");
+    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base, r->name, "");
 }
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,
@@ -138,7 +140,8 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
     const Orlop__Tenant *t = state_tenant(&s->state, r->tenant);
     Orlop__ImagePullRequest out = *r;
     out.image_bytes = t ? t->disk_bytes : 0;
-    pass_on(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant);
+    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name,
+                       r->tenant);
 }
 
 void image_names_query_registry(struct sched *s, struct bus_stream *stream,
@@ -148,7 +151,8 @@ void image_names_query_registry(struct sched *s, struct bus_stream *stream,
     Orlop__ImageRef always = *r;
     always.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (*r->tenant)
-        pass_on(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &always.base, tag, r->tenant);
+        forward_and_record(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &always.base, tag,
+                           r->tenant);
     else
         forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }
@@ -159,13 +163,13 @@ void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const Prot
     auto_free char *full = full_name(r->to);
     const char *digest = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
     if (!full) return;
-    keep(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
-    tell(s, "image.tagged", image_name_short(full), digest);
+    record_name(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    emit_image_event(s, "image.tagged", image_name_short(full), digest);
 }
 
-/* A plain node takes away the names that it has given, and the one that it was asked to. */
-static bool may_unname(const struct sched *s, const ProtobufCMessage *req, const char *full,
-                       const char *node) {
+/* A worker may only remove a tag that it created, or the one named in the request. */
+static bool may_untag(const struct sched *s, const ProtobufCMessage *req, const char *full,
+                      const char *node) {
     const Orlop__ImageName *was = images_find(&s->state, full);
     if (was && str_eq(was->node, node)) return true;
     if (was && agents_conn(s->agents, was->node)) return false;
@@ -181,17 +185,17 @@ void image_names_removed(struct sched *s, const ProtobufCMessage *req, const Pro
     struct map done = {0};
     for (size_t i = 0; i < m->n_untagged; i++) {
         auto_free char *full = full_name(m->untagged[i]);
-        if (!full || map_get(&done, full) || !may_unname(s, req, full, node)) continue;
-        tell(s, "image.untagged", image_name_short(full), "");
-        keep(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
-        (void) !map_set(&done, full, s); /* without memory the log may have it twice */
+        if (!full || map_get(&done, full) || !may_untag(s, req, full, node)) continue;
+        emit_image_event(s, "image.untagged", image_name_short(full), "");
+        record_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        (void) !map_set(&done, full, s); /* a failure only risks a duplicate entry */
     }
     for (size_t i = 0; forward_is_trusted(s, node) && i < m->n_deleted; i++)
-        tell(s, "image.deleted", m->deleted[i], m->deleted[i]);
+        emit_image_event(s, "image.deleted", m->deleted[i], m->deleted[i]);
     map_fini(&done);
 }
 
-/* ---- what is made of it ---- */
+/* --- listing names ---------------------------------------------------------------------------- */
 
 bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m) {
     const struct node *n = state_node(&s->state, m->node);
@@ -218,7 +222,7 @@ int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *s
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = m->images[i];
         if (x->n_nodes && forward_is_trusted(s, x->nodes[0]))
-            x->disputed = false; /* the row is that one's */
+            x->disputed = false; /* the entry comes from a trusted node */
         r = map_set(&by_digest, x->digest, x);
     }
     const Orlop__ImageName *name;
@@ -230,26 +234,26 @@ int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *s
     return r;
 }
 
-/* ---- whose word counts ---- */
+/* --- validating node responses ---------------------------------------------------------------- */
 
-/* What NAME means to the cluster: to people, or to an app. "": nothing yet. */
-static const char *meaning(const struct sched *s, const char *name) {
+/* Looks NAME up in the recorded tags, then in the deployed apps. Returns "" if it is unknown. */
+static const char *digest_of_name(const struct sched *s, const char *name) {
     auto_free char *full = full_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
     const char *digest = m ? m->digest : full ? images_of_apps(&s->state, full) : NULL;
     return digest ? digest : "";
 }
 
-static bool means(const struct sched *s, const char *name, const char *digest) {
+static bool resolves_to(const struct sched *s, const char *name, const char *digest) {
     const char *at = strchr(name, '@');
     const char *own = at ? at + 1 : image_name_is_digest(name) ? name : NULL;
-    return *digest && str_eq(digest, own ? own : meaning(s, name));
+    return *digest && str_eq(digest, own ? own : digest_of_name(s, name));
 }
 
 static const char SHA256[] = "sha256:";
 
-/* The digits of TEXT, a digest as `orlop images` shows it, or more of it; NULL: it is none. An image with fewer given digits is
- * soon made. */
+/* Returns the hex digits of a full or abbreviated image ID, or NULL. Shorter prefixes than
+ * ID_DIGITS are rejected because a collision is easy to produce. */
 static const char *id_digits(const char *text) {
     const char *hex = str_starts(text, SHA256) ? text + strlen(SHA256) : text;
     return strlen(hex) >= ID_DIGITS && !hex[strspn(hex, "0123456789abcdef")] ? hex : NULL;
@@ -261,17 +265,17 @@ static bool is_id_of(const char *text, const char *digest) {
 }
 
 bool image_names_is_known(const struct sched *s, const char *name) {
-    return *meaning(s, name) || strchr(name, '@') || id_digits(name);
+    return *digest_of_name(s, name) || strchr(name, '@') || id_digits(name);
 }
 
 bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
                        Orlop__ImageName *ret) {
     auto_free char *full = full_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
-    if (!full || !*meaning(s, name)) return false;
+    if (!full || !*digest_of_name(s, name)) return false;
     orlop__image_name__init(ret);
     ret->name = arena_strdup(a, full);
-    ret->digest = arena_strdup(a, meaning(s, name));
+    ret->digest = arena_strdup(a, digest_of_name(s, name));
     if (m) ret->node = arena_strdup(a, m->node);
     ret->origin = m ? m->origin : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
     return ret->name && ret->digest && ret->node;
@@ -281,27 +285,28 @@ bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
                             const ProtobufCMessage *one, const char *node) {
     const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
     const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
-    return forward_is_trusted(s, node) || means(s, name, got) || is_id_of(name, got);
+    return forward_is_trusted(s, node) || resolves_to(s, name, got) || is_id_of(name, got);
 }
 
-/* A plain node that was taken over would say that it has whatever is asked for, and all others would run that. */
-static bool is_meant(const struct sched *s, const ProtobufCMessage *req,
-                     const ProtobufCMessage *one, const char *node) {
+/* A compromised worker could return its own image for any name, and other nodes would run it. So
+ * its digest must match the recorded one. */
+static bool is_expected_image(const struct sched *s, const ProtobufCMessage *req,
+                              const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
-    return forward_is_trusted(s, node) || means(s, r->name, got);
+    return forward_is_trusted(s, node) || resolves_to(s, r->name, got);
 }
 
 bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
                                const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
-    return !image_names_is_known(s, r->name) || is_meant(s, req, one, node) ||
+    return !image_names_is_known(s, r->name) || is_expected_image(s, req, one, node) ||
            is_id_of(r->name, got);
 }
 
-/* Containers and images are made from what the config says. Who may only look gets one without its values, which has another
- * hash. */
+/* Containers and builds use the config, so a worker's copy is verified against the digest. The
+ * redacted config that viewers get cannot be verified. */
 bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
                                    const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
@@ -310,14 +315,14 @@ bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage
            image_verify_config((const void *) one);
 }
 
-/* A request that waits for another one. */
+/* A request that is deferred until the image has been located or tagged. */
 struct waiting {
     struct sched *sched;
     struct arena arena;
     uint32_t method;
     ProtobufCMessage *req;
     const struct fanout_ops *kind;
-    Orlop__ImageName *name; /* given before; NULL: none is */
+    Orlop__ImageName *name; /* the tag to create first, or NULL */
 };
 
 static void waiting_free(struct waiting *w) {
@@ -326,7 +331,7 @@ static void waiting_free(struct waiting *w) {
     mem_free(w);
 }
 
-/* NULL: STREAM was told why. */
+/* On failure, fails STREAM and returns NULL. */
 static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, uint32_t method,
                                    const ProtobufCMessage *req, const struct fanout_ops *kind,
                                    const Orlop__ImageName *name) {
@@ -343,8 +348,8 @@ static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, u
     return NULL;
 }
 
-/* The login for a registry would be told to a machine that need not know it. */
-static bool tells_password(const struct waiting *w, const char *node) {
+/* A push from a worker would reveal the registry credentials to it. */
+static bool would_leak_credentials(const struct waiting *w, const char *node) {
     const Orlop__ImagePushRequest *r = (const void *) w->req;
     return w->method == ORLOP__METHOD__IMAGE_PUSH && r->login && node &&
            !forward_is_trusted(w->sched, node);
@@ -353,7 +358,7 @@ static bool tells_password(const struct waiting *w, const char *node) {
 static void on_found(void *ctx, struct bus_stream *stream, const struct fanout_result *found) {
     struct waiting *w = ctx;
     const char *node = found->node;
-    if (stream && tells_password(w, node))
+    if (stream && would_leak_credentials(w, node))
         bus_fail(stream, -EPERM,
                  "the image is only on worker node %s, which is not trusted with your registry "
                  "credentials; copy it here with 'orlop image save' and 'orlop image import'",
@@ -365,12 +370,13 @@ static void on_found(void *ctx, struct bus_stream *stream, const struct fanout_r
     waiting_free(w);
 }
 
-static const struct fanout_ops has_it = {
+static const struct fanout_ops locate_ops = {
     .answer = &orlop__image_info__descriptor, .first = true, .counts = image_names_is_not_denied};
 
-/* NODE: to be asked first. */
-static void ask(struct sched *s, struct bus_stream *stream, const char *node, const char *name,
-                uint32_t method, const ProtobufCMessage *req, const struct fanout_ops *kind) {
+/* NODE, if not NULL, is tried first. */
+static void dispatch_request(struct sched *s, struct bus_stream *stream, const char *node,
+                             const char *name, uint32_t method, const ProtobufCMessage *req,
+                             const struct fanout_ops *kind) {
     if (kind && !kind->plain) {
         fanout_all_from(s, stream, node, method, req, kind);
         return;
@@ -379,24 +385,25 @@ static void ask(struct sched *s, struct bus_stream *stream, const char *node, co
     Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
     who.name = (char *) (uintptr_t) name;
     if (w)
-        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &has_it, on_found, w);
+        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &locate_ops, on_found,
+                    w);
 }
 
-/* Anybody can say that it has the image: a plain node does not become the name's giver by that. */
+/* A worker can falsely claim to have the image, so only a trusted node becomes the tag's owner. */
 static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *named) {
     struct waiting *w = ctx;
     const char *node = named->node;
     const Orlop__ImageName *m = w->name;
     if (node && forward_is_trusted(w->sched, node))
-        keep(w->sched, m->name, m->digest, node, m->origin);
-    if (stream) ask(w->sched, stream, node, m->name, w->method, w->req, w->kind);
+        record_name(w->sched, m->name, m->digest, node, m->origin);
+    if (stream) dispatch_request(w->sched, stream, node, m->name, w->method, w->req, w->kind);
     waiting_free(w);
 }
 
-/* Who has the image gives it the name; then REQ goes on. */
-static void name_before(struct sched *s, struct bus_stream *stream, const Orlop__ImageName *name,
-                        uint32_t method, const ProtobufCMessage *req,
-                        const struct fanout_ops *kind) {
+/* Creates the tag on the nodes that have the image, then sends REQ. */
+static void tag_then_dispatch(struct sched *s, struct bus_stream *stream,
+                              const Orlop__ImageName *name, uint32_t method,
+                              const ProtobufCMessage *req, const struct fanout_ops *kind) {
     static const struct fanout_ops all = {.answer = &orlop__empty__descriptor};
     struct waiting *w = waiting_new(s, stream, method, req, kind, name);
     if (w)
@@ -409,16 +416,16 @@ void image_names_request(struct sched *s, struct bus_stream *stream, const char 
     auto_free char *full = full_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
     if (m && image_names_is_orphan(s, m))
-        name_before(s, stream, m, method, req, kind);
+        tag_then_dispatch(s, stream, m, method, req, kind);
     else
-        ask(s, stream, m ? m->node : NULL, name, method, req, kind);
+        dispatch_request(s, stream, m ? m->node : NULL, name, method, req, kind);
 }
 
 /* ---- IMAGE_RESOLVE ---- */
 
-/* What somebody's login has brought is not a tenant's. */
-static const Orlop__ImageName *known_to(const struct sched *s, const Orlop__ImageRef *r,
-                                        const char *full) {
+/* Tenants only see imported images, because a pull may have used another user's credentials. */
+static const Orlop__ImageName *find_visible_name(const struct sched *s, const Orlop__ImageRef *r,
+                                                 const char *full) {
     const Orlop__ImageName *m = images_find(&s->state, full);
     bool is_others = m && *r->tenant && m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
     return m && *m->digest && !is_others ? m : NULL;
@@ -427,14 +434,15 @@ static const Orlop__ImageName *known_to(const struct sched *s, const Orlop__Imag
 const char *image_names_pulled_by_tenant(const struct sched *s, const Orlop__ImageRef *r) {
     auto_free char *full = *r->tenant ? full_name(r->name) : NULL;
     uint64_t max_age_ms = r->ask == ORLOP__IMAGE_REF__ASK__STALE ? r->stale_ms : UINT64_MAX;
-    return full && !known_to(s, r, full) ? image_access_tag(s, r->tenant, full, max_age_ms) : NULL;
+    return full && !find_visible_name(s, r, full) ? image_access_tag(s, r->tenant, full, max_age_ms)
+                                                  : NULL;
 }
 
-static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
-                     const struct err *why) {
+static bool respond_with_lost_image(struct sched *s, struct bus_stream *stream,
+                                    const ProtobufCMessage *req, const struct err *why) {
     const Orlop__ImageRef *r = (const void *) req;
     auto_free char *full = full_name(r->name);
-    const Orlop__ImageName *m = full ? known_to(s, r, full) : NULL;
+    const Orlop__ImageName *m = full ? find_visible_name(s, r, full) : NULL;
     if (!m || !r->known || why->code != -ENOENT) return false;
     Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
     answer.digest = m->digest;
@@ -447,43 +455,43 @@ static bool say_lost(struct sched *s, struct bus_stream *stream, const ProtobufC
     return true;
 }
 
-/* Of an older release: the next one who asks finds it here. A tenant is told of what is everybody's, so a plain
- * node does not say where an image came from. */
-static void learn(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                  const char *node) {
+/* Records names that an older release did not store in the log. The origin decides whether tenants
+ * may use the image, so it is only accepted from a trusted node. */
+static void record_resolved_name(struct sched *s, const ProtobufCMessage *req,
+                                 const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageInfo *m = (const void *) one;
     const Orlop__ImageRef *r = (const void *) req;
-    if (*r->tenant) note_given(s, r->tenant, m->digest, node);
+    if (*r->tenant) grant_if_trusted(s, r->tenant, m->digest, node);
     auto_free char *full = *r->tenant ? NULL : full_name(r->name);
     if (full && m->origin && forward_is_trusted(s, node) && !images_find(&s->state, full))
-        keep(s, full, m->digest, node, m->origin);
+        record_name(s, full, m->digest, node, m->origin);
 }
 
-static bool ask_apps(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
-                     const struct err *why) {
+static bool resolve_from_apps(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req, const struct err *why) {
     static const struct fanout_ops again = {.answer = &orlop__image_info__descriptor,
                                             .first = true,
-                                            .counts = is_meant,
-                                            .nobody = say_lost};
+                                            .counts = is_expected_image,
+                                            .nobody = respond_with_lost_image};
     const Orlop__ImageRef *r = (const void *) req;
     auto_free char *full = full_name(r->name);
     const char *digest = full && !*r->tenant && !images_find(&s->state, full)
                              ? images_of_apps(&s->state, full)
                              : NULL;
-    if (!digest) return say_lost(s, stream, req, why);
+    if (!digest) return respond_with_lost_image(s, stream, req, why);
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
     m.name = full;
     m.digest = (char *) (uintptr_t) digest;
-    m.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY; /* not known: no tenant's */
-    name_before(s, stream, &m, ORLOP__METHOD__IMAGE_RESOLVE, req, &again);
+    m.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY; /* unknown origin: hide it from tenants */
+    tag_then_dispatch(s, stream, &m, ORLOP__METHOD__IMAGE_RESOLVE, req, &again);
     return true;
 }
 
 static const struct fanout_ops last_attempt = {.answer = &orlop__image_info__descriptor,
                                                .first = true,
-                                               .counts = is_meant,
-                                               .done = learn,
-                                               .nobody = ask_apps};
+                                               .counts = is_expected_image,
+                                               .done = record_resolved_name,
+                                               .nobody = resolve_from_apps};
 
 /* Nodes that run a copy know the image only by its digest, until they are told the name. False: the node that gave the name
  * is available, and nothing was done. */
@@ -491,20 +499,20 @@ static bool resolve_orphan(struct sched *s, struct bus_stream *stream, const Orl
     auto_free char *full = full_name(r->name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
     if (!m || !image_names_is_orphan(s, m)) return false;
-    name_before(s, stream, m, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &last_attempt);
+    tag_then_dispatch(s, stream, m, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &last_attempt);
     return true;
 }
 
 static bool on_unresolved(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                           const struct err *why) {
-    return resolve_orphan(s, stream, (const void *) req) || ask_apps(s, stream, req, why);
+    return resolve_orphan(s, stream, (const void *) req) || resolve_from_apps(s, stream, req, why);
 }
 
 void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
     static const struct fanout_ops kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
-                                           .counts = is_meant,
-                                           .done = learn,
+                                           .counts = is_expected_image,
+                                           .done = record_resolved_name,
                                            .nobody = on_unresolved};
     if (!resolve_orphan(s, stream, r))
         image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);

@@ -47,7 +47,7 @@ static void prefetch_free(struct prefetch *f) {
 
 /* ---- polling ---- */
 
-static void finish(struct prefetch *f, const char *failure) {
+static void finish_prefetch(struct prefetch *f, const char *failure) {
     f->status = (struct err){0};
     if (failure)
         err_say(&f->status, -EIO, "node %s cannot fetch image %s: %s", f->node, f->image, failure);
@@ -62,9 +62,9 @@ static void on_response(void *ctx, const struct node_call *call, const struct er
     (void) call;
     /* Agents up to 0.4.0 reject the request, and fetch the image when the new task starts. */
     if (!err->code || err->code == -EINVAL || err->code == -ENOSYS)
-        finish(f, NULL);
+        finish_prefetch(f, NULL);
     else if (err->code == -EIO || clock_mono_ms() - f->started_ms >= UPDATE_PROGRESS_MS)
-        finish(f, err->text);
+        finish_prefetch(f, err->text);
     else
         err_say(&f->status, -EINPROGRESS, "waiting for image %s on node %s: %s", f->image, f->node,
                 err->text);

@@ -15,12 +15,12 @@
 
 enum { PROXY_FAULT_CONFIRM_MS = 5000 }; /* the agent retries every second */
 
-static void tick(struct sched *s, bool may_plan) {
+static void tick_ingress(struct sched *s, bool may_plan) {
     (void) may_plan;
     certificates_tick(feature_data(s, &ingress_feature), s);
 }
 
-static void stop(struct sched *s) {
+static void stop_ingress(struct sched *s) {
     certificates_close(feature_data(s, &ingress_feature));
 }
 
@@ -149,8 +149,8 @@ static const struct method_binding methods[] = {
 const struct feature ingress_feature = {
     .methods = methods,
     .data_size = sizeof(struct certificates),
-    .stop = stop,
-    .tick = tick,
+    .stop = stop_ingress,
+    .tick = tick_ingress,
     .service_progress = add_progress,
     .app_problems = derive_problems,
     .cluster_problems = check_proxies,

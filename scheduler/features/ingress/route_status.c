@@ -103,8 +103,8 @@ static char *backend_trouble(struct describe *d, const struct service *svc, uint
     return route_join_faults(d, link, port_trouble(d, svc, port));
 }
 
-/* A network of another app may be internal without this one's file saying so. */
-static bool is_walled_in(const struct service *svc) {
+/* An external network may be internal even though this app's Compose file does not say so. */
+static bool has_only_internal_networks(const struct service *svc) {
     for (size_t i = 0; i < svc->n_vips; i++) {
         const struct network *n = state_network(svc->app->state, svc->vips[i].network);
         if (n && !n->internal && !n->macvlan) return false;
@@ -153,7 +153,7 @@ static char *describe_target(struct describe *d, const char *url, const Orlop__R
     return describe_printf(d, "%s routes to port %u", url, r->port);
 }
 
-/* What keeps it from being served at all. */
+/* Returns why the route cannot be served at all, or NULL. */
 static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
     const char *tenant = svc->app->spec->app->tenant;
     if (!routes_is_allowed(d->s, tenant, r->host))
@@ -161,7 +161,8 @@ static char *route_trouble(struct describe *d, const struct service *svc, const 
     if (!ingress_settings(d->s)->routing->n_nodes)
         return describe_printf(d,
                                "no node serves routes: `orlop route set --node NAME` selects one");
-    if (is_walled_in(svc)) return describe_printf(d, "all networks of the service are internal");
+    if (has_only_internal_networks(svc))
+        return describe_printf(d, "all networks of the service are internal");
     char *proxy = some_proxy_serves(d) ? NULL : describe_printf(d, "no proxy serves it");
     return route_join_faults(d, proxy, options_trouble(d, svc, r));
 }
@@ -225,7 +226,7 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
     if (!(ret->v = arena_alloc(&d->arena, (def->n_routes + proxies + 1) * sizeof *ret->v)))
         return false;
     if (def->n_routes) add_proxy_lines(d, ret, *svc->app->spec->app->tenant);
-    /* Labels that nobody serves are as they always were. */
+    /* Unconvertible labels are only a problem if the cluster runs a proxy. */
     if (*def->unread_labels) {
         ret->v[ret->n++] = describe_printf(d, "cannot convert its Traefik labels to a route: %s",
                                            def->unread_labels);
@@ -257,7 +258,7 @@ struct route_listing {
     Orlop__RouteListAnswer m;
 };
 
-/* True: no memory. */
+/* Returns true, which stops the iteration, if memory runs out. */
 static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct route_listing *l = ctx;
     if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;

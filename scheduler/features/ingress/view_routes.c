@@ -28,8 +28,9 @@ int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     return 0;
 }
 
-/* R as the tasks of BEFORE have it, if they are asked otherwise. */
-static Orlop__Route *fanout_then(const struct spec_service *before, const Orlop__Route *r) {
+/* Returns BEFORE's version of R if its backend port or protocol differs, otherwise NULL. */
+static Orlop__Route *old_route_if_changed(const struct spec_service *before,
+                                          const Orlop__Route *r) {
     for (size_t i = 0; before && i < before->def->n_routes; i++) {
         Orlop__Route *old = before->def->routes[i];
         if (route_same_place(old, r))
@@ -53,8 +54,8 @@ static int add_route_port(Orlop__ViewService *out, uint32_t port, struct arena *
     return 0;
 }
 
-static int list_olders(const struct service *svc, const struct spec_service *before,
-                       uint32_t network, struct arena *a, Orlop__ViewRouteName *out) {
+static int list_old_addresses(const struct service *svc, const struct spec_service *before,
+                              uint32_t network, struct arena *a, Orlop__ViewRouteName *out) {
     size_t n = 0;
     list_each (it, &svc->tasks) n++;
     if (!(out->olders = arena_alloc(a, (n + 1) * sizeof *out->olders))) return -ENOMEM;
@@ -94,8 +95,8 @@ static int add_route_name(const struct service *svc, const struct spec_service *
     m->route = r;
     m->suspends =
         routes_def(svc)->def->suspend_after_ms || (before && before->def->suspend_after_ms);
-    m->older = fanout_then(before, r);
-    int e = m->older ? list_olders(svc, before, out->network, a, m) : 0;
+    m->older = old_route_if_changed(before, r);
+    int e = m->older ? list_old_addresses(svc, before, out->network, a, m) : 0;
     if (!e) e = add_pem(svc, a, m);
     (void) !routes_users(svc->app->spec, r, &m->users,
                          NULL); /* without them, the route is closed */
@@ -134,7 +135,7 @@ int view_routes(const struct service *svc, const struct node *node, struct arena
     if (!out->routes) return -ENOMEM;
     for (size_t i = 0; !e && i < now->def->n_routes; i++) {
         Orlop__Route *r = now->def->routes[i];
-        const Orlop__Route *old = fanout_then(before, r);
+        const Orlop__Route *old = old_route_if_changed(before, r);
         if (!routes_is_allowed(s, svc->app->spec->app->tenant, r->host)) continue;
         e = add_route_port(out, r->port, a);
         if (!e && old) e = add_route_port(out, old->port, a);

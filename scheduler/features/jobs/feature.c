@@ -23,7 +23,7 @@ static void report_memory_limit(struct sched *s, const char *tenant) {
                             "scheduler memory: its jobs cannot run; lower `keep` to free some");
 }
 
-static void fini(struct sched *s) {
+static void free_jobs_data(struct sched *s) {
     tenant_limit_fini(feature_data(s, &jobs_feature));
 }
 
@@ -41,7 +41,7 @@ static int plan_runs(struct sched *s, struct plan *p, const struct app *a, int64
     return cron_plan_some(p, a, wall_ms, runs_allowed(s, a));
 }
 
-/* M is of the run whose container is T (NULL: it has none yet). */
+/* T is the task of run M, or NULL if it has none yet. */
 static void explain_run(struct why *w, const Orlop__JobRun *m, const struct task *t) {
     why_printf(w, "%s, %s%s: %s%s%s", m->name, m->for_unix_ms ? "for " : "", m->due, m->state,
                *m->detail ? ": " : "", m->detail);
@@ -139,7 +139,7 @@ static const struct method_binding methods[] = {
 const struct feature jobs_feature = {
     .methods = methods,
     .data_size = sizeof(struct map), /* tenant -> rate limit of its events */
-    .fini = fini,
+    .fini = free_jobs_data,
     .plan_due = plan_runs,
     .service_status = describe_schedule,
     .app_problems = derive_problems,

@@ -63,7 +63,7 @@ Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
     Orlop__JobRun *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
     orlop__job_run__init(m);
-    if (job) (void) jobs_schedule(job, &when); /* UTC, where it is one no more */
+    if (job) (void) jobs_schedule(job, &when); /* UTC if the service no longer has a schedule */
     m->name = (char *) (uintptr_t) jobs_container_name(run);
     m->number = of->run;
     m->for_unix_ms = of->for_unix_s * 1000;
@@ -77,8 +77,8 @@ Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
     return m->due && m->detail ? m : NULL;
 }
 
-static Orlop__JobInfo *job_with(struct describe *d, const struct service *job,
-                                const struct runs *all) {
+static Orlop__JobInfo *describe_job_runs(struct describe *d, const struct service *job,
+                                         const struct runs *all) {
     const Orlop__Schedule *def = jobs_schedule(job, NULL);
     const struct runs runs = jobs_runs_of(all, job->name);
     static char utc[] = "UTC";
@@ -106,7 +106,7 @@ static Orlop__JobInfo *job_with(struct describe *d, const struct service *job,
 Orlop__JobInfo *describe_job(struct describe *d, const struct service *job) {
     struct runs all;
     if (jobs_runs(job->app, &all) < 0) return NULL;
-    Orlop__JobInfo *m = job_with(d, job, &all);
+    Orlop__JobInfo *m = describe_job_runs(d, job, &all);
     mem_free(all.v);
     return m;
 }
@@ -118,7 +118,7 @@ static bool add_jobs(struct describe *d, const struct app *a, const char *only,
     for (size_t i = 0; ok && i < a->spec->app->n_services; i++) {
         const struct service *job = map_get(&a->services, a->spec->app->services[i]->name);
         if (!job || !jobs_schedule(job, NULL) || (*only && !str_eq(only, job->name))) continue;
-        ok = (to->jobs[to->n_jobs++] = job_with(d, job, &all)) != NULL;
+        ok = (to->jobs[to->n_jobs++] = describe_job_runs(d, job, &all)) != NULL;
     }
     mem_free(all.v);
     return ok;

@@ -70,7 +70,7 @@ static void mark_isolated(struct graph *g, size_t audience) {
         g->nodes[e->to->number].isolated[audience] = true;
 }
 
-static Orlop__BlockedLinks *encode(const struct graph *g, struct arena *a) {
+static Orlop__BlockedLinks *encode_blocked_links(const struct graph *g, struct arena *a) {
     Orlop__BlockedLinks *all = arena_alloc(a, sizeof *all);
     uint32_t *peers = arena_alloc(a, (g->n + 1) * sizeof *peers);
     Orlop__NodeLinks **list = arena_alloc(a, (g->n + 1) * sizeof *list), *m = NULL;
@@ -102,5 +102,5 @@ Orlop__BlockedLinks *isolation_decide(const struct state *s, const struct blocke
     set_edges(&g, links, n);
     mark_isolated(&g, FOR_CLUSTER);
     mark_isolated(&g, FOR_ROUTES);
-    return encode(&g, a);
+    return encode_blocked_links(&g, a);
 }

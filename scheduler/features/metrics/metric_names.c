@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "metric_names.h"
 
-#define ETH0 "interface=\"eth0\"" /* all of its links together */
+#define ETH0 "interface=\"eth0\"" /* the sum of all interfaces */
 
 static const struct exposition_column of_cluster[] = {
     {"orlop_cluster_has_leader", "gauge", "Whether the cluster has a leader.", .at = M_HAS_LEADER},

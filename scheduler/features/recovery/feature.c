@@ -12,15 +12,15 @@ static struct verifier *verifier_of(const struct sched *s) {
     return feature_data(s, &recovery_feature);
 }
 
-static void start(struct sched *s) {
+static void start_recovery(struct sched *s) {
     verifier_of(s)->sched = s;
 }
 
-static void tick(struct sched *s, bool may_plan) {
+static void tick_recovery(struct sched *s, bool may_plan) {
     verify_tick(verifier_of(s), may_plan);
 }
 
-static void fini(struct sched *s) {
+static void free_recovery_data(struct sched *s) {
     verify_fini(verifier_of(s));
 }
 
@@ -50,8 +50,8 @@ static const struct method_binding methods[] = {
 const struct feature recovery_feature = {
     .methods = methods,
     .data_size = sizeof(struct verifier),
-    .start = start,
-    .fini = fini,
-    .tick = tick,
+    .start = start_recovery,
+    .fini = free_recovery_data,
+    .tick = tick_recovery,
     .why_service = recovery_hint,
 };

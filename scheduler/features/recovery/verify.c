@@ -51,7 +51,7 @@ static struct verification *verification_of(struct operation *op) {
 }
 
 static void fill_random(void *data, size_t len) {
-    ensure(getrandom(data, len, 0) == (ssize_t) len); /* so few bytes never come short */
+    ensure(getrandom(data, len, 0) == (ssize_t) len); /* no short reads at this size */
 }
 
 static Orlop__RequestId new_request_id(uint8_t client[static 16]) {
@@ -170,7 +170,7 @@ static bool watch_clone(struct verification *v) {
     return w->phase == ORLOP__SWAP__PHASE__DONE;
 }
 
-/* verify_tick removes them. */
+/* Waits for verify_tick to remove the clone and the fetched snapshot. */
 static int await_removal(struct operation *op) {
     const struct verification *v = verification_of(op);
     const struct state *s = &op->sched->state;

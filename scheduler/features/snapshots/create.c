@@ -27,10 +27,10 @@ struct creation {
     const struct create_order *order; /* until the capture has started */
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct snap_capture *taking; /* NULL: it is in the log, or over */
+    struct snap_capture *taking; /* NULL once the capture has ended */
     create_failed_fn *failed;
     int64_t began_ms;
-    bool had_turn; /* a schedule's, for CREATE_TURN_MS */
+    bool had_turn; /* scheduled, and running for CREATE_TURN_MS, so it may be preempted */
 };
 
 static struct creation *creation_of(struct operation *op) {
@@ -51,9 +51,9 @@ static void report_failure(const struct creation *c, const char *app, const char
                                             .text = why->text});
 }
 
-/* False: there is no such row. */
-static bool answer_with_row(struct sched *s, struct bus_stream *stream, const char *app,
-                            uint64_t id) {
+/* Returns false if the snapshot is not in the state. */
+static bool respond_if_recorded(struct sched *s, struct bus_stream *stream, const char *app,
+                                uint64_t id) {
     const Orlop__Snap *m;
     char key[TENANT_FULL_MAX];
     for (size_t i = 0; (m = snaps_next(&s->state, &i));)
@@ -65,7 +65,7 @@ static void end_capture(struct creation *c) {
     const Orlop__Snap *m = &c->choice.snap;
     const char *node;
     if (c->taking) snap_capture_cancel(c->taking);
-    bool saved = answer_with_row(c->op.sched, c->op.client, m->app, m->id);
+    bool saved = respond_if_recorded(c->op.sched, c->op.client, m->app, m->id);
     if (saved)
         c->op.err.code = 0;
     else
@@ -105,12 +105,12 @@ static int log_creation(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, creation_logged);
 }
 
-static void on_taken(void *ctx, const struct err *err) {
+static void on_captured(void *ctx, const struct err *err) {
     creation_of(ctx)->taking = NULL;
     op_resume(ctx, err);
 }
 
-/* Who has asked for one sees that it does not end; of a schedule's nobody would hear. */
+/* Only captures without a client time out: nobody would notice that a scheduled one hangs. */
 void creations_tick(struct snapshots *x, int64_t mono_ms) {
     char text[ERR_TEXT_MAX];
     void *value;
@@ -125,38 +125,40 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
     }
 }
 
-/* --- the beginning --------------------------------------------------------------------------- */
+/* --- starting a capture ----------------------------------------------------------------------- */
 
 struct under_way {
     size_t all, tenants, own;
 };
 
-/* Of those that are under way, the one of OTHER as APP sees it. */
-static struct under_way count_one(const char *app, const char *other) {
+/* Returns which of APP's concurrency limits a running capture of OTHER counts against. */
+static struct under_way capture_weight(const char *app, const char *other) {
     bool tenants = tenant_of(app).set && tenant_of(other).set;
     return (struct under_way){1, tenants, tenants && tenant_same(app, other)};
 }
 
-static bool has_place(struct under_way n, struct under_way less) {
+static bool is_within_limits(struct under_way n, struct under_way less) {
     return n.all - less.all < CREATE_AT_ONCE &&
            n.tenants - less.tenants < shares_all(CREATE_AT_ONCE) &&
            n.own - less.own < shares_one(CREATE_AT_ONCE);
 }
 
-/* A node that does not answer may hold up the apps that run there, and no others. */
-static bool find_place(struct creation *c, const char *app) {
+/* At the concurrency limit, cancels a scheduled capture that is stuck on a node which APP does not
+ * use. An unresponsive node must only delay its own apps. */
+static bool acquire_capture_slot(struct creation *c, const char *app) {
     char text[ERR_TEXT_MAX];
     struct under_way n = {0};
     const char *other;
     void *value;
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, NULL);) {
-        struct under_way one = count_one(app, other);
+        struct under_way one = capture_weight(app, other);
         n = (struct under_way){n.all + one.all, n.tenants + one.tenants, n.own + one.own};
     }
-    if (has_place(n, (struct under_way){0})) return true;
+    if (is_within_limits(n, (struct under_way){0})) return true;
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, &value);) {
         struct creation *old = value;
-        if (!old->had_turn || !old->taking || !has_place(n, count_one(app, other))) continue;
+        if (!old->had_turn || !old->taking || !is_within_limits(n, capture_weight(app, other)))
+            continue;
         const char *node = snap_capture_awaits(old->taking);
         if (!*node || map_get(&c->choice.nodes, node)) continue;
         snprintf(text, sizeof text,
@@ -169,12 +171,12 @@ static bool find_place(struct creation *c, const char *app) {
     return false;
 }
 
-static int check_turn(struct creation *c, const struct create_order *o, struct err *why) {
+static int admit_capture(struct creation *c, const struct create_order *o, struct err *why) {
     const struct creation *same = map_get(&c->x->creations, o->app->name);
     if (same)
         return err_say(why, same->choice.snap.id == o->id ? -EAGAIN : -EBUSY,
                        "a snapshot of app %s is being taken", tenant_bare(o->app->name));
-    if (!find_place(c, o->app->name))
+    if (!acquire_capture_slot(c, o->app->name))
         return err_say(why, -EBUSY, "too many snapshots are being taken: try again");
     return swaps_check_none(&c->x->sched->state, o->app->name, why);
 }
@@ -194,7 +196,7 @@ char *create_name(struct arena *a, const struct state *s, const char *app, const
 
 static int fill_policy(struct creation *c, const struct create_order *o) {
     const struct state *s = &c->x->sched->state;
-    c->entry.snap->schedule = o->policy->schedule; /* of the spec that the choice has */
+    c->entry.snap->schedule = o->policy->schedule; /* borrowed from the choice's pinned spec */
     if (s->rules >= RULES_CLOCK_HEALS)
         return retention_choose(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
     c->entry.keep_ms = o->policy->keep_ms;
@@ -224,7 +226,7 @@ static int begin_creation(struct operation *op) {
     const char *node;
     int r = selection_make_with(&c->choice, o->app, o->services, o->n_services, o->slot, o->select,
                                 why);
-    if (!r) r = check_turn(c, o, why);
+    if (!r) r = admit_capture(c, o, why);
     if (!r) r = fill_entry(c, o, why);
     if (!r) r = create_check(&s->state, &c->entry, &room_bytes, why);
     if (!r && !map_len(&c->choice.nodes))
@@ -232,7 +234,7 @@ static int begin_creation(struct operation *op) {
                     "nothing to snapshot: no available node has any of its containers or volumes");
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
         r = snap_gc_admit(c->x, node, o->app->name, why);
-    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_taken, op, &c->taking, why);
+    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_captured, op, &c->taking, why);
     if (r < 0) return r;
     if (map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
@@ -243,7 +245,7 @@ static int begin_creation(struct operation *op) {
 
 void create_snapshot(struct snapshots *x, const struct create_order *o) {
     static const struct op_kind kind = {.size = sizeof(struct creation), .finish = finish_creation};
-    if (answer_with_row(x->sched, o->stream, o->app->name, o->id)) return;
+    if (respond_if_recorded(x->sched, o->stream, o->app->name, o->id)) return;
     struct creation *c = op_new(x->sched, &kind, o->stream);
     c->x = x;
     c->order = o;

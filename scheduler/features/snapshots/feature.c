@@ -23,13 +23,13 @@ static void on_snapshots_turn(struct sched_waiter *w) {
     swapper_poll(x);
 }
 
-static void start(struct sched *s) {
+static void start_snapshots(struct sched *s) {
     struct snapshots *x = snapshots_of(s);
     *x = (struct snapshots){.sched = s, .waiter.turn = on_snapshots_turn};
     sched_add_waiter(s, &x->waiter);
 }
 
-static void tick(struct sched *s, bool may_plan) {
+static void tick_snapshots(struct sched *s, bool may_plan) {
     struct snapshots *x = snapshots_of(s);
     on_snapshots_turn(&x->waiter);
     creations_tick(x, clock_mono_ms());
@@ -39,7 +39,7 @@ static void tick(struct sched *s, bool may_plan) {
     if (may_plan) replication_tick(x, clock_mono_ms());
 }
 
-static void fini(struct sched *s) {
+static void free_snapshots_data(struct sched *s) {
     struct snapshots *x = snapshots_of(s);
     sched_drop_waiter(&x->waiter);
     swapper_poll(x);
@@ -108,9 +108,9 @@ static const struct method_binding methods[] = {
 const struct feature snapshots_feature = {
     .methods = methods,
     .data_size = sizeof(struct snapshots),
-    .start = start,
-    .fini = fini,
-    .tick = tick,
+    .start = start_snapshots,
+    .fini = free_snapshots_data,
+    .tick = tick_snapshots,
     .app_blocker = swap_blocker,
     .drain_hint = drain_hint,
     .service_status = snap_health_note,

@@ -19,8 +19,8 @@ enum { FILE_NOTES_MAX = 32 };
 
 static char file_kind[] = SNAP_FILE_MAGIC;
 
-/* Without what is of this cluster alone; the digest of the manifest is one of secrets, too, and memory has
- * the secrets themselves. */
+/* Omits cluster-specific fields. Also omits the manifest digest, which is derived from secrets, and
+ * memory images, which contain them. */
 static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s,
                                           const Orlop__Snap *m) {
     Orlop__SnapFileContent *c = pb_list_new(a, &orlop__snap_file_content__descriptor);
@@ -101,7 +101,7 @@ int snap_file_open(struct arena *a, const struct state *s, struct seal *seal, bo
     return 0;
 }
 
-/* ---- the row ---- */
+/* --- importing -------------------------------------------------------------------------------- */
 
 struct arrival_row {
     struct arena *arena;
@@ -125,8 +125,8 @@ static void note_left_out(struct arrival_row *w, const char *text, const char *m
     if (w->row->n_left_out < FILE_NOTES_MAX) PB_LIST_ADD_WORD(w->arena, w->row, left_out, note);
 }
 
-/* 0: it is left out. */
-static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why) {
+/* Adapts P to the deployed app. Returns 1 to keep it, 0 to omit it, or a negative errno. */
+static int adapt_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why) {
     char name[TENANT_FULL_MAX];
     const struct spec_service *def = spec_find(w->spec, p->service);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
@@ -142,7 +142,7 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
         note_left_out(w, snap_place_name(w->app->name, p, name), ", which the app does not mount");
         return 0;
     }
-    if (snap_is_memory(p)) { /* it would say how a container is run */
+    if (snap_is_memory(p)) { /* untrusted: it controls how the container runs */
         note_left_out(w, SNAP_FILE_NO_MEMORY, "");
         return 0;
     }
@@ -157,11 +157,11 @@ static int fit_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why
     return 0;
 }
 
-static int fit_parts(struct arrival_row *w, char **node, struct err *why) {
+static int adapt_parts(struct arrival_row *w, char **node, struct err *why) {
     const Orlop__Snap *from = w->content->snap;
     for (size_t i = 0; i < from->n_parts; i++) {
         Orlop__SnapPart *p = arena_copy(w->arena, &from->parts[i]->base);
-        int r = p ? fit_place(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
+        int r = p ? adapt_place(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
         if (r < 0) return r;
         if (r == 0) continue;
         if (snap_is_bind(p->place) &&
@@ -176,7 +176,7 @@ static int fit_parts(struct arrival_row *w, char **node, struct err *why) {
     return 0;
 }
 
-static int fit_services(struct arrival_row *w, struct err *why) {
+static int adapt_services(struct arrival_row *w, struct err *why) {
     const Orlop__Snap *from = w->content->snap;
     for (size_t i = 0; i < from->n_services; i++) {
         const struct spec_service *def = spec_find(w->spec, from->services[i]);
@@ -190,8 +190,10 @@ static int fit_services(struct arrival_row *w, struct err *why) {
     return 0;
 }
 
-/* It gets all parts, also of services that constraints keep off it. ASKED: the numbers of those that may not. */
-static bool may_see_all(const struct arrival_row *w, const struct node *n, struct slots *asked) {
+/* The importing node receives all parts, so it must satisfy every service's constraints. ASKED
+ * holds the numbers of the nodes that were already rejected. */
+static bool is_allowed_for_all(const struct arrival_row *w, const struct node *n,
+                               struct slots *asked) {
     if (!slots_add(asked, n->number)) return false;
     for (size_t i = 0; i < w->spec->app->n_services; i++)
         if (rule_allows(n, &w->spec->services[i], NULL) < 0) return false;
@@ -203,13 +205,15 @@ static const struct node *substitute_node(const struct arrival_row *w, struct sl
     void *value;
     for (size_t i = 0; map_next(&w->app->state->nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && may_see_all(w, n, asked)) return n;
+        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && is_allowed_for_all(w, n, asked))
+            return n;
     }
     return snap_trusted_node(w->app->state);
 }
 
-/* Where a rollback will want most of it, and where the app may be anyway; else on a scheduler's node. */
-static const struct node *node_of_app(const struct arrival_row *w) {
+/* Prefers a node with the app's volumes or tasks, where a restore will need the data. Falls back to
+ * a scheduler's node. */
+static const struct node *choose_import_node(const struct arrival_row *w) {
     const Orlop__Snap *from = w->content->snap;
     const struct state *s = w->app->state;
     char name[TENANT_FULL_MAX];
@@ -220,14 +224,14 @@ static const struct node *node_of_app(const struct arrival_row *w) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
         const char *home = volname_in(w->spec, name) ? locality_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
-        if (n && n->up && may_see_all(w, n, &asked)) return n;
+        if (n && n->up && is_allowed_for_all(w, n, &asked)) return n;
         is_placed |= n && n->up;
         is_down |= n && !n->up;
     }
     for (size_t i = 0; map_next(&w->app->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct node *n = list_entry(it, struct task, service_link)->node;
-            if (n && n->up && may_see_all(w, n, &asked)) return n;
+            if (n && n->up && is_allowed_for_all(w, n, &asked)) return n;
             is_placed |= n && n->up;
             is_down |= n && !n->up;
         }
@@ -236,15 +240,15 @@ static const struct node *node_of_app(const struct arrival_row *w) {
 }
 
 /* FULL is the name of the app with its tenant. */
-static int make_arrival_row(struct arrival_row w, const char *full,
-                            const Orlop__SnapImportRequest *q, Orlop__EntrySnapAdd *ret,
-                            char **ret_node, struct err *why) {
+static int make_import_entry(struct arrival_row w, const char *full,
+                             const Orlop__SnapImportRequest *q, Orlop__EntrySnapAdd *ret,
+                             char **ret_node, struct err *why) {
     struct arena *a = w.arena;
     const Orlop__SnapFileContent *c = w.content;
-    if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* it would get to read it */
+    if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* another tenant's data */
         return err_say(why, -EPERM, "the file is encrypted, and does not belong to tenant %s",
                        q->tenant);
-    const struct node *n = w.spec ? node_of_app(&w) : NULL;
+    const struct node *n = w.spec ? choose_import_node(&w) : NULL;
     if (!n)
         return err_say(why, -ENOENT,
                        "the file has only the data of app %s; deploy the app with `orlop up` first",
@@ -260,8 +264,8 @@ static int make_arrival_row(struct arrival_row w, const char *full,
     ret->snap = w.row;
     ret->manifest = arena_copy(a, &w.spec->app->base);
     *ret_node = *node;
-    int r = fit_services(&w, why);
-    if (r == 0) r = fit_parts(&w, node, why);
+    int r = adapt_services(&w, why);
+    if (r == 0) r = adapt_parts(&w, node, why);
     return a->exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
 }
 
@@ -273,7 +277,7 @@ int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImpor
     struct arrival_row w = {a, app, c, pb_list_new(a, &orlop__snap__descriptor), NULL};
     if (app && !app->removing && !(w.spec = accepted_release(app)))
         return err_set(why, -ENOMEM, "snapshot");
-    int r = make_arrival_row(w, full, q, ret, ret_node, why);
+    int r = make_import_entry(w, full, q, ret, ret_node, why);
     spec_unpin(w.spec);
     return r;
 }

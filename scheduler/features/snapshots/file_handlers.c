@@ -10,7 +10,7 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 
-/* NULL and a failed stream: there is none. */
+/* If the snapshot does not exist, fails STREAM and returns NULL. */
 static const Orlop__Snap *snapshot_named(const struct sched *s, struct bus_stream *stream,
                                          const char *tenant, const char *name) {
     char key[TENANT_FULL_MAX];

@@ -22,16 +22,17 @@
 #include "scheduler/state/names.h"
 #include "temporary.h"
 
-/* The same for a request that is repeated, and never 0. */
+/* Stable across retries of a request. Returns 0 only if the request has no ID. */
 static uint64_t id_of_request(const Orlop__RequestId *id) {
     return id && id->client.len ? (str_hash(id->client.data, id->client.len) + 2 * id->number) | 1
                                 : 0;
 }
 
-/* Not of the client's choosing: nodes keep the files of a swap by its id alone. Never 0. */
+/* Random and nonzero. The client must not choose it, because nodes identify a swap's files by this
+ * ID alone. */
 static uint64_t new_swap_id(void) {
     uint64_t id;
-    ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* so few bytes never come short */
+    ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* no short reads at this size */
     return id | 1;
 }
 
@@ -173,7 +174,8 @@ static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCl
     return m ? clone_plan(a, s, m, r, ret, why) : -ENOENT;
 }
 
-/* R is an AppCloneRequest or a ServiceMoveRequest, of APP. One that is repeated has its answer, and is not planned again. */
+/* R is an AppCloneRequest or a ServiceMoveRequest for APP. A retried request gets its stored
+ * response and is not planned again. */
 static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
                                 const ProtobufCMessage *r, Orlop__RequestId *id, char *app) {
     static const Orlop__WriteAnswer nothing_done = ORLOP__WRITE_ANSWER__INIT;
@@ -223,7 +225,7 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
         shown.n_fills = 0;
         shown.app = (char *) (uintptr_t) tenant_bare(w->app);
         shown.manifest = shown.before =
-            (char *) (uintptr_t) protobuf_c_empty_string; /* digests of secrets, too */
+            (char *) (uintptr_t) protobuf_c_empty_string; /* derived from secrets */
         answer.swap = &shown;
         answer.waiting = (char *) (uintptr_t) swapper_waiting(snapshots_of(s), r->app);
         answer.blocker = blocker_of_swap(&d, r->app);

@@ -87,7 +87,7 @@ static void on_pack_closed(void *ctx, struct bus_stream *stream, const struct er
     op_resume(&m->op, err);
 }
 
-static void pass_on_bytes(void *ctx, struct bus_stream *stream) {
+static void forward_buffered(void *ctx, struct bus_stream *stream) {
     struct snap_import *m = ctx;
     size_t sent = 0;
     (void) stream;
@@ -111,16 +111,18 @@ static void on_import_data(void *ctx, struct bus_stream *stream, const uint8_t *
         return;
     }
     bus_stream_hold(stream);
-    pass_on_bytes(m, stream);
+    forward_buffered(m, stream);
 }
 
 static void on_import_end(void *ctx, struct bus_stream *stream) {
     ((struct snap_import *) ctx)->ended = true;
-    pass_on_bytes(ctx, stream);
+    forward_buffered(ctx, stream);
 }
 
-static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, struct err *why) {
-    static const struct bus_stream_ops ops = {.writable = pass_on_bytes, .closed = on_pack_closed};
+static int start_node_receive(struct snap_import *m, const Orlop__SnapFileContent *c,
+                              struct err *why) {
+    static const struct bus_stream_ops ops = {.writable = forward_buffered,
+                                              .closed = on_pack_closed};
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
     struct bus_conn *conn = agents_conn(m->x->sched->agents, m->node);
     o.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
@@ -131,7 +133,7 @@ static int ask_for_pack(struct snap_import *m, const Orlop__SnapFileContent *c, 
         PB_LIST_ADD(&m->op.arena, &o, trees, c->snap->parts[i]->tree);
         if (o.most_bytes) o.most_bytes[o.n_most_bytes++] = c->snap->parts[i]->bytes;
         uint64_t listing = c->snap->parts[i]->listing_bytes;
-        if (!listing) listing = UINT64_MAX; /* its node has not said it */
+        if (!listing) listing = UINT64_MAX; /* size not reported */
         if (listing > o.most_listing_bytes) o.most_listing_bytes = listing;
     }
     if (conn && !m->op.arena.exhausted &&
@@ -160,7 +162,7 @@ static int begin_import(struct operation *op) {
     if (getrandom(&row->id, sizeof row->id, 0) < 0) return err_set(why, -errno, "snapshot");
     r = check_import(m, why);
     if (r == 0) r = snap_gc_admit(m->x, m->node, row->app, why);
-    if (r == 0) r = ask_for_pack(m, c, why);
+    if (r == 0) r = start_node_receive(m, c, why);
     if (r < 0) return r;
     snap_gc_hold(m->x, m->node, m->key);
     m->request = NULL;

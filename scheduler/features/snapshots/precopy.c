@@ -17,16 +17,16 @@
 
 enum {
     MOVER_AGAIN_MS = 500,
-    MOVER_SHORT_MS = 1000, /* in such a round little is written */
+    MOVER_SHORT_MS = 1000, /* a shorter round ends the pre-copy phase */
 };
 
 struct precopy {
     struct snapshots *x;
     struct arena arena;
     Orlop__Swap *swap; /* a copy of the row */
-    struct map held;   /* nodes */
+    struct map held;   /* nodes whose garbage collection is suspended */
     struct choice choice;
-    struct snap_capture *taking; /* NULL: none is under way */
+    struct snap_capture *taking; /* the running capture, or NULL */
     bool has_trees, is_last;
     unsigned rounds, tries;
     int64_t began_ms, last_round_ms, not_before_ms;
@@ -53,7 +53,8 @@ static void check_images(const struct precopy *m, struct err *waiting, struct er
 
 /* --- one capture ----------------------------------------------------------------------------- */
 
-/* The task whose files F is of, if all is still as it was planned; "" for a volume. NULL: it is not. */
+/* Returns the ID of the task that owns F's files, or "" for a volume or bind mount. Returns NULL if
+ * the plan is out of date. */
 static const char *task_of_fill(const struct precopy *m, const Orlop__SwapFill *f,
                                 struct err *why) {
     const struct state *s = &m->x->sched->state;
@@ -84,15 +85,16 @@ static int choose_source(struct precopy *m, const Orlop__SwapFill *f, struct err
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
     p->place = f->place;
-    p->place->file = (char *) (uintptr_t) ""; /* the last round's was in its arena */
+    p->place->file = (char *) (uintptr_t) ""; /* pointed into the previous round's arena */
     p->task = arena_strdup(&c->arena, task);
     PB_LIST_ADD(&c->arena, q, places, p);
     if (c->arena.exhausted) sched_die("out of memory");
     return 0;
 }
 
-/* A part has the very place that was asked for. Where there is no folder there is no part, and nothing arrives. */
-static void take_trees(struct precopy *m) {
+/* Parts are matched to fills by their place pointer. A directory that does not exist yields no
+ * part, so nothing is transferred for it. */
+static void assign_trees(struct precopy *m) {
     static char none[] = "";
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
@@ -119,7 +121,7 @@ static void note_failure(struct precopy *m, const struct err *err) {
     m->not_before_ms = clock_mono_ms() + MOVER_AGAIN_MS;
 }
 
-static void on_round_taken(void *ctx, const struct err *err) {
+static void on_round_captured(void *ctx, const struct err *err) {
     struct precopy *m = ctx;
     struct err why = *err;
     m->taking = NULL;
@@ -128,7 +130,7 @@ static void on_round_taken(void *ctx, const struct err *err) {
     if (why.code)
         note_failure(m, &why);
     else
-        take_trees(m);
+        assign_trees(m);
     wake_swapper(m);
 }
 
@@ -153,10 +155,10 @@ static void begin_round(struct precopy *m) {
         r = choose_source(m, m->swap->fills[i], &why);
     if (!r && nodes_can_stream(m))
         r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
-                                on_round_taken, m, &m->taking, &why);
+                                on_round_captured, m, &m->taking, &why);
     else if (!r)
-        r = snap_capture_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_taken, m, &m->taking,
-                               &why);
+        r = snap_capture_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_captured, m,
+                               &m->taking, &why);
     if (r < 0) note_failure(m, &why);
 }
 
@@ -210,7 +212,8 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
     return NULL;
 }
 
-/* What is written during a round is left for the next, and at last for the pause. */
+/* Data written during a round is copied by the next one, and the remainder while the containers are
+ * stopped. Rounds end once they no longer get shorter. */
 bool precopy_again(struct precopy *m) {
     int64_t took_ms = clock_mono_ms() - m->began_ms;
     m->is_last = m->is_last || ++m->rounds >= PRECOPY_ROUNDS_MAX || took_ms < MOVER_SHORT_MS ||

@@ -22,13 +22,13 @@
 
 enum { COPY_AGAIN_MS = 60000, COPY_AGAIN_MAX_MS = 3600000, COPY_NAME_MAX = 2 * TENANT_FULL_MAX };
 
-/* Of one snapshot to one place: under way, or failed and not to be tried yet. */
+/* A copy of one snapshot to one target that is running, or waiting for a retry. */
 struct snap_copy {
     struct snapshots *x;
     char key[TENANT_FULL_MAX], to[TENANT_FULL_MAX];
     uint64_t id;
     struct operation *running;
-    bool asked; /* by a client, who hears of a failure */
+    bool asked; /* requested by a client, which gets the error; not retried */
     int64_t began_ms, not_before_ms, pause_ms;
     struct err failure; /* of the last attempt */
 };
@@ -62,8 +62,8 @@ const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m,
     return c && c->failure.code ? c->failure.text : NULL;
 }
 
-/* NULL: it is gone. */
-static const Orlop__Snap *row_of_copy(const struct snap_copy *c) {
+/* Returns NULL if the snapshot was removed. */
+static const Orlop__Snap *snapshot_of_copy(const struct snap_copy *c) {
     const Orlop__Snap *m = snaps_find(&c->x->sched->state, c->key);
     return m && m->id == c->id ? m : NULL;
 }
@@ -73,8 +73,8 @@ static void forget_copy(struct snap_copy *c) {
     mem_free(map_del(&c->x->copies, copy_name(c->key, c->to, name)));
 }
 
-static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
-                             const struct err *why) {
+static void report_copy_failure(const struct snap_copy *c, const Orlop__Snap *m,
+                                const struct err *why) {
     struct sched *s = c->x->sched;
     char text[3 * ERR_TEXT_MAX];
     snprintf(text, sizeof text, "cannot copy %.160s to %.160s: %s", m->name, c->to, why->text);
@@ -82,7 +82,7 @@ static void tell_copy_failed(const struct snap_copy *c, const Orlop__Snap *m,
     events_note(s->events, &(struct change){.kind = CHANGE_SNAP_FAILED,
                                             .time_ms = sched_now_ms(s),
                                             .app = state_app(&s->state, m->app),
-                                            .tenant = "", /* theirs have no `copies` */
+                                            .tenant = "", /* tenants cannot use `copies` */
                                             .text = text});
 }
 
@@ -90,7 +90,7 @@ static void finish_copy(struct operation *op) {
     struct copy_attempt *t = attempt_of(op);
     struct snap_copy *c = t->copy;
     struct sched *s = op->sched;
-    const Orlop__Snap *m = row_of_copy(c);
+    const Orlop__Snap *m = snapshot_of_copy(c);
     bool made = m && snap_has_copy(&s->state, m, c->to);
     c->running = NULL;
     tree_transfer_cancel(t->transfer);
@@ -101,7 +101,7 @@ static void finish_copy(struct operation *op) {
         forget_copy(c);
         return;
     }
-    tell_copy_failed(c, m, &op->err);
+    report_copy_failure(c, m, &op->err);
     c->failure = op->err;
     c->pause_ms = backoff_next(c->pause_ms, COPY_AGAIN_MS, COPY_AGAIN_MAX_MS);
     c->not_before_ms = clock_mono_ms() + c->pause_ms;
@@ -189,7 +189,7 @@ static int upload_copy(struct copy_attempt *t, const Orlop__Snap *m, struct aren
 
 static int trees_arrived(struct operation *op) {
     struct copy_attempt *t = attempt_of(op);
-    const Orlop__Snap *m = row_of_copy(t->copy);
+    const Orlop__Snap *m = snapshot_of_copy(t->copy);
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (!m) return err_say(&op->err, -ENOENT, "the snapshot was removed");
     return is_to_store(t->copy->to) ? upload_copy(t, m, &a, &op->err) : log_copy(op);
@@ -200,7 +200,8 @@ static void on_copy_transferred(void *ctx, const struct err *err) {
     op_resume(ctx, err);
 }
 
-/* It sees all files, and the store's login: so nothing that a plain node says makes it that one. */
+/* The uploader sees all files and the object store's credentials, so the choice must not depend on
+ * what a worker reports. */
 static const struct node *uploader_of(const struct state *s, const Orlop__Snap *m) {
     const struct node *n = snap_holder_of_all(s, m);
     return n ? n : snap_trusted_node(s);
@@ -267,10 +268,10 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
     op_run(&t->op, transfer_copy);
 }
 
-/* ---- what services say ---- */
+/* --- copies from snapshot policies ------------------------------------------------------------ */
 
-/* How many were begun, at most ROOM. */
-static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t room) {
+/* Starts at most ROOM copies of M, and returns their number. */
+static size_t start_policy_copies(struct snapshots *x, const Orlop__Snap *m, size_t room) {
     const Orlop__App *app = snaps_manifest(&x->sched->state, m->manifest);
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
     size_t begun = 0;
@@ -291,11 +292,11 @@ static size_t copy_as_said(struct snapshots *x, const Orlop__Snap *m, size_t roo
     return begun;
 }
 
-static bool has_turn(const struct snap_copy *c, int64_t mono_ms) {
+static bool occupies_slot(const struct snap_copy *c, int64_t mono_ms) {
     return mono_ms - c->began_ms < (c->pause_ms ? REPLICATION_LATER_TURN_MS : REPLICATION_TURN_MS);
 }
 
-/* So many of APP are under way, with MORE. */
+/* Adds MORE to APP's count of running copies, and returns the new count. */
 static size_t count_copies(struct map *apps, const char *app, size_t more) {
     uintptr_t n = (uintptr_t) map_get(apps, app) + more;
     if (more && map_set(apps, app, (void *) n) < 0) sched_die("out of memory");
@@ -309,20 +310,20 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
     void *value;
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;
-        m = row_of_copy(c);
+        m = snapshot_of_copy(c);
         if (!m && c->running) {
             op_cancel(c->running, -ENOENT, "the snapshot was removed");
         } else if (!m) {
             forget_copy(c);
         } else if (c->running && !c->asked) {
-            busy += has_turn(c, mono_ms);
+            busy += occupies_slot(c, mono_ms);
             count_copies(&apps, m->app, 1);
         }
     }
     for (size_t i = 0; busy < REPLICATION_AT_ONCE && (m = snaps_next(&x->sched->state, &i));) {
         size_t own = count_copies(&apps, m->app, 0);
         if (own >= REPLICATION_AT_ONCE) continue;
-        size_t begun = copy_as_said(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
+        size_t begun = start_policy_copies(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
         count_copies(&apps, m->app, begun);
         busy += begun;
     }

@@ -19,7 +19,7 @@ struct capture_leg {
     struct node_call *call; /* NULL: closed */
     const char *node;
     Orlop__CaptureRequest *request;
-    Orlop__CaptureNews__Step step; /* that it has told of */
+    Orlop__CaptureNews__Step step; /* the last step that the node reported */
 };
 
 struct snap_capture {
@@ -61,7 +61,7 @@ static void finish_capture(struct snap_capture *t, const struct err *err) {
     done(ctx, err);
 }
 
-static int order_all(struct snap_capture *t, struct err *why) {
+static int send_next_step(struct snap_capture *t, struct err *why) {
     Orlop__CaptureOrder m = ORLOP__CAPTURE_ORDER__INIT;
     m.step = t->awaited == ORLOP__CAPTURE_NEWS__STEP__WARM    ? ORLOP__CAPTURE_ORDER__STEP__HOOKS
              : t->awaited == ORLOP__CAPTURE_NEWS__STEP__READY ? ORLOP__CAPTURE_ORDER__STEP__FREEZE
@@ -77,8 +77,8 @@ static int order_all(struct snap_capture *t, struct err *why) {
     return r;
 }
 
-static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
-                     const Orlop__CapturedTree *tree) {
+static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
+                             const Orlop__CapturedTree *tree) {
     struct choice *c = leg->capture->choice;
     char name[TENANT_FULL_MAX];
     if (tree->elsewhere && *place->path)
@@ -110,14 +110,14 @@ static int take_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
     return c->arena.exhausted ? -ENOMEM : 0;
 }
 
-static int take_news(struct capture_leg *leg, const Orlop__CaptureNews *m) {
+static int apply_progress(struct capture_leg *leg, const Orlop__CaptureNews *m) {
     struct choice *c = leg->capture->choice;
     if (!m || m->step != leg->capture->awaited || m->step == leg->step) return -EBADMSG;
     if (m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && m->n_trees != leg->request->n_places)
         return -EBADMSG;
     int r = 0;
     for (size_t i = 0; !r && m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && i < m->n_trees; i++)
-        r = take_tree(leg, leg->request->places[i]->place, m->trees[i]);
+        r = add_captured_tree(leg, leg->request->places[i]->place, m->trees[i]);
     for (size_t i = 0; i < m->n_notes && i < SELECTION_NOTES_MAX; i++)
         selection_note(c, "%s", m->notes[i]);
     if (m->still_us > c->snap.still_us) c->snap.still_us = m->still_us;
@@ -131,10 +131,10 @@ static void on_leg_response(void *ctx, struct node_call *call, const void *messa
     struct capture_leg *leg = ctx;
     struct snap_capture *t = leg->capture;
     struct err err = {0};
-    int r = take_news(leg, message);
+    int r = apply_progress(leg, message);
     if (r < 0) err_set(&err, r, "invalid response from node %s", call->node);
     if (!r && ++t->n_heard < t->n_legs && (!t->to || stream_next_leg(t, &err) == 0)) return;
-    if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || order_all(t, &err) < 0)
+    if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || send_next_step(t, &err) < 0)
         finish_capture(t, &err);
 }
 
@@ -151,9 +151,10 @@ static void on_leg_closed(void *ctx, const struct node_call *call, const struct 
     finish_capture(t, &why);
 }
 
-/* Another node checks and limits a container's files by their kind: so that is ours to say. A volume has the kind that it
- * was made with, and a wrong one only keeps its container from starting. */
-static void mark_machines(const struct state *s, const Orlop__CaptureRequest *q) {
+/* A receiving node validates and limits micro-VM files differently from container files, so the
+ * scheduler sets the kind instead of trusting the source. A volume keeps the kind that it was
+ * created with; a wrong one only prevents its container from starting. */
+static void mark_microvms(const struct state *s, const Orlop__CaptureRequest *q) {
     for (size_t i = 0; i < q->n_places; i++) {
         const struct task *t = state_task(s, q->places[i]->task);
         if (t) q->places[i]->place->machine = microvm_wanted(t->def->def);
@@ -195,7 +196,7 @@ int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
         Orlop__CaptureRequest *q = value;
         q->limited = room_bytes != UINT64_MAX;
         q->room_bytes = room_bytes;
-        mark_machines(&s->state, q);
+        mark_microvms(&s->state, q);
         r = open_leg(t, node, q, why);
     }
     if (r < 0)
@@ -245,7 +246,7 @@ int snap_capture_stream(struct sched *s, struct choice *c, const char *to, uint6
                                .to = to,
                                .move = move};
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &request);) {
-        mark_machines(&s->state, request);
+        mark_microvms(&s->state, request);
         t->legs[t->n_legs++] = (struct capture_leg){.capture = t, .node = node, .request = request};
     }
     int r = stream_next_leg(t, why);

@@ -16,16 +16,18 @@
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
 
-/* A request has stores up to so much, or one alone: a tenant's share of the rows (state/snaps.h) fits a message. */
+/* Stores are batched up to this size. A larger one is sent alone, which works because a tenant's
+ * quota (state/snaps.h) fits in one message. */
 enum { SWEEP_REQUEST_BYTES = BUS_FRAME_MAX / 2, SWEEP_ANSWER_BYTES = 1 << 20 };
 
-/* Each tenant has a store of its own on a node: what one does there keeps nobody else's from being swept. */
+/* Each tenant has its own store on a node, so its activity cannot block garbage collection for
+ * other tenants. */
 struct store_sweep {
     size_t holds;
-    bool left_out;  /* of the last sweep, as it was held */
-    bool asked;     /* the last request is for it */
-    bool had_turn;  /* a request of this sweep was */
-    unsigned begun; /* since a sweep is due */
+    bool left_out;  /* the last sweep skipped it because of a hold */
+    bool asked;     /* included in the last request */
+    bool had_turn;  /* included in some request of this sweep */
+    unsigned begun; /* operations admitted while a sweep was pending */
 };
 
 struct node_sweep {
@@ -94,12 +96,12 @@ void snap_gc_release(struct snapshots *x, const char *node, const char *app, boo
     w->due |= litter || (t->left_out && !t->holds);
 }
 
-/* --- what the state names -------------------------------------------------------------------- */
+/* --- garbage collection roots ----------------------------------------------------------------- */
 
 struct roots {
     struct arena arena;
     Orlop__NodeSweepRequest request;
-    struct map tenants; /* -> their part of it */
+    struct map tenants; /* tenant -> its entry in `request` */
     struct map seen;    /* "<tenant>@<tree>" */
 };
 
@@ -130,8 +132,8 @@ static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *
     return r;
 }
 
-/* Also on a former disk: the agent's store may be all that is new, and the trees still there. */
-static bool may_lie_on(const Orlop__SnapPart *p, const char *node) {
+/* Former disks of NODE count too: the trees may have survived a reset of the agent's store. */
+static bool may_be_stored_on(const Orlop__SnapPart *p, const char *node) {
     size_t len = strlen(node);
     for (size_t i = 0; i < p->n_nodes; i++)
         if (strncmp(p->nodes[i], node, len) == 0 && (!p->nodes[i][len] || p->nodes[i][len] == '/'))
@@ -148,13 +150,13 @@ static int find_roots(struct roots *o, const struct state *s, const char *node) 
     for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) r = add_roots_of_swap(o, w, node);
     for (size_t i = 0; !r && (m = snaps_next(s, &i));)
         for (size_t k = 0; !r && k < m->n_parts; k++)
-            if (may_lie_on(m->parts[k], node)) r = add_root(o, m->app, m->parts[k]->tree);
+            if (may_be_stored_on(m->parts[k], node)) r = add_root(o, m->app, m->parts[k]->tree);
     return o->arena.exhausted ? -ENOMEM : r;
 }
 
-/* --- asking ---------------------------------------------------------------------------------- */
+/* --- sweep requests --------------------------------------------------------------------------- */
 
-static void sweep_again(struct node_sweep *w, int code) {
+static void schedule_retry(struct node_sweep *w, int code) {
     bool passes = code == -EBUSY || code == -EAGAIN || code == -ECONNRESET || code == -ESHUTDOWN;
     if (!passes) log_warn("snapshot.sweep", "node=%s error=%d", w->node, code);
     w->due = true;
@@ -175,10 +177,10 @@ static void on_sweep_answer(void *ctx, struct node_call *call, const void *messa
 
 static void on_swept(void *ctx, const struct node_call *call, const struct err *err) {
     (void) call;
-    if (err->code && err->code != -ENOSYS) sweep_again(ctx, err->code);
+    if (err->code && err->code != -ENOSYS) schedule_retry(ctx, err->code);
 }
 
-static void leave_out_held(struct roots *o, struct node_sweep *w) {
+static void skip_held_stores(struct roots *o, struct node_sweep *w) {
     const char *tenant;
     void *value;
     for (size_t i = 0; map_next(&w->stores, &i, &tenant, &value);) {
@@ -190,7 +192,8 @@ static void leave_out_held(struct roots *o, struct node_sweep *w) {
     }
 }
 
-/* The stores of all tenants may not fit one message: those that are not in this one are left alone. */
+/* The stores may not all fit in one message. The rest are marked busy so that the node skips
+ * them. */
 static int choose_stores(struct roots *o, struct node_sweep *w) {
     Orlop__NodeSweepRequest *q = &o->request;
     size_t had = q->n_stores, bytes = 0;
@@ -213,7 +216,7 @@ static int choose_stores(struct roots *o, struct node_sweep *w) {
     return o->arena.exhausted ? -ENOMEM : 0;
 }
 
-static void ask_to_sweep(struct snapshots *x, struct node_sweep *w) {
+static void send_sweep_request(struct snapshots *x, struct node_sweep *w) {
     static const struct node_call_ops ops = {.type = &orlop__node_sweep_answer__descriptor,
                                              .decode_bytes = SWEEP_ANSWER_BYTES,
                                              .response = on_sweep_answer,
@@ -221,13 +224,13 @@ static void ask_to_sweep(struct snapshots *x, struct node_sweep *w) {
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
     arena_init(&o.arena, PB_LIST_BUDGET_BYTES);
     if (!w->goes_on) w->due = false;
-    leave_out_held(&o, w);
+    skip_held_stores(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
     if (!r) r = choose_stores(&o, w);
     if (!r)
         r = node_call_start(x->sched, w->node, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base,
                             &ops, w, &w->call);
-    if (r < 0) sweep_again(w, r);
+    if (r < 0) schedule_retry(w, r);
     map_fini(&o.tenants);
     map_fini(&o.seen);
     arena_fini(&o.arena);
@@ -256,7 +259,7 @@ void snap_gc_tick(struct snapshots *x) {
         if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));
         else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SNAP_GC_A_SECOND)
-            ask_to_sweep(x, w);
+            send_sweep_request(x, w);
     }
 }
 

@@ -13,15 +13,15 @@
 #include "scheduler/features/snapshots/state/snaps.h"
 
 struct series {
-    int64_t moment_s;     /* that is, or was last, tried */
-    int64_t next_s;       /* nothing is to be done before */
-    uint64_t revision;    /* that this is of */
+    int64_t moment_s;     /* scheduled time of the current or last attempt */
+    int64_t next_s;       /* time of the next check */
+    uint64_t revision;    /* app revision at the last check */
     int64_t checked_s;    /* when next_s was computed */
     uint64_t last_id;     /* of the snapshot that was taken last */
     int64_t last_seen_ms; /* when this leader first saw that one; monotonic */
     struct err failure;   /* the latest since last_id */
     unsigned tries;
-    bool seen; /* by this tick */
+    bool seen; /* visited in this tick */
 };
 
 enum { SERIES_KEY_MAX = TENANT_FULL_MAX + SCHEDULE_TEXT_MAX + 2 };
@@ -67,10 +67,10 @@ static int64_t covered_until_s(const struct app *a, const Orlop__Snap *last, int
     return last_s > now_s + CRON_CORRECTION_S ? 0 : last_s;
 }
 
-static void take_series(struct snapshots *x, const struct app *a,
-                        const Orlop__SnapshotPolicy *policy, const struct series *e,
-                        const char *key) {
-    /* After a correction of the clock a moment comes twice, but not after the same snapshot. */
+static void take_scheduled_snapshot(struct snapshots *x, const struct app *a,
+                                    const Orlop__SnapshotPolicy *policy, const struct series *e,
+                                    const char *key) {
+    /* After a clock correction a scheduled time can recur. last_id keeps the ID unique. */
     const uint64_t id_parts[] = {str_hash(key, strlen(key)), (uint64_t) e->moment_s, e->last_id};
     auto_free char **services = mem_array(a->spec->app->n_services, sizeof *services);
     struct create_order o = {.app = a,
@@ -86,8 +86,8 @@ static void take_series(struct snapshots *x, const struct app *a,
     if (services) create_snapshot(x, &o);
 }
 
-static void look_at_series(struct snapshots *x, const struct app *a,
-                           const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+static void update_series(struct snapshots *x, const struct app *a,
+                          const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     struct schedule when;
     if (schedule_parse(policy->schedule, policy->zone, &when, NULL) < 0) return;
@@ -104,12 +104,13 @@ static void look_at_series(struct snapshots *x, const struct app *a,
     e->moment_s = moment_s;
     if (!moment_s || e->tries++ >= SNAP_SCHEDULE_TRIES) return;
     if (e->next_s > now_s + SNAP_SCHEDULE_AGAIN_S) e->next_s = now_s + SNAP_SCHEDULE_AGAIN_S;
-    take_series(x, a, policy, e, key);
+    take_scheduled_snapshot(x, a, policy, e, key);
 }
 
-/* Nobody has asked, so a tenant's wait as its requests do. */
-static void look_if_due(struct snapshots *x, const struct app *a,
-                        const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+/* Scheduled snapshots count against the tenant's CPU budget for requests. */
+static void update_series_if_due(struct snapshots *x, const struct app *a,
+                                 const Orlop__SnapshotPolicy *policy, struct series *e,
+                                 const char *key) {
     struct cpu_budget_work work;
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == a->spec->revision;
@@ -117,11 +118,11 @@ static void look_if_due(struct snapshots *x, const struct app *a,
         cpu_budget_wait_ms(x->sched, a->name, CPU_BUDGET_REQUESTS))
         return;
     cpu_budget_begin(&work, a->name);
-    look_at_series(x, a, policy, e, key);
+    update_series(x, a, policy, e, key);
     cpu_budget_end(x->sched, &work, CPU_BUDGET_REQUESTS);
 }
 
-static void look_at_schedules(struct snapshots *x, const struct app *a) {
+static void check_app_schedules(struct snapshots *x, const struct app *a) {
     char key[SERIES_KEY_MAX];
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
@@ -129,7 +130,7 @@ static void look_at_schedules(struct snapshots *x, const struct app *a) {
         struct series *e = find_series(x, a->name, schedule_of(def), key);
         if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
             sched_die("out of memory");
-        if (!e->seen) look_if_due(x, a, def->snapshot, e, key);
+        if (!e->seen) update_series_if_due(x, a, def->snapshot, e, key);
         e->seen = true;
     }
 }
@@ -139,7 +140,7 @@ void snap_schedule_tick(struct snapshots *x) {
     void *value;
     for (size_t i = 0; map_next(&x->sched->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (a->spec->takes_snapshots && !a->removing) look_at_schedules(x, a);
+        if (a->spec->takes_snapshots && !a->removing) check_app_schedules(x, a);
     }
     for (size_t i = 0; map_next(&x->tried, &i, &key, &value);) {
         struct series *e = value;

@@ -25,10 +25,10 @@ struct swap_phase {
     bool back;
     bool left; /* the phase is over; it is freed once no proposal is pending */
     bool proposing;
-    bool put_off;              /* its tenant has had its share of time */
+    bool put_off;              /* its tenant has used up its CPU budget */
     int64_t not_before_ms;     /* of the next proposal */
     struct map nodes;          /* struct swap_node */
-    struct precopy *mover;     /* NULL: the row has the trees */
+    struct precopy *mover;     /* NULL if the stored swap already names the trees */
     struct replaced *replaced; /* NULL: this phase saves no data */
     struct err failed, waiting;
 };
@@ -36,7 +36,7 @@ struct swap_phase {
 struct swap_node {
     struct swap_phase *phase;
     struct node_call *call;
-    struct tree_transfer *bringing; /* NULL: no trees are on their way to it */
+    struct tree_transfer *bringing; /* the running transfer to this node, or NULL */
     bool has_trees, done;
     int64_t not_before_ms;
     struct err said;
@@ -91,7 +91,7 @@ static void on_node_swapped(void *ctx, const struct node_call *call, const struc
     if (p->x->sched->ready) sched__soon(p->x->sched);
 }
 
-static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+static int send_swap_request(struct swap_node *n, const Orlop__Swap *w, const char *node) {
     static const struct node_call_ops ops = {.done = on_node_swapped};
     Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
     auto_free Orlop__SwapFill **fills = mem_array(w->n_fills + 1, sizeof *fills);
@@ -110,7 +110,7 @@ static int ask_node(struct swap_node *n, const Orlop__Swap *w, const char *node)
                            &ops, n, &n->call);
 }
 
-static void on_trees_brought(void *ctx, const struct err *err) {
+static void on_trees_transferred(void *ctx, const struct err *err) {
     struct swap_node *n = ctx;
     n->bringing = NULL;
     n->has_trees = !err->code;
@@ -120,10 +120,10 @@ static void on_trees_brought(void *ctx, const struct err *err) {
 }
 
 /* True: NODE has the trees of its fills. */
-static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+static bool transfer_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
     if (n->has_trees || n->bringing) return n->has_trees;
     auto_free struct tree_transfer_item *trees = mem_array(w->n_fills + 1, sizeof *trees);
-    struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_brought, n};
+    struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_transferred, n};
     if (!trees) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
@@ -134,9 +134,10 @@ static bool bring_fills(struct swap_node *n, const Orlop__Swap *w, const char *n
     return n->has_trees;
 }
 
-/* While nothing has changed, a node that is down ends it; after that it is waited for. The way back is tried for ever. */
-static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop__Swap *w,
-                         const char *name) {
+/* A node that is down fails the swap before the SWAPPING phase, and is awaited during it. An undo
+ * is retried indefinitely. */
+static void poll_node(struct swap_phase *p, struct swap_node *n, const Orlop__Swap *w,
+                      const char *name) {
     struct sched *s = p->x->sched;
     const struct node *node = state_node(&s->state, name);
     struct bus_conn *conn = agents_conn(s->agents, name);
@@ -147,8 +148,8 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
     if (conn && !n->call && clock_mono_ms() >= n->not_before_ms &&
-        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || bring_fills(n, w, name))) {
-        int r = ask_node(n, w, name);
+        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || transfer_fills(n, w, name))) {
+        int r = send_swap_request(n, w, name);
         if (r < 0) err_set(&n->said, r, "cannot send the request");
     }
     err_say(&p->waiting, -EAGAIN, "waiting for node %s%s%s", name,
@@ -162,7 +163,7 @@ static void look_at_node(struct swap_phase *p, struct swap_node *n, const Orlop_
 
 static void on_step_applied(void *ctx, int status, uint64_t idx) {
     struct swap_phase *p = ctx;
-    (void) status; /* what is still due is found again */
+    (void) status; /* the next poll retries if needed */
     (void) idx;
     p->proposing = false;
     free_phase(p);
@@ -183,7 +184,7 @@ static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
         sched_propose_one(p->x->sched, ORLOP__ENTRY__WHAT_SWAP_STEP, &e, on_step_applied, p) == 0;
 }
 
-static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
+static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
     struct sched *s = p->x->sched;
     const char *node;
     void *n;
@@ -192,8 +193,7 @@ static void look_at_swap(struct swap_phase *p, const Orlop__Swap *w) {
     const Orlop__Swap *with_trees =
         p->mover ? precopy_poll(p->mover, w, &p->waiting, &p->failed) : w;
     if (with_trees) w = with_trees;
-    for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);)
-        look_at_node(p, n, w, node);
+    for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);) poll_node(p, n, w, node);
     if (p->mover && !p->failed.code && !p->waiting.code && precopy_again(p->mover)) {
         for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
             *(struct swap_node *) n = (struct swap_node){.phase = p};
@@ -219,7 +219,8 @@ void swapper_poll(struct snapshots *x) {
         if (!w || w->id != p->id || w->phase != p->phase || w->back != p->back)
             leave_phase(map_del(&x->swaps, app));
     }
-    /* For all before any is looked at: else a tenant's first swap could take the time of its others for ever. */
+    /* Check all budgets before polling any swap. Otherwise a tenant's first swap could starve its
+     * others. */
     for (size_t i = 0; s->ready && (w = snaps_next_swap(&s->state, &i));) {
         struct swap_phase *p = map_get(&x->swaps, w->app);
         if (snaps_swap_is_over(w)) continue;
@@ -230,7 +231,7 @@ void swapper_poll(struct snapshots *x) {
         struct swap_phase *p = value;
         if (p->put_off) continue;
         cpu_budget_begin(&work, app);
-        look_at_swap(p, snaps_swap(&s->state, app));
+        poll_swap(p, snaps_swap(&s->state, app));
         cpu_budget_end(s, &work, CPU_BUDGET_SWAPS);
     }
 }

@@ -22,11 +22,11 @@ struct tree_transfer {
     struct sched *sched;
     struct arena arena;
     struct tree_transfer_request o;
-    struct tree_transfer_item *trees; /* those that it has are "" */
+    struct tree_transfer_item *trees; /* `tree` is "" once the receiver has it */
     struct map tried;                 /* sources */
     struct err failure;               /* the last one */
 
-    /* Of this turn: */
+    /* The current round: */
     char *source;
     Orlop__PackOrder order;
     uint8_t ticket[TRANSFER_TICKET_BYTES];
@@ -41,8 +41,8 @@ static void cancel_calls(struct tree_transfer *b) {
 
 static const struct node_call_ops sender_ops, receiver_ops;
 
-static int order_node(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
-                      const struct node_call_ops *ops, struct node_call **handle) {
+static int send_pack_order(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
+                           const struct node_call_ops *ops, struct node_call **handle) {
     int r = node_call_start(b->sched, node, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b,
                             handle);
     return r < 0 ? err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node) : 0;
@@ -56,8 +56,8 @@ static int begin_relay(struct tree_transfer *b, const char *why) {
     b->relayed = true;
     send.kind = ORLOP__PACK_ORDER__KIND__SEND;
     receive.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
-    int r = order_node(b, b->source, &send, &sender_ops, &b->sender);
-    if (r == 0) r = order_node(b, b->o.node, &receive, &receiver_ops, &b->receiver);
+    int r = send_pack_order(b, b->source, &send, &sender_ops, &b->sender);
+    if (r == 0) r = send_pack_order(b, b->o.node, &receive, &receiver_ops, &b->receiver);
     if (r == 0) node_call_relay(b->sender, b->receiver);
     return r;
 }
@@ -73,25 +73,25 @@ static void on_offered(void *ctx, struct node_call *call, const void *message) {
     fetch.node = b->source;
     fetch.address = address;
     int r = m && node_call_address(b->sched, b->o.node, call->node, m->port, address)
-                ? order_node(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
+                ? send_pack_order(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
                 : begin_relay(b, "it has no address");
     if (r < 0) advance_transfer(b);
 }
 
-static bool is_of_turn(const struct tree_transfer *b, const struct tree_transfer_item *t) {
+static bool source_has_tree(const struct tree_transfer *b, const struct tree_transfer_item *t) {
     return *t->tree && pb_list_has(t->from, t->n_from, b->source);
 }
 
-static int begin_turn(struct tree_transfer *b) {
+static int start_round(struct tree_transfer *b) {
     b->relayed = false;
     b->order.n_trees = 0;
     for (size_t i = 0; i < b->o.n_trees; i++) {
         const struct tree_transfer_item *t = &b->trees[i];
         size_t k = 0;
-        if (!is_of_turn(b, t)) continue;
+        if (!source_has_tree(b, t)) continue;
         while (k < b->order.n_trees && !str_eq(b->order.trees[k], t->tree)) k++;
         if (k == b->order.n_trees ||
-            t->bytes > b->order.most_bytes[k]) /* no node spoils another's */
+            t->bytes > b->order.most_bytes[k]) /* a node may under-report a shared tree */
             b->order.most_bytes[k] = t->bytes;
         if (k == b->order.n_trees)
             b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
@@ -99,11 +99,11 @@ static int begin_turn(struct tree_transfer *b) {
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "cannot generate a token for the snapshot transfer");
-    return order_node(b, b->source, &b->order, &sender_ops, &b->sender);
+    return send_pack_order(b, b->source, &b->order, &sender_ops, &b->sender);
 }
 
-/* 1: nothing is left. */
-static int next_turn(struct tree_transfer *b) {
+/* Returns 1 if all trees have arrived, 0 if a round has started, or a negative errno. */
+static int try_next_source(struct tree_transfer *b) {
     const struct tree_transfer_item *t = b->trees;
     while (t < b->trees + b->o.n_trees && !*t->tree) t++;
     if (t == b->trees + b->o.n_trees) return 1;
@@ -112,7 +112,7 @@ static int next_turn(struct tree_transfer *b) {
         if (!n || !n->up || map_get(&b->tried, n->name)) continue;
         if (map_set(&b->tried, n->name, b) < 0) return err_set(&b->failure, -ENOMEM, "snapshot");
         b->source = t->from[i];
-        if (begin_turn(b) == 0) return 0;
+        if (start_round(b) == 0) return 0;
     }
     return b->failure.code ? b->failure.code
                            : snap_refuse_unreachable(&b->sched->state, "files", t->from, t->n_from,
@@ -122,13 +122,13 @@ static int next_turn(struct tree_transfer *b) {
 /* Tries the next source, or reports the result and frees B. */
 static void advance_transfer(struct tree_transfer *b) {
     cancel_calls(b);
-    int r = b->order.live ? b->failure.code : next_turn(b);
+    int r = b->order.live ? b->failure.code : try_next_source(b);
     if (r == 0 && !b->order.live) return;
     b->o.done(b->o.ctx, r < 0 ? &b->failure : &(struct err){0});
     tree_transfer_cancel(b);
 }
 
-static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err *err) {
+static void finish_round(struct tree_transfer *b, bool by_receiver, const struct err *err) {
     int code = err->code || by_receiver ? err->code : -EPROTO;
     if (!b->relayed && code == (by_receiver ? -EHOSTUNREACH : -EOPNOTSUPP)) {
         if (begin_relay(b, err->text) == 0) return;
@@ -136,7 +136,7 @@ static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err
         err_say(&b->failure, code, "from node %s to %s: %s", b->source, b->o.node, err->text);
     } else {
         for (size_t i = 0; i < b->o.n_trees; i++)
-            if (is_of_turn(b, &b->trees[i])) b->trees[i].tree = "";
+            if (source_has_tree(b, &b->trees[i])) b->trees[i].tree = "";
     }
     advance_transfer(b);
 }
@@ -144,12 +144,12 @@ static void end_turn(struct tree_transfer *b, bool by_receiver, const struct err
 static void on_sender_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct tree_transfer *b = ctx;
     (void) call;
-    if (!b->receiver) end_turn(b, false, err);
+    if (!b->receiver) finish_round(b, false, err);
 }
 
 static void on_receiver_done(void *ctx, const struct node_call *call, const struct err *err) {
     (void) call;
-    end_turn(ctx, true, err);
+    finish_round(ctx, true, err);
 }
 
 static const struct node_call_ops sender_ops = {.type = &orlop__image_offered__descriptor,
@@ -195,7 +195,7 @@ int tree_transfer_begin_live(struct sched *s, const struct tree_transfer_request
     int r = copy_order(b, o);
     b->order.live = live;
     b->order.move = move;
-    if (r == 0) r = live ? begin_turn(b) : next_turn(b);
+    if (r == 0) r = live ? start_round(b) : try_next_source(b);
     if (r < 0) err_say(why, r, "%s", b->failure.text);
     if (r == 0)
         *ret = b;

@@ -16,8 +16,8 @@ static void close_all(struct notifier *c) {
     map_fini(&c->all);
 }
 
-/* One that was removed and added again is another. */
-static void follow_state(struct notifier *c) {
+/* A webhook that was removed and added again gets a new queue. */
+static void sync_queues(struct notifier *c) {
     const struct state *s = &c->sched->state;
     const char *name;
     void *one;
@@ -34,13 +34,13 @@ static void follow_state(struct notifier *c) {
     }
 }
 
-/* The events of before are those of the log as it was read again, or as a follower saw it. */
-static void begin_to_lead(struct notifier *c) {
+/* Skips earlier events: they come from log replay, or from the time as a follower. */
+static void reset_for_leadership(struct notifier *c) {
     const struct sched *s = c->sched;
     Orlop__Event e;
     close_all(c);
     c->started_idx = s->started_idx;
-    (void) !getrandom(&c->chance, sizeof c->chance, 0); /* 8 bytes never come short */
+    (void) !getrandom(&c->chance, sizeof c->chance, 0); /* no short reads at this size */
     while (events_get(s->events, &c->next, &e) && e.idx < s->started_idx) c->next++;
 }
 
@@ -60,8 +60,8 @@ static struct webhook_payload *chat_payload(const struct state *s, Orlop__Event 
     return payload_new(&e, id, format);
 }
 
-/* GAP: E stands for events that nobody has seen, so it is for all. */
-static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
+/* With GAP, E reports lost events of unknown kinds, so it bypasses the webhooks' filters. */
+static void enqueue_event(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
     char id[64];
     void *one;
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_%" PRIu64, c->chance, number);
@@ -74,18 +74,18 @@ static void hand_out(struct notifier *c, const Orlop__Event *e, uint64_t number,
     }
 }
 
-/* One turn of the loop has made more events than are kept. */
-static void hand_out_gap(struct notifier *c, uint64_t found, int64_t time_ms) {
+/* One loop iteration produced more events than the event buffer holds. */
+static void enqueue_missed_notice(struct notifier *c, uint64_t found, int64_t time_ms) {
     char text[64];
     Orlop__Event e = ORLOP__EVENT__INIT;
     snprintf(text, sizeof text, "%" PRIu64 " events were missed", found - c->next);
     e.kind = (char *) (uintptr_t) "events.missed";
     e.text = text;
     e.time_unix_ms = time_ms;
-    hand_out(c, &e, c->next, true);
+    enqueue_event(c, &e, c->next, true);
 }
 
-static void couriers_turn(struct sched_waiter *w) {
+static void dispatch_events(struct sched_waiter *w) {
     struct notifier *c = container_of(w, struct notifier, waiter);
     const struct sched *s = c->sched;
     Orlop__Event e;
@@ -93,18 +93,18 @@ static void couriers_turn(struct sched_waiter *w) {
         close_all(c);
         return;
     }
-    if (c->started_idx != s->started_idx) begin_to_lead(c);
-    follow_state(c);
+    if (c->started_idx != s->started_idx) reset_for_leadership(c);
+    sync_queues(c);
     for (uint64_t at = c->next; map_len(&c->all) && events_get(s->events, &at, &e);
          c->next = ++at) {
-        if (at > c->next) hand_out_gap(c, at, e.time_unix_ms);
-        hand_out(c, &e, at, false);
+        if (at > c->next) enqueue_missed_notice(c, at, e.time_unix_ms);
+        enqueue_event(c, &e, at, false);
     }
     c->next = events_next(s->events);
 }
 
 void notifier_start(struct notifier *c, struct sched *s) {
-    *c = (struct notifier){.sched = s, .waiter.turn = couriers_turn};
+    *c = (struct notifier){.sched = s, .waiter.turn = dispatch_events};
     sched_add_waiter(s, &c->waiter);
 }
 

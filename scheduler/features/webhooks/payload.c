@@ -12,7 +12,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 
-/* A text of an event may be cut within a character. */
+/* Event text may have been truncated inside a UTF-8 sequence. */
 static void put_string(struct buf *b, const char *s, size_t len) {
     buf_putc(b, '"');
     for (size_t i = 0, n; i < len; i += n ? n : 1) {

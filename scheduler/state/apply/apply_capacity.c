@@ -8,7 +8,8 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/quota_bytes.h"
 
-static int check(const struct state *s, const struct quota_nodes *q, struct err *why) {
+static int check_shares_and_quota(const struct state *s, const struct quota_nodes *q,
+                                  struct err *why) {
     int e = state_policy.check_shares(s, q, why);
     return e ? e : quota_nodes_check(s, q, why);
 }
@@ -18,12 +19,14 @@ int apply__admit_capacity(const struct state *s, const struct quota_nodes *q, bo
     int e = compat_admit_app(s, q->spec->app, why);
     if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
-    return e ? e : check(s, q, why);
+    return e ? e : check_shares_and_quota(s, q, why);
 }
 
 int apply__check_capacity(const struct state *s, const struct quota_nodes *q, struct err *why) {
     if (s->admitted) return 0;
-    return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD ? check(s, q, why) : 0;
+    return *q->spec->app->tenant && s->rules >= RULES_SHARES_HOLD
+               ? check_shares_and_quota(s, q, why)
+               : 0;
 }
 
 int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why) {

@@ -15,9 +15,9 @@ static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
     return false;
 }
 
-/* All that are named may be taken, and T fits on N once they have gone. */
-static int makes_room(const struct claimant *c, const struct task *t, const struct node *n,
-                      const Orlop__EntryTaskClaim *e, struct err *why) {
+/* Checks that all victims may be preempted, and that T fits on N without them. */
+static int check_victims(const struct claimant *c, const struct task *t, const struct node *n,
+                         const Orlop__EntryTaskClaim *e, struct err *why) {
     struct node then = rule_node_for(n, t);
     size_t found = 0;
     list_each (it, &n->tasks) {
@@ -48,14 +48,14 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
     if (!r) r = preemption_claimant(t->service, &c);
     if (r) return r;
     r = c.priority
-            ? makes_room(&c, t, n, e, why)
+            ? check_victims(&c, t, n, e, why)
             : err_say(why, -ECANCELED,
                       "task %s cannot preempt other tasks: its service sets no priority", t->id);
     preemption_claimant_fini(&c);
     return r;
 }
 
-static int take(struct state *s, struct task *victim, const struct task *t) {
+static int preempt_task(struct state *s, struct task *victim, const struct task *t) {
     char name[STATE_NAME_MAX], whom[STATE_NAME_MAX + 32] = "a container of a higher priority";
     char text[sizeof whom + 8];
     if (tenant_eq(&t->service->app->owner, &victim->service->app->owner))
@@ -80,6 +80,7 @@ int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct er
         return 0;
     }
     r = may_claim(t, n, e, why);
-    for (size_t i = 0; i < e->n_victims && !r; i++) r = take(s, state_task(s, e->victims[i]), t);
+    for (size_t i = 0; i < e->n_victims && !r; i++)
+        r = preempt_task(s, state_task(s, e->victims[i]), t);
     return r < 0 ? r : preemption__claim(t, n);
 }

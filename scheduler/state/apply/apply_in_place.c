@@ -16,8 +16,9 @@
 #include "scheduler/state/slots.h"
 #include "scheduler/state/update.h"
 
-/* Without what a start makes anew. The rest has made the container's files. */
-static uint8_t *pack_lasting(const Orlop__Service *def, size_t *ret_len) {
+/* Omits the settings that are applied at each start. The rest determine the container's files, and
+ * cannot change in place. */
+static uint8_t *pack_immutable_fields(const Orlop__Service *def, size_t *ret_len) {
     static char none[] = "";
     Orlop__Resources room = ORLOP__RESOURCES__INIT;
     Orlop__Service bare = *def;
@@ -29,7 +30,7 @@ static uint8_t *pack_lasting(const Orlop__Service *def, size_t *ret_len) {
     return pb_pack(&bare.base, ret_len);
 }
 
-/* --- addresses of one that runs ---------------------------------------------------------------- */
+/* --- addresses of a running container --------------------------------------------------------- */
 
 static uint32_t address_in(const struct task *t, uint32_t network) {
     for (size_t i = 0; i < t->n_addresses; i++)
@@ -37,14 +38,15 @@ static uint32_t address_in(const struct task *t, uint32_t network) {
     return 0;
 }
 
-static bool is_set_aside(const Orlop__Network *def, uint32_t address) {
+static bool is_aux_address(const Orlop__Network *def, uint32_t address) {
     uint32_t aux;
     for (size_t i = 0; def && i < def->n_aux_addresses; i++)
         if (str_to_ipv4(def->aux_addresses[i], &aux) == 0 && aux == address) return true;
     return false;
 }
 
-/* None that is still at rest: whether all nodes have forgotten it is nothing that the log knows. 0: there is none. */
+/* Skips recently released addresses, because apply cannot know whether all nodes have dropped them.
+ * Returns 0 if none is free. */
 static uint32_t unused_address(const struct state *s, const struct network *n) {
     const Orlop__Network *def = net_definition(n);
     uint32_t first = n->subnet, len = n->prefix_len;
@@ -52,13 +54,13 @@ static uint32_t unused_address(const struct state *s, const struct network *n) {
     for (uint64_t i = 0; i <= ~net_mask(len); i++) {
         uint32_t address = first + ((n->next_host + (uint32_t) i) & ~net_mask(len));
         if (!state_holding(s, n->id, address) && net_address_free(s, n, address, NULL, NULL) == 0 &&
-            !is_set_aside(def, address) && net_ipv6_automatic_is_free(n, address))
+            !is_aux_address(def, address) && net_ipv6_automatic_is_free(n, address))
             return address;
     }
     return 0;
 }
 
-/* What T is to have in its Ith network of P. */
+/* Chooses T's address in network number I of its definition in P. */
 static int choose_address(const struct state *s, const struct task *t, const struct spec *p,
                           size_t i, Orlop__TaskAddress *ret, struct err *why) {
     const Orlop__ServiceNetwork *sn = spec_find(p, t->service->name)->def->networks[i];
@@ -85,11 +87,12 @@ static int choose_address(const struct state *s, const struct task *t, const str
     const struct holding *h = state_holding(s, n->id, ret->address);
     const struct service *owner = index_get(&n->reserved, ret->address);
     if (h && !blocks_holder(n, ret->address) && (!owner || owner == t->service))
-        return 0; /* fixed ones do not rest */
+        return 0; /* a static address can be reused at once */
     return net_address_free(s, n, ret->address, t->service, why);
 }
 
-static void tell(struct state *s, const struct task *t, const char *what, uint32_t network) {
+static void emit_network_event(struct state *s, const struct task *t, const char *what,
+                               uint32_t network) {
     char text[STATE_NETWORK_KEY_MAX];
     snprintf(text, sizeof text, "%s %s", what, state_network(s, network)->name);
     state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, text);
@@ -110,22 +113,22 @@ static int move_addresses(struct state *s, struct task *t, const struct spec *p)
         struct network *net = state_network(s, all[i].network);
         r = net_hold(s, net, all[i].address, t->node);
         if (!r) r = net_ipv6_hold(s, net, all[i].address, def->networks[i]);
-        tell(s, t, "connected to", all[i].network);
+        emit_network_event(s, t, "connected to", all[i].network);
         same = false;
     }
     if (!r) r = task__set_addresses(t, list, n);
     for (size_t i = 0; !r && i < n_before; i++) {
         if (address_in(t, before[i].network)) continue;
-        tell(s, t, "disconnected from", before[i].network);
+        emit_network_event(s, t, "disconnected from", before[i].network);
         r = net_release(s, before[i].network, before[i].address, s->applied_idx);
     }
     if (same) state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "updated");
     return r;
 }
 
-/* --- may it be? -------------------------------------------------------------------------------- */
+/* --- validation ------------------------------------------------------------------------------- */
 
-static bool runs_on(const struct task *t) {
+static bool keeps_running(const struct task *t) {
     return !t->newer && t->status.state == ORLOP__TASK_STATE__RUNNING &&
            t->want == ORLOP__WANT__WANT_RUN && rule_current(t);
 }
@@ -165,7 +168,8 @@ static int check_running(const struct state *s, const struct task *t, const stru
     if (!def || p->app->n_services != 1 || rule_replicas(t->service) != 1 ||
         microvm_wanted(def->def))
         return err_say(why, -EBUSY, "%s can be changed only while it is stopped", t->service->name);
-    /* The quota would count lower limits at once, though the kernel may refuse them. And its node keeps each change. */
+    /* The quota would count lower limits at once, although the kernel may reject them. Also, the
+     * node stores every change. */
     if (*p->app->tenant)
         return err_say(why, -EBUSY,
                        "%s belongs to a tenant, and can be changed only while it is stopped",
@@ -185,7 +189,7 @@ static int check_running(const struct state *s, const struct task *t, const stru
                         t->service->name);
     for (size_t i = 0; !r && i < def->def->n_networks; i++)
         r = choose_address(s, t, p, i, &address, why);
-    return r < 0 || runs_on(t) ? r : check_same_networks(s, t, p, why);
+    return r < 0 || keeps_running(t) ? r : check_same_networks(s, t, p, why);
 }
 
 static int check_service(const struct state *s, const struct service *svc, const struct spec *p,
@@ -195,14 +199,14 @@ static int check_service(const struct state *s, const struct service *svc, const
         const struct task *t = list_entry(it, struct task, service_link);
         size_t n = 0, m = 0;
         bool stays_down = t->newer || rule_over(t) || slots_has(&svc->resting, t->slot);
-        bool live = runs_on(t) || is_restarting(s, t);
+        bool live = keeps_running(t) || is_restarting(s, t);
         int r = live ? check_running(s, t, p, why) : 0;
         if (r < 0) return r;
         if (!live && (!rule_final(t) || t->holds || !stays_down))
             return err_say(why, -EBUSY, "a container of %s is starting or stopping; retry",
                            svc->name);
-        auto_free uint8_t *before = pack_lasting(t->def->def, &n);
-        auto_free uint8_t *after = pack_lasting(def ? def->def : t->def->def, &m);
+        auto_free uint8_t *before = pack_immutable_fields(t->def->def, &n);
+        auto_free uint8_t *after = pack_immutable_fields(def ? def->def : t->def->def, &m);
         if (!before || !after) return -ENOMEM;
         if (!def || (!t->newer && (n != m || memcmp(before, after, n) != 0)))
             return err_say(why, -EINVAL,
@@ -217,7 +221,7 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     uint64_t now = a && !a->removing ? a->spec->revision : 0;
     void *svc;
     int e = 0;
-    if (!asked && s->rules < RULES_IN_PLACE) return 0; /* an older scheduler applies it, too */
+    if (!asked && s->rules < RULES_IN_PLACE) return 0; /* must match older schedulers */
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
     if (!r->in_place) return 0;
@@ -230,9 +234,9 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     return e;
 }
 
-/* --- doing it ---------------------------------------------------------------------------------- */
+/* --- applying the update ---------------------------------------------------------------------- */
 
-static int take_task(struct state *s, struct task *t, struct spec *p) {
+static int update_task(struct state *s, struct task *t, struct spec *p) {
     int r = t->holds ? move_addresses(s, t, p) : task__set_addresses(t, NULL, 0);
     state__respec(t, p);
     t->generation = t->service->generation;
@@ -246,13 +250,12 @@ int apply__take_in_place(struct state *s, struct app *a) {
     if (s->rules < RULES_IN_PLACE) return 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
-        net_unreserve(s,
-                      svc); /* an update that has failed had the addresses of the revision before */
+        net_unreserve(s, svc); /* a failed update reserved the old revision's addresses */
         update_end(svc);
         if (!svc->removed) r = net_reserve(s, svc);
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
-            if (!r && !t->newer) r = take_task(s, t, a->spec);
+            if (!r && !t->newer) r = update_task(s, t, a->spec);
         }
         if (!r) r = net_settle_vips(s, svc);
     }

@@ -25,32 +25,33 @@ struct life {
     const struct map *chosen; /* services that are named */
     struct service *svc;
     uint32_t slot;
-    struct task *newest; /* container() */
+    struct task *newest; /* from current_task() */
     bool touched;        /* the container changes */
 };
 
-static struct task *oldest(const struct service *svc, uint32_t slot) {
+static struct task *oldest_task(const struct service *svc, uint32_t slot) {
     struct task *t = state_newest(svc, slot);
     while (t && t->older) t = t->older;
     return t;
 }
 
-/* What the container is to people: while its newest task has failed to replace it, the one that goes on. */
-static struct task *container(const struct state *s, const struct service *svc, uint32_t slot) {
+/* The task that users see as the container: the newest, or an older live one if the newest failed
+ * to replace it. */
+static struct task *current_task(const struct state *s, const struct service *svc, uint32_t slot) {
     struct task *newest = rule_newest(s, svc, slot);
     if (!newest || !rule_final(newest)) return newest;
-    for (struct task *t = oldest(svc, slot); t; t = t->newer)
+    for (struct task *t = oldest_task(svc, slot); t; t = t->newer)
         if (rule_lives(t)) return t;
     return newest;
 }
 
-/* --- slots at rest --------------------------------------------------------------------------- */
+/* --- stopped slots ---------------------------------------------------------------------------- */
 
-static void rest(struct life *l) {
+static void mark_stopped(struct life *l) {
     l->svc->n_resting += slots_add(&l->svc->resting, l->slot);
 }
 
-static bool wake(struct life *l) {
+static bool clear_stopped(struct life *l) {
     bool rested = slots_del(&l->svc->resting, l->slot);
     l->svc->n_resting -= rested;
     return rested;
@@ -85,7 +86,7 @@ static int order_signal(struct task *t, int32_t signal) {
 
 static int order_stop(struct life *l) {
     int r = 0;
-    for (struct task *t = oldest(l->svc, l->slot); t && !r; t = t->newer) {
+    for (struct task *t = oldest_task(l->svc, l->slot); t && !r; t = t->newer) {
         if (rule_final(t)) continue;
         r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
         if (!r && l->r->signal && l->s->rules >= RULES_STOP_SIGNAL)
@@ -94,44 +95,44 @@ static int order_stop(struct life *l) {
     return r;
 }
 
-static void told(struct life *l, const char *what) {
+static void emit_action(struct life *l, const char *what) {
     l->touched = true;
     state__emit(l->s, CHANGE_TASK_TOLD, l->svc->app, l->svc, l->newest, what);
 }
 
-static int stop(struct life *l) {
-    bool rests = slots_has(&l->svc->resting, l->slot); /* on its way: there may be less patience */
+static int stop_container(struct life *l) {
+    bool rests = slots_has(&l->svc->resting, l->slot); /* a second stop may shorten the timeout */
     if (rule_over(l->newest) || (rests && rule_final(l->newest))) return 0;
     if (order_stop(l) < 0) return -ENOMEM;
-    rest(l);
-    told(l, "stopped by `orlop stop`");
+    mark_stopped(l);
+    emit_action(l, "stopped by `orlop stop`");
     return 0;
 }
 
-/* What depends on its completion waits for the new run. */
+/* Clears the recorded completions, so that dependents wait for the new run. */
 static void run_again(struct life *l) {
     l->newest->renew = true;
     l->svc->n_facts = 0;
 }
 
-static int start(struct life *l) {
-    bool over = rule_over(l->newest), rested = wake(l);
+static int start_container(struct life *l) {
+    bool over = rule_over(l->newest), rested = clear_stopped(l);
     if (!rested && !over) return 0;
     Orlop__TaskOrders orders = l->newest->more->orders;
     orders.next_client = l->r->client;
     if (task__set_orders(l->newest, &orders) < 0) return -ENOMEM;
     if (rule_final(l->newest)) run_again(l);
-    told(l, "started by `orlop start`");
+    emit_action(l, "started by `orlop start`");
     return 0;
 }
 
-static int restart(struct life *l) {
-    if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start(l);
+static int restart_container(struct life *l) {
+    if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start_container(l);
     if (!l->newest->node || l->newest->want != ORLOP__WANT__WANT_RUN) return 0;
     if (order_stop(l) < 0) return -ENOMEM;
     run_again(l);
     l->svc->restarted_idx = l->s->applied_idx;
-    told(l, "restarted by `orlop restart`");
+    emit_action(l, "restarted by `orlop restart`");
     return 0;
 }
 
@@ -142,10 +143,10 @@ static struct task *next_unended(struct task *t) {
 
 static int kill_now(struct life *l) {
     if (rule_final(l->newest) || !l->newest->node) return 0;
-    rest(l);
-    told(l, "killed by `orlop kill`");
-    for (struct task *t = next_unended(oldest(l->svc, l->slot)), *next; t; t = next) {
-        next = next_unended(t->newer); /* those that have ended may be forgotten meanwhile */
+    mark_stopped(l);
+    emit_action(l, "killed by `orlop kill`");
+    for (struct task *t = next_unended(oldest_task(l->svc, l->slot)), *next; t; t = next) {
+        next = next_unended(t->newer); /* stopping T may delete finished tasks */
         int r = order_kill(t);
         if (!r) r = apply__stop_task(l->s, t);
         if (r < 0) return r;
@@ -153,8 +154,8 @@ static int kill_now(struct life *l) {
     return 0;
 }
 
-/* Told to end by one of these it stays down, if it does end. */
-static bool asks_for_the_end(int32_t signal) {
+/* A container that exits after one of these signals is not restarted. */
+static bool is_termination_signal(int32_t signal) {
     return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
 }
 
@@ -167,11 +168,11 @@ static int send_signal(struct life *l) {
     if (!orders) return -ENOMEM;
     orders->signals++;
     orders->last_signals = orders->last_signals << 8 | (uint8_t) l->r->signal;
-    orders->last |= asks_for_the_end(l->r->signal);
+    orders->last |= is_termination_signal(l->r->signal);
     state__touch_task(l->s, t);
     char what[48];
     snprintf(what, sizeof what, "signal %d by `orlop kill`", l->r->signal);
-    told(l, what);
+    emit_action(l, what);
     return 0;
 }
 
@@ -186,27 +187,27 @@ static int set_paused(struct life *l, bool paused) {
     orders->pause_attempt = paused ? t->status.attempt : 0;
     t->ready_ms = rule_healthy(t) ? l->s->now_ms : 0;
     state__touch_task(l->s, t);
-    told(l, paused ? "paused by `orlop pause`" : "unpaused");
+    emit_action(l, paused ? "paused by `orlop pause`" : "unpaused");
     return 0;
 }
 
 static int remove_ended(struct life *l) {
     bool left = leftovers_may_forget(l->newest) && slots_has(&l->svc->resting, l->slot);
     if (!rule_final(l->newest) && !left) return 0;
-    for (struct task *t = oldest(l->svc, l->slot); t; t = t->newer) t->forget = true;
-    rest(l);
-    told(l, "removed by `orlop rm`");
+    for (struct task *t = oldest_task(l->svc, l->slot); t; t = t->newer) t->forget = true;
+    mark_stopped(l);
+    emit_action(l, "removed by `orlop rm`");
     return 0;
 }
 
-static int act(struct life *l) {
+static int apply_verb(struct life *l) {
     switch (l->r->verb) {
     case ORLOP__LIFE_VERB__LIFE_STOP:
-        return stop(l);
+        return stop_container(l);
     case ORLOP__LIFE_VERB__LIFE_START:
-        return start(l);
+        return start_container(l);
     case ORLOP__LIFE_VERB__LIFE_RESTART:
-        return restart(l);
+        return restart_container(l);
     case ORLOP__LIFE_VERB__LIFE_KILL:
         return send_signal(l);
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
@@ -222,7 +223,7 @@ static int act(struct life *l) {
     return 0;
 }
 
-static void changed(struct state *s, struct service *svc) {
+static void mark_changed(struct state *s, struct service *svc) {
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);
 }
@@ -254,39 +255,39 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
         if (is_completed_step(s, l.svc, &a->spec->services[i])) continue;
         uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
         for (l.slot = 1; l.slot <= replicas; l.slot++) {
-            l.newest = container(s, l.svc, l.slot);
+            l.newest = current_task(s, l.svc, l.slot);
             l.touched = false;
-            if (!l.newest && wake(&l)) /* it was removed */
-                told(&l, "to be recreated by `orlop up`");
+            if (!l.newest && clear_stopped(&l)) /* it was removed */
+                emit_action(&l, "to be recreated by `orlop up`");
             else if (!l.newest)
                 continue;
             else if (rule_paused(l.newest))
                 (void) set_paused(&l, false);
             else
-                (void) start(&l);
+                (void) start_container(&l);
             n += l.touched;
         }
         if (l.svc->job.stopped && includes(r, l.svc->name))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, false);
-        if (n) changed(s, l.svc);
+        if (n) mark_changed(s, l.svc);
         all += n;
     }
     return all;
 }
 
-/* --- which containers ------------------------------------------------------------------------ */
+/* --- selecting containers --------------------------------------------------------------------- */
 
-/* A start takes along what the chosen ones depend on, a restart those that ask for it by
- * depends_on.restart. NULL: D adds nothing. */
-static const char *taken_along(const Orlop__AppLifeRequest *r, const struct map *chosen,
-                               const Orlop__Service *def, const Orlop__Dependency *d) {
+/* `start` also selects dependencies, and `restart` selects dependents with depends_on.restart.
+ * Returns the service that D adds, or NULL. */
+static const char *implied_service(const Orlop__AppLifeRequest *r, const struct map *chosen,
+                                   const Orlop__Service *def, const Orlop__Dependency *d) {
     const char *of = r->verb == ORLOP__LIFE_VERB__LIFE_START ? def->name : d->service;
     const char *to = r->verb == ORLOP__LIFE_VERB__LIFE_START ? d->service : def->name;
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RESTART && !d->restart) return NULL;
     return map_get(chosen, of) && !map_get(chosen, to) ? to : NULL;
 }
 
-static int choose(const struct app *a, const Orlop__AppLifeRequest *r, struct map *ret) {
+static int select_services(const struct app *a, const Orlop__AppLifeRequest *r, struct map *ret) {
     bool more = r->verb == ORLOP__LIFE_VERB__LIFE_START ||
                 (r->verb == ORLOP__LIFE_VERB__LIFE_RESTART && !r->no_deps);
     for (size_t i = 0; i < r->n_names; i++)
@@ -296,7 +297,7 @@ static int choose(const struct app *a, const Orlop__AppLifeRequest *r, struct ma
         for (size_t i = 0; i < a->spec->app->n_services; i++) {
             const Orlop__Service *def = a->spec->app->services[i];
             for (size_t k = 0; k < def->n_depends_on; k++) {
-                const char *name = taken_along(r, ret, def, def->depends_on[k]);
+                const char *name = implied_service(r, ret, def, def->depends_on[k]);
                 if (name && map_set(ret, name, ret) < 0) return -ENOMEM;
                 more |= name != NULL;
             }
@@ -305,7 +306,8 @@ static int choose(const struct app *a, const Orlop__AppLifeRequest *r, struct ma
     return 0;
 }
 
-/* What ends or freezes a job's containers does so to its runs. None of them is started again, and `rm` leaves its history. */
+/* Stop, kill, pause and unpause on a job apply to its runs. Runs are never restarted, and `rm`
+ * keeps the job's history. */
 static bool reaches_runs(const Orlop__AppLifeRequest *r) {
     return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_KILL ||
            r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || r->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE;
@@ -330,8 +332,8 @@ static bool kills(const Orlop__AppLifeRequest *r) {
     return r->verb == ORLOP__LIFE_VERB__LIFE_KILL && (!r->signal || r->signal == SIGKILL);
 }
 
-/* All that is left to say to an app that is being removed. */
-static bool ends_sooner(const struct state *s, const Orlop__AppLifeRequest *r) {
+/* Only stop and kill are allowed on an app that is being removed. */
+static bool speeds_up_removal(const struct state *s, const Orlop__AppLifeRequest *r) {
     return s->rules >= RULES_SHARES && (kills(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP);
 }
 
@@ -339,11 +341,12 @@ static bool hurries_undo(const struct state *s, const Orlop__AppLifeRequest *r) 
     return kills(r) && swaps_undo_stops(snaps_swap(s, r->app));
 }
 
-/* NAME is the id of one that has a successor in its slot, and has not ended. */
-static struct task *older(const struct state *s, const struct app *a, const char *name) {
+/* Returns the task with the ID NAME if it was replaced in its slot but has not ended yet. */
+static struct task *find_replaced_task(const struct state *s, const struct app *a,
+                                       const char *name) {
     struct task *t = s->rules >= RULES_KILL_OLDER ? state_task(s, name) : NULL;
     bool is = t && t->service->app == a && t->node && !rule_final(t) &&
-              container(s, t->service, t->slot) != t;
+              current_task(s, t->service, t->slot) != t;
     return is ? t : NULL;
 }
 
@@ -355,12 +358,13 @@ static int check_older(const Orlop__AppLifeRequest *r, const char *name, struct 
 
 static bool halts(const Orlop__AppLifeRequest *r) {
     if (r->verb == ORLOP__LIFE_VERB__LIFE_KILL)
-        return !r->signal || r->signal == SIGKILL || asks_for_the_end(r->signal);
+        return !r->signal || r->signal == SIGKILL || is_termination_signal(r->signal);
     return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE ||
            r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE;
 }
 
-/* A swap starts its services, whatever was said of them meanwhile. One-offs may be ended: it waits for that. */
+/* Rejects stopping a service during a swap, which would start it again. One-offs may be stopped,
+ * since the swap waits for them. */
 static int check_halt_would_hold(const struct state *s, const struct app *a,
                                  const Orlop__AppLifeRequest *r, struct err *why) {
     const Orlop__Swap *w = snaps_swap(s, r->app);
@@ -378,7 +382,7 @@ static int check_halt_would_hold(const struct state *s, const struct app *a,
 int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
-    if (a->removing && !ends_sooner(s, r))
+    if (a->removing && !speeds_up_removal(s, r))
         return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(r->app));
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__may_rename(s, a, r, why);
     if (r->verb <= ORLOP__LIFE_VERB__LIFE_UNSET || r->verb > ORLOP__LIFE_VERB__LIFE_RENAME)
@@ -392,7 +396,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
             return err_say(why, -EINVAL, "%s is %s: it runs once", r->names[i],
                            jobs_run_of(t->service) ? "a run of a job" : "a one-off container");
         if (spec_find(a->spec, r->names[i]) || (t && t->service->app == a)) continue;
-        if (older(s, a, r->names[i])) {
+        if (find_replaced_task(s, a, r->names[i])) {
             int e = check_older(r, r->names[i], why);
             if (e < 0) return e;
             continue;
@@ -405,7 +409,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
     return e < 0 ? e : apply__check_start(s, a, why);
 }
 
-/* --- the answer ------------------------------------------------------------------------------ */
+/* --- the response ----------------------------------------------------------------------------- */
 
 struct answer {
     Orlop__AppLifeAnswer m;
@@ -432,14 +436,14 @@ static int list_container(struct answer *out, const struct life *l) {
     return 0;
 }
 
-static int one_service(struct life *l, struct answer *out) {
+static int apply_to_service(struct life *l, struct answer *out) {
     uint32_t replicas = rule_replicas(l->svc);
     bool any = false;
     for (l->slot = 1; l->slot <= replicas; l->slot++) {
-        l->newest = container(l->s, l->svc, l->slot);
+        l->newest = current_task(l->s, l->svc, l->slot);
         l->touched = false;
         if (!l->newest || !is_named(l)) continue;
-        int r = act(l);
+        int r = apply_verb(l);
         if (r == 0 && l->touched) r = list_container(out, l);
         if (r == 0 && l->newest->forget) r = apply__settle_ended(l->s, l->svc, l->slot);
         if (r < 0) return r;
@@ -448,28 +452,29 @@ static int one_service(struct life *l, struct answer *out) {
     if (!any) return 0;
     if (l->svc->oneoff && l->r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE)
         return apply__drop_oneoff(l->s, l->svc);
-    changed(l->s, l->svc);
+    mark_changed(l->s, l->svc);
     return 0;
 }
 
-/* One-offs are meant by their own names alone, the runs of a job also by that. */
-static int oneoffs(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
-                   const struct map *chosen, struct answer *out) {
+/* A one-off is only selected by its own name; a job run also by its job's name. */
+static int apply_to_oneoffs(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                            const struct map *chosen, struct answer *out) {
     void *value;
     int e = 0;
-    /* apply__may_life has taken each name for another container, which has it, too. */
+    /* Never restart a one-off, even if it shares a name that apply__may_life resolved to another
+     * container. */
     if (starts(r) && s->rules >= RULES_ONEOFFS_RUN_ONCE) return 0;
     for (size_t i = 0;
          !e && (r->n_names || a->spec->has_jobs) && map_next(&a->services, &i, NULL, &value);) {
         struct life l = {.s = s, .r = r, .chosen = chosen, .svc = value};
-        if (l.svc->oneoff && !l.svc->removed) e = one_service(&l, out);
+        if (l.svc->oneoff && !l.svc->removed) e = apply_to_service(&l, out);
     }
     return e;
 }
 
-/* Its tasks are told to end already, or will be in a moment: also those that are no replica any more. */
-static int hurry_leaving(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
-                         const struct map *chosen) {
+/* Applies a kill or a timeout to tasks that are stopping or about to, including former replicas. */
+static int apply_to_stopping(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
+                             const struct map *chosen) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct life l = {.s = s, .r = r, .svc = value, .chosen = chosen};
@@ -480,7 +485,7 @@ static int hurry_leaving(struct state *s, const struct app *a, const Orlop__AppL
             if (rule_final(l.newest) || !l.newest->node || (r->n_names && !is_named(&l))) continue;
             if (r->has_timeout && order_stop(&l) < 0) return -ENOMEM;
             if (r->verb != ORLOP__LIFE_VERB__LIFE_KILL) continue;
-            if (!a->removing && l.newest->more->orders.kill) continue; /* as a replica */
+            if (!a->removing && l.newest->more->orders.kill) continue; /* already killed */
             int e = order_kill(l.newest);
             if (!e) e = apply__stop_task(s, l.newest);
             if (e < 0) return e;
@@ -489,11 +494,11 @@ static int hurry_leaving(struct state *s, const struct app *a, const Orlop__AppL
     return 0;
 }
 
-/* What ignores its stop signal need not be waited for. Its slot goes on. */
+/* Kills replaced tasks, such as one that ignores its stop signal, without stopping their slots. */
 static int kill_older(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r) {
     int e = 0;
     for (size_t i = 0; i < r->n_names && !e; i++) {
-        struct task *t = older(s, a, r->names[i]);
+        struct task *t = find_replaced_task(s, a, r->names[i]);
         if (!t) continue;
         if (order_kill(t) < 0) return -ENOMEM;
         state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "killed by `orlop kill`");
@@ -512,28 +517,28 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     struct answer out = {.m = ORLOP__APP_LIFE_ANSWER__INIT};
     arena_init(&out.arena, SPEC_BUDGET_BYTES);
     out.m.containers = arena_alloc(&out.arena, (ANSWER_LIST_MAX + 1) * sizeof(void *));
-    e = out.m.containers ? choose(a, r, &chosen) : -ENOMEM;
+    e = out.m.containers ? select_services(a, r, &chosen) : -ENOMEM;
     if (!e) e = kill_older(s, a, r);
     if (!e && starts(r)) e = net_reattach(s, a);
-    if (!e && a->removing) e = hurry_leaving(s, a, r, &chosen);
+    if (!e && a->removing) e = apply_to_stopping(s, a, r, &chosen);
     for (size_t i = 0; i < a->spec->app->n_services && !e && !a->removing; i++) {
         struct life l = {.s = s, .r = r, .chosen = &chosen};
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
         if ((starts(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
             (!r->n_names || map_get(&chosen, l.svc->name)))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, !starts(r));
-        e = one_service(&l, &out);
+        e = apply_to_service(&l, &out);
     }
-    if (!e && !a->removing) e = oneoffs(s, a, r, &chosen, &out);
-    if (!e && !a->removing && hurries_undo(s, r)) e = hurry_leaving(s, a, r, &chosen);
+    if (!e && !a->removing) e = apply_to_oneoffs(s, a, r, &chosen, &out);
+    if (!e && !a->removing && hurries_undo(s, r)) e = apply_to_stopping(s, a, r, &chosen);
     if (!e) e = apply__respond(s, &out.m.base, &out.m.version, answer);
     arena_fini(&out.arena);
     map_fini(&chosen);
     return e;
 }
 
-/* As if it had been stopped before it ran; but nothing has ended, and nobody is told so. */
-static int create(struct life *l) {
+/* Creates a task in the stopped state, without an exit event. */
+static int create_stopped(struct life *l) {
     struct task *t;
     char id[64];
     snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) l->s->inc,
@@ -547,19 +552,19 @@ static int create(struct life *l) {
     t->status.gone = true;
     state__touch_service(l->s, l->svc);
     state__emit(l->s, CHANGE_TASK_CREATED, l->svc->app, l->svc, t, NULL);
-    rest(l);
+    mark_stopped(l);
     l->touched = true;
     return task__set_reason(t, "not started yet");
 }
 
-/* It was stopped, or the file has changed. */
-static int stay_down(struct life *l) {
+/* For `up --no-start`: the container has exited, or its definition has changed. */
+static int keep_stopped(struct life *l) {
     if (!rule_final(l->newest)) {
         if (order_stop(l) < 0) return -ENOMEM;
-        told(l, "stopped by `orlop up --no-start`: the file has changed");
+        emit_action(l, "stopped by `orlop up --no-start`: the file has changed");
     }
     l->touched = true;
-    rest(l);
+    mark_stopped(l);
     return 0;
 }
 
@@ -573,19 +578,19 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
         for (l.slot = 1; l.slot <= replicas; l.slot++) {
             int e = 0;
             if (rule_is_gap(l.svc, l.slot)) continue;
-            l.newest = container(s, l.svc, l.slot);
+            l.newest = current_task(s, l.svc, l.slot);
             l.touched = false;
             if (slots_has(&l.svc->resting, l.slot) && l.newest) continue; /* `rm` leaves none */
             if (!l.newest)
-                e = create(&l);
+                e = create_stopped(&l);
             else if (!rule_over(l.newest) && (rule_final(l.newest) || !rule_current(l.newest)))
-                e = stay_down(&l);
+                e = keep_stopped(&l);
             if (e < 0) return e;
             any |= l.touched;
         }
         if (!l.svc->job.last_s && includes(r, l.svc->name))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, true);
-        if (any) changed(s, l.svc);
+        if (any) mark_changed(s, l.svc);
     }
     return 0;
 }
@@ -603,7 +608,7 @@ int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyReq
     return 0;
 }
 
-/* Those that have ended, too: their node keeps the files for who follows. */
+/* Includes finished tasks, because the node keeps their anonymous volumes for the successor. */
 int apply__renew_volumes(struct state *s, struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {

@@ -14,7 +14,7 @@
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_feature.h"
 
-/* What runs stays where it is: constraints are for what is placed from now on. */
+/* Running tasks are not moved: constraints only affect later placements. */
 int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct err *why) {
     struct node *n = state_node(s, r->node);
     if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
@@ -49,9 +49,10 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
 
 /* --- removal --------------------------------------------------------------------------------- */
 
-/* What waits for N, because of WHAT; NULL = nobody. */
-static const struct task *tied_to(const struct node *n, char what[static LOCALITY_TEXT_MAX]) {
-    const struct task *first = NULL; /* the order of the list is each scheduler's own */
+/* Returns a task that is pinned to N, and describes its data in WHAT; or returns NULL. */
+static const struct task *find_pinned_task(const struct node *n,
+                                           char what[static LOCALITY_TEXT_MAX]) {
+    const struct task *first = NULL; /* lowest ID: list order differs between schedulers */
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (first && strcmp(first->id, t->id) < 0) continue;
@@ -72,9 +73,9 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
                        n->name);
     int r = only_copy_check_backed_up(n, why);
     if (r < 0) return r;
-    const struct task *t = tied_to(n, what);
+    const struct task *t = find_pinned_task(n, what);
     const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? locality_named_on(s, n) : NULL;
-    if (volume) /* of what is stopped, or waits */
+    if (volume) /* of a stopped or pending service */
         return err_say(why, -EBUSY,
                        "an app needs volume %s of node %s; with --force, it starts with an empty "
                        "volume on another node",
@@ -86,12 +87,12 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
         state_task_name(t, name), n->name, what);
 }
 
-/* Whatever is left of it is told to nobody any more, and holds nothing. */
-static int empty(struct state *s, struct node *n) {
+/* Ends N's tasks, releases their resources and unlinks them from N. */
+static int detach_all_tasks(struct state *s, struct node *n) {
     int r = s->rules >= RULES_REMOVED_IN_ORDER ? apply__end_all(s, n, "its node was removed") : 0;
     while (!list_empty(&n->tasks) && !r) {
         struct task *t = list_entry(n->tasks.next, struct task, node_link);
-        if (t->holds) { /* with its end it may be forgotten */
+        if (t->holds) { /* ending T may delete it */
             r = apply__end_task(s, t, ORLOP__TASK_STATE__FAILED, true, "its node was removed");
             continue;
         }
@@ -106,12 +107,12 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
     if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
     int e = may_remove(s, n, r->force, why);
     if (e < 0) return e;
-    if (identities_find(s, n->name)) { /* its certificate is void from now on */
+    if (identities_find(s, n->name)) { /* revoke its certificate */
         Orlop__PrincipalRemoveRequest p = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
         p.name = n->name;
         e = apply__principal_remove(s, &p, why);
     }
-    if (!e) e = empty(s, n);
+    if (!e) e = detach_all_tasks(s, n);
     if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
     if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
@@ -120,13 +121,13 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
     state__delete_node(s, n);
     void *last;
     for (size_t i = 0; map_len(&s->nodes) == 1 && map_next(&s->nodes, &i, NULL, &last);)
-        ((struct node *) last)->leased = false; /* it hears that it is alone, and needs none */
+        ((struct node *) last)->leased = false; /* a single node needs no lease */
     return 0;
 }
 
 /* --- rebalance ------------------------------------------------------------------------------- */
 
-/* Those of an earlier time that have not found a place stay where they are. */
+/* Cancels moves that are still pending from an earlier rebalance. */
 static void forget_moves(struct state *s) {
     void *t;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);) ((struct task *) t)->move = false;

@@ -17,16 +17,16 @@
 
 enum { PORT_FIRST = 32768, PORT_LAST = 60999 };
 
-/* --- who has which --------------------------------------------------------------------------- */
+/* --- index of published ports ----------------------------------------------------------------- */
 
 struct published {
     const Orlop__Port *port;
     const Orlop__Service *holder;
     const Orlop__App *app;
-    struct published *next, *last; /* of this number and protocol; LAST: of the first one */
+    struct published *next, *last; /* same number and protocol; `last` is set in the head */
 };
 
-/* As a revision sees it, itself included. */
+/* All published ports that the revision `own` can conflict with, including its own. */
 struct ports {
     const struct state *s;
     const struct spec *own;
@@ -34,15 +34,15 @@ struct ports {
     struct arena arena;
     struct index by_number;
     bool no_memory;
-    bool of_strangers; /* only theirs are in the way */
+    bool of_strangers; /* only other tenants' ports conflict */
 };
 
 static uint64_t key_of(const Orlop__Port *p) {
     return (uint64_t) p->protocol << 32 | p->published;
 }
 
-static void add(struct ports *x, const Orlop__Port *port, const Orlop__Service *holder,
-                const Orlop__App *app) {
+static void index_port(struct ports *x, const Orlop__Port *port, const Orlop__Service *holder,
+                       const Orlop__App *app) {
     if (!port->published) return;
     struct published *first = index_get(&x->by_number, key_of(port));
     struct published *p = arena_alloc(&x->arena, sizeof *p);
@@ -57,7 +57,7 @@ static void add(struct ports *x, const Orlop__Port *port, const Orlop__Service *
 }
 
 static void add_service(struct ports *x, const Orlop__Service *d, const Orlop__App *app) {
-    for (size_t i = 0; i < d->n_ports; i++) add(x, d->ports[i], d, app);
+    for (size_t i = 0; i < d->n_ports; i++) index_port(x, d->ports[i], d, app);
 }
 
 static void add_spec(struct ports *x, const struct spec *p) {
@@ -69,16 +69,16 @@ static bool has_ports(const struct app *a, const char *service) {
     return !svc || rule_has_ports(svc);
 }
 
-/* RESTING: those that would have ports if they ran, too. */
+/* RESTING also includes the ports of stopped containers. */
 static void add_app(struct ports *x, const struct app *a, bool resting) {
     const Orlop__App *app = a->spec->app;
     for (size_t i = 0; i < app->n_services; i++)
         if (resting || has_ports(a, app->services[i]->name)) add_service(x, app->services[i], app);
 }
 
-/* Services of A that have ports though A's revision does not say so: one-offs, and those whose update may
- * have to go back. */
-static void add_besides(struct ports *x, const struct app *a, bool oneoffs_only) {
+/* Adds ports that A's current revision does not list: those of one-offs, and of revisions to which
+ * an update may roll back. */
+static void add_extra_ports(struct ports *x, const struct app *a, bool oneoffs_only) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
@@ -93,30 +93,31 @@ static bool is_same_app(const Orlop__App *a, const Orlop__App *b) {
     return str_eq(a->name, b->name) && str_eq(a->tenant, b->tenant);
 }
 
-static bool is_strangers(const struct ports *x, const Orlop__App *app) {
+static bool is_other_tenant(const struct ports *x, const Orlop__App *app) {
     return !str_eq(app->tenant, x->own->app->tenant);
 }
 
-static bool is_oneoffs(const struct spec *p) {
+static bool is_oneoff_spec(const struct spec *p) {
     for (size_t i = 0; i < p->app->n_services; i++)
         if (p->app->services[i]->oneoff) return true;
     return false;
 }
 
-/* -ENOMEM. End it with ports_fini, whatever it returns. */
+/* Returns 0 or -ENOMEM. Call ports_fini in either case. */
 static int ports_init(struct ports *x, const struct state *s, const struct spec *own,
                       bool resting) {
     void *value;
     *x = (struct ports){.s = s, .own = own};
-    arena_init(&x->arena, SIZE_MAX / 2); /* as many as the state has */
+    arena_init(&x->arena, SIZE_MAX / 2); /* bounded by the state's size */
     add_spec(x, own);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing) continue;
-        bool same = is_same_app(a->spec->app, own->app); /* a new revision takes its place */
+        bool same = is_same_app(a->spec->app, own->app); /* the app being updated */
         if (same && !a->owner.set && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;
-        if (!same || is_oneoffs(own)) add_app(x, a, resting || is_strangers(x, a->spec->app));
-        add_besides(x, a, same && !is_oneoffs(own));
+        if (!same || is_oneoff_spec(own))
+            add_app(x, a, resting || is_other_tenant(x, a->spec->app));
+        add_extra_ports(x, a, same && !is_oneoff_spec(own));
     }
     return x->no_memory ? -ENOMEM : 0;
 }
@@ -126,7 +127,8 @@ static void ports_fini(struct ports *x) {
     arena_fini(&x->arena);
 }
 
-/* An older release may have given PORT to a tenant as well. It is that one which has to choose another. */
+/* Whether the administrator's app already has PORT. If an older release also gave it to a tenant,
+ * the tenant must change. */
 static bool is_kept(const struct ports *x, const Orlop__Port *port) {
     for (size_t i = 0; x->kept && i < x->kept->app->n_services; i++)
         for (size_t k = 0; k < x->kept->app->services[i]->n_ports; k++) {
@@ -138,20 +140,21 @@ static bool is_kept(const struct ports *x, const Orlop__Port *port) {
     return false;
 }
 
-/* With mode: host each node has its own: then it is a matter of where they run (rule_belongs). Not between strangers: one that
- * waits for the node would have the port as soon as the other's container stops. */
-static bool exclude(const struct ports *x, const struct published *a, const Orlop__Port *b) {
-    bool strangers = is_strangers(x, a->app);
+/* Host-mode ports only conflict on the same node, which placement checks (rule_belongs). Between
+ * tenants they always conflict, or a waiting task would take over the port as soon as the other
+ * container stops. */
+static bool conflicts(const struct ports *x, const struct published *a, const Orlop__Port *b) {
+    bool strangers = is_other_tenant(x, a->app);
     bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
                  !(strangers && x->s->rules >= RULES_PORTS_OF_OTHERS);
     return !apart && (strangers || !x->of_strangers) &&
            rule_ports_conflict(x->s, a->port, b, strangers) && !(strangers && is_kept(x, b));
 }
 
-/* Who has PORT; other than the port itself. */
-static const struct published *taken(const struct ports *x, const Orlop__Port *port) {
+/* Returns another published port that conflicts with PORT, or NULL. */
+static const struct published *find_conflict(const struct ports *x, const Orlop__Port *port) {
     const struct published *p = port->published ? index_get(&x->by_number, key_of(port)) : NULL;
-    while (p && (p->port == port || !exclude(x, p, port))) p = p->next;
+    while (p && (p->port == port || !conflicts(x, p, port))) p = p->next;
     return p;
 }
 
@@ -159,12 +162,12 @@ static bool is_reserved_port(const struct ports *x, const Orlop__Port *port) {
     return *x->own->app->tenant && STATE_FEATURES_CALL(reserves_port, x->s, port);
 }
 
-static int say_taken(const struct ports *x, const Orlop__Port *port, const struct published *by,
-                     struct err *why) {
+static int report_conflict(const struct ports *x, const Orlop__Port *port,
+                           const struct published *by, struct err *why) {
     const char *protocol = port->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
     const char *colon = *port->host_ip ? ":" : "";
     const Orlop__App *own = x->own->app;
-    if (*own->tenant && !str_eq(by->app->tenant, own->tenant)) /* whose is not for it to know */
+    if (*own->tenant && !str_eq(by->app->tenant, own->tenant)) /* do not reveal the owner */
         return err_say(why, -EADDRINUSE, "port %s%s%u/%s is taken: choose another one",
                        port->host_ip, colon, port->published, protocol);
     const char *name =
@@ -188,8 +191,8 @@ static int check_ports(const struct state *s, const struct spec *p, bool of_stra
     for (size_t i = 0; i < p->app->n_services; i++)
         for (size_t k = 0; k < p->app->services[i]->n_ports && !r; k++) {
             const Orlop__Port *port = p->app->services[i]->ports[k];
-            const struct published *by = taken(&x, port);
-            if (by) r = say_taken(&x, port, by, why);
+            const struct published *by = find_conflict(&x, port);
+            if (by) r = report_conflict(&x, port, by, why);
             if (!r && is_reserved_port(&x, port))
                 r = err_say(why, -EADDRINUSE,
                             "port %u/tcp is reserved for routes: choose another one",
@@ -203,7 +206,8 @@ int apply__check_ports(const struct state *s, const struct spec *p, struct err *
     return check_ports(s, p, false, why);
 }
 
-/* Not every way to a start asks again. So only those who trust each other take turns with a port. */
+/* Not every path that starts a container checks its ports again, so stopped containers may only
+ * share a port within a tenant. */
 int apply__check_stopped_ports(const struct state *s, const struct spec *p, struct err *why) {
     return map_len(&s->tenants) ? check_ports(s, p, true, why) : 0;
 }
@@ -215,9 +219,9 @@ int apply__check_start(const struct state *s, const struct app *a, struct err *w
     return all ? 0 : apply__check_ports(s, a->spec, why);
 }
 
-/* --- which are free -------------------------------------------------------------------------- */
+/* --- allocation ------------------------------------------------------------------------------- */
 
-/* What the old revision has chosen for the same port stays. */
+/* Returns the port number that the old revision was allocated, or 0. */
 static uint32_t chosen_before(const struct app *old, const char *service, const Orlop__Port *port,
                               uint32_t first, uint32_t last) {
     const struct spec_service *def = old ? spec_find(old->spec, service) : NULL;
@@ -230,20 +234,20 @@ static uint32_t chosen_before(const struct app *old, const char *service, const 
     return 0;
 }
 
-/* What is taken for A is for B as well. */
+/* Whether A and B allocate from the same set of free ports. */
 static bool is_same_range(const Orlop__Port *a, const Orlop__Port *b) {
     return a->slot && b->slot && a->first == b->first && a->last == b->last &&
            a->protocol == b->protocol && a->host == b->host && str_eq(a->host_ip, b->host_ip);
 }
 
-/* Some are for the cluster itself. */
+/* Excludes Orlop's own ports. */
 static bool is_free(const struct ports *x, const Orlop__Port *port) {
     bool kept = x->s->rules >= RULES_OWN_PORTS && default_is_own_port(port->published);
-    return !kept && !is_reserved_port(x, port) && !taken(x, port);
+    return !kept && !is_reserved_port(x, port) && !find_conflict(x, port);
 }
 
-/* *SEARCHED: the port that was last searched for, or NULL. Of its range nothing before it is free:
- * with a thousand replicas, to look again took seconds. */
+/* *SEARCHED is the previously allocated port, or NULL. A search in the same range resumes there;
+ * rescanning takes seconds with a thousand replicas. */
 static int choose_port(const struct ports *x, const struct app *old, const Orlop__Service *svc,
                        Orlop__Port *port, const Orlop__Port **searched, struct err *why) {
     uint32_t first = port->slot ? port->first : PORT_FIRST;
@@ -272,14 +276,15 @@ static int choose_all(struct ports *x, const struct app *old, struct err *why) {
             Orlop__Port *port = svc->ports[k];
             if (port->published || port->slot > svc->replicas) continue;
             r = choose_port(x, old, svc, port, &searched, why);
-            if (!r) add(x, port, svc, app);
+            if (!r) index_port(x, port, svc, app);
             if (x->no_memory) r = -ENOMEM;
         }
     }
     return r;
 }
 
-/* One of a range is chosen anew each time, as there may be more replicas, or fewer. */
+/* Ports from a range are reallocated for each revision, because the replica count may have
+ * changed. */
 int apply__choose_ports(const struct state *s, struct spec *p, const struct app *old,
                         struct err *why) {
     struct ports x;

@@ -15,8 +15,8 @@
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/state_feature.h"
 
-/* Does it decode? The state is given up only for one that does. */
-static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {
+/* Decodes into a scratch state first, so that a damaged backup cannot destroy the current one. */
+static int check_decodes(uint64_t idx, const ProtobufCBinaryData *data, struct err *why) {
     struct state *s = mem_zalloc(sizeof *s);
     if (!s) return -ENOMEM;
     state_init(s);
@@ -27,7 +27,7 @@ static int check(uint64_t idx, const ProtobufCBinaryData *data, struct err *why)
 }
 
 int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *why) {
-    int r = check(s->applied_idx, &e->snapshot, why);
+    int r = check_decodes(s->applied_idx, &e->snapshot, why);
     if (r < 0) return r;
     auto_free uint8_t *old = NULL;
     size_t old_len = 0;
@@ -47,7 +47,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     s->tenants = (struct map){0};
     state_fini(s);
     r = state_decode_as_of(s, idx, e->snapshot.data, e->snapshot.len, why);
-    if (r < 0) return -ENOMEM; /* it did decode */
+    if (r < 0) return -ENOMEM; /* check_decodes has ruled out other errors */
     s->inc = (inc > s->inc ? inc : s->inc) + 1;
     s->restored = true;
     s->applied_idx = s->tombs_since = idx;

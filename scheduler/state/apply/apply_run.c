@@ -27,9 +27,8 @@ static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     return NULL;
 }
 
-/* What it needs of its app is there, and its names are free. */
-static int check_place(const struct state *s, const struct app *a, const struct spec *p,
-                       const Orlop__Service *def, struct err *why) {
+static int check_name_and_networks(const struct state *s, const struct app *a, const struct spec *p,
+                                   const Orlop__Service *def, struct err *why) {
     char full[TENANT_FULL_MAX];
     if (map_get(&a->services, def->name) ||
         state_task_named(s, tenant_beside(a->name, def->container_name, full)))
@@ -44,7 +43,8 @@ static int check_place(const struct state *s, const struct app *a, const struct 
     return 0;
 }
 
-/* What it depends on is there for the references alone: those services have their own ports. */
+/* The other services are only included so that references resolve. Their ports are already
+ * published. */
 static void keep_own_ports(Orlop__App *app, const char *service) {
     for (size_t i = 0; i < app->n_services; i++)
         if (!str_eq(app->services[i]->name, service)) app->services[i]->n_ports = 0;
@@ -63,7 +63,7 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     arena_fini(&arena);
     if (!e) keep_own_ports(p->app, def->name);
     if (!e) e = state_policy.complete_spec(s, p);
-    if (!e) e = check_place(s, a, p, def, why);
+    if (!e) e = check_name_and_networks(s, a, p, def, why);
     if (!e && !s->admitted) e = state_policy.check_oneoff(s, a, p, def->name, why);
     if (!e) e = apply__choose_ports(s, p, NULL, why);
     if (!e) e = spec_seal(p);
@@ -76,13 +76,14 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     return e;
 }
 
-/* Its app, and the revision that it is to have there. */
-static int prepare(const struct state *s, const Orlop__AppRunRequest *r, const Orlop__Service *def,
-                   struct app **ret_app, struct spec **ret, struct err *why) {
+/* Looks up the one-off's app, and builds its private revision. */
+static int prepare_oneoff(const struct state *s, const Orlop__AppRunRequest *r,
+                          const Orlop__Service *def, struct app **ret_app, struct spec **ret,
+                          struct err *why) {
     char key[TENANT_FULL_MAX];
     struct app *a = def ? state_app(s, state_app_key(s, r->app, key)) : NULL;
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
-    /* A tenant that has gone meanwhile has the key of an administrator's app. */
+    /* If the tenant was removed meanwhile, the key names an administrator's app. */
     if (a && *r->app->tenant && !str_eq(a->spec->app->tenant, r->app->tenant) &&
         s->rules >= RULES_GONE_MAKES_NOTHING)
         a = NULL;
@@ -96,7 +97,7 @@ int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, s
     const Orlop__Service *def = oneoff_of(r);
     struct app *a;
     struct spec *p;
-    int e = prepare(s, r, def, &a, &p, why);
+    int e = prepare_oneoff(s, r, def, &a, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, def->name, r->logins, r->n_logins, false};
     e = apply__admit_capacity(s, &q, false, why);
@@ -104,7 +105,8 @@ int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, s
     return e;
 }
 
-/* Quotas count it as one container, and the service that it is of goes into the names of volumes. */
+/* Quotas count a one-off as one container, so it cannot be global. Its service name is validated
+ * because it becomes part of volume names. */
 static int check_oneoff(const Orlop__Service *def, struct err *why) {
     if (!def) return err_say(why, -EINVAL, "the request has no container to run");
     if (def->oneoff->run) return err_say(why, -EINVAL, "only the scheduler can create job runs");
@@ -129,7 +131,7 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
     const Orlop__Service *def = oneoff_of(r);
     struct app *a;
     struct spec *p;
-    int e = prepare(s, r, def, &a, &p, why);
+    int e = prepare_oneoff(s, r, def, &a, &p, why);
     if (e < 0) return e;
     struct service *svc = NULL;
     struct credentials logins;

@@ -30,7 +30,7 @@ static uint32_t replicas_before(const struct service *svc, const struct spec *ol
                                : was->def->replicas;
 }
 
-/* It goes on with as many as it has, or with the nearest number that it may have. */
+/* An autoscaled service keeps its replica count, clamped to the new range. */
 void apply__take_scales(struct state *s, struct app *a, const struct spec *old) {
     void *value;
     for (size_t i = 0;

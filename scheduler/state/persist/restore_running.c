@@ -14,7 +14,8 @@
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 
-/* Its number is 0 until it is in the restored app's history. */
+/* The spec of a running task. spec->revision is 0 until it is added to the restored app's
+ * history. */
 struct running_spec {
     const char *app; /* NULL: none yet */
     uint64_t revision;
@@ -25,10 +26,10 @@ struct running {
     struct state *s;
     const Orlop__Snapshot *old;
     struct map living;        /* ids of the tasks that nodes have */
-    struct running_spec last; /* many have the same */
+    struct running_spec last; /* cache: consecutive tasks often share a spec */
 };
 
-/* The order of the tables is each scheduler's own, and all must come to the same state. */
+/* Table order differs between schedulers, so tasks are sorted to keep apply deterministic. */
 static int by_revision(const void *a, const void *b) {
     const Orlop__SnapshotTask *x = *(Orlop__SnapshotTask *const *) a;
     const Orlop__SnapshotTask *y = *(Orlop__SnapshotTask *const *) b;
@@ -45,7 +46,7 @@ static bool serves(const Orlop__SnapshotTask *t) {
             t->status->health == ORLOP__HEALTH__HEALTH_HEALTHY);
 }
 
-/* --- does it fit? ---------------------------------------------------------------------------- */
+/* --- compatibility with the restored state ---------------------------------------------------- */
 
 static bool same_network(const struct running *r, uint32_t id) {
     const struct network *n = state_network(r->s, id);
@@ -58,7 +59,7 @@ static bool same_network(const struct running *r, uint32_t id) {
     return false;
 }
 
-static bool has_its_addresses(const struct running *r, const Orlop__SnapshotTask *m) {
+static bool addresses_are_free(const struct running *r, const Orlop__SnapshotTask *m) {
     for (size_t i = 0; i < m->n_addresses; i++) {
         const Orlop__TaskAddress *a = m->addresses[i];
         const struct network *n = state_network(r->s, a->network);
@@ -67,7 +68,7 @@ static bool has_its_addresses(const struct running *r, const Orlop__SnapshotTask
     return true;
 }
 
-/* Without what the backup has in SLOT, and runs no more. -EBUSY: some of it does. */
+/* Deletes the backup's unfinished tasks in SLOT. Returns -EBUSY if one of them is still live. */
 static int empty_slot(struct running *r, struct service *svc, uint32_t slot) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -84,7 +85,7 @@ static int empty_slot(struct running *r, struct service *svc, uint32_t slot) {
 
 /* --- its revision ---------------------------------------------------------------------------- */
 
-static const Orlop__App *definition(const struct running *r, const Orlop__SnapshotTask *m) {
+static const Orlop__App *find_definition(const struct running *r, const Orlop__SnapshotTask *m) {
     char key[TENANT_FULL_MAX];
     for (size_t i = 0; i < r->old->n_apps; i++) {
         const Orlop__SnapshotApp *a = r->old->apps[i];
@@ -96,11 +97,11 @@ static const Orlop__App *definition(const struct running *r, const Orlop__Snapsh
     return NULL;
 }
 
-/* What M was made of, or NULL: it is unknown. */
+/* Sets *RET to the spec that M runs, or to NULL if it is unknown. */
 static int find_spec(struct running *r, const Orlop__SnapshotTask *m, struct spec **ret) {
     const struct running_spec *last = &r->last;
     bool known = last->app && str_eq(last->app, m->app) && last->revision == m->revision;
-    const Orlop__App *app = known ? NULL : definition(r, m);
+    const Orlop__App *app = known ? NULL : find_definition(r, m);
     int e = 0;
     if (!known) {
         spec_unref(r->last.spec);
@@ -112,16 +113,16 @@ static int find_spec(struct running *r, const Orlop__SnapshotTask *m, struct spe
     return e;
 }
 
-/* The restored revision comes after P, as it is to follow it. */
-static int put_before(struct app *a, struct spec *p) {
-    if (p->revision) return 0; /* it is there */
+/* P is numbered before the restored revision, which will replace it. */
+static int insert_into_history(struct app *a, struct spec *p) {
+    if (p->revision) return 0; /* already inserted */
     p->revision = a->spec->revision++;
     return state__push_history(a, spec_ref(p));
 }
 
 /* --- one container --------------------------------------------------------------------------- */
 
-static int go_on(struct running *r, Orlop__SnapshotTask *m) {
+static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
     struct service *svc = serves(m) ? state_service(r->s, m->app, m->service) : NULL;
     const struct spec_service *wanted = svc && !svc->oneoff ? rule_wanted(svc) : NULL;
     if (!wanted || state_task(r->s, m->task) || !state_node(r->s, m->node) ||
@@ -132,9 +133,9 @@ static int go_on(struct running *r, Orlop__SnapshotTask *m) {
     const struct spec_service *def = !e && p ? spec_find(p, svc->name) : NULL;
     if (!def) return e;
     e = empty_slot(r, svc, m->slot);
-    if (e < 0 || !has_its_addresses(r, m)) return e == -EBUSY ? 0 : e;
+    if (e < 0 || !addresses_are_free(r, m)) return e == -EBUSY ? 0 : e;
     bool same = str_eq(def->hash, wanted->hash);
-    if (!same) e = put_before(svc->app, p);
+    if (!same) e = insert_into_history(svc->app, p);
     m->revision = same ? state_spec_of(svc)->revision : p->revision;
     if (same || m->generation > svc->generation) m->generation = svc->generation;
     struct err err = {0};
@@ -152,7 +153,7 @@ int restore_running(struct state *s, const uint8_t *old, size_t len) {
     for (size_t i = 0; !e && i < m->n_tasks; i++)
         if (!rule_state_is_final(m->tasks[i]->status->state))
             e = map_set(&r.living, m->tasks[i]->task, m->tasks[i]);
-    for (size_t i = 0; !e && i < m->n_tasks; i++) e = go_on(&r, m->tasks[i]);
+    for (size_t i = 0; !e && i < m->n_tasks; i++) e = adopt_task(&r, m->tasks[i]);
     spec_unref(r.last.spec);
     map_fini(&r.living);
     arena_fini(&a);

@@ -244,7 +244,8 @@ static bool rewrite_revision(struct restore_plan *p, Orlop__App *app) {
     return restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app);
 }
 
-/* They are not renamed: after two nodes have merged, a copy could be on the same node as its original. */
+/* `snapshot.copies` targets are not renamed: after two nodes have merged, a copy could be on the
+ * same node as its original. */
 static void warn_of_copy_targets(struct restore_plan *p, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *policy = app->services[i]->snapshot;

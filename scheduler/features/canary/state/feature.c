@@ -6,7 +6,8 @@
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 
-static int conclude(struct state *s, struct service *svc, bool promote, const char *reason) {
+static int end_canary_stage(struct state *s, struct service *svc, bool promote,
+                            const char *reason) {
     char text[UPDATE_REASON_MAX];
     if (!promote) return apply__update_revert(s, svc, reason);
     svc->update.promoted = true;
@@ -47,7 +48,7 @@ static int apply_decision(struct state *s, const Orlop__CanaryDecideRequest *r, 
     const struct app *a = state_app(s, r->app);
     for (size_t i = 0; !e && a && map_next(&a->services, &i, NULL, &svc);) {
         const uint64_t revision = a->spec->revision;
-        if (is_selected(svc, r)) e = conclude(s, svc, promote, reason);
+        if (is_selected(svc, r)) e = end_canary_stage(s, svc, promote, reason);
         if (a->spec->revision != revision) i = 0; /* a revert can add and delete services */
     }
     return e;
@@ -58,7 +59,7 @@ static int apply_verdict(struct state *s, const Orlop__EntryCanaryVerdict *e, st
     if (!svc || !canary_is_undecided(svc) || !rule_wanted(svc) || canary_id(svc) != e->id)
         return err_say(why, -ECANCELED, "the canary verdict on %.64s is stale", e->service);
     int r = network_change_check_revert(svc, why);
-    return r < 0 ? r : conclude(s, svc, e->promote, e->reason);
+    return r < 0 ? r : end_canary_stage(s, svc, e->promote, e->reason);
 }
 
 static int apply_canary_entry(struct state *s, const Orlop__Entry *e, struct buf *response,

@@ -20,7 +20,7 @@ const Orlop__ImageName *images_next(const struct state *s, size_t *pos) {
     return rows_next(&s->images, pos);
 }
 
-static int check(const Orlop__ImageName *m, struct err *why) {
+static int check_image_name(const Orlop__ImageName *m, struct err *why) {
     char hex[IMAGE_HEX_MAX];
     if (!*m->name || strlen(m->name) > NAME_BYTES_MAX || !check_is_name(m->node, CHECK_NAME_MAX) ||
         m->origin > ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY)
@@ -32,10 +32,10 @@ int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
     const char *oldest;
     size_t first = 0;
     void *row;
-    int r = check(m, why);
+    int r = check_image_name(m, why);
     if (!r) r = row_new(&m->base, ROW_BYTES, "the name of an image", &row, why);
     if (r < 0) return r;
-    row_free(map_del(&s->images, m->name)); /* it goes to the end */
+    row_free(map_del(&s->images, m->name)); /* reinserting makes it the newest entry */
     if (map_len(&s->images) >= STATE_IMAGES_MAX && map_next(&s->images, &first, &oldest, NULL))
         row_free(map_del(&s->images, oldest));
     if (map_set(&s->images, m->name, row) == 0) return 0;
@@ -61,7 +61,7 @@ const Orlop__ImageName *images_given(const struct state *s, const char *image, c
                                                                                           : NULL;
 }
 
-static bool are_given(const struct state *s, const Orlop__Service *d) {
+static bool are_all_imported(const struct state *s, const Orlop__Service *d) {
     bool all = images_given(s, d->image, d->image_digest) != NULL;
     for (size_t i = 0; all && i < d->n_mounts; i++)
         all = !*d->mounts[i]->image_digest ||
@@ -71,13 +71,13 @@ static bool are_given(const struct state *s, const Orlop__Service *d) {
 
 uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
                             const Orlop__Service *d) {
-    if (!tenant || are_given(s, d)) return 0;
+    if (!tenant || are_all_imported(s, d)) return 0;
     return tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
 }
 
-/* ---- what revisions know ---- */
+/* --- images in app revisions ------------------------------------------------------------------ */
 
-static bool is_called(const char *image, const char *full) {
+static bool has_full_name(const char *image, const char *full) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     return image_name_parse(image, &name, hex, NULL) == 0 && !*hex && str_eq(name, full);
@@ -86,9 +86,9 @@ static bool is_called(const char *image, const char *full) {
 static const char *digest_in(const struct spec *p, const char *full) {
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *d = p->app->services[i];
-        if (*d->image_digest && is_called(d->image, full)) return d->image_digest;
+        if (*d->image_digest && has_full_name(d->image, full)) return d->image_digest;
         for (size_t k = 0; k < d->n_mounts; k++)
-            if (*d->mounts[k]->image_digest && is_called(d->mounts[k]->source, full))
+            if (*d->mounts[k]->image_digest && has_full_name(d->mounts[k]->source, full))
                 return d->mounts[k]->image_digest;
     }
     return NULL;
@@ -116,7 +116,7 @@ static int add_digests(const Orlop__App *app, struct map *ret) {
         r = map_set(ret, d->image_digest, d->image_digest);
         for (size_t k = 0; k < d->n_mounts && !r; k++)
             if (d->mounts[k]->kind ==
-                ORLOP__MOUNT__KIND__IMAGE) /* of others nobody has asked whose it is */
+                ORLOP__MOUNT__KIND__IMAGE) /* access is only checked for image mounts */
                 r = map_set(ret, d->mounts[k]->image_digest, d->mounts[k]->image_digest);
     }
     return r;

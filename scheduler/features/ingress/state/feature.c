@@ -22,8 +22,8 @@ static int admit_ingress_write(const struct state *s, Orlop__Entry__WhatCase wha
     return 0;
 }
 
-/* A container that bound it while HAProxy is down, as after a reboot, would get the requests for
- * all routes. */
+/* A container that bound a proxy port while HAProxy is down, as after a reboot, would get the
+ * requests for all routes. */
 static bool is_proxy_port(const struct state *s, const Orlop__Port *port) {
     const Orlop__Routing *r = ingress_settings(s)->routing;
     return r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&

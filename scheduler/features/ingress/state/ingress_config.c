@@ -16,7 +16,7 @@
 #include "scheduler/state/rows.h"
 
 enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
-#define ROUTING_LAST_S INT64_C(253402300799) /* of the year 9999, as X.509 has it */
+#define ROUTING_LAST_S INT64_C(253402300799) /* end of 9999, the last X.509 time */
 
 struct routing {
     Orlop__StoredRouting *m;
@@ -103,7 +103,7 @@ int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struc
     return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
 }
 
-static int keep_settings(struct state *s, const Orlop__StoredRouting *m, struct err *why) {
+static int store_settings(struct state *s, const Orlop__StoredRouting *m, struct err *why) {
     void *row;
     int e = row_new(&m->base, ROUTING_BUDGET, "the settings of routes", &row, why);
     if (e < 0) return e;
@@ -124,7 +124,7 @@ int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct er
     char nodes[ERR_TEXT_MAX], text[ROUTING_TEXT_MAX];
     void *value;
     int e = check_wanted(s, &m, why);
-    if (!e) e = keep_settings(s, &m, why);
+    if (!e) e = store_settings(s, &m, why);
     if (e < 0) return e;
     s->routing->ver = s->applied_idx;
     for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
@@ -171,24 +171,25 @@ struct most_due {
     const struct state *s;
     int64_t now_ms;
     const char *turn, *tenant, *host;
-    int64_t ms; /* since when it waits */
+    int64_t ms; /* when HOST became due */
 };
 
-/* A tenant may make up hosts all day. So those of no tenant come first, and tenants take turns by their names. */
+/* A tenant can add any number of hosts and must not starve others. Hosts without a tenant come
+ * first; tenants follow round-robin by name. */
 static int by_turn(const char *turn, const char *a, const char *b) {
     if (!*a || !*b) return !*b - !*a;
     int had = (strcmp(a, turn) <= 0) - (strcmp(b, turn) <= 0);
     return had ? had : strcmp(a, b);
 }
 
-static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
     if (!ingress_needs_certificate(svc, r) ||
         !acme_settings_can_order(ingress_settings(d->s)->routing, r->host))
         return false;
     int64_t ms = ingress_due_ms(d->s, r->host);
-    if (!ms && *tenant) ms = d->now_ms; /* what serves already is renewed first */
+    if (!ms && *tenant) ms = d->now_ms; /* renewals precede a tenant's new hosts */
     int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
     if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
     d->tenant = tenant;
@@ -200,7 +201,8 @@ static bool note_due(void *ctx, struct service *svc, const Orlop__Route *r) {
 const char *ingress_next_due(const struct state *s, int64_t now_ms,
                              char turn[static TENANT_NAME_MAX]) {
     struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
-    if (*ingress_settings(s)->routing->acme_server) (void) routes_each(s, note_due, &d);
+    if (*ingress_settings(s)->routing->acme_server)
+        (void) routes_each(s, select_if_more_urgent, &d);
     if (*d.tenant) snprintf(turn, TENANT_NAME_MAX, "%s", d.tenant);
     return d.host;
 }
@@ -221,7 +223,8 @@ static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) 
     return route_check_pattern(e->host, why);
 }
 
-static int keep_certificate(struct routing *r, const Orlop__StoredCertificate *m, struct err *why) {
+static int store_certificate(struct routing *r, const Orlop__StoredCertificate *m,
+                             struct err *why) {
     void *row;
     int e = row_new(&m->base, ROUTING_BUDGET, "a certificate", &row, why);
     if (e < 0) return e;
@@ -232,16 +235,16 @@ static int keep_certificate(struct routing *r, const Orlop__StoredCertificate *m
     return e;
 }
 
-/* True: no memory. */
-static bool note_host(void *hosts, struct service *svc, const Orlop__Route *r) {
+/* Returns true, which stops the iteration, if memory runs out. */
+static bool collect_host(void *hosts, struct service *svc, const Orlop__Route *r) {
     return map_set(hosts, r->host, svc) < 0;
 }
 
-/* There are fewer routes than certificates then. */
+/* The certificate limit exceeds the route limit, so a full table has an unused entry. */
 static int drop_unused_certificate(struct state *s) {
     struct map hosts = {0};
     const char *host;
-    bool failed = routes_each(s, note_host, &hosts);
+    bool failed = routes_each(s, collect_host, &hosts);
     for (size_t i = 0; !failed && map_next(&s->routing->certificates, &i, &host, NULL);) {
         if (map_get(&hosts, host)) continue;
         free_certificate(map_del(&s->routing->certificates, host));
@@ -251,7 +254,7 @@ static int drop_unused_certificate(struct state *s) {
     return failed ? -ENOMEM : 0;
 }
 
-static bool tell_certificate(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool emit_certificate_event(void *ctx, struct service *svc, const Orlop__Route *r) {
     const Orlop__EntryCertificate *e = ctx;
     char text[ROUTING_TEXT_MAX];
     if (!str_eq(r->host, e->host) || r->plain || *r->certificate) return false;
@@ -266,7 +269,7 @@ static bool tell_certificate(void *ctx, struct service *svc, const Orlop__Route 
 static int set_challenge_token(struct state *s, char *token, struct err *why) {
     Orlop__StoredRouting m = *s->routing->m;
     m.challenge_token = token;
-    return keep_settings(s, &m, why);
+    return store_settings(s, &m, why);
 }
 
 int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why) {
@@ -290,10 +293,10 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
     }
     if (!old && map_len(&s->routing->certificates) >= INGRESS_CERTIFICATES_MAX)
         r = drop_unused_certificate(s);
-    if (!r) r = keep_certificate(s->routing, &m, why);
+    if (!r) r = store_certificate(s->routing, &m, why);
     if (r < 0) return r;
     if (e->pem.len) routes_touch(s, e->host);
-    (void) routes_each(s, tell_certificate, (void *) (uintptr_t) e);
+    (void) routes_each(s, emit_certificate_event, (void *) (uintptr_t) e);
     return 0;
 }
 
@@ -309,13 +312,13 @@ int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
 int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     if (!m->routing) return 0;
     int e = check_settings(m->routing, why);
-    if (!e) e = keep_settings(s, m->routing, why);
+    if (!e) e = store_settings(s, m->routing, why);
     if (!e) s->routing->ver = s->applied_idx;
     for (size_t i = 0; !e && i < m->n_certificates; i++) {
         const Orlop__StoredCertificate *c = m->certificates[i];
         bool timely = c->refused_unix_ms >= 0 && c->refused_unix_ms <= ROUTING_LAST_S * 1000;
         e = check_certificate(timely ? c->last : NULL, why);
-        if (!e) e = keep_certificate(s->routing, c, why);
+        if (!e) e = store_certificate(s->routing, c, why);
     }
     return e < 0 && e != -ENOMEM ? err_wrap(why, -EBADMSG, "ingress settings") : e;
 }

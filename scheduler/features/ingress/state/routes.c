@@ -38,7 +38,8 @@ int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *
     if (!cert || !key)
         return err_say(why, -ENOENT, "there is no secret %.100s", cert ? r->key : r->certificate);
     size_t first = cert->data.len, second = key == cert ? 0 : key->data.len;
-    /* Also for nodes: two requests that were each admitted may together give a route any secret. */
+    /* Also checked when building a node's view: two separately admitted requests can combine to
+     * point a route at an unchecked secret. */
     if (first + 1 + second > ROUTE_PEM_MAX)
         return err_say(why, -EINVAL, "certificates and key have more than %d KiB",
                        ROUTE_PEM_MAX >> 10);
@@ -108,14 +109,13 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
 
 struct claims {
     const struct state *s;
-    const struct app *app; /* whose routes are given up */
+    const struct app *app; /* the app being updated; its old routes do not conflict */
     const struct spec *spec;
     struct map taken; /* route_key -> the full name of its app */
     size_t n, of_tenants, of_tenant;
 };
 
-static int note_claim(struct claims *c, const char *tenant, const char *app,
-                      const Orlop__Route *r) {
+static int add_claim(struct claims *c, const char *tenant, const char *app, const Orlop__Route *r) {
     char key[ROUTE_KEY_MAX];
     c->n++;
     c->of_tenants += *tenant != 0;
@@ -123,14 +123,14 @@ static int note_claim(struct claims *c, const char *tenant, const char *app,
     return map_set(&c->taken, route_key(r, key), (void *) (uintptr_t) app);
 }
 
-/* True: no memory. */
-static bool note_others(void *ctx, struct service *svc, const Orlop__Route *r) {
+/* Returns true, which stops the iteration, if memory runs out. */
+static bool claim_if_other_app(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct claims *c = ctx;
     const struct app *a = svc->app;
-    return a != c->app && note_claim(c, a->spec->app->tenant, a->name, r) < 0;
+    return a != c->app && add_claim(c, a->spec->app->tenant, a->name, r) < 0;
 }
 
-static int check_room_for(const struct claims *c, size_t more, struct err *why) {
+static int check_route_limits(const struct claims *c, size_t more, struct err *why) {
     const char *tenant = c->spec->app->tenant;
     if (*tenant && c->of_tenant + more > ROUTES_OF_TENANT_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d routes", ROUTES_OF_TENANT_MAX);
@@ -162,25 +162,26 @@ static int check_claim(const struct claims *c, const Orlop__Service *d, size_t a
                    *app->tenant ? tenant_bare(holder) : holder);
 }
 
-static int take_routes_of(struct claims *c, const Orlop__Service *d, bool asked, struct err *why) {
+static int claim_service_routes(struct claims *c, const Orlop__Service *d, bool asked,
+                                struct err *why) {
     const Orlop__App *app = c->spec->app;
-    int e = check_room_for(c, d->n_routes, why);
+    int e = check_route_limits(c, d->n_routes, why);
     for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
     for (size_t i = 0; !e && asked && i < d->n_routes; i++)
         e = routes_users(c->spec, d->routes[i], &(ProtobufCBinaryData){0}, why);
     for (size_t i = 0; !e && i < d->n_routes; i++)
-        e = note_claim(c, app->tenant, app->name, d->routes[i]);
+        e = add_claim(c, app->tenant, app->name, d->routes[i]);
     return e;
 }
 
-/* Those that labels gave, or the others. */
-static int take_kind(struct claims *c, struct spec *p, bool of_labels, bool asked,
-                     struct err *why) {
+/* Claims either the routes from Traefik labels or the explicit ones, as OF_LABELS selects. */
+static int claim_routes_of_kind(struct claims *c, struct spec *p, bool of_labels, bool asked,
+                                struct err *why) {
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *d = p->app->services[i];
         struct err fault = {0};
         if (!d->n_routes || !d->routes[0]->of_labels == of_labels) continue;
-        int e = take_routes_of(c, d, asked, &fault);
+        int e = claim_service_routes(c, d, asked, &fault);
         if (e == -ENOMEM) return e;
         if (e < 0 && !of_labels) return err_say(why, e, "service %s: %s", d->name, fault.text);
         if (e < 0) d->n_routes = 0;
@@ -195,8 +196,9 @@ int routes_take(const struct state *s, const struct app *a, struct spec *p, bool
     bool any = false;
     for (size_t i = 0; i < p->app->n_services; i++) any |= p->app->services[i]->n_routes > 0;
     if (!any || s->rules < RULES_ROUTES) return 0;
-    int e = routes_each(s, note_others, &c) ? -ENOMEM : take_kind(&c, p, false, asked, why);
-    if (!e) e = take_kind(&c, p, true, asked, why);
+    int e = routes_each(s, claim_if_other_app, &c) ? -ENOMEM
+                                                   : claim_routes_of_kind(&c, p, false, asked, why);
+    if (!e) e = claim_routes_of_kind(&c, p, true, asked, why);
     map_fini(&c.taken);
     return e;
 }

@@ -34,8 +34,9 @@ static int remove_snap(struct state *s, const Orlop__Snap *m) {
     return snaps__delete(s, tenant_beside(m->app, m->name, key));
 }
 
-/* A rollback trusts a memory until the removal of its node is noted in the row: that must come after it. */
-static int check_takers(const struct state *s, const Orlop__Snap *m, struct err *why) {
+/* A restore trusts a memory image until the snapshot records the removal of its node. A snapshot
+ * added after that removal would never record it. */
+static int check_memory_nodes(const struct state *s, const Orlop__Snap *m, struct err *why) {
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
         if (p->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY && !state_node(s, p->node))
@@ -48,7 +49,7 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     char key[TENANT_FULL_MAX], digest[SNAPS_DIGEST_MAX];
     const Orlop__Snap *old;
     int r = snaps_check(e->snap, why);
-    if (!r) r = check_takers(s, e->snap, why);
+    if (!r) r = check_memory_nodes(s, e->snap, why);
     if (!r && !(s->rules >= RULES_DATA_RECORDS && lacks_definition(e->manifest)))
         r = apply__check_manifest(e->manifest, e->snap->app, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
@@ -80,8 +81,8 @@ int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struc
     return e < 0 ? e : remove_snap(s, snaps_find(s, tenant_full(r->tenant, r->name, key)));
 }
 
-/* WORD is in the list *V afterwards, or with GONE not. */
-static int set_word(struct arena *a, char ***v, size_t *n, char *word, bool gone) {
+/* Adds WORD to the list *V, or removes it if GONE is set. */
+static int set_list_member(struct arena *a, char ***v, size_t *n, char *word, bool gone) {
     char **words = arena_alloc(a, (*n + 1) * sizeof *words);
     size_t kept = 0;
     if (!words) return -ENOMEM;
@@ -109,10 +110,10 @@ int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err 
     arena_init(&a, SPEC_BUDGET_BYTES);
     Orlop__Snap *m = arena_copy(&a, &old->base);
     int r = m ? 0 : -ENOMEM;
-    if (!r && *e->store) r = set_word(&a, &m->copies, &m->n_copies, e->store, e->gone);
+    if (!r && *e->store) r = set_list_member(&a, &m->copies, &m->n_copies, e->store, e->gone);
     for (size_t i = 0; !r && !*e->store && i < m->n_parts; i++)
         if (is_copied(e, m->parts[i]->tree))
-            r = set_word(&a, &m->parts[i]->nodes, &m->parts[i]->n_nodes, e->node, e->gone);
+            r = set_list_member(&a, &m->parts[i]->nodes, &m->parts[i]->n_nodes, e->node, e->gone);
     if (!r && e->gone) r = snaps__stale(s, e->node);
     if (!r) r = snaps__set(s, m);
     arena_fini(&a);
@@ -130,7 +131,7 @@ int apply__snap_verified(struct state *s, const Orlop__SnapVerification *e) {
     return snaps__set_verification(s, &row);
 }
 
-/* --- disks that go, and come back ------------------------------------------------------------ */
+/* --- lost and recovered disks ----------------------------------------------------------------- */
 
 enum { FORMER_DISK_MAX = STATE_NAME_MAX + 34 };
 
@@ -148,7 +149,8 @@ static bool is_held_by(const Orlop__Snap *m, const char *holder) {
     return false;
 }
 
-/* A node may say that it has another disk as often as it likes, and is given its copies anew each time. */
+/* Bounds the holder list: a node can report a new disk any number of times, and each report adds a
+ * former disk. */
 static void forget_oldest_disks(Orlop__SnapPart *p, const char *node) {
     size_t disks = 0, kept = 0;
     for (size_t i = 0; i < p->n_nodes; i++) disks += snaps_is_former_disk_of(p->nodes[i], node);

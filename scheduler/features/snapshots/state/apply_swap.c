@@ -41,7 +41,7 @@ static const char *phase_text(const Orlop__Swap *w) {
     return texts[w->phase];
 }
 
-/* Held or let go, its services are planned anew. */
+/* Triggers replanning, because the swap's services are being held or released. */
 static void wake_services(struct state *s, const Orlop__Swap *w) {
     const struct app *a = state_app(s, w->app);
     for (size_t i = 0; a && i < w->n_services; i++) {
@@ -52,13 +52,12 @@ static void wake_services(struct state *s, const Orlop__Swap *w) {
     }
 }
 
-/* NEXT is a shallow copy of the row, and of no use afterwards. */
-static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
+/* NEXT is a shallow copy of the stored swap; its pointers are invalid afterwards. */
+static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     static char none[] = "";
     char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX], said[ERR_TEXT_MAX];
     snprintf(said, sizeof said, "%s", next.text);
-    str_make_printable(said,
-                       ""); /* no row can be made of a sentence that was cut within a character */
+    str_make_printable(said, ""); /* truncated UTF-8 could not be stored */
     next.text = said;
     /* swaps_restarts() needs the services that an aborted swap has stopped. */
     const bool keeps_services =
@@ -81,21 +80,22 @@ static int enter(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     return r;
 }
 
-/* From wherever it is. */
-static int turn_back(struct state *s, Orlop__Swap next, const char *why) {
+/* Fails the swap, or starts to undo it if files may already have been replaced. */
+static int abort_swap(struct state *s, Orlop__Swap next, const char *why) {
     next.text = (char *) (uintptr_t) why;
     if (next.phase < ORLOP__SWAP__PHASE__SWAPPING)
-        return enter(s, next, ORLOP__SWAP__PHASE__FAILED);
+        return enter_phase(s, next, ORLOP__SWAP__PHASE__FAILED);
     next.back = true;
-    return enter(s, next,
-                 next.phase == ORLOP__SWAP__PHASE__SWAPPING ? next.phase
-                                                            : ORLOP__SWAP__PHASE__STOPPING);
+    return enter_phase(s, next,
+                       next.phase == ORLOP__SWAP__PHASE__SWAPPING ? next.phase
+                                                                  : ORLOP__SWAP__PHASE__STOPPING);
 }
 
 /* --- the files are in place ------------------------------------------------------------------ */
 
-/* An undo has left the volume of F as it was: nobody starts on an empty one in its place. */
-static int await_again(struct state *s, const Orlop__SwapFill *f) {
+/* After an undo, points F's volume back at its unavailable node, so that no container starts on an
+ * empty replacement. */
+static int restore_awaited_home(struct state *s, const Orlop__SwapFill *f) {
     locality_forget(s, f->place->volume);
     if (!state_node(s, f->awaited)) return 0;
     int r = locality_remember(s, f->place->volume, f->awaited, f->limit_bytes);
@@ -103,7 +103,8 @@ static int await_again(struct state *s, const Orlop__SwapFill *f) {
     return r;
 }
 
-/* The home of a volume is the one node that has it now; each node has its own of a global service's. */
+/* Records the node that now has VOLUME as its home. A global service's volume exists on several
+ * nodes, so its home is left unchanged. */
 static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
     const Orlop__SwapFill *at = NULL;
     const char *home = locality_node(s, volume);
@@ -123,7 +124,7 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
     return at ? locality_remember(s, volume, at->node, at->limit_bytes) : 0;
 }
 
-/* A tenant's quota counts each node's copy, also where no container ever comes. */
+/* A tenant's quota counts the copy on each node, even if no container ever runs there. */
 static int remember_copies(struct state *s, const Orlop__Swap *w) {
     char key[LOCALITY_COPY_MAX];
     int r = 0;
@@ -159,8 +160,8 @@ static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__Ap
     return e;
 }
 
-static int write_forward(struct state *s, Orlop__Swap *next, char before[static SNAPS_DIGEST_MAX],
-                         struct err *why) {
+static int apply_swap_revision(struct state *s, Orlop__Swap *next,
+                               char before[static SNAPS_DIGEST_MAX], struct err *why) {
     const struct app *a = state_app(s, next->app);
     struct spec *was = a && !a->removing ? accepted_release(a) : NULL;
     if (a && !a->removing && !was) return -ENOMEM;
@@ -172,8 +173,9 @@ static int write_forward(struct state *s, Orlop__Swap *next, char before[static 
     return r;
 }
 
-/* What refuses the revision of before leaves the app as it is: its files are back all the same. */
-static int write_back(struct state *s, Orlop__Swap *next, struct err *why) {
+/* If the previous revision is rejected, the app keeps its definition; its files are still
+ * restored. */
+static int revert_swap_revision(struct state *s, Orlop__Swap *next, struct err *why) {
     Orlop__AppRemoveRequest remove = ORLOP__APP_REMOVE_REQUEST__INIT;
     struct app *a = state_app(s, next->app);
     remove.leave_networks = true;
@@ -181,7 +183,9 @@ static int write_back(struct state *s, Orlop__Swap *next, struct err *why) {
     return a ? apply__remove_app(s, a, &remove) : 0;
 }
 
-/* As `up` does; of a move those in `only`, as others that share their volumes may have ended for good. No update goes back to what ran on other files. */
+/* Starts the services like `up`. A move starts only those in `only`, because others that share
+ * their volumes may have finished. Running updates are ended, so that none reverts to a revision
+ * that ran on the replaced files. */
 static void start_services(struct state *s, const Orlop__Swap *w) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct app *a = state_app(s, w->app);
@@ -196,14 +200,14 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
     (void) apply__start_again(s, a, &r);
 }
 
-static int swapped(struct state *s, Orlop__Swap next) {
+static int finish_swapping(struct state *s, Orlop__Swap next) {
     char before[SNAPS_DIGEST_MAX];
     struct err why = {0};
     int r = 0;
-    if (!next.back && *next.manifest) r = write_forward(s, &next, before, &why);
-    if (next.back && next.revision) r = write_back(s, &next, &why);
+    if (!next.back && *next.manifest) r = apply_swap_revision(s, &next, before, &why);
+    if (next.back && next.revision) r = revert_swap_revision(s, &next, &why);
     if (r == -ENOMEM) return r;
-    if (r < 0 && !next.back) return turn_back(s, next, why.text);
+    if (r < 0 && !next.back) return abort_swap(s, next, why.text);
     if (r < 0) {
         err_wrap(&why, r, "the files were restored, but the revision could not be");
         next.text = why.text;
@@ -211,13 +215,14 @@ static int swapped(struct state *s, Orlop__Swap next) {
     for (size_t i = 0; i < next.n_fills; i++) {
         const Orlop__SwapFill *f = next.fills[i];
         if (!*f->place->volume) continue;
-        r = next.back && *f->awaited ? await_again(s, f) : move_home(s, &next, f->place->volume);
+        r = next.back && *f->awaited ? restore_awaited_home(s, f)
+                                     : move_home(s, &next, f->place->volume);
         if (r < 0) return r;
     }
     if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
     if (data__swapped(s, &next) < 0) return -ENOMEM;
     start_services(s, &next);
-    return enter(s, next, ORLOP__SWAP__PHASE__STARTING);
+    return enter_phase(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
 
 /* --- entries --------------------------------------------------------------------------------- */
@@ -230,8 +235,8 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
             why, -ESTALE,
             "the rollback, clone or move entered another phase after this step was planned");
     Orlop__Swap next = *w;
-    if (*e->failed) return turn_back(s, next, e->failed);
-    if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return swapped(s, next);
+    if (*e->failed) return abort_swap(s, next, e->failed);
+    if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return finish_swapping(s, next);
     if (e->n_fills && w->phase <= ORLOP__SWAP__PHASE__STOPPING && !w->back) {
         next.fills = e->fills;
         next.n_fills = e->n_fills;
@@ -240,7 +245,7 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     if (!r) r = swaps_may_advance(s, w, s->now_ms, why);
     if (r < 0) return r;
     bool is_back = w->back && w->phase == ORLOP__SWAP__PHASE__STARTING;
-    return enter(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
+    return enter_phase(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
 }
 
 static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struct err *why) {
@@ -288,7 +293,7 @@ static int may_follow(const struct state *s, const Orlop__Swap *w, const Orlop__
         s->rules >= RULES_KEEP_REPLACED ? ", discarding all writes since" : "");
 }
 
-/* A tenant's volume is in one swap at a time, and has not been made since that was planned without it. */
+/* Rejects a tenant's volume that is in another swap, or was created after this one was planned. */
 static int check_volumes(const struct state *s, const Orlop__Swap *next, struct err *why) {
     for (size_t i = 0; tenant_of(next->app).set && i < next->n_fills; i++) {
         const Orlop__SwapFill *f = next->fills[i];
@@ -325,12 +330,13 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     return e < 0 ? e : snaps_quota_check_swap(s, r, why);
 }
 
-static int end_as_it_is(struct state *s, const Orlop__Swap *w) {
-    return enter(s, *w, w->back ? ORLOP__SWAP__PHASE__FAILED : ORLOP__SWAP__PHASE__DONE);
+static int accept_swap(struct state *s, const Orlop__Swap *w) {
+    return enter_phase(s, *w, w->back ? ORLOP__SWAP__PHASE__FAILED : ORLOP__SWAP__PHASE__DONE);
 }
 
-/* Those that are over stay a while for who waits, but not more of them than may be under way. */
-static void forget_swaps(struct state *s) {
+/* Finished swaps are kept for a while, up to SWAPS_MAX, so that waiting clients can read the
+ * result. */
+static void prune_finished_swaps(struct state *s) {
     char app[TENANT_FULL_MAX];
     const Orlop__Swap *w;
     size_t n = 0;
@@ -351,12 +357,12 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     if (e < 0) return e;
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
     if (r->undo)
-        return turn_back(s, *w,
-                         s->rules >= RULES_KEEP_REPLACED ? "by `orlop restore --undo`"
-                                                         : "by `orlop app rollback --undo`");
-    if (w && !snaps_swap_is_over(w)) e = end_as_it_is(s, w);
+        return abort_swap(s, *w,
+                          s->rules >= RULES_KEEP_REPLACED ? "by `orlop restore --undo`"
+                                                          : "by `orlop app rollback --undo`");
+    if (w && !snaps_swap_is_over(w)) e = accept_swap(s, w);
     if (e < 0 || r->accept) return e;
-    forget_swaps(s);
+    prune_finished_swaps(s);
     if (r->manifest && (e = snaps__keep_manifest(s, r->manifest, digest)) < 0) return e;
     Orlop__Swap next = *r->swap;
     next.manifest = digest;
@@ -365,15 +371,15 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.revision = 0;
     next.aside_bytes = snaps_quota_aside(s, &next);
     e = data_only_keep_definition(s, &next);
-    return e < 0 ? e : enter(s, next, ORLOP__SWAP__PHASE__STAGING);
+    return e < 0 ? e : enter_phase(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
 
-/* --- what others do meanwhile ---------------------------------------------------------------- */
+/* --- app removal during a swap ---------------------------------------------------------------- */
 
 int apply__swap_without_app(struct state *s, const char *app, bool volumes) {
     const Orlop__Swap *w = snaps_swap(s, app);
     if (!w || snaps_swap_is_over(w)) return 0;
     if (w->phase < ORLOP__SWAP__PHASE__SWAPPING)
-        return turn_back(s, *w, "the app is being removed");
-    return volumes ? end_as_it_is(s, w) : 0;
+        return abort_swap(s, *w, "the app is being removed");
+    return volumes ? accept_swap(s, w) : 0;
 }

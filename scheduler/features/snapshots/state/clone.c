@@ -25,15 +25,15 @@ struct cloning {
     const Orlop__Snap *snap;
     const Orlop__AppCloneRequest *asked;
     struct spec *original, *spec;
-    struct map taken;   /* target_fit.h */
-    struct map volumes; /* names of those that were looked at */
+    struct map taken;   /* reservations; see target_fit.h */
+    struct map volumes; /* names of the volumes already processed */
     Orlop__Swap *swap;
     const char *substitute;
     bool verification;
 };
 
-/* The node for what the original has on node WAS. All that is on unavailable nodes goes to one substitute, so that
- * containers stay with their volumes. */
+/* Chooses the node for data that the original has on node WAS. All unavailable nodes share one
+ * substitute, so that containers stay with their volumes. */
 static const char *target_node(struct cloning *c, const struct spec_service *def, const char *was) {
     if (spec_is_global(def)) return was;
     if (*c->asked->node) return c->asked->node;
@@ -49,7 +49,7 @@ static const char *target_node(struct cloning *c, const struct spec_service *def
     return c->substitute ? c->substitute : was;
 }
 
-/* P of the snapshot, for DEF. */
+/* Adds a fill that copies the snapshot part P for the service DEF. */
 static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
                           const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
     char name[TENANT_FULL_MAX];
@@ -101,7 +101,8 @@ static int clone_bind(struct cloning *c, const struct spec_service *def, const O
     return r;
 }
 
-/* The one of KEY that DEF has in SLOT. A global service has one of that name on each node. */
+/* Clones the volume KEY as mounted by replica SLOT of DEF. A global service has one copy per
+ * node. */
 static int clone_volume(struct cloning *c, const struct spec_service *def, const char *key,
                         uint32_t slot, struct err *why) {
     char was[TEMPLATE_VOLUME_MAX], name[TEMPLATE_VOLUME_MAX];
@@ -130,22 +131,23 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
 
 /* --- containers ------------------------------------------------------------------------------ */
 
-static int check_node_takes(const struct node *n, const struct spec_service *def, struct err *why) {
+static int check_node_accepts(const struct node *n, const struct spec_service *def,
+                              struct err *why) {
     if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return rule_allows(n, def, why);
     return err_say(why, -ENOSPC, "node %s is cordoned or draining; run `orlop node activate %s`",
                    n->name, n->name);
 }
 
 /* MORE: replicas of DEF that N gets before this one. WAS: where the original is. */
-static int check_clone_lands(struct cloning *c, const struct spec_service *def,
-                             const struct node *n, const char *was, uint32_t more,
-                             struct err *why) {
+static int check_clone_placement(struct cloning *c, const struct spec_service *def,
+                                 const struct node *n, const char *was, uint32_t more,
+                                 struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     const char *name = def->def->name;
     uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
     if (was && !str_eq(was, n->name) && locality_is_bound(def->def, what))
         return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
-    int r = check_node_takes(n, def, why);
+    int r = check_node_accepts(n, def, why);
     if (r < 0) return r;
     if (rule_has_host_port(def)) most = 1;
     if (most && more >= most)
@@ -157,7 +159,7 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
                        struct err *why) {
     static const char anew[] = "a clone starts from the snapshot's files; memory is not restored";
     Orlop__SwapFill *f = NULL;
-    if (snap_is_memory(p->place)) { /* two would have the same keys and random numbers */
+    if (snap_is_memory(p->place)) { /* the clone would duplicate keys and RNG state */
         PB_LIST_ADD_WORD(c->arena, c->swap, notes, anew);
         return 0;
     }
@@ -171,7 +173,7 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
     return r;
 }
 
-/* One that has no files is still told its node. */
+/* Adds an empty fill, which pins a container without saved files to the requested node. */
 static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
     Orlop__SwapFill *f = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = pb_list_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
@@ -204,12 +206,13 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
     }
     if (!r && !was && is_asked) r = pin_container(c, def, slot);
     const struct node *n = is_asked || was ? state_node(c->s, target_node(c, def, was)) : NULL;
-    return r < 0 || !n ? r : check_clone_lands(c, def, n, was, is_asked ? slot - 1 : 0, why);
+    return r < 0 || !n ? r : check_clone_placement(c, def, n, was, is_asked ? slot - 1 : 0, why);
 }
 
-/* The last slot of DEF at the clone's start. RET: of a global one, those that the snapshot has files of. */
-static uint32_t first_replicas(const struct cloning *c, const struct spec_service *def,
-                               struct slots *ret) {
+/* Returns the highest slot of DEF that the clone starts with. For a global service, RET receives
+ * the slots that have files in the snapshot. */
+static uint32_t initial_replicas(const struct cloning *c, const struct spec_service *def,
+                                 struct slots *ret) {
     uint32_t last = 0;
     if (!spec_is_global(def))
         return def->def->autoscale ? def->def->autoscale->min : def->def->replicas;
@@ -221,7 +224,8 @@ static uint32_t first_replicas(const struct cloning *c, const struct spec_servic
     return last;
 }
 
-/* Else, of the thousands of slots that a global service has, those without files are all as the first one. */
+/* A global service can have thousands of slots. Unless a volume name depends on the slot, those
+ * without files are equivalent to slot 1 and can be skipped. */
 static bool needs_each_slot(const struct cloning *c, const struct spec_service *def) {
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         const Orlop__Volume *v = volname_mounted(c->spec, def->def->mounts[i]);
@@ -232,7 +236,7 @@ static bool needs_each_slot(const struct cloning *c, const struct spec_service *
 
 static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
     struct slots taken = {0};
-    uint32_t replicas = first_replicas(c, def, &taken);
+    uint32_t replicas = initial_replicas(c, def, &taken);
     bool each = needs_each_slot(c, def);
     size_t had = c->swap->n_fills;
     int r = 0;
@@ -243,11 +247,11 @@ static int clone_service(struct cloning *c, const struct spec_service *def, stru
         if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);
     for (size_t i = had; !r && !replicas && i < c->swap->n_fills; i++)
-        r = check_node_takes(state_node(c->s, c->swap->fills[i]->node), def, why);
+        r = check_node_accepts(state_node(c->s, c->swap->fills[i]->node), def, why);
     return r;
 }
 
-/* --- the whole ------------------------------------------------------------------------------- */
+/* --- planning --------------------------------------------------------------------------------- */
 
 static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -326,7 +330,7 @@ int clone_plan_verification(struct arena *a, const struct state *s, const Orlop_
 }
 
 /* The parts that C will have, without their trees. */
-static void foresee_parts(struct choice *c) {
+static void predict_parts(struct choice *c) {
     const char *node;
     void *value;
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
@@ -352,7 +356,7 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
     if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     int r = selection_make_with(&choice, app, NULL, 0, 0, q->binds ? SELECT_BINDS : 0, why);
-    if (!r) foresee_parts(&choice);
+    if (!r) predict_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
     if (!r) r = plan_clone_of(&c, choice.spec->app, &unused, why);
     selection_fini(&choice);

@@ -36,7 +36,7 @@ static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, .
     PB_LIST_ADD_WORD(c->arena, c->swap, notes, text);
 }
 
-static char *behind_app_name(struct renaming *c, char between, const char *rest) {
+static char *prefix_with_app(struct renaming *c, char between, const char *rest) {
     size_t size = strlen(c->app->name) + strlen(rest) + 2;
     char *name = arena_alloc(c->arena, size);
     if (name) snprintf(name, size, "%s%c%s", c->app->name, between, rest);
@@ -59,7 +59,7 @@ static char *add_bind_volume(struct renaming *c, const char *path) {
     Orlop__Volume **all = arena_alloc(c->arena, (app->n_volumes + 1) * sizeof *all),
                   *v = pb_list_new(c->arena, &orlop__volume__descriptor);
     if (!all || !v || !(v->key = arena_strdup(c->arena, key))) return dropped;
-    v->name = behind_app_name(c, '_', key);
+    v->name = prefix_with_app(c, '_', key);
     for (size_t i = 0; i < app->n_volumes; i++) all[i] = app->volumes[i];
     all[app->n_volumes++] = v;
     app->volumes = all;
@@ -86,9 +86,9 @@ static void replace_binds(struct renaming *c, Orlop__Service *d) {
     }
 }
 
-/* --- what is refused ------------------------------------------------------------------------- */
+/* --- isolation checks ------------------------------------------------------------------------- */
 
-/* Its files are not Orlop's, so the clone gets the same ones. */
+/* Driver options store such a volume outside Orlop, so the clone would share its files. */
 static bool has_files_elsewhere(const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_options; i++)
         if (str_eq(v->options[i]->key, "type") && str_eq(v->options[i]->value, "tmpfs"))
@@ -96,9 +96,9 @@ static bool has_files_elsewhere(const Orlop__Volume *v) {
     return v->n_options > 0;
 }
 
-/* What of the original's M leads to; NULL: nothing. */
-static const char *common_files(const struct renaming *c, const Orlop__Service *d,
-                                const Orlop__Mount *m) {
+/* Returns the source of M if the clone would share it with the original, otherwise NULL. */
+static const char *shared_source(const struct renaming *c, const Orlop__Service *d,
+                                 const Orlop__Mount *m) {
     if (m->kind == ORLOP__MOUNT__KIND__BIND)
         return m->is_socket || docker_socket_is(d, m) ? NULL : m->source;
     for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < c->app->n_volumes; i++)
@@ -110,7 +110,7 @@ static const char *common_files(const struct renaming *c, const Orlop__Service *
 static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err *why) {
     for (size_t i = 0; i < d->n_mounts; i++) {
         const Orlop__Mount *m = d->mounts[i];
-        const char *common = common_files(c, d, m);
+        const char *common = shared_source(c, d, m);
         bool is_bind = m->kind == ORLOP__MOUNT__KIND__BIND;
         if (!common) continue;
         if (!m->read_only)
@@ -130,7 +130,7 @@ static bool controls_node(const Orlop__Service *d) {
     return d->privileged || *d->pid_mode || *d->ipc_mode;
 }
 
-static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct err *why) {
+static int check_isolated(struct renaming *c, const Orlop__Service *d, struct err *why) {
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
@@ -148,7 +148,7 @@ static int check_is_apart(struct renaming *c, const Orlop__Service *d, struct er
 
 /* --- services -------------------------------------------------------------------------------- */
 
-static void free_ports(struct renaming *c, Orlop__Service *d) {
+static void use_ephemeral_ports(struct renaming *c, Orlop__Service *d) {
     if (d->n_ports)
         note_change(c, "%s is published on other ports: `orlop -p %s ps` shows them", d->name,
                     c->app->name);
@@ -160,7 +160,7 @@ static void free_ports(struct renaming *c, Orlop__Service *d) {
     }
 }
 
-/* A Traefik would send the original's requests to it, by the labels alone. */
+/* With these labels, Traefik would route the original's requests to the clone. */
 static bool drop_traefik(Orlop__KeyValue **labels, size_t *n) {
     size_t had = *n;
     *n = 0;
@@ -186,10 +186,10 @@ static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, char *alias)
     n->aliases = all;
 }
 
-/* Its neighbours go on calling it as they did. */
+/* The old name stays as a network alias, because the other services may use it. */
 static void rename_container(struct renaming *c, Orlop__Service *d) {
     for (size_t i = 0; i < d->n_networks; i++) add_alias(c, d->networks[i], d->container_name);
-    d->container_name = behind_app_name(c, '-', d->container_name);
+    d->container_name = prefix_with_app(c, '-', d->container_name);
     note_change(c, "the container of %s is called %s", d->name, d->container_name);
 }
 
@@ -240,7 +240,7 @@ static void isolate_service(Orlop__Service *d) {
 static void rename_service(struct renaming *c, Orlop__Service *d) {
     if (c->options->verification) isolate_service(d);
     keep_names(c, d);
-    free_ports(c, d);
+    use_ephemeral_ports(c, d);
     drop_routes(c, d);
     if (*d->container_name) rename_container(c, d);
     for (size_t i = 0; i < d->n_networks; i++) {
@@ -275,7 +275,7 @@ static int admit_service(struct renaming *c, Orlop__Service *d, struct err *why)
         note_change(c, "%s is left out: the snapshot does not have it", d->name);
         return 0;
     }
-    if (d->schedule) { /* it would repeat the original's work: send the bills, overwrite the backup */
+    if (d->schedule) { /* it would repeat side effects, such as sending invoices */
         note_change(c, "%s is left out: it is a scheduled job", d->name);
         return 0;
     }
@@ -283,7 +283,7 @@ static int admit_service(struct renaming *c, Orlop__Service *d, struct err *why)
         return err_say(why, -ENOENT, "snapshot %s does not have the volumes of %s", o->snap->name,
                        d->name);
     replace_binds(c, d);
-    if (check_is_apart(c, d, &refusal) == 0) return 1;
+    if (check_isolated(c, d, &refusal) == 0) return 1;
     return o->verification && !has_volumes(d) ? 0 : err_say(why, refusal.code, "%s", refusal.text);
 }
 
@@ -322,7 +322,8 @@ static int rename_services(struct renaming *c, struct err *why) {
 
 /* --- networks and volumes -------------------------------------------------------------------- */
 
-/* In a network that others have, too, it would answer to the original's names, and use the original's neighbours. */
+/* On a shared network, the clone would answer to the original's DNS names and connect to the
+ * original's peers. */
 static void rename_network(struct renaming *c, Orlop__Network *n) {
     if (n->macvlan)
         note_change(c, "the clone uses a private network instead of macvlan network %s", n->key);
@@ -330,7 +331,7 @@ static void rename_network(struct renaming *c, Orlop__Network *n) {
     if (n->external)
         note_change(c, "the clone uses a private network instead of external network %s", n->name);
     if (*n->subnet) note_change(c, "network %s gets a new subnet instead of %s", n->key, n->subnet);
-    n->name = behind_app_name(c, '_', n->key);
+    n->name = prefix_with_app(c, '_', n->key);
     n->external = false;
     n->subnet = n->gateway = n->ip_range = dropped;
     n->n_aux_addresses = 0;
@@ -339,12 +340,12 @@ static void rename_network(struct renaming *c, Orlop__Network *n) {
     if (n->ipv6) orlop__ipv6_config__init(n->ipv6);
 }
 
-/* As Compose names it, but for the placeholders, which have to stay. */
+/* Uses Compose's APP_KEY naming, but preserves template placeholders. */
 static void rename_volume(struct renaming *c, Orlop__Volume *v, const char *original) {
     const char *was = tenant_bare(v->name);
     size_t len = strlen(original);
     bool was_own = str_starts(was, original) && was[len] == '_';
-    v->name = behind_app_name(c, '_', !strstr(was, "{{") ? v->key : was_own ? was + len + 1 : was);
+    v->name = prefix_with_app(c, '_', !strstr(was, "{{") ? v->key : was_own ? was + len + 1 : was);
     if (!was_own) note_change(c, "the clone uses volume %s instead of %s", v->name, was);
     v->external = false;
 }

@@ -24,11 +24,11 @@ struct moving {
     const struct node *to;
     bool binds;         /* bind mounts are copied too */
     struct map volumes; /* full names of those that move */
-    struct map taken;   /* target_fit.h */
-    struct map mounted; /* volume -> struct tie: who has it */
-    struct map leaned;  /* service -> struct tie: who goes along with it */
+    struct map taken;   /* reservations; see target_fit.h */
+    struct map mounted; /* volume -> struct tie: the services that mount it */
+    struct map leaned;  /* service -> struct tie: the services that must move with it */
     struct map going;   /* the `services` of the swap */
-    Orlop__Swap *swap;  /* its `services` grow while they are gone through */
+    Orlop__Swap *swap;  /* its `services` list is also the work queue */
 };
 
 struct tie {
@@ -36,9 +36,9 @@ struct tie {
     const struct tie *next;
 };
 
-/* NULL: no memory. Else the second of the two. */
-static Orlop__SwapFill *add_pair(struct moving *m, const Orlop__SnapPlace *place,
-                                 const struct node *from) {
+/* Adds a source and a destination fill. Returns the latter, or NULL if memory runs out. */
+static Orlop__SwapFill *add_fill_pair(struct moving *m, const Orlop__SnapPlace *place,
+                                      const struct node *from) {
     Orlop__SwapFill *f = NULL;
     for (int i = 0; i < 2; i++) {
         f = pb_list_new(m->arena, &orlop__swap_fill__descriptor);
@@ -54,9 +54,9 @@ static struct data_mount mounts_of(const struct service *svc) {
     return data_mounts(svc, state_spec_of(svc), rule_wanted(svc), 0);
 }
 
-/* --- who goes along -------------------------------------------------------------------------- */
+/* --- services that move together -------------------------------------------------------------- */
 
-static int tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
+static int add_tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
     const struct tie *last = map_get(ties, to);
     if (last && last->svc == svc) return 0;
     struct tie *t = arena_alloc(m->arena, sizeof *t);
@@ -69,11 +69,12 @@ static int tie(struct moving *m, struct map *ties, const char *to, const struct 
 static int tie_services(struct moving *m, const struct service *svc, const char *name) {
     const struct service *other = map_get(&m->app->services, name);
     if (!other || other->oneoff || !rule_wanted(other)) return 0;
-    int r = tie(m, &m->leaned, other->name, svc);
-    return r < 0 ? r : tie(m, &m->leaned, svc->name, other);
+    int r = add_tie(m, &m->leaned, other->name, svc);
+    return r < 0 ? r : add_tie(m, &m->leaned, svc->name, other);
 }
 
-static int note_ties_of(struct moving *m, const struct service *svc, const Orlop__Service *def) {
+static int index_service_ties(struct moving *m, const struct service *svc,
+                              const Orlop__Service *def) {
     const char *joined[SHARED_NS_MAX];
     int r = 0;
     for (size_t n = shared_ns_services(def, joined); !r && n > 0; n--)
@@ -81,22 +82,23 @@ static int note_ties_of(struct moving *m, const struct service *svc, const Orlop
     for (size_t i = 0; !r && i < def->n_mounts; i++)
         r = tie_services(m, svc, def->mounts[i]->of_service);
     for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);)
-        if (d.volume && locality_node(m->s, d.name)) r = tie(m, &m->mounted, d.name, svc);
+        if (d.volume && locality_node(m->s, d.name)) r = add_tie(m, &m->mounted, d.name, svc);
     return r;
 }
 
-/* Once for all: a thousand services may go along. The last one first, so that ties are in the app's order. */
-static int note_ties(struct moving *m) {
+/* Built once, because a move can include a thousand services. Ties are prepended, so iterating
+ * backwards keeps the app's order. */
+static int index_ties(struct moving *m) {
     int r = 0;
     for (size_t i = m->app->spec->app->n_services; !r && i--;) {
         const struct service *svc =
             map_get(&m->app->services, m->app->spec->app->services[i]->name);
-        r = note_ties_of(m, svc, rule_wanted(svc)->def);
+        r = index_service_ties(m, svc, rule_wanted(svc)->def);
     }
     return r;
 }
 
-static int take_along(struct moving *m, const struct tie *t) {
+static int include_in_move(struct moving *m, const struct tie *t) {
     for (; t; t = t->next) {
         if (map_get(&m->going, t->svc->name)) continue;
         if (map_set(&m->going, t->svc->name, m) < 0) return -ENOMEM;
@@ -124,19 +126,20 @@ static int move_volume(struct moving *m, const struct data_mount *d, struct err 
     if (!from->up)
         return err_say(why, -EHOSTDOWN, "node %s is down, and has volume %s; start the node first",
                        from->name, tenant_bare(name));
-    if (m->to->mode != ORLOP__NODE_MODE__NODE_ACTIVE) /* also where no container goes along */
+    if (m->to->mode != ORLOP__NODE_MODE__NODE_ACTIVE) /* even if no container moves */
         return err_say(why, -ENOSPC,
                        "node %s is cordoned or draining; run `orlop node activate %s`", m->to->name,
                        m->to->name);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = d->name;
-    Orlop__SwapFill *f = add_pair(m, &place, from);
+    Orlop__SwapFill *f = add_fill_pair(m, &place, from);
     if (!f) return -ENOMEM;
     f->limit_bytes =
         home->size_bytes > d->volume->size_bytes ? home->size_bytes : d->volume->size_bytes;
-    m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for the way back */
-    return map_set(&m->volumes, name, m) < 0 ? -ENOMEM : take_along(m, map_get(&m->mounted, name));
+    m->swap->fills[m->swap->n_fills - 2]->limit_bytes = f->limit_bytes; /* for an undo */
+    return map_set(&m->volumes, name, m) < 0 ? -ENOMEM
+                                             : include_in_move(m, map_get(&m->mounted, name));
 }
 
 static int move_volumes(struct moving *m, const struct service *svc, struct err *why) {
@@ -164,7 +167,7 @@ static int take_bind_users(struct moving *m, const Orlop__Mount *mount) {
             map_get(&m->app->services, m->app->spec->app->services[i]->name);
         const Orlop__Service *def = rule_wanted(svc)->def;
         if (mount->read_only ? writes_below(svc, mount->source) : binds_reaches(def, mount->source))
-            r = take_along(m, &(struct tie){.svc = svc});
+            r = include_in_move(m, &(struct tie){.svc = svc});
     }
     return r;
 }
@@ -187,7 +190,7 @@ static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct n
     place.path = mount->source;
     PB_LIST_ADD_WORD(m->arena, m->swap, notes,
                      "bind mounts are copied to the same host paths; the old node keeps its files");
-    return add_pair(m, &place, from) ? 0 : -ENOMEM;
+    return add_fill_pair(m, &place, from) ? 0 : -ENOMEM;
 }
 
 static int move_binds(struct moving *m, const struct service *svc, struct err *why) {
@@ -205,7 +208,7 @@ static int move_binds(struct moving *m, const struct service *svc, struct err *w
 
 /* --- containers ------------------------------------------------------------------------------ */
 
-/* One that an update is about to replace loses its own files anyway. */
+/* Skips the writable layer of an outdated task, which the update would discard anyway. */
 static int move_files(struct moving *m, const struct task *t, const struct spec_service *def,
                       struct err *why) {
     char name[STATE_NAME_MAX];
@@ -217,10 +220,10 @@ static int move_files(struct moving *m, const struct task *t, const struct spec_
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    Orlop__SwapFill *f = add_pair(m, &place, t->node);
+    Orlop__SwapFill *f = add_fill_pair(m, &place, t->node);
     if (f && m->app->owner.set) f->limit_bytes = root_bytes;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
-    if (f && str_eq(t->def->hash, def->hash) && (f = add_pair(m, &place, t->node)) != NULL)
+    if (f && str_eq(t->def->hash, def->hash) && (f = add_fill_pair(m, &place, t->node)) != NULL)
         f->limit_bytes = root_bytes;
     return f ? 0 : -ENOMEM;
 }
@@ -242,7 +245,8 @@ static int move_containers(struct moving *m, const struct service *svc,
 
 /* --- services -------------------------------------------------------------------------------- */
 
-/* What was stopped, or has done its work, is not run again for another's sake. Anonymous volumes move with a start alone. */
+/* A stopped or completed service is not restarted just because another one moves. The exception is
+ * one with anonymous volumes, which only move when the container starts. */
 static bool has_ended(const struct service *svc) {
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
         const struct task *t = rule_container(svc->app->state, svc, slot);
@@ -252,8 +256,7 @@ static bool has_ended(const struct service *svc) {
     return true;
 }
 
-static int check_may_leave(const struct moving *m, const struct spec_service *def,
-                           struct err *why) {
+static int check_movable(const struct moving *m, const struct spec_service *def, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     if (spec_is_global(def))
         return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
@@ -276,13 +279,13 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     const struct spec_service *def = rule_wanted(svc);
     const char *asked = m->swap->services[0];
     bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
-    int r = check_may_leave(m, def, why);
+    int r = check_movable(m, def, why);
     if (!r) r = move_volumes(m, svc, why);
     if (!r && m->binds) r = move_binds(m, svc, why);
     if (!r && starts) r = move_containers(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
         return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
-    if (!r) r = take_along(m, map_get(&m->leaned, svc->name));
+    if (!r) r = include_in_move(m, map_get(&m->leaned, svc->name));
     snprintf(note, sizeof note,
              starts ? "%s also moves: it shares a volume or a namespace"
                     : "%s is not running, and will follow its volumes",
@@ -292,7 +295,7 @@ static int move_service(struct moving *m, const struct service *svc, struct err 
     return r;
 }
 
-/* Such as the volume of a replica that was scaled away. */
+/* Reports volumes that stay behind, such as that of a replica removed by scaling down. */
 static int note_volumes_left(struct moving *m) {
     char note[ERR_TEXT_MAX];
     auto_data_list struct data_list data = {0};
@@ -312,8 +315,8 @@ static int note_volumes_left(struct moving *m) {
 static int plan_move(struct moving *m, const struct service *svc, struct err *why) {
     m->swap->kind = ORLOP__SWAP__KIND__MOVE;
     m->swap->app = m->app->name;
-    int r = note_ties(m);
-    if (!r) r = take_along(m, &(struct tie){.svc = svc});
+    int r = index_ties(m);
+    if (!r) r = include_in_move(m, &(struct tie){.svc = svc});
     for (size_t i = 0; !r && i < m->swap->n_services; i++)
         r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
     if (!r && !m->swap->n_fills)

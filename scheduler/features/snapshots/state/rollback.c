@@ -101,7 +101,8 @@ int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct e
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_is(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
-    /* A smaller `size` removes no data. One that is `external`, or of before the quota, says none. */
+    /* Lowering `size` deletes no data, so the limit must cover the previous size. External volumes
+     * and those older than the quota have no size. */
     uint64_t had = locality_size_on(b->s, name, f->node),
              usual = quota_disk_default(b->s, b->spec->app->tenant);
     if ((f->limit_bytes || usual) && had > f->limit_bytes) f->limit_bytes = had;
@@ -120,7 +121,7 @@ static const struct task *present_container(const struct rollback *b, const Orlo
     return svc ? swaps_placed(svc, p->slot) : NULL;
 }
 
-static bool accepts(const struct node *n, const struct spec_service *def) {
+static bool node_accepts(const struct node *n, const struct spec_service *def) {
     return n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && rule_allows(n, def, NULL) == 0;
 }
 
@@ -137,12 +138,12 @@ static const struct node *next_accepting_node(struct rollback *b, const struct s
     for (uint32_t i = 0; i < b->s->last_number; i++) {
         b->last_node = b->last_node % b->s->last_number + 1;
         const struct node *n = state_node_numbered(b->s, b->last_node);
-        if (n && accepts(n, def) && rule_fits(n, def, NULL) == 0) return n;
+        if (n && node_accepts(n, def) && rule_fits(n, def, NULL) == 0) return n;
     }
     return NULL;
 }
 
-/* NULL: there is none for it. */
+/* Returns NULL if the container cannot be restored on any node. */
 static const struct node *node_for_container(struct rollback *b, const Orlop__SnapPart *p,
                                              const struct spec_service *def) {
     const struct task *now = present_container(b, p->place);
@@ -162,14 +163,15 @@ static const struct node *node_for_container(struct rollback *b, const Orlop__Sn
     /* A move may have taken its bind mounts away from the node with the snapshot. */
     char what[LOCALITY_TEXT_MAX];
     if (now && now->node->up && locality_is_bound(def->def, what)) return now->node;
-    if (accepts(holder, def)) return holder;
-    if (now && accepts(now->node, def)) return now->node;
+    if (node_accepts(holder, def)) return holder;
+    if (now && node_accepts(now->node, def)) return now->node;
     const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
     if (other) return other;
     return now && now->node->up ? now->node : holder;
 }
 
-/* A container begins anew on another node anyway: the loss of its own files alone is said, and refuses nothing. */
+/* An unavailable writable layer is only a warning, since any rescheduled container loses it too.
+ * Unavailable anonymous volumes are an error. */
 static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const struct spec_service *def = spec_find(b->spec, p->place->service);
     char name[TENANT_FULL_MAX];
@@ -192,14 +194,16 @@ static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct e
     return 0;
 }
 
-/* The node that took P has been removed, or has lost its disk: one of its name is another machine. */
-static bool taker_has_gone(const Orlop__SnapPart *p) {
+/* Whether the node that captured P was removed or lost its disk. A node with that name is then a
+ * different machine. */
+static bool source_node_replaced(const Orlop__SnapPart *p) {
     for (size_t i = 0; i < p->n_nodes; i++)
         if (snaps_is_former_disk_of(p->nodes[i], p->node)) return true;
     return false;
 }
 
-/* It fits the container's own files, and no others. What loads that of a container is root there, and believes it. */
+/* A memory image is only valid with the container's saved files. Except for a micro-VM, it is
+ * loaded as root without validation, so it is only restored on the node that captured it. */
 static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
     char name[TENANT_FULL_MAX];
     const struct node *n = NULL;
@@ -209,7 +213,7 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
             n = state_node(b->s, f->node);
     }
     bool is_there = n && snap_holder(b->s, p, NULL);
-    bool gone = taker_has_gone(p);
+    bool gone = source_node_replaced(p);
     if (is_there && (p->place->machine || (str_eq(n->name, p->node) && !gone)))
         return rollback__add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
     rollback__note(b, "%s is not restored: %s%s", snap_place_name(b->snap->app, p->place, name),
@@ -290,7 +294,7 @@ static bool shares_files(const struct rollback *b, const struct service *svc) {
 static bool has_accepting_node(const struct state *s, const struct spec_service *def) {
     void *n;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
-        if (accepts(n, def)) return true;
+        if (node_accepts(n, def)) return true;
     return false;
 }
 
@@ -327,7 +331,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
         if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
         r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ROOT);
         if (!r) r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
-        if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* at once: each is held against all before */
+        if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* fail early: put_aside is quadratic */
             r = err_say(why, -E2BIG,
                         "a rollback replaces at most %d parts: scale the app down first",
                         SNAPS_FILLS_MAX);
@@ -335,7 +339,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
     return r;
 }
 
-/* --- the whole ------------------------------------------------------------------------------- */
+/* --- planning --------------------------------------------------------------------------------- */
 
 static int admit_revision(const struct rollback *b, struct err *why) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -441,10 +445,10 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "rollback") : r;
 }
 
-/* --- what has become of memories ------------------------------------------------------------- */
+/* --- results of memory restores --------------------------------------------------------------- */
 
-/* Fills are known until the swap is over. */
-static bool is_brought_memory(const Orlop__Swap *w, const struct task *t) {
+/* Only meaningful during the swap, because a finished swap has no fills. */
+static bool has_memory_fill(const Orlop__Swap *w, const struct task *t) {
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
         if (snap_is_memory(p) && p->slot == t->slot && str_eq(p->service, t->service->name))
@@ -453,8 +457,8 @@ static bool is_brought_memory(const Orlop__Swap *w, const struct task *t) {
     return false;
 }
 
-static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task *t,
-                        Orlop__SwapStatusAnswer *ret) {
+static void report_resume(struct arena *a, const Orlop__Swap *w, const struct task *t,
+                          Orlop__SwapStatusAnswer *ret) {
     char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 2 * ERR_TEXT_MAX];
     if (!t || t->more->orders.swap != w->id || t->more->orders.swap_back) return;
     state_task_name(t, name);
@@ -468,7 +472,7 @@ static void tell_memory(struct arena *a, const Orlop__Swap *w, const struct task
         snprintf(text, sizeof text, "%s resumed from saved memory", name);
     else if (*t->more->not_resumed)
         snprintf(text, sizeof text, "%s restarted from its files: %s", name, t->more->not_resumed);
-    else if (rule_started(t) && is_brought_memory(w, t))
+    else if (rule_started(t) && has_memory_fill(w, t))
         snprintf(text, sizeof text, "it is not known whether %s resumed from saved memory", name);
     else
         return;
@@ -481,5 +485,5 @@ void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop
     void *svc;
     for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)
         for (uint32_t slot = 1, n = rule_replicas(svc); slot <= n; slot++)
-            tell_memory(a, w, swaps_placed(svc, slot), ret);
+            report_resume(a, w, swaps_placed(svc, slot), ret);
 }

@@ -33,7 +33,8 @@ static int keep_place(struct choice *c, const char *node, Orlop__SnapPlace place
     return c->arena.exhausted ? -ENOMEM : 0;
 }
 
-/* Also for the restore of one path, because restoring a snapshot without them would empty them. */
+/* Container files are saved even when only one path is restored: restoring a snapshot that lacks
+ * them would empty them. */
 static int keep_containers(struct choice *c, const struct service *svc,
                            const struct spec_service *def) {
     char name[STATE_NAME_MAX];

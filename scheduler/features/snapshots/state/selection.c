@@ -39,18 +39,18 @@ static bool is_chosen(const struct choice *c, const char *service, uint32_t slot
            (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
 }
 
-/* NULL: no memory. */
-static Orlop__CaptureRequest *request_to(struct choice *c, const struct node *n) {
+/* Returns NULL if memory runs out. */
+static Orlop__CaptureRequest *request_for_node(struct choice *c, const struct node *n) {
     Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
     if (q || !(q = pb_list_new(&c->arena, &orlop__capture_request__descriptor))) return q;
     q->app = c->snap.app;
     return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
 }
 
-/* WHAT is copied, and its texts are the choice's. */
+/* Copies WHAT and TASK into the choice's arena. */
 static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
                      const char *task) {
-    Orlop__CaptureRequest *q = request_to(c, n);
+    Orlop__CaptureRequest *q = request_for_node(c, n);
     Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
     if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
         !(p->task = arena_strdup(&c->arena, task)))
@@ -111,7 +111,7 @@ static bool wants_bind(const struct choice *c, const struct data_mount *d) {
 static int add_bind_place(struct choice *c, const struct node *n, char *path, bool is_data,
                           struct err *why) {
     if (!n->up) return skip_down(c, n, "host path", path, why);
-    const Orlop__CaptureRequest *q = request_to(c, n);
+    const Orlop__CaptureRequest *q = request_for_node(c, n);
     if (!q) return -ENOMEM;
     for (size_t i = 0; i < q->n_places; i++)
         if (str_eq(q->places[i]->place->path, path)) return 0;
@@ -209,8 +209,8 @@ static int check_size(const struct choice *c, struct err *why) {
                    SNAPS_PARTS_MAX, c->flags & SELECT_MEMORY ? "three" : "two");
 }
 
-/* A job has no replicas, and the volumes of a first one. A global service has a slot for each of thousands of nodes, and
- * files only where it has a container. */
+/* A job has no replicas, but uses the volumes of slot 1. A global service has a slot for every
+ * node, but data only where it has a container. */
 static int add_service(struct choice *c, const struct service *svc, const struct spec_service *def,
                        struct err *why) {
     uint32_t replicas = rule_replicas(svc);
@@ -244,7 +244,7 @@ static int add_accepted_service(struct choice *c, const struct app *a,
     return add_service(c, svc && !svc->removed ? svc : &removed, def, why);
 }
 
-static bool must_stand_still(const struct choice *c, const struct task *t) {
+static bool must_freeze(const struct choice *c, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     if (c->unfrozen || !t->node || !t->node->up || !t->holds) return false;
     if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
@@ -256,10 +256,10 @@ static bool must_stand_still(const struct choice *c, const struct task *t) {
 }
 
 /* Hooks can change without replacing a task, so they come from the saved revision. */
-static int add_still(struct choice *c, const struct task *t) {
+static int add_frozen_task(struct choice *c, const struct task *t) {
     const struct spec_service *def =
         t->service->oneoff ? NULL : spec_find(c->spec, t->service->name);
-    Orlop__CaptureRequest *q = request_to(c, t->node);
+    Orlop__CaptureRequest *q = request_for_node(c, t->node);
     Orlop__CaptureTask *m = pb_list_new(&c->arena, &orlop__capture_task__descriptor);
     if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
     if (def && def->def->snapshot) {
@@ -270,10 +270,10 @@ static int add_still(struct choice *c, const struct task *t) {
     return map_set(&c->tasks, t->id, c);
 }
 
-static int add_stills(struct choice *c, const struct service *svc) {
+static int add_frozen_tasks(struct choice *c, const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (must_stand_still(c, t) && add_still(c, t) < 0) return -ENOMEM;
+        if (must_freeze(c, t) && add_frozen_task(c, t) < 0) return -ENOMEM;
     }
     return 0;
 }
@@ -292,7 +292,8 @@ static bool has_visited(const struct choice *c, const Orlop__DataEntry *e) {
     return false;
 }
 
-/* Such as the volume of a replica that was scaled away. A backup saves these (backups/state/contents.h). */
+/* Reports other omitted data, such as the volume of a replica removed by scaling down. A backup
+ * does save it (backups/state/contents.h). */
 static int note_other_entries(struct choice *c, const struct app *a) {
     char what[DATA_TEXT_MAX];
     auto_data_list struct data_list data = {0};
@@ -351,7 +352,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
                        "services, volumes and changes after revision %llu, which do not form a "
                        "valid app without the unfinished update",
                        (unsigned long long) c->spec->revision);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_stills(c, svc);
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
     if (!r && !(flags & SELECT_BACKUP)) r = note_other_entries(c, a);
     /* Last, because the number of notes is limited. */
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
@@ -437,7 +438,7 @@ int selection_check(const struct choice *c, const struct state *s, struct err *w
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
-            if (!map_get(&c->tasks, t->id) && must_stand_still(c, t))
+            if (!map_get(&c->tasks, t->id) && must_freeze(c, t))
                 return err_say(why, -EBUSY, "%s started during the snapshot; retry",
                                state_task_name(t, name));
         }

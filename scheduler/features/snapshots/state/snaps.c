@@ -15,7 +15,7 @@
 /* A row's bytes are its packed size; a manifest's include snaps_bytes_of_items(). */
 struct snaps {
     struct map manifests, snaps, verifications; /* rows.h */
-    struct map stale;                           /* names of nodes */
+    struct map stale;                           /* nodes that need garbage collection */
 };
 
 static const struct snaps no_snaps;
@@ -127,8 +127,8 @@ static bool is_app_name(const char *app) {
            check_is_name(tenant_bare(app), CHECK_NAME_MAX);
 }
 
-/* Of APP's tenant, too. */
-static bool is_place(const Orlop__SnapPlace *p, const char *app) {
+/* Also checks that a volume belongs to APP's tenant. */
+static bool is_valid_place(const Orlop__SnapPlace *p, const char *app) {
     if (p && p->kind == ORLOP__SNAP_PLACE__KIND__BIND)
         return !tenant_of(app).set && !*p->volume && !*p->service &&
                subpath_is_clean_absolute(p->path) &&
@@ -148,7 +148,7 @@ int snaps_check(const Orlop__Snap *m, struct err *why) {
                        m->name, SNAPS_NAME_MAX);
     bool ok = m && is_app_name(m->app) && m->n_parts <= SNAPS_PARTS_MAX;
     for (size_t i = 0; ok && i < m->n_parts; i++)
-        ok = is_place(m->parts[i]->place, m->app) && snaps_is_tree(m->parts[i]->tree);
+        ok = is_valid_place(m->parts[i]->place, m->app) && snaps_is_tree(m->parts[i]->tree);
     return ok ? 0 : err_say(why, -EINVAL, "the snapshot is damaged");
 }
 
@@ -157,7 +157,7 @@ int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
               (unsigned) m->phase <= ORLOP__SWAP__PHASE__FAILED;
     for (size_t i = 0; ok && i < m->n_fills; i++) {
         const Orlop__SwapFill *f = m->fills[i];
-        ok = is_place(f->place, m->app) && (!*f->tree || snaps_is_tree(f->tree)) &&
+        ok = is_valid_place(f->place, m->app) && (!*f->tree || snaps_is_tree(f->tree)) &&
              check_is_name(f->node, CHECK_NAME_MAX);
     }
     return ok ? 0 : err_say(why, -EINVAL, "invalid rollback, clone or move record");
@@ -182,12 +182,12 @@ static int put_row(struct map *table, const char *key, const ProtobufCMessage *m
     return -ENOMEM;
 }
 
-static void use_manifest(struct snaps *t, const char *digest) {
+static void ref_manifest(struct snaps *t, const char *digest) {
     void *row = map_get(&t->manifests, digest);
     if (row) row_usage(row)->users++;
 }
 
-static void leave_manifest(struct snaps *t, const char *digest) {
+static void unref_manifest(struct snaps *t, const char *digest) {
     void *row = map_get(&t->manifests, digest);
     if (row && --row_usage(row)->users == 0) row_free(map_del(&t->manifests, digest));
 }
@@ -227,7 +227,7 @@ int snaps__stale(struct state *s, const char *node) {
 }
 
 static void drop_snap(struct snaps *t, Orlop__Snap *m) {
-    if (m) leave_manifest(t, m->manifest);
+    if (m) unref_manifest(t, m->manifest);
     row_free(m);
 }
 
@@ -237,7 +237,7 @@ int snaps__set(struct state *s, const Orlop__Snap *m) {
     int r = make_tables(s);
     if (!r) r = put_row(&s->snaps->snaps, tenant_beside(m->app, m->name, key), &m->base, 0, &old);
     if (r < 0) return r;
-    use_manifest(s->snaps, m->manifest);
+    ref_manifest(s->snaps, m->manifest);
     drop_snap(s->snaps, old);
     return 0;
 }
@@ -265,8 +265,8 @@ static void drop_swap(struct state *s, Orlop__Swap *w) {
     for (size_t i = 0; i < w->n_fills; i++)
         if (map_get(&s->locked_volumes, w->fills[i]->place->volume) == w)
             map_del(&s->locked_volumes, w->fills[i]->place->volume);
-    leave_manifest(s->snaps, w->manifest);
-    leave_manifest(s->snaps, w->before);
+    unref_manifest(s->snaps, w->manifest);
+    unref_manifest(s->snaps, w->before);
     row_free(w);
 }
 
@@ -284,8 +284,8 @@ int snaps__set_swap(struct state *s, const Orlop__Swap *m) {
     int r = make_tables(s);
     if (!r) r = put_row(&s->swaps, m->app, &m->base, 0, &old);
     if (r < 0) return r;
-    use_manifest(s->snaps, m->manifest);
-    use_manifest(s->snaps, m->before);
+    ref_manifest(s->snaps, m->manifest);
+    ref_manifest(s->snaps, m->before);
     mark_held(s, m->app, m);
     r = lock_volumes(s, map_get(&s->swaps, m->app));
     drop_swap(s, old);
@@ -309,7 +309,7 @@ void snaps__delete_verification(struct state *s, const char *app) {
     if (s->snaps) row_free(map_del(&s->snaps->verifications, app));
 }
 
-/* --- the whole state ------------------------------------------------------------------------- */
+/* --- saving and loading ----------------------------------------------------------------------- */
 
 int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     const char *digest;
@@ -334,7 +334,8 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     return 0;
 }
 
-static int check_named(const struct state *s, const char *digest, bool needed, struct err *why) {
+static int check_manifest_exists(const struct state *s, const char *digest, bool needed,
+                                 struct err *why) {
     if (snaps_manifest(s, digest) || (!needed && !*digest)) return 0;
     return err_say(why, -EINVAL,
                    "the app definition of a snapshot, rollback, clone or move is missing");
@@ -350,13 +351,13 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
     }
     for (size_t i = 0; !r && i < m->n_snaps; i++) {
         r = snaps_check(m->snaps[i], why);
-        if (!r) r = check_named(s, m->snaps[i]->manifest, true, why);
+        if (!r) r = check_manifest_exists(s, m->snaps[i]->manifest, true, why);
         if (!r) r = snaps__set(s, m->snaps[i]);
     }
     for (size_t i = 0; !r && i < m->n_swaps; i++) {
         r = snaps_check_swap(m->swaps[i], why);
-        if (!r) r = check_named(s, m->swaps[i]->manifest, false, why);
-        if (!r) r = check_named(s, m->swaps[i]->before, false, why);
+        if (!r) r = check_manifest_exists(s, m->swaps[i]->manifest, false, why);
+        if (!r) r = check_manifest_exists(s, m->swaps[i]->before, false, why);
         if (!r) r = snaps__set_swap(s, m->swaps[i]);
     }
     for (size_t i = 0; !r && i < m->n_verifications; i++)

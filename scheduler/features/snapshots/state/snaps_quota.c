@@ -65,7 +65,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     const Orlop__Snap *old;
     int r = check_owner(s, app, &tenant, why);
     if (r < 0) return r;
-    /* Nodes may take hours to seal it, and the name may be another tenant's by then. */
+    /* A capture can take hours, during which the tenant may be removed and its name reused. */
     if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
         return err_say(why, -ENOENT, "its tenant has been removed meanwhile");
     struct snaps_uses u = snaps_count(s, app);
@@ -97,8 +97,9 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     return check_state_bytes(&u, app, more, why);
 }
 
-/* What F brings, or what it puts aside, if that may be more. */
-static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f) {
+/* The larger of the data that F installs and the data that it keeps for an undo. */
+static uint64_t undo_bytes_of(const struct state *s, const Orlop__Swap *w,
+                              const Orlop__SwapFill *f) {
     bool is_root = f->was_here && f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
     const struct service *svc = is_root ? state_service(s, w->app, f->place->service) : NULL;
     const struct task *t = svc ? swaps_placed(svc, f->place->slot) : NULL;
@@ -107,19 +108,21 @@ static uint64_t aside_of(const struct state *s, const Orlop__Swap *w, const Orlo
     return goes > comes ? goes : comes;
 }
 
-/* A move has each place twice. */
+/* A move has a source and a destination fill for each place; only the latter counts. */
 uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w) {
     uint64_t bytes = 0;
     for (size_t i = 0; tenant_of(w->app).set && i < w->n_fills; i++) {
         if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
-        if (__builtin_add_overflow(bytes, aside_of(s, w, w->fills[i]), &bytes)) return UINT64_MAX;
+        if (__builtin_add_overflow(bytes, undo_bytes_of(s, w, w->fills[i]), &bytes))
+            return UINT64_MAX;
     }
     return bytes;
 }
 
-/* One that never comes to run keeps its files, also when its app is gone. One alone may always begin. */
-static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
-                       struct err *why) {
+/* A swap whose services never start keeps its undo data, even after the app is removed. A tenant's
+ * only swap is always allowed. */
+static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
+                            struct err *why) {
     const Orlop__Swap *w;
     uint64_t bytes = snaps_quota_aside(s, next);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
@@ -136,13 +139,14 @@ static int check_aside(const struct state *s, const Orlop__Tenant *t, const Orlo
     return 0;
 }
 
-/* The snapshot has the manifest already, and who has no room left can still go back. */
+/* A tenant's only swap is exempt from the metadata limit, so that a restore is possible at the
+ * limit. The snapshot already stores the manifest. */
 int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                            struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_owner(s, r->swap->app, &tenant, why);
     if (!e && tenant && tenant->disk_bytes && !r->swap->verification)
-        e = check_aside(s, tenant, r->swap, why);
+        e = check_undo_quota(s, tenant, r->swap, why);
     if (e < 0) return e;
     struct snaps_uses u = snaps_count(s, r->swap->app);
     if (!fits_share(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps, SWAPS_MAX))

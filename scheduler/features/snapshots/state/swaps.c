@@ -41,13 +41,13 @@ static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct
     return swaps_mounts(t->spec, t->def->def, t->slot, filled);
 }
 
-/* A one-off cannot be stopped and started again: it is waited for while the others still run. */
+/* A one-off cannot be restarted, so the swap waits for it to exit before stopping the services. */
 static int check_ended(const Orlop__Swap *w, const struct service *svc, const struct map *filled,
                        struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->node && !t->node->up) continue; /* one that has files to swap is waited for itself */
+        if (t->node && !t->node->up) continue; /* the swapper waits for nodes that have fills */
         if (svc->held ? t->holds || !rule_final(t)
                       : svc->oneoff && t->holds && uses_filled(w, t, filled))
             return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
@@ -55,8 +55,8 @@ static int check_ended(const Orlop__Swap *w, const struct service *svc, const st
     return 0;
 }
 
-static int check_left_on(const struct node *n, const Orlop__Swap *w, const struct map *filled,
-                         struct err *why) {
+static int check_unused_on(const struct node *n, const Orlop__Swap *w, const struct map *filled,
+                           struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
@@ -69,16 +69,17 @@ static int check_left_on(const struct node *n, const Orlop__Swap *w, const struc
     return 0;
 }
 
-/* Whoever else has a tenant's volume, of another app or an older revision. A node waits only for those that run: one that is between
- * two attempts would make the volume anew where the swap has forgotten it, and no quota would count that. */
-static int check_volumes_are_left(const struct state *s, const Orlop__Swap *w,
-                                  const struct map *filled, struct err *why) {
+/* Waits for tasks of other apps or older revisions that mount a tenant's volume. The node only
+ * waits for running containers. One that is between restarts would recreate the volume after the
+ * swap has dropped its record, outside any quota. */
+static int check_volumes_unused(const struct state *s, const Orlop__Swap *w,
+                                const struct map *filled, struct err *why) {
     struct slots seen = {0};
     int r = 0;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const struct node *n = tenant_of(f->place->volume).set ? state_node(s, f->node) : NULL;
-        if (n && slots_add(&seen, n->number)) r = check_left_on(n, w, filled, why);
+        if (n && slots_add(&seen, n->number)) r = check_unused_on(n, w, filled, why);
     }
     return r;
 }
@@ -90,16 +91,17 @@ bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint
     return !t;
 }
 
-/* The way back is over once each container has its files again, whatever it makes of them. */
-static bool has_arrived(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
+/* An undo is complete once each container has been started on its old files, even if it then
+ * fails. */
+static bool task_has_restarted(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
     if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
     if (w->back) return rule_started(t) || (rule_final(t) && t->status.attempt);
     if (rule_serving(t)) return now_ms - t->ready_ms >= SWAPS_PROVEN_MS;
     return rule_ready(t) || rule_exited_ok(t);
 }
 
-static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_t now_ms,
-                         struct err *why) {
+static int check_restarted(const Orlop__Swap *w, const struct service *svc, int64_t now_ms,
+                           struct err *why) {
     const struct wish wish = rule_desired(svc);
     uint32_t replicas = rule_replicas(svc);
     for (uint32_t slot = 1; slot <= replicas; slot++) {
@@ -109,7 +111,7 @@ static int check_arrived(const Orlop__Swap *w, const struct service *svc, int64_
         if (*w->keep_as && !w->keep_optional && !w->back && slots_has(&svc->resting, slot) &&
             !swaps_files_unclaimed(w, svc, slot))
             continue;
-        if (!t || !has_arrived(w, t, now_ms))
+        if (!t || !task_has_restarted(w, t, now_ms))
             return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
     }
     return 0;
@@ -140,9 +142,9 @@ int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_m
         if (!starts)
             r = check_ended(w, svc, &filled, why);
         else if (is_started_by(w, svc->name))
-            r = check_arrived(w, svc, now_ms, why);
+            r = check_restarted(w, svc, now_ms, why);
     }
-    if (!r && !starts) r = check_volumes_are_left(s, w, &filled, why);
+    if (!r && !starts) r = check_volumes_unused(s, w, &filled, why);
     map_fini(&filled);
     return r;
 }
