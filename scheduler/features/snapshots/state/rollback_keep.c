@@ -43,6 +43,8 @@ static int keep_containers(struct choice *c, const struct service *svc,
         const struct task *t = swaps_placed(svc, slot);
         Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
         if (!t) continue;
+        const struct saved_replica replica = selection_replica(t, def);
+        t = replica.anonymous;
         if (!t->node->up || rule_forgotten(t)) {
             selection_note(c, "the files of %s on node %s, which are unavailable",
                            state_task_name(t, name), t->node->name);
@@ -53,7 +55,8 @@ static int keep_containers(struct choice *c, const struct service *svc,
         place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
         r = keep_place(c, t->node->name, place, t->id);
         place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
-        if (!r && str_eq(t->def->hash, def->hash)) r = keep_place(c, t->node->name, place, t->id);
+        if (!r && replica.root)
+            r = keep_place(c, replica.root->node->name, place, replica.root->id);
     }
     return r;
 }

@@ -167,8 +167,28 @@ static const struct task *data_holder_on_node(const struct task *t) {
     return NULL;
 }
 
-static int add_files(struct choice *c, const struct task *t, const struct spec_service *def,
+/* It may have ended, because a restore stops both tasks before it saves their files. */
+static const struct task *older_task_beside(const struct task *t, const struct spec_service *def) {
+    for (const struct task *old = t->older; old; old = old->older)
+        if (str_eq(old->def->hash, def->hash) && old->node && old->node->up && !old->forget &&
+            !old->superseded && !rule_forgotten(old) &&
+            (!rule_final(old) || old->ended_ms > t->created_ms))
+            return old;
+    return NULL;
+}
+
+struct saved_replica selection_replica(const struct task *newest, const struct spec_service *def) {
+    const struct task *root =
+        str_eq(newest->def->hash, def->hash) ? newest : older_task_beside(newest, def);
+    /* A task inherits anonymous volumes only on the same node. */
+    const bool kept_volumes = root && root->node != newest->node &&
+                              (data_in_anonymous(root) || !data_in_anonymous(newest));
+    return (struct saved_replica){.root = root, .anonymous = kept_volumes ? root : newest};
+}
+
+static int add_files(struct choice *c, struct saved_replica replica, const struct spec_service *def,
                      struct err *why) {
+    const struct task *t = replica.anonymous, *root = replica.root;
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     bool memory = c->flags & SELECT_MEMORY;
@@ -191,14 +211,14 @@ static int add_files(struct choice *c, const struct task *t, const struct spec_s
     int r = add_place(c, t->node, place, t->id);
     if (c->flags & SELECT_BACKUP && !has_disk) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
-    if (!str_eq(t->def->hash, def->hash)) {
+    if (!root) {
         selection_note(c, "%s of %s, which is at revision %llu", what, name,
                        (unsigned long long) t->spec->revision);
         return r;
     }
-    if (r == 0) r = add_place(c, t->node, place, t->id);
+    if (r == 0) r = add_place(c, root->node, place, root->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
-    return r < 0 || !memory ? r : add_place(c, t->node, place, t->id);
+    return r < 0 || !memory ? r : add_place(c, root->node, place, root->id);
 }
 
 static int check_size(const struct choice *c, struct err *why) {
@@ -228,7 +248,7 @@ static int add_service(struct choice *c, const struct service *svc, const struct
         const struct task *t = slot <= replicas ? swaps_placed(svc, slot) : NULL;
         if ((!t && slot > 1 && spec_is_global(def)) || !is_chosen(c, svc->name, slot)) continue;
         r = add_mounts(c, svc, def, slot, why);
-        if (!r && t) r = add_files(c, t, def, why);
+        if (!r && t) r = add_files(c, selection_replica(t, def), def, why);
         if (!r) r = check_size(c, why);
     }
     return r;
@@ -255,6 +275,16 @@ static bool must_freeze(const struct choice *c, const struct task *t) {
     return swaps_mounts(t->spec, def, t->slot, &c->volumes);
 }
 
+static void note_running_migration(struct choice *c, const struct task *t) {
+    char name[STATE_NAME_MAX];
+    if (t->def->awaited && t->status.state == ORLOP__TASK_STATE__RUNNING &&
+        !(c->flags & SELECT_BACKUP))
+        selection_note(c,
+                       "the remaining changes of %s, which is still running: the saved data may be "
+                       "partly migrated",
+                       state_task_name(t, name));
+}
+
 /* Hooks can change without replacing a task, so they come from the saved revision. */
 static int add_frozen_task(struct choice *c, const struct task *t) {
     const struct spec_service *def =
@@ -267,6 +297,7 @@ static int add_frozen_task(struct choice *c, const struct task *t) {
         m->after = def->def->snapshot->after;
     }
     PB_LIST_ADD(&c->arena, q, tasks, m);
+    note_running_migration(c, t);
     return map_set(&c->tasks, t->id, c);
 }
 

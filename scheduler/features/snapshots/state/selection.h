@@ -51,6 +51,13 @@ must_use int selection_make_data_only(struct choice *c, const struct state *s, c
 /* Adds the volume or host path E to a backup's selection, unless that has it already. */
 must_use int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
                                  struct err *why);
+/* The tasks whose files are saved for a replica. During an update, its slot has tasks of two definitions. */
+struct saved_replica {
+    const struct task *root; /* has the writable layer for the saved definition; NULL: none has */
+    const struct task *anonymous;
+};
+/* NEWEST is from swaps_placed(), and DEF is the definition that the snapshot saves. */
+struct saved_replica selection_replica(const struct task *newest, const struct spec_service *def);
 void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
 void selection_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);
