@@ -18,6 +18,7 @@
 #include "cli/operations/up/client_binds.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/image_volumes.h"
+#include "cli/operations/up/rejected.h"
 #include "cli/output/console.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
@@ -382,6 +383,7 @@ static int run(struct cli *cli, struct run *x) {
     x->images.only = &all;
     if (!r) r = app_images_provide(&x->images, x->app, &x->arena);
     if (!r) r = send_own_binds(x);
+    if (!r && !x->quiet) rejected_warn(x->client, x->app, x->what.service);
     if (!r) r = start_dependencies(x);
     if (!r) r = create(x, &name);
     arena_init(&x->status_arena, CLIENT_ARENA_MAX);
