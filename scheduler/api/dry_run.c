@@ -15,6 +15,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/predict.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/order.h"
@@ -112,11 +113,18 @@ static bool is_victim(const struct state *s, const struct task *t) {
     return was && !preemption_left_for(was);
 }
 
+/* After a rejected update, the task that serves is not the newest. SVC may be NULL. */
+static const struct task *replica_in(const struct service *svc, uint32_t slot) {
+    const struct task *newest = svc ? state_newest(svc, slot) : NULL;
+    const struct task *live = newest && !rule_lives(newest) ? rule_beside(svc, slot, newest) : NULL;
+    return live ? live : newest;
+}
+
 static int add_replicas(struct dry *y, const struct state *s, const char *name) {
     const struct service *was = service_of(y->before, name), *is = service_of(y->after, name);
     for (uint32_t slot = 1; slot <= SLOTS_MAX; slot++) {
-        const struct task *old = was ? rule_newest(s, was, slot) : NULL;
-        const struct task *new = is ? rule_newest(y->d.s, is, slot) : NULL;
+        const struct task *old = replica_in(was, slot);
+        const struct task *new = replica_in(is, slot);
         if (old && y->after && is_victim(s, state_task(y->d.s, old->id)))
             continue; /* reported by add_victims() */
         if (old && old->forget) old = NULL;
@@ -134,6 +142,14 @@ static const Orlop__Service *definition_in(const struct app *a, const char *name
     return found ? found->def : NULL;
 }
 
+/* The manifest that the deployment replaces for the job NAME. A rejected definition never ran. */
+static const Orlop__App *job_baseline(const struct dry *y, const char *name) {
+    const struct service *job = service_of(y->before, name);
+    return (job && accepted_job(job) && is_deployed(y, job) ? accepted_job_spec(job)
+                                                            : y->before->spec)
+        ->app;
+}
+
 /* A scheduled job has no replicas, so one entry stands for its future runs. */
 static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Service *is) {
     char list[SERVICE_DIFF_MAX];
@@ -147,7 +163,7 @@ static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Servic
     } else if (!was || !was->schedule) {
         c->what = ORLOP__DRY_RUN_CHANGE__WHAT__CREATED;
         c->text = arena_strdup(&y->d.arena, "at each scheduled run");
-    } else if (service_diff(y->before->spec->app, y->after->spec->app, is->name, list)) {
+    } else if (service_diff(job_baseline(y, is->name), y->after->spec->app, is->name, list)) {
         c->what = ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
         c->text = describe_printf(&y->d, "from the next scheduled run, %s changed", list);
     }

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/update.h"
@@ -188,6 +189,34 @@ static int simulate_round(struct state *s, struct map *apps, int64_t now_ms, siz
     return any;
 }
 
+static bool deploys_service(const Orlop__AppApplyRequest *q, const char *name) {
+    for (size_t i = 0; i < q->n_only; i++)
+        if (str_eq(q->only[i], name)) return true;
+    return !q->n_only;
+}
+
+/* The prediction assumes that a deployment succeeds. > 0: one canary was promoted. */
+static int promote_next_canary(struct state *s, const char *app, const Orlop__AppApplyRequest *q,
+                               int64_t now_ms) {
+    const struct app *a = state_app(s, app);
+    void *value;
+    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!canary_is_undecided(svc) || canary_is_stopped(svc) || !deploys_service(q, svc->name))
+            continue;
+        Orlop__EntryCanaryVerdict verdict = ORLOP__ENTRY_CANARY_VERDICT__INIT;
+        Orlop__Entry entry = ORLOP__ENTRY__INIT, *entries[] = {&entry};
+        verdict.app = a->name;
+        verdict.service = svc->name;
+        verdict.id = canary_id(svc);
+        verdict.promote = true;
+        entry.what_case = ORLOP__ENTRY__WHAT_CANARY_VERDICT;
+        entry.canary_verdict = &verdict;
+        return apply_entries(s, now_ms, entries, 1, NULL);
+    }
+    return 0;
+}
+
 int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
             struct state *copy, struct err *why) {
     int r = copy_state(s, copy, why);
@@ -198,6 +227,8 @@ int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const ch
     r = map_set(&apps, app, &apps);
     for (int i = 0, quiet = 0; r >= 0 && i < PREDICT_ROUNDS_MAX && quiet < 3; i++) {
         r = simulate_round(copy, &apps, now_ms, &steps);
+        if (r == 0 && quiet == 2 && write->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)
+            r = promote_next_canary(copy, app, write->app_apply, now_ms);
         if (r >= 0 && tenant_of(app).set && steps > PREDICT_TENANT_STEPS)
             r = err_say(why, -E2BIG, "this change to app %s is too large for a tenant's dry run",
                         tenant_bare(app));
