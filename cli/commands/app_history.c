@@ -80,6 +80,14 @@ static const Orlop__RevisionImage *image_of(const Orlop__RevisionInfo *m, const 
     return NULL;
 }
 
+static bool uses_image(const Orlop__RevisionInfo *m, const Orlop__RevisionImage *image) {
+    for (size_t i = 0; m && i < m->n_images; i++)
+        if (str_eq(m->images[i]->image, image->image) &&
+            str_eq(m->images[i]->digest, image->digest))
+            return true;
+    return false;
+}
+
 /* The images that differ from BEFORE's. A tag that has moved is shown with the start of its digest. */
 static json_t *new_images(const Orlop__RevisionInfo *now, const Orlop__RevisionInfo *before) {
     auto_strv struct strv names = {0};
@@ -87,7 +95,7 @@ static json_t *new_images(const Orlop__RevisionInfo *now, const Orlop__RevisionI
     for (size_t i = 0; i < now->n_images; i++) {
         const Orlop__RevisionImage *m = now->images[i], *old = image_of(before, m->service);
         bool same_tag = old && str_eq(old->image, m->image);
-        if (same_tag && str_eq(old->digest, m->digest)) continue;
+        if (old ? same_tag && str_eq(old->digest, m->digest) : uses_image(before, m)) continue;
         auto_free char *name =
             need(same_tag ? mem_printf("%s@%.19s", m->image, m->digest) : mem_strdup(m->image));
         if (strv_has(&names, name)) continue;

@@ -7,6 +7,7 @@
 #include "app_diff.h"
 #include "handlers.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "scheduler/state/app_history.h"
 
@@ -39,6 +40,37 @@ static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__Revisio
     return m->changes != NULL;
 }
 
+static bool lists_failure(const Orlop__RevisionInfo *m, const char *service) {
+    for (size_t i = 0; i < m->n_failed; i++)
+        if (str_eq(m->failed[i], service)) return true;
+    return false;
+}
+
+static bool awaits_failed_migration(const Orlop__Service *def, const Orlop__RevisionInfo *m) {
+    for (size_t i = 0; i < def->n_depends_on; i++) {
+        const Orlop__Dependency *d = def->depends_on[i];
+        if (d->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED && !d->optional &&
+            lists_failure(m, d->service))
+            return true;
+    }
+    return false;
+}
+
+/* Services that waited for a failed migration never started, so they are omitted. */
+static bool list_failures(const struct app *a, const struct spec *p, struct arena *arena,
+                          Orlop__RevisionInfo *m) {
+    size_t n = 0;
+    m->failed = app_history_failures(a, p, false, arena, &m->n_failed);
+    char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
+    if (!m->failed || !causes) return false;
+    for (size_t i = 0; i < m->n_failed; i++)
+        if (!awaits_failed_migration(spec_find(p, m->failed[i])->def, m))
+            causes[n++] = m->failed[i];
+    m->failed = causes;
+    m->n_failed = n;
+    return true;
+}
+
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
     static char automatic[] = "(automatic)";
     struct spec *p;
@@ -51,7 +83,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         m->time_unix_ms = p->created_ms;
         if (p->cause && !mark_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
-        if (!(m->failed = app_history_failures(a, p, false, arena, &m->n_failed))) return false;
+        if (!list_failures(a, p, arena, m)) return false;
         ret->revisions[ret->n_revisions++] = m;
     }
     return ret->revisions != NULL;

@@ -98,7 +98,7 @@ wait_until 60 has_prefixes || fail "prefixes: $(ask -p flaky logs web)"
 expect_code 5 ask -p flaky logs --revision 99
 flaky 6 3
 flaky 0 4
-expect "results" "-,migrate failed,web failed,-" "$(ask app history flaky --format '{{.Result}}' | sed 's/ and others//' | paste -sd ,)"
+expect "results" "-,migrate failed,web failed,-" "$(ask app history flaky --format '{{.Result}}' | paste -sd ,)"
 expect_code 0 ask app rollback flaky
 expect_match "the default target" "revision 5 restores revision 1" "$out"
 expect_code 0 ask app rollback -d --to 2 flaky
