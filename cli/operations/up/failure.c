@@ -71,8 +71,10 @@ static void describe_service(struct buf *b, const Orlop__ServiceStatus *s) {
     for (size_t i = 0; i < s->n_tasks; i++) {
         const Orlop__TaskInfo *t = s->tasks[i];
         if (!is_serving(s, t)) continue;
-        if (!n++ || t->revision < oldest) oldest = t->revision;
-        if (t->revision > newest) newest = t->revision;
+        /* The last good revision keeps older containers if it does not change their definition. */
+        const uint64_t revision = t->revision < s->good_revision ? s->good_revision : t->revision;
+        if (!n++ || revision < oldest) oldest = revision;
+        if (revision > newest) newest = revision;
     }
     buf_printf(b, "%s%s (%u of %u", b->len ? ", " : "", s->service, n, s->replicas);
     if (oldest != newest)
@@ -154,15 +156,18 @@ static void print_serving_after_revert(struct client *c, const char *app) {
 
 static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAnswer *now) {
     const char *cause = NULL;
-    bool can_roll_back = false;
+    bool can_roll_back = false, rolled_back = false;
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (!strv_has(up->services, s->service)) continue;
         if (!cause && deploy_caused_failure(s)) cause = s->service;
         can_roll_back |= s->good_revision != 0;
+        rolled_back |= s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK ||
+                       s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     }
     auto_free char *rollback =
-        need(mem_printf(", or run '%s app rollback %s'", hint_command(), up->app));
+        need(mem_printf(", or run '%s app rollback %s'%s", hint_command(), up->app,
+                        rolled_back ? " to discard the rest of the release" : ""));
     render_message("Next: '%s -p %s why %s' has the details%s%s", hint_command(), up->app,
                    cause ? cause : up->app, cause ? ". Fix the cause and deploy again" : "",
                    cause && can_roll_back ? rollback : "");

@@ -74,15 +74,32 @@ static void print_written(const char *app, const Orlop__AppApplyAnswer *done) {
     fputc('\n', stderr);
 }
 
+static bool removes_service(const Orlop__AppApplyRequest *q, const char *name) {
+    for (size_t i = 0; i < q->n_keep; i++)
+        if (str_eq(q->keep[i], name)) return false;
+    return q->remove_orphans && !revisions_service(q->app, name);
+}
+
 /* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. */
-static void print_changes(struct client *c, char *app, uint64_t from, uint64_t to) {
+static void print_changes(struct client *c, const Orlop__AppApplyRequest *q, uint64_t from,
+                          uint64_t to) {
+    char *app = q->app->name;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char list[SERVICE_DIFF_MAX];
     const Orlop__App *before = app_changes_fetch(c, app, from, &a);
     const Orlop__App *after = before ? app_changes_fetch(c, app, to, &a) : NULL;
-    for (size_t i = 0; after && i < after->n_services; i++)
-        if (service_diff(before, after, after->services[i]->name, list))
-            render_message("  %s: %s changed", after->services[i]->name, list);
+    for (size_t i = 0; after && i < after->n_services; i++) {
+        const char *name = after->services[i]->name;
+        if (!revisions_service(before, name))
+            render_message("  %s: added", name);
+        else if (removes_service(q, name))
+            render_message("  %s: removed when the release is accepted", name);
+        else if (service_diff(before, after, name, list))
+            render_message("  %s: %s changed", name, list);
+    }
+    for (size_t i = 0; after && i < before->n_services; i++)
+        if (!revisions_service(after, before->services[i]->name))
+            render_message("  %s: removed", before->services[i]->name);
 }
 
 /* Adds the file location to an error that only the scheduler detects, such as a tenant
@@ -141,7 +158,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
         render_message("orlop: warning: %s", done->warnings[i]);
     print_written(app->name, done);
     if (done->changed && up->before && up->before->exists)
-        print_changes(c, app->name, up->before->revision, done->revision);
+        print_changes(c, q, up->before->revision, done->revision);
     up->revision = done->revision;
     return 0;
 }
