@@ -263,6 +263,7 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
                  tenant_bare(a->name), (unsigned long) r->revision);
         return;
     }
+    if (r->as_accepted) p = app_history_as_accepted(a, p);
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;
     auto_free uint64_t *kept = mem_array(a->n_history + 1, sizeof *kept);
     if (!kept) {

@@ -79,6 +79,16 @@ bool app_history_passes_over(const struct app *a, const struct spec *p) {
     return true;
 }
 
+const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p) {
+    for (size_t i = a->n_history + 1; p->staged && i-- > 0;) {
+        const struct spec *later = app_history_at(a, i);
+        if (later->revision <= p->revision) continue;
+        if (later->cause == SPEC_ACCEPT) return later;
+        if (!later->staged || !same_release(p, later)) break;
+    }
+    return p;
+}
+
 struct spec *app_history_rollback_target(const struct app *a) {
     struct spec *served = NULL;
     void *value;

@@ -27,6 +27,8 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
 struct spec *app_history_rollback_target(const struct app *a);
 /* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
 bool app_history_passes_over(const struct app *a, const struct spec *p);
+/* The revision that completed the staged revision P by removing what P had kept; P itself if there is none. */
+const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p);
 /* Why the whole release was reverted, until the next deployment. NULL for all but the first of its rejected services. */
 const char *app_history_revert_reason(const struct service *svc);
 

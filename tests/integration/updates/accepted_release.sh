@@ -75,7 +75,9 @@ case_rejected_settings() {
     expect_code 0 orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
     eventually "^shop-cache-1 shop-web-1 shop-web-2$" running
     expect_output 0 "accept: mail removed" orlop app history
+    staged=$(awk '/accept: mail removed/ {print $1 - 1}' <<<"$out")
     expect_output 0 "shop-cache-1 +Removed" orlop app rollback --dry-run
+    expect_output 0 "already matches" orlop app rollback --to "$staged"
 }
 
 case_rollback_past_migration() {
