@@ -23,6 +23,7 @@
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/update.h"
+#include "swap_holds.h"
 
 /* What still holds the slot of T besides T; NULL = nothing. */
 static const struct task *predecessor(const struct task *t) {
@@ -61,6 +62,7 @@ static const struct node *home(const struct task *t) {
 }
 
 static struct place place_of(struct plan *p, const struct task *t) {
+    swap_holds_apply(p, t->service);
     return (struct place){.s = p->s,
                           .svc = t->service,
                           .spec = t->spec,
@@ -300,6 +302,7 @@ bool plan__assign(struct plan *p, const struct task *t) {
     Orlop__EntryTaskAssign *e =
         plan__add(p, ORLOP__ENTRY__WHAT_TASK_ASSIGN, &orlop__entry_task_assign__descriptor);
     if (!e) return false;
+    swap_holds_release(p, t);
     e->task = t->id;
     e->node = n->name;
     e->mod = n->mod;

@@ -53,6 +53,8 @@ struct plan {
     int (*check_images)(void *ctx, const struct task *old, const struct node *n, struct err *why);
     void *ctx;
     struct loads loads;
+    struct swap_hold *holds;         /* swap_holds.h */
+    const struct service *holds_for; /* the service being placed; NULL: not collected yet */
     struct gate_memo gates;
     struct preempting preempting;
     struct index above;  /* by tenant: 1 + is_over_quota() */

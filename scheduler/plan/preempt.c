@@ -75,6 +75,8 @@ static struct candidate candidate_of(const struct search *s, const struct task *
 }
 
 static bool is_leaving(const struct search *s, const struct task *t) {
+    /* A swap will start it again (swap_holds.h). */
+    if (t->service->held && s->who.priority <= preemption_rank(&s->who, t->service)) return false;
     if (!index_get(&s->p->preempting.victims, (uintptr_t) t))
         return preemption_is_leaving(&s->who, t);
     return preemption_rank(&s->who, t->service) != UINT32_MAX;
