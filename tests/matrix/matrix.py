@@ -167,8 +167,13 @@ def main(directory, phase, *arguments):
     elif phase == "no-capacity":
         use_up_capacity(cells[0].app, 2 * len(cells) + 16)
     elif phase == "run":
+        # In a full cluster, other cells leave updates waiting for capacity, and a cordon would make those fail.
+        first = [c for c in cells if c.condition == "no-capacity" and c.name in ("node-cordon", "node-drain")]
+        for cell in first:
+            step(cell, Cell.run, traffic=True)
+            cell.undo()
         each([c for c in cells if not c.command.alone], Cell.run, traffic=True)
-        each([c for c in cells if c.command.alone], Cell.run, 1, traffic=True)
+        each([c for c in cells if c.command.alone and c not in first], Cell.run, 1, traffic=True)
     elif phase == "converge":
         each(cells, Cell.undo)
         each(cells, Cell.converge)
