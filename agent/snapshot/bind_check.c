@@ -3,10 +3,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/base/siphash.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
 #include "proto/model/microvm.h"
@@ -69,6 +73,47 @@ int bind_check_not_moved(const struct bind_writer *writers, const char *path, st
                 "host path %.100s was moved or replaced while %.32s uses it: move it back, or "
                 "recreate the container with the new path",
                 path, w->service);
+    return 0;
+}
+
+/* In the state directory: one file for each mount point from which a backup has read. It identifies no device, because
+ * device numbers change at a reboot. */
+#define BIND_MOUNT_RECORDS "mounts"
+
+static const char *mount_record_path(const struct paths *p, const char *point,
+                                     char buf[static PATHS_FULL_MAX]) {
+    static const uint8_t key[SIPHASH_KEY_LEN] = {0};
+    char name[32];
+    snprintf(name, sizeof name, BIND_MOUNT_RECORDS "/%016" PRIx64,
+             siphash(key, point, strlen(point)));
+    return paths_state(p, name, buf);
+}
+
+static int record_mount_point(const struct paths *p, const char *point, struct err *err) {
+    char path[PATHS_FULL_MAX];
+    int r = fd_mkdirs(AT_FDCWD, paths_state(p, BIND_MOUNT_RECORDS, path), 0700);
+    if (r == 0)
+        r = fd_replace_file(AT_FDCWD, mount_record_path(p, point, path), point, strlen(point),
+                            0600);
+    return r < 0 ? err_set(err, r, "cannot create %s", path) : 0;
+}
+
+int bind_check_still_mounted(const struct paths *p, const char *path, struct err *err) {
+    char point[PATH_MAX], record[PATHS_FULL_MAX];
+    snprintf(point, sizeof point, "%s", path);
+    for (char *slash; (slash = strrchr(point, '/')); *slash = 0) {
+        struct statx st;
+        if (statx(AT_FDCWD, point, 0, STATX_TYPE, &st) < 0)
+            return err_set(err, -errno, "cannot read the attributes of %s", point);
+        const bool recorded = access(mount_record_path(p, point, record), F_OK) == 0;
+        if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+            return recorded ? 0 : record_mount_point(p, point, err);
+        if (recorded)
+            return err_say(err, -ENODATA,
+                           "%.60s is no longer mounted: mount it and restart the app, or accept "
+                           "this with `rm %s`",
+                           point, record);
+    }
     return 0;
 }
 

@@ -121,6 +121,9 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     result->elsewhere =
         (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) || snapdir_contains_state(paths, real);
     if (result->elsewhere) return 0;
+    if (s->request->for_backup && !s->request->places[i]->place->project_file)
+        r = bind_check_still_mounted(paths, real, err);
+    if (r < 0) return r;
     const uint64_t max_bytes = s->request->places[i]->max_bytes;
     if (max_bytes && is_larger(real, &st, max_bytes)) {
         snprintf(result->omission, BIND_OMISSION_MAX,
