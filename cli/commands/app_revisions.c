@@ -181,11 +181,11 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
 
 int app_rollback(struct cli *cli, int argc, char **argv) {
     struct restore_app how = {0};
-    const char *revision = NULL;
     uint32_t to = 0;
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "to", "REVISION", OPT_TEXT, &revision, "revision to roll back to"},
+        {0, "to", "REVISION", OPT_NUMBER, &to,
+         "revision to roll back to; 0 means the previous release"},
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
          "restore this snapshot's revision and data, replacing the current data"},
         {0, "backup", "NUMBER", OPT_TEXT, &how.backup,
@@ -206,9 +206,6 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    if (revision && (str_to_u32(revision, UINT32_MAX, &to) < 0 || !to))
-        return args_error(&rollback_usage, "--to: '%s' is not a revision; see 'orlop app history'",
-                          revision);
     int sources = (how.snapshot != NULL) + (how.backup != NULL),
         with_files = sources + how.undo + how.accept;
     if (!sources && (how.path || how.binds))
