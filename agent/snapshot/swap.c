@@ -9,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
+#include "proto/model/check_bounds.h"
 #include "proto/model/tenant.h"
 #include "snapshot_api.pb-c.h"
 
@@ -146,6 +147,18 @@ static uint64_t find_disk_quota(const struct rec *rec, const char *app) {
     return newest ? newest->disk_bytes : 0;
 }
 
+/* During an update, the newest writable layer may be a canary's. The layer that the scheduler chose is gone if its
+ * container was replaced while the files were staged. */
+static const char *find_container_files(const struct swap_job *j, const Orlop__SwapFill *what,
+                                        char buf[static SNAPDIR_PATH_MAX]) {
+    const struct core *c = j->part->core;
+    const Orlop__NodeSwapRequest *q = j->request;
+    const char *chosen = NULL;
+    if (*what->root && q->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
+        chosen = snapdir_of_slot(c, q->app, what->place, what->root, buf);
+    return chosen ? chosen : snapdir_of_slot(c, q->app, what->place, NULL, buf);
+}
+
 static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct restore_dir *ret,
                      struct err *err) {
     const struct core *c = j->part->core;
@@ -154,6 +167,9 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct res
     int r = snapdir_check(what->place, q->app, err);
     if (r == 0 && *what->subpath && (*what->place->service || !subpath_is_clean(what->subpath)))
         r = err_say(err, -EINVAL, "invalid path to restore");
+    if (r == 0 && *what->root &&
+        (what->place->kind != ORLOP__SNAP_PLACE__KIND__ROOT || !check_is_task_id(what->root)))
+        r = err_say(err, -EINVAL, "invalid writable layer to replace");
     if (r == 0 && changes_targets(q)) r = check_is_free(j, what->place, err);
     if (r < 0) return r;
     *ret = (struct restore_dir){
@@ -161,7 +177,7 @@ static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct res
     ret->dir = core_must(arena_strdup(&j->arena, snapdir_swap(&c->paths, q->id, what->place, buf)));
     const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
                               ? snapdir_volume(&c->paths, what->place->volume, buf)
-                              : snapdir_of_slot(c, q->app, what->place, NULL, buf);
+                              : find_container_files(j, what, buf);
     if (present) ret->present = core_must(arena_strdup(&j->arena, present));
     if (q->only_new && !what->was_here && what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_new(j->part, what->place->volume, present, err);

@@ -120,19 +120,26 @@ static bool is_abandoned(const struct service *svc, const struct spec_service *d
 }
 
 /* An update can span several revisions with the same definition, as after `scale`. They fail together. */
-static void mark_update_failed(const struct app *a, const struct spec_service *def) {
+static void mark_unaccepted(const struct app *a, const struct spec_service *def, bool superseded) {
     for (size_t i = 0; i < a->n_history; i++) {
         struct spec *p = a->history[i];
         const struct spec_service *same = spec_find(p, def->def->name);
         if (!same || !spec_is_alike(same, def)) return;
-        p->services[same - p->services].failed = true;
+        struct spec_service *marked = &p->services[same - p->services];
+        marked->superseded = superseded && (marked->superseded || !marked->failed);
+        marked->failed = true;
     }
+}
+
+static void mark_update_failed(const struct app *a, const struct spec_service *def) {
+    mark_unaccepted(a, def, false);
 }
 
 static void record_result(const struct app *a, struct spec_service *def) {
     const struct service *svc = map_get(&a->services, def->def->name);
     def->failed = svc && (is_failing(a, def) || is_abandoned(svc, def));
-    if (def->failed && accepted_has_candidate(svc)) mark_update_failed(a, def);
+    def->superseded = def->failed && a->state->rules >= RULES_ACCEPTED && !is_failing(a, def);
+    if (def->failed && accepted_has_candidate(svc)) mark_unaccepted(a, def, def->superseded);
 }
 
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
@@ -174,11 +181,18 @@ int app_history_record_revision(struct app *a) {
     struct spec *previous = app_history_at(a, 1);
     for (size_t i = 0; previous && i < previous->app->n_services; i++)
         record_result(a, &previous->services[i]);
+    const Orlop__Swap *w = snaps_swap(s, a->name);
+    if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING) set_author(a->spec, w->user);
+    return app_history_entry_user(s, a->spec->author, sizeof a->spec->author);
+}
+
+int app_history_entry_user(const struct state *s, char *user, size_t size) {
     if (!s->audit.len) return 0;
     SCOPED_ARENA(arena, AUDIT_BUDGET_BYTES);
     const Orlop__Journal *j =
         arena_unpack(&arena, &orlop__journal__descriptor, s->audit.data, s->audit.len);
-    if (j && j->n_audit) set_author(a->spec, j->audit[0]->user);
+    if (j && j->n_audit && strlen(j->audit[0]->user) < size)
+        snprintf(user, size, "%s", j->audit[0]->user);
     return arena.exhausted && !arena.over ? -ENOMEM : 0;
 }
 
@@ -235,6 +249,10 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         m->revert_reason = p->revert_reason;
         m->failed = failed;
         m->n_failed = n_failed;
+        m->superseded = arena_alloc(arena, (n_failed + 1) * sizeof *m->superseded);
+        if (!m->superseded) return -ENOMEM;
+        for (size_t k = 0; k < n_failed; k++)
+            if (spec_find(p, failed[k])->superseded) m->superseded[m->n_superseded++] = failed[k];
         out->authors[out->n_authors++] = m;
     }
     return 0;
@@ -244,6 +262,10 @@ static void mark_failed(struct spec *p, const Orlop__SnapshotAuthor *m) {
     for (size_t i = 0; i < m->n_failed; i++) {
         const struct spec_service *def = spec_find(p, m->failed[i]);
         if (def) p->services[def - p->services].failed = true;
+    }
+    for (size_t i = 0; i < m->n_superseded; i++) {
+        const struct spec_service *def = spec_find(p, m->superseded[i]);
+        if (def) p->services[def - p->services].superseded = def->failed;
     }
 }
 

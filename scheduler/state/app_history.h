@@ -10,6 +10,8 @@
 must_use int app_history_record_revision(struct app *a);
 /* The same for a new app. Also sets its instance, so that it does not inherit the logs of a removed app of its name. */
 must_use int app_history_begin(struct app *a);
+/* Copies the user from the audit record of the entry being applied. Leaves USER unchanged if there is none. -ENOMEM. */
+must_use int app_history_entry_user(const struct state *s, char *user, size_t size);
 /* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
 /* The newest revision has reverted the previous one, because the update of SVC failed. */

@@ -35,6 +35,7 @@ struct spec_service {
     bool once;                            /* runs to completion: a job, or `awaited` */
     bool awaited;                         /* another service waits for its completion */
     bool failed;                          /* set when the next revision comes: app_history.h */
+    bool superseded;                      /* `failed` only because it was replaced unfinished */
     bool for_managers;                    /* its docker.sock gives its node administrator access */
 };
 

@@ -39,6 +39,7 @@ static uint64_t find_with_result(struct client *c, char *app, const Orlop__AppHi
                                  const Orlop__Service *def, bool rejected) {
     for (size_t i = h->n_revisions; i-- > 0;) {
         const Orlop__RevisionInfo *m = h->revisions[i];
+        if (m->n_superseded) continue; /* neither accepted nor rejected */
         if (is_rejected_in(m, def) == rejected && has_definition(c, app, m->revision, *def))
             return m->revision;
     }

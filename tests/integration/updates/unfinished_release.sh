@@ -92,7 +92,34 @@ case_history_names_the_migration() {
     expect_output 0 "^2 migrate failed$" orlop app history --format '{{.Revision}} {{.Result}}'
 }
 
-case_rollback_to_zero() { expect_output 2 "not a revision" orlop -p none app rollback --to 0; }
+case_rollback_to_zero() {
+    deploy zero
+    start_canary 2
+    expect_output 0 "restores revision 1" orlop app rollback --to 0
+}
+
+case_undo_restore_during_canary() {
+    deploy undo
+    expect_code 0 orlop snapshot create --name initial
+    in_replicas touch /keep
+    start_canary 2
+    expect_code 0 orlop restore --from initial --yes
+    expect_code 0 orlop restore --undo --yes
+    in_replicas ls /keep
+}
+
+case_history_of_superseded_release_and_restore() {
+    deploy replaced
+    expect_code 0 orlop snapshot create --name first
+    start_canary 2
+    start_canary 3
+    expect_code 0 orlop canary abort
+    eventually "was rolled back" orlop why
+    expect_code 0 orlop restore --from first --yes
+    expect_output 0 "^2 superseded$" orlop app history --format '{{.Revision}} {{.Result}}'
+    expect_match "the aborted release" "^3 web failed$" "$out"
+    expect_output 0 "^local .* restore: " orlop app history --format '{{.User}} {{.Changes}}'
+}
 
 case_snapshot_during_migration() {
     deploy schema

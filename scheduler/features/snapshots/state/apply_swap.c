@@ -19,6 +19,7 @@
 #include "rollback_keep.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/app_history.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
@@ -353,18 +354,21 @@ static void prune_finished_swaps(struct state *s) {
 
 int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
     char digest[SNAPS_DIGEST_MAX] = "", none[] = "";
+    char user[sizeof((struct spec *) NULL)->author] = "";
     int e = apply__may_swap(s, r, why);
+    if (!e && s->rules >= RULES_ACCEPTED) e = app_history_entry_user(s, user, sizeof user);
     if (e < 0) return e;
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
+    Orlop__Swap next = r->undo ? *w : *r->swap;
+    next.user = user;
     if (r->undo)
-        return abort_swap(s, *w,
+        return abort_swap(s, next,
                           s->rules >= RULES_KEEP_REPLACED ? "by `orlop restore --undo`"
                                                           : "by `orlop app rollback --undo`");
     if (w && !snaps_swap_is_over(w)) e = accept_swap(s, w);
     if (e < 0 || r->accept) return e;
     prune_finished_swaps(s);
     if (r->manifest && (e = snaps__keep_manifest(s, r->manifest, digest)) < 0) return e;
-    Orlop__Swap next = *r->swap;
     next.manifest = digest;
     next.before = next.text = none;
     next.back = false;

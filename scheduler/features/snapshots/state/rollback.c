@@ -15,6 +15,7 @@
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
+#include "scheduler/state/accepted_spec.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
@@ -22,6 +23,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/volname.h"
+#include "selection.h"
 #include "subset.h"
 
 enum { ROLLBACK_NOTES_MAX = 64, ROLLBACK_TEXT_MAX = 2048 };
@@ -261,7 +263,22 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
         return 0;
     if (!f && !(f = rollback__add_fill(b, &place, t->node, NULL))) return -ENOMEM;
     f->was_here = true;
+    if (kind == ORLOP__SNAP_PLACE__KIND__ROOT && t->newer &&
+        !(f->root = arena_strdup(b->arena, task_root(t))))
+        return -ENOMEM;
     return 0;
+}
+
+/* An undo returns to the accepted release, so it needs the files of that release's replica. The replica restarts on
+ * one node, and its anonymous volumes decide which. */
+static int put_replica_aside(struct rollback *b, const struct task *newest) {
+    const struct service *svc = newest->service;
+    const struct spec_service *def = spec_find(accepted_spec_of(svc), svc->name);
+    struct saved_replica replica = selection_replica(newest, def ? def : newest->def);
+    if (!replica.root || replica.root->node != replica.anonymous->node)
+        replica.root = replica.anonymous;
+    int r = put_aside(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
+    return r < 0 ? r : put_aside(b, replica.anonymous, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
 }
 
 /* --- services -------------------------------------------------------------------------------- */
@@ -329,8 +346,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
          slot++) {
         const struct task *t = swaps_placed(svc, slot);
         if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
-        r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ROOT);
-        if (!r) r = put_aside(b, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+        r = put_replica_aside(b, t);
         if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* fail early: put_aside is quadratic */
             r = err_say(why, -E2BIG,
                         "a rollback replaces at most %d parts: scale the app down first",
