@@ -130,10 +130,10 @@ static json_t *show_time(json_t *value, const struct field_of *of) {
 static json_t *show_result(json_t *value, const struct field_of *of) {
     size_t n = json_array_size(value);
     const char *cause = json_string_value(json_object_get(of->row, "cause"));
-    if (!n && !json_array_size(json_object_get(of->row, "superseded"))) return json_string("-");
+    if (!n) return json_string("-");
     /* It still has the rejected definitions, which do not run. */
     if (cause && str_eq(cause, "revert")) return json_string("reverted");
-    if (!n) return json_string("superseded");
+    if (json_array_size(json_object_get(of->row, "superseded"))) return json_string("superseded");
     return json_sprintf("%s%s failed", json_string_value(json_array_get(value, 0)),
                         n > 1 ? " and others" : "");
 }

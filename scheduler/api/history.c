@@ -56,16 +56,12 @@ static bool awaits_failed_migration(const Orlop__Service *def, const Orlop__Revi
     return false;
 }
 
-/* Moves services from `failed` to `superseded`. A revision with a failure does not count as superseded. */
-static void separate_superseded(const struct spec *p, Orlop__RevisionInfo *m) {
-    size_t n = 0;
+/* `failed` keeps these services, because clients use it to recognize a revision that was never accepted. */
+static void list_superseded(const struct spec *p, Orlop__RevisionInfo *m) {
     for (size_t i = 0; i < m->n_failed; i++)
-        if (!spec_find(p, m->failed[i])->superseded) m->failed[n++] = m->failed[i];
-    if (!n) {
-        m->superseded = m->failed;
-        m->n_superseded = m->n_failed;
-    }
-    m->n_failed = n;
+        if (!spec_find(p, m->failed[i])->superseded) return;
+    m->superseded = m->failed;
+    m->n_superseded = m->n_failed;
 }
 
 /* Services that waited for a failed migration never started, so they are omitted. */
@@ -75,7 +71,7 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     m->failed = app_history_failures(a, p, false, arena, &m->n_failed);
     char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
     if (!m->failed || !causes) return false;
-    separate_superseded(p, m);
+    list_superseded(p, m);
     for (size_t i = 0; i < m->n_failed; i++)
         if (!awaits_failed_migration(spec_find(p, m->failed[i])->def, m))
             causes[n++] = m->failed[i];

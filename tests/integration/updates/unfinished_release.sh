@@ -116,6 +116,7 @@ case_history_of_superseded_release_and_restore() {
     expect_code 0 orlop canary abort
     eventually "was rolled back" orlop why
     expect_code 0 orlop restore --from first --yes
+    expect "the released field" web "$(orlop app history --format json | jq -r '.. | objects | select(.superseded[0]) | .failed[]')"
     expect_output 0 "^2 superseded$" orlop app history --format '{{.Revision}} {{.Result}}'
     expect_match "the aborted release" "^3 web failed$" "$out"
     expect_output 0 "^local .* restore: " orlop app history --format '{{.User}} {{.Changes}}'
