@@ -190,6 +190,19 @@ static enum gate across_releases(enum gate g, enum standing standing, const stru
     return GATE_WAITS;
 }
 
+/* A stopped dependency usually holds up nothing. But stopping or removing a migration does not make it succeed. One that
+ * was only created is skipped, as `up --no-deps` expects. */
+static bool is_unfinished_migration(const struct service *d, const struct spec_service *wanted,
+                                    const Orlop__Dependency *dep) {
+    if (dep->condition != ORLOP__DEPENDENCY__CONDITION__COMPLETED || dep->optional ||
+        !d->n_resting || state__has_fact(d, wanted->hash))
+        return false;
+    const struct task *t = state_newest(d, 1);
+    if (!t || accepted_has_candidate(d)) return true;
+    while (t && !t->assigned_idx) t = t->older;
+    return t && t->status.state != ORLOP__TASK_STATE__COMPLETE;
+}
+
 /* With the default back-off this takes more than a minute, in which a database can start. */
 enum { MIGRATION_RESTARTS_MAX = 10 };
 
@@ -236,6 +249,11 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         const struct service *d = map_get(&svc->app->services, dep->service);
         const struct spec_service *wanted = d ? rule_wanted(d) : NULL;
         struct err one = {0};
+        if (wanted && !svc->oneoff && is_unfinished_migration(d, wanted, dep) &&
+            !is_active(m, d, wanted) && standing_of(svc, def) == STANDING_NEW) {
+            err_say(why, -EAGAIN, "waits for %s to complete: it is stopped", d->name);
+            return GATE_NEVER;
+        }
         if (!wanted || !is_active(m, d, wanted)) continue;
         enum gate g = check_one(m, s, d, wanted, dep, &one);
         if (g != GATE_OPEN || update_is_blocked(d)) {
