@@ -16,6 +16,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/credentials.h"
@@ -74,6 +75,14 @@ static char *gap_of(const struct state *s, const struct service *svc, size_t *st
     return arena_strdup(a, text);
 }
 
+static char *skipped_canary(const struct service *svc, struct arena *a) {
+    const struct app *app = svc->app;
+    struct err warning = {0};
+    const bool skips = app->n_history && app->spec->cause == SPEC_DEPLOY &&
+                       added_skips_canary(app->history[0], app->spec, svc->name, &warning);
+    return skips ? arena_strdup(a, warning.text) : NULL;
+}
+
 static char *network_downtime(const struct app *app, struct arena *a) {
     char text[ERR_TEXT_MAX + 200];
     const char *key = NULL;
@@ -102,10 +111,12 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (2 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
+        if (warnings[n]) n++;
+        warnings[n] = skipped_canary(value, &a);
         if (warnings[n]) n++;
     }
     if (warnings && m->changed && (warnings[n] = network_downtime(of, &a))) n++;

@@ -15,6 +15,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/job_state.h"
@@ -373,6 +374,10 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -EAGAIN, "monitoring a new replica for %lld s before stopping the old one",
                 (long long) watched);
     if (!why.code && c->outdated) say_pace(svc, c->outdated, &why);
+    if (!why.code && c->ready && added_is_on_trial(svc))
+        err_say(&why, -EAGAIN, "%s",
+                c->silent ? "nothing listens on its port yet"
+                          : "monitoring the new service before accepting the release");
     return arena_strdup(&d->arena, why.text);
 }
 
@@ -439,8 +444,8 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     struct census c = {0};
     list_each (it, &svc->tasks) count(&c, d, list_entry(it, struct task, service_link));
     const struct spec_service *wanted = rule_wanted(svc);
-    bool updating =
-        (update_is_under_way(svc) && !canary_is_stopped(svc)) || describe_is_gated(d, svc);
+    bool updating = (update_is_under_way(svc) && !canary_is_stopped(svc)) ||
+                    describe_is_gated(d, svc) || added_is_on_trial(svc);
     if (updating) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
     out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);

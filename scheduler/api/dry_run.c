@@ -16,6 +16,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/order.h"
@@ -186,6 +187,13 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
     int r = add_replicas(y, s, name);
     if (r < 0 || !y->apply || !y->before) return r;
     if ((was && was->schedule) || (is && is->schedule)) return add_job(y, was, is);
+    struct err warning = {0};
+    if (is && first < y->m.n_changes && !y->apply->skip_canary &&
+        added_skips_canary(y->before->spec, y->after->spec, name, &warning)) {
+        Orlop__DryRunChange *c = y->m.changes[first];
+        c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning.text);
+        return c->text ? 0 : -ENOMEM;
+    }
     if (!was || !is || first == y->m.n_changes || revisions_equal(&was->base, &is->base)) return 0;
     return note_settings(y, y->m.changes[first]);
 }

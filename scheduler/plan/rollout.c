@@ -16,12 +16,15 @@
 
 #include "assign.h"
 #include "preempt.h"
+#include "scheduler/state/accepted_spec.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/network_change.h"
 #include "scheduler/state/release_settings.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
 /* A wanted slot needs a new task, and not because of the update. */
@@ -72,7 +75,44 @@ static const struct service *rejecting_dependency(struct work *w) {
     return d && (splits || (rule_is_oneshot(d) && release_settings_changed(svc))) ? d : NULL;
 }
 
+/* A revert must not interrupt the update of a database, or a migration. */
+static bool is_changing_data(const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const struct task *t = state_newest(svc, 1);
+        if (update_is_advancing(svc) && !update_is_stateless(svc)) return true;
+        if (t && t->def->awaited && rule_serving(t) && !t->status.failures) return true;
+    }
+    return false;
+}
+
+static bool decide_added(struct work *w) {
+    const struct service *svc = w->svc;
+    struct update_count c;
+    if (swaps_check_none(w->p->s, svc->app->name, NULL) < 0) return false;
+    const Orlop__UpdatePhase verdict = added_verdict(svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
+    const struct service *dependency =
+        gate_was_passed(svc) ? NULL : gate_failed_dependency(&w->p->gates, svc, w->wish.def);
+    if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
+    if ((c.failed || dependency) && is_changing_data(svc->app)) return false;
+    if (dependency) return revert_with(w, dependency);
+    return verdict != ORLOP__UPDATE_PHASE__UPDATE_ROLLING && plan__update(w->p, svc, verdict, NULL);
+}
+
+/* The new definition of SVC may need an added service, so it must remain possible to revert both. */
+static bool waits_for_added(const struct service *svc) {
+    void *other;
+    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &other);)
+        if (added_is_on_trial(other))
+            return svc->update.first_revision &&
+                   svc->update.first_revision - 1 == accepted_spec_of(other)->revision &&
+                   update_is_stateless(svc);
+    return false;
+}
+
 bool plan__update_step(struct work *w) {
+    if (added_is_candidate(w->svc)) return decide_added(w);
     if (network_change_check_revert(w->svc, NULL) < 0) return false;
     bool follows = release_has_follower(w->release, w->svc);
     if (follows && w->release->failed) return revert_with(w, w->release->failed);
@@ -87,6 +127,7 @@ bool plan__update_step(struct work *w) {
     if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && canary_is_stopped(w->svc)) return false;
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && waits_for_added(w->svc)) return false;
     plan__update(w->p, w->svc, next, NULL);
     return true;
 }

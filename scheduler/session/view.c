@@ -17,6 +17,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/volname.h"
 #include "serving.h"
@@ -206,7 +207,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->revision = t->spec->revision;
     /* What has ended is kept there for its logs; it never starts again. */
     out->want = rule_final(t) ? ORLOP__WANT__WANT_STOP : t->want;
-    out->spec = (Orlop__Service *) (uintptr_t) t->def->def;
+    out->spec = (Orlop__Service *) (uintptr_t) staged_task_definition(t);
     out->addresses = v;
     out->n_addresses = t->n_addresses;
     out->app_instance = t->service->app->instance;

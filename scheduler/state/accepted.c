@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "added.h"
 #include "app_history.h"
 #include "proto/base/str.h"
 #include "rules.h"
@@ -58,6 +59,9 @@ void accepted__revise(struct service *svc, struct spec *old) {
     const struct spec_service *before = spec_find(old, svc->name);
     const struct spec_service *now = spec_find(a->spec, svc->name);
     struct acceptance *x = &svc->acceptance;
+    if (added_is_candidate(svc) && a->spec->cause == SPEC_DEPLOY && before && !before->awaited &&
+        !before->def->schedule)
+        return;
     if (a->removing || !now || !(now->awaited || now->def->schedule)) {
         accept_candidate(svc);
         x->repeated = false;
@@ -104,7 +108,8 @@ void accepted__settle(struct app *a) {
         struct service *svc = value;
         const struct spec_service *def =
             svc->acceptance.spec ? spec_find(a->spec, svc->name) : NULL;
-        updating |= svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_DONE;
+        const bool leaving = a->spec->requested && !spec_find(a->spec->requested, svc->name);
+        updating |= (svc->update.phase && !leaving) || added_delays_jobs(svc);
         if (def && def->awaited && (!def->def->replicas || state__has_fact(svc, def->hash)))
             accept_candidate(svc);
     }
@@ -122,7 +127,7 @@ static bool is_included(const Orlop__AppApplyRequest *r, const struct service *s
 static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *r) {
     for (size_t i = 0; i < r->n_only; i++) {
         const struct service *svc = map_get(&a->services, r->only[i]);
-        if (svc && svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_DONE) return;
+        if (svc && (svc->update.phase || added_is_candidate(svc))) return;
     }
     for (size_t i = 0; i < r->n_only; i++) {
         struct service *svc = map_get(&a->services, r->only[i]);

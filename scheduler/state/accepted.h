@@ -5,6 +5,7 @@
  *   service that has served   when its update completes (update.h)
  *   migration                 when it completes, because the data has changed by then
  *   scheduled job             when the app's updates and the job's own migrations have succeeded
+ *   replacement service       when its replicas are stable (added.h)
  *   any other service         at once, because it has nothing to fall back to
  *
  * Replica counts, routes and the set of services follow the updates of their release (release_settings.h).

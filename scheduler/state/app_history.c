@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "accepted_spec.h"
+#include "added.h"
 #include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -19,12 +20,31 @@ static void set_author(struct spec *p, const char *user) {
     if (strlen(user) < sizeof p->author) memcpy(p->author, user, strlen(user) + 1);
 }
 
+/* A release has added or changed SVC without an update that could fail, and it has only crashed. */
+static bool has_never_worked(const struct service *svc, const struct spec_service *def) {
+    if (svc->acceptance.proven || svc->update.phase || def->once ||
+        svc->app->state->rules < RULES_ACCEPTED)
+        return false;
+    bool crashed = false;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->newer || t->spec->revision == 1 || !spec_is_alike(t->def, def)) continue;
+        const bool recovered =
+            t->ready_ms && svc->app->state->now_ms >= t->ready_ms + UPDATE_CANARY_MS;
+        crashed = t->status.state == ORLOP__TASK_STATE__FAILED
+                      ? t->status.exit_code && t->want == ORLOP__WANT__WANT_RUN
+                      : t->status.failures >= UPDATE_FAILURES && !recovered;
+        if (!crashed) break;
+    }
+    return crashed;
+}
+
 /* DEF is of the revision that A's services were last updated to. */
 static bool is_failing(const struct app *a, const struct spec_service *def) {
     const struct service *svc = map_get(&a->services, def->def->name);
     if (!svc || svc->acceptance.repeated) return false;
     const struct task *t = def->once || def->awaited ? state_newest(svc, 1) : NULL;
-    return update_has_failed(svc) ||
+    return update_has_failed(svc) || has_never_worked(svc, def) ||
            (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
 }
 
@@ -113,7 +133,7 @@ struct spec *app_history_rollback_target(const struct app *a) {
 static bool is_abandoned(const struct service *svc, const struct spec_service *def) {
     const struct spec_service *next = spec_find(svc->app->spec, svc->name);
     if (next && spec_is_alike(next, def)) return false;
-    if (def->awaited && svc->acceptance.spec) return true;
+    if (!def->def->schedule && svc->acceptance.spec) return true;
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
            (svc->app->state->rules >= RULES_ACCEPTED ||
             (def->def->canary && !svc->update.promoted));
@@ -155,12 +175,11 @@ static void set_revert_reason(struct spec *p, const char *reason) {
     snprintf(p->revert_reason, sizeof p->revert_reason, "%.*s", SPEC_REASON_MAX - 1, reason);
 }
 
-void app_history_record_revert(const struct service *svc, enum spec_cause cause,
+void app_history_record_revert(const struct app *a, const char *service, enum spec_cause cause,
                                const char *reason) {
-    const struct app *a = svc->app;
     a->spec->cause = cause;
     if (cause == SPEC_REVERT) set_revert_reason(a->spec, reason);
-    mark_update_failed(a, spec_find(a->history[0], svc->name));
+    mark_update_failed(a, spec_find(a->history[0], service));
 }
 
 const char *app_history_revert_reason(const struct service *svc) {
@@ -169,6 +188,12 @@ const char *app_history_revert_reason(const struct service *svc) {
     for (size_t i = 0; rejected && i < rejected->app->n_services; i++) {
         const struct spec_service *def = &rejected->services[i];
         if (def->failed && !def->once && spec_find(a->spec, def->def->name))
+            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
+    }
+    /* The revert has removed the service that failed. */
+    for (size_t i = rejected ? a->spec->app->n_services : 0; i-- > 0;) {
+        const struct spec_service *def = &a->spec->services[i];
+        if (!def->once && !def->def->schedule)
             return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
     }
     return NULL;

@@ -14,8 +14,8 @@ must_use int app_history_begin(struct app *a);
 must_use int app_history_entry_user(const struct state *s, char *user, size_t size);
 /* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
-/* The newest revision has reverted the previous one, because the update of SVC failed. */
-void app_history_record_revert(const struct service *svc, enum spec_cause cause,
+/* The newest revision has reverted the previous one, because SERVICE failed. */
+void app_history_record_revert(const struct app *a, const char *service, enum spec_cause cause,
                                const char *reason);
 must_use int app_history_record_deletion(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);

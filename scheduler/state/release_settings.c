@@ -2,6 +2,7 @@
 #include "release_settings.h"
 
 #include "accepted_spec.h"
+#include "added.h"
 #include "app_history.h"
 #include "canary.h"
 #include "data_inventory.h"
@@ -42,7 +43,8 @@ static bool is_redefined(const struct undo *u, const char *service) {
 }
 
 static bool is_part_of_update(const struct undo *u, const struct service *svc) {
-    const uint64_t first = svc->update.first_revision;
+    const uint64_t first =
+        added_is_candidate(svc) ? svc->acceptance.spec->revision + 1 : svc->update.first_revision;
     if (!first || u->after->revision < first || u->after->cause != SPEC_DEPLOY) return false;
     if (u->before->revision < first || is_redefined(u, svc->name)) return true;
     const struct spec_service *def = spec_find(u->after, svc->name);

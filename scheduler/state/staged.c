@@ -2,6 +2,7 @@
 #include "staged.h"
 
 #include "accepted_spec.h"
+#include "added.h"
 #include "app_history.h"
 #include "data_inventory.h"
 #include "draft.h"
@@ -29,14 +30,15 @@ static bool differs_from(const struct spec *p, const struct spec_service *def) {
     return !other || !spec_is_alike(other, def);
 }
 
-static bool is_candidate(const struct app *a, const struct spec_service *def,
-                         const Orlop__AppApplyRequest *r) {
+static bool is_candidate(const struct app *a, const struct spec *requested,
+                         const struct spec_service *def, const Orlop__AppApplyRequest *r) {
     const char *name = def->def->name;
     const struct service *svc = map_get(&a->services, name);
     const bool edited = differs_from(a->spec, def);
     if (!edited && !a->spec->requested && r->n_only && !is_listed(r->only, r->n_only, name))
         return false;
-    if (!svc || svc->removed) return def->awaited;
+    if (!svc || svc->removed) return def->awaited || added_needs_trial(a, a->spec, requested, def);
+    if (added_is_candidate(svc)) return true;
     if (!differs_from(accepted_spec_of(svc), def)) return false;
     if (def->once) return def->awaited;
     if (!svc->update.good) return edited && update_has_served(svc, a->spec);
@@ -48,7 +50,7 @@ bool staged_stays_rejected(const struct app *a, const struct spec *requested,
     for (size_t i = 0; i < requested->app->n_services; i++) {
         const struct spec_service *def = &requested->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
-        if (svc && update_has_failed(svc) && is_candidate(a, def, r) &&
+        if (svc && update_has_failed(svc) && is_candidate(a, requested, def, r) &&
             !differs_from(a->spec, def) &&
             !is_listed(r->force_recreate, r->n_force_recreate, svc->name))
             return true;
@@ -86,7 +88,9 @@ static bool has_successor(const struct stage *x, const Orlop__Service *removed) 
 }
 
 static void keep_service(struct stage *x, const struct spec_service *was) {
-    if (was->awaited || has_successor(x, was->def)) return;
+    if (was->awaited || has_successor(x, was->def) ||
+        added_is_candidate(map_get(&x->app->services, was->def->name)))
+        return;
     const Orlop__Service *def = draft_put_service(&x->draft, was->def);
     if (def) draft_claim_routes(&x->draft, def);
     x->keeps = true;
@@ -140,7 +144,7 @@ int staged_manifest(const struct app *a, const struct spec *requested,
                     const Orlop__AppApplyRequest *r, struct arena *arena, Orlop__App *ret) {
     bool has_candidate = false;
     for (size_t i = 0; !has_candidate && i < requested->app->n_services; i++)
-        has_candidate = is_candidate(a, &requested->services[i], r);
+        has_candidate = is_candidate(a, requested, &requested->services[i], r);
     if (!has_candidate) return 0;
     struct stage x = {.app = a, .requested = requested};
     draft_init(&x.draft, requested->app, arena);
@@ -167,7 +171,7 @@ bool staged_is_due(const struct app *a) {
         const struct spec_service *def = &a->spec->requested->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
-                    (def->awaited && svc->acceptance.spec)))
+                    (def->awaited && svc->acceptance.spec) || added_is_candidate(svc)))
             return false;
     }
     return swaps_check_none(a->state, a->name, NULL) == 0;
@@ -176,6 +180,13 @@ bool staged_is_due(const struct app *a) {
 void staged_discard(struct spec *p) {
     spec_unref(p->requested);
     p->requested = NULL;
+}
+
+const Orlop__Service *staged_task_definition(const struct task *t) {
+    if (!t->spec->staged || t->def->def->n_routes) return t->def->def;
+    const struct spec *p = t->service->app->spec;
+    const struct spec_service *next = spec_find(p->requested ? p->requested : p, t->service->name);
+    return next && next->def->n_routes && spec_is_alike(next, t->def) ? next->def : t->def->def;
 }
 
 bool staged_drops_port(const struct task *t, uint32_t port) {

@@ -19,6 +19,8 @@ bool staged_stays_rejected(const struct app *a, const struct spec *requested,
 bool staged_is_due(const struct app *a);
 void staged_discard(struct spec *p);
 
+/* The definition for T's node. It has the routes that T gets on acceptance, so that the node checks their ports. */
+const Orlop__Service *staged_task_definition(const struct task *t);
 /* Whether T has PORT only for a route that its release removes, so that it need not listen there. */
 bool staged_drops_port(const struct task *t, uint32_t port);
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "added.h"
 #include "canary.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -159,7 +160,7 @@ static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms
 static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
-    if (how != &one_by_one || !update_is_advancing(svc) ||
+    if (how != &one_by_one || !(update_is_advancing(svc) || added_is_candidate(svc)) ||
         now_ms >= t->ready_ms + UPDATE_CANARY_MS ||
         !state_version_at_least(svc, RULES_FIRST_IS_TRIED))
         return (int64_t) how->monitor_ms;
@@ -302,6 +303,14 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
         snprintf(ret, UPDATE_REASON_MAX, "%s failed with exit code %d", name, st->exit_code);
     else
         snprintf(ret, UPDATE_REASON_MAX, "%s failed", name);
+}
+
+void update_count_failure(const struct task *t, int64_t now_ms, bool waits,
+                          struct update_count *c) {
+    if (!fails(t->service->app->state, t, now_ms, waits, &(struct disturbed){0}, &c->wake_ms))
+        return;
+    c->failed++;
+    describe_failure(t, c->reason);
 }
 
 /* An update does not wait for it: it is replaced when its node is back. */
@@ -460,6 +469,7 @@ static bool is_expected_back(const struct task *t) {
 }
 
 bool update_has_served(const struct service *svc, const struct spec *old) {
+    if (added_is_candidate(svc)) return false;
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);

@@ -114,4 +114,7 @@ void update_begin(struct state *s, struct service *svc, struct spec *old);
 must_use int update_set_reason(struct service *svc, const char *reason); /* what failed */
 void update_end(struct service *svc); /* completed or abandoned */
 
+/* Adds T, which is not stable, to C if it has failed. WAITS as for update_count(). */
+void update_count_failure(const struct task *t, int64_t now_ms, bool waits, struct update_count *c);
+
 #endif

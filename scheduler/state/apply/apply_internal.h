@@ -89,6 +89,9 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
 int apply__update_revert(struct state *s, struct service *svc, const char *reason);
 /* Deploys the requested manifest of SVC's app (staged.h). -ECANCELED, -ENOMEM. */
 must_use int apply__accept_release(struct service *svc, struct err *why);
+/* Accepts the added service SVC, or reverts its release, which may free SVC (added.h). -ECANCELED, -EBUSY, -ENOMEM. */
+must_use int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e,
+                                 struct err *why);
 /* The update of SVC has failed: reverts the rest of its release, or appends to REASON why that is impossible.
  * 1: a new revision has ended the update. 0 or -ENOMEM. */
 must_use int apply__revert_release(struct service *svc, char *reason, size_t size);

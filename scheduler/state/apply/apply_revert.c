@@ -9,10 +9,13 @@
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/network_change.h"
 #include "scheduler/state/release_settings.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/staged.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
 enum { RESPONSE_BYTES = 1024 };
@@ -57,14 +60,91 @@ int apply__accept_release(struct service *svc, struct err *why) {
     return 0;
 }
 
-static int revert_whole(struct service *svc, bool with_networks, const char *reason) {
-    struct app *a = svc->app;
+/* The migrations of A that are accepted and have completed. */
+static int list_completed(const struct app *a, struct map *ret) {
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        struct service *svc = map_get(&a->services, def->def->name);
+        if (def->awaited && !accepted_has_candidate(svc) && state__has_fact(svc, def->hash) &&
+            map_set(ret, def->def->name, svc) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* A revert changes the definition of a completed migration, such as its network, but must not run it again. */
+static int keep_completed(struct service *svc) {
+    const struct spec_service *def = svc ? rule_wanted(svc) : NULL;
+    if (!def || state__has_fact(svc, def->hash)) return 0;
+    list_each (it, &svc->tasks) {
+        struct task *t = list_entry(it, struct task, service_link);
+        if (t->newer || !rule_final(t)) continue;
+        if (t->holds) return 0; /* its resources are accounted for by its present definition */
+        if (task__set_addresses(t, NULL, 0) < 0) return -ENOMEM;
+        state__respec(t, svc->app->spec);
+        t->generation = svc->generation;
+        state__touch_task(svc->app->state, t);
+    }
+    state__add_fact(svc, def->hash);
+    return 0;
+}
+
+/* 1: the accepted release is the newest revision of A. 0: it cannot be deployed. NETWORKS may be NULL. */
+static int deploy_accepted(struct app *a, const struct spec *networks, const char *failed,
+                           const char *reason) {
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     Orlop__App app;
-    int r = accepted_manifest(a, with_networks ? svc->update.good : NULL, &arena, &app);
+    struct map completed = {0};
+    const char *name;
+    int r = list_completed(a, &completed);
+    if (!r) r = accepted_manifest(a, networks, &arena, &app);
     if (!r) r = deploy_manifest(a, &app, false, &(struct err){0});
+    for (size_t i = 0; r > 0 && map_next(&completed, &i, &name, NULL);)
+        if (keep_completed(map_get(&a->services, name)) < 0) r = -ENOMEM;
+    map_fini(&completed);
     if (r <= 0) return r == -ENOMEM ? r : 0;
-    app_history_record_revert(svc, SPEC_REVERT, reason);
+    app_history_record_revert(a, failed, SPEC_REVERT, reason);
+    return 1;
+}
+
+static int reject_added(struct service *svc, const char *reason) {
+    struct app *a = svc->app;
+    char text[UPDATE_REASON_MAX + 40];
+    snprintf(text, sizeof text, "rolling back with its release: %s", reason);
+    state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
+    staged_discard(a->spec);
+    return deploy_accepted(a, svc->acceptance.spec, rule_wanted(svc)->def->name, reason);
+}
+
+int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e, struct err *why) {
+    struct state *s = svc->app->state;
+    struct update_count c;
+    Orlop__UpdatePhase verdict = added_verdict(svc, s->now_ms, false, &c);
+    if (*e->failed_peer) {
+        verdict = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+        snprintf(c.reason, sizeof c.reason, "%s, which %s depends on, failed", e->failed_peer,
+                 svc->name);
+    }
+    if (verdict != e->phase || verdict == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
+        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
+    const bool works = verdict == ORLOP__UPDATE_PHASE__UPDATE_DONE;
+    int r = swaps_check_none(s, svc->app->name, why);
+    if (!r && !works) r = reject_added(svc, c.reason);
+    if (r) return r < 0 ? r : 0;
+    spec_unref(steal_ptr(&svc->acceptance.spec));
+    svc->acceptance.proven = works && c.standing;
+    accepted__settle(svc->app);
+    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+    state__touch_service(s, svc);
+    state__emit(s, CHANGE_UPDATE, svc->app, svc, NULL,
+                works ? "done" : "its release cannot be reverted");
+    return 0;
+}
+
+static int revert_whole(struct service *svc, bool with_networks, const char *reason) {
+    struct app *a = svc->app;
+    int r = deploy_accepted(a, with_networks ? svc->update.good : NULL, svc->name, reason);
+    if (r <= 0) return r;
     char text[SPEC_REASON_MAX + 40];
     snprintf(text, sizeof text, "rolled back with its %s: %s",
              with_networks ? "network" : "release", a->spec->revert_reason);
@@ -80,7 +160,7 @@ static int revert_settings(struct service *svc, struct err *why) {
     const bool changed = release_settings_undo(&d, svc->app, svc);
     int r = draft_finish(&d, &app);
     if (!r && changed) r = deploy_manifest(svc->app, &app, false, why);
-    if (r > 0) app_history_record_revert(svc, SPEC_REVERT_SETTINGS, "");
+    if (r > 0) app_history_record_revert(svc->app, svc->name, SPEC_REVERT_SETTINGS, "");
     return r;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
@@ -220,6 +221,7 @@ struct taken {
     bool changed; /* its tasks are to be replaced */
     bool forced;  /* so it was asked for, whether they are or not */
     bool fresh;
+    bool on_trial;  /* added.h */
     bool revocable; /* a failure of its update undoes the settings of this revision */
 };
 
@@ -269,6 +271,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
     accepted__revise(svc, old);
+    if (ret->on_trial) svc->acceptance.spec = spec_ref(old);
     const bool updated = edited || ret->forced;
     if (updated && (!ret->revocable || update_has_failed(svc))) svc->update.first_revision = 0;
     ret->changed = take_update(s, svc, old, def, edited, ret->forced);
@@ -371,6 +374,8 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         for (size_t k = 0; asked && k < asked->n_force_recreate; k++)
             taken[i].forced |= str_eq(asked->force_recreate[k], p->app->services[i]->name);
         taken[i].revocable = is_revocable(s, p, asked);
+        taken[i].on_trial = old && asked && (p->staged || staged_applies(a, asked)) &&
+                            added_needs_trial(a, old, p, &p->services[i]);
         r = take_service(s, a, old, &p->services[i], &taken[i]);
     }
     if (r < 0) return r;

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "scheduler/state/accepted.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/devices.h"
@@ -586,6 +587,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
     if (e->accept_release) return apply__accept_release(svc, why);
+    if (added_is_candidate(svc)) return apply__decide_added(svc, e, why);
     bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
                    svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
     if (rolling && e->phase == svc->update.phase) return set_blocked(s, svc, e->blocked, why);

@@ -80,6 +80,25 @@ case_rejected_settings() {
     expect_output 0 "already matches" orlop app rollback --to "$staged"
 }
 
+case_renamed_service() {
+    # site SERVICE COMMAND [OPTION...]
+    site() {
+        echo "services: {$1: {image: busybox, command: [sh, -c, '$2'], stop_signal: SIGKILL,
+            deploy: {update_config: {monitor: 1ms}}, x-orlop: {route: 'http://site.test', canary: {share: 50%}}}}" >site.yaml
+        orlop -p site -f site.yaml up --remove-orphans "${@:3}"
+    }
+    expect_code 0 site web "exec httpd -f"
+    expect_code 0 orlop -p site exec -T web touch /original </dev/null
+    expect_output 0 "no canary for the route" site front false --dry-run
+    expect_output 6 "whole release is reverted.*site-front-1" site front false
+    expect_match "the warning" "no canary for the route" "$out"
+    expect_code 0 orlop -p site exec -T web test -e /original </dev/null
+    expect_output 0 "front failed" orlop app history site
+    expect_code 0 site front "exec httpd -f"
+    expect_output 0 "accept: .*web removed" orlop app history site
+    expect_code 0 orlop -p site down
+}
+
 case_rollback_past_migration() {
     deploy 0 one
     deploy 0 four 2
