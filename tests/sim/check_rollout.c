@@ -33,6 +33,20 @@ static bool has_completed(const struct service *dependency, const struct spec *s
     return false;
 }
 
+/* A revert has moved the migration of P to another network after the same image had completed. */
+static bool completed_before_revert(const struct service *dependency, const struct spec *p) {
+    const struct app *a = dependency->app;
+    const struct spec_service *def = spec_find(p, dependency->name);
+    for (size_t i = 0; def && i < a->n_history; i++) {
+        const struct spec *next = i ? a->history[i - 1] : a->spec;
+        const struct spec_service *was = spec_find(a->history[i], dependency->name);
+        if (next->cause == SPEC_REVERT && next->revision <= p->revision && was &&
+            str_eq(was->def->image, def->def->image) && has_completed(dependency, a->history[i]))
+            return true;
+    }
+    return false;
+}
+
 /* A later revision may have corrected the dependency and left T's service unchanged. */
 static bool has_completed_since(const struct service *dependency, const struct task *t) {
     const struct app *a = dependency->app;
@@ -40,7 +54,7 @@ static bool has_completed_since(const struct service *dependency, const struct t
         if (a->history[i]->revision >= t->spec->revision &&
             has_completed(dependency, a->history[i]))
             return true;
-    return has_completed(dependency, a->spec);
+    return has_completed(dependency, a->spec) || completed_before_revert(dependency, t->spec);
 }
 
 void check_rollout_assigned(const struct task *t) {

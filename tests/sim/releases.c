@@ -25,6 +25,15 @@ static bool adds_capacity(const struct task *t) {
                     old->want == ORLOP__WANT__WANT_RUN);
 }
 
+/* A job waits for every update of its app, so it can lag behind an API that had never worked and was accepted at once. */
+static bool waits_for_worker(const struct service *api, unsigned release) {
+    void *svc;
+    if (api->update.phase || !(check.accepted_releases >> release % 64 & 1)) return false;
+    for (size_t i = 0; map_next(&api->app->services, &i, NULL, &svc);)
+        if (((const struct service *) svc)->update.phase) return true;
+    return false;
+}
+
 void check_release(const struct change *c) {
     if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
         c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_SWAP)
@@ -42,6 +51,7 @@ void check_release(const struct change *c) {
     check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
+    if (c->kind == CHANGE_JOB_RUN && release < newest && waits_for_worker(api, release)) return;
     if (c->kind == CHANGE_TASK_CREATED && c->service == api &&
         (update_has_failed(api) || (canary_is_active(api) && adds_capacity(c->task))))
         release = release_of(c->task->spec, api);
