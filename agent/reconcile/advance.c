@@ -156,6 +156,7 @@ static bool lost_lease(struct rec *r, struct task *t) {
 
 static bool advance_preparing(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
+        if (t->restarts) stop_between(t);
         rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;
@@ -185,6 +186,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
 
 static bool advance_starting(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
+        if (t->restarts) stop_between(t);
         rec__discard(r, t);
         rec__move(r, t, TASK_CLOSING, "wanted=stop");
         return true;

@@ -35,9 +35,9 @@ wait_until 30 why loops 'restarted [0-9]+ times? in .*, last: exited with code 2
     fail "why loops: $(orlop why loops)"
 wait_until 30 row loops 'Restarting \(2\) .* ago' || fail "ps loops: $(orlop ps -a loops)"
 
-# Stopped between two starts, it has ended as it did last.
+# Stopped between two starts, it keeps its last exit code. A stop can also kill it just after a start.
 expect_code 0 orlop stop loops
-row loops 'Exited \(2\) .* ago' >/dev/null || fail "ps loops, stopped: $(orlop ps -a loops)"
+row loops 'Exited \((2|137)\) .* ago' >/dev/null || fail "ps loops, stopped: $(orlop ps -a loops)"
 
 orlop up elsewhere here >"$test_dir/out" 2>&1 || fail "up: $(cat "$test_dir/out")"
 wait_until 30 why elsewhere '^elsewhere: nothing listens on 8080 in t-elsewhere-1; it listens on 80$' ||

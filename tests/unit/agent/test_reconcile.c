@@ -230,6 +230,25 @@ static void test_task_stop_while_preparing_waits_for_the_job(void **state) {
                      "1.1.0 ! clean 1\n");
 }
 
+static void test_stop_during_a_restart_keeps_the_last_exit_code(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    for (int prepared = 0; prepared < 2; prepared++) {
+        struct world_task t = {
+            .id = prepared ? "1.2.0" : "1.1.0", .service = prepared ? "b" : "a", .restart = ALWAYS};
+        world_run(&w, &t);
+        world_exited(&w, t.id, 1, 2 << 8);
+        world_simple(&w, REC_EV_CLEANED, t.id);
+        world_tick(&w, 1000);
+        if (prepared) world_simple(&w, REC_EV_PREPARED, t.id);
+        assert_int_equal(rec_task(&w.rec, t.id)->state, prepared ? TASK_STARTING : TASK_PREPARING);
+        t.want = WANT(STOP);
+        world_want(&w, &t);
+        assert_true(rec_task(&w.rec, t.id)->run.exit_known);
+        assert_int_equal(rec_task(&w.rec, t.id)->run.exit_code, 2);
+    }
+}
+
 static void test_restart_always_backs_off_and_window_resets(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -697,6 +716,7 @@ int main(void) {
         T(test_task_stop_every_wait_has_its_bound),
         T(test_task_stopped_before_its_start_is_closed_first),
         T(test_task_stop_while_preparing_waits_for_the_job),
+        T(test_stop_during_a_restart_keeps_the_last_exit_code),
         T(test_restart_always_backs_off_and_window_resets),
         T(test_restart_back_off_ends_at_a_minute),
         T(test_restart_policy_decides_the_end),
