@@ -25,6 +25,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 
@@ -444,8 +445,9 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     struct census c = {0};
     list_each (it, &svc->tasks) count(&c, d, list_entry(it, struct task, service_link));
     const struct spec_service *wanted = rule_wanted(svc);
-    bool updating = (update_is_under_way(svc) && !canary_is_stopped(svc)) ||
-                    describe_is_gated(d, svc) || added_is_on_trial(svc);
+    bool updating =
+        (update_is_under_way(svc) && !canary_is_stopped(svc) && !staged_is_stopped(svc)) ||
+        describe_is_gated(d, svc) || added_is_on_trial(svc);
     if (updating) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
     out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);

@@ -24,6 +24,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_update.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
@@ -127,6 +128,7 @@ bool plan__update_step(struct work *w) {
     if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && canary_is_stopped(w->svc)) return false;
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && staged_is_stopped(w->svc)) return false;
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && waits_for_added(w->svc)) return false;
     plan__update(w->p, w->svc, next, NULL);
     return true;

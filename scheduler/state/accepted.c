@@ -7,6 +7,7 @@
 #include "app_history.h"
 #include "proto/base/str.h"
 #include "rules.h"
+#include "staged.h"
 #include "tables.h"
 
 const struct spec_service *accepted_job(const struct service *job) {
@@ -108,8 +109,7 @@ void accepted__settle(struct app *a) {
         struct service *svc = value;
         const struct spec_service *def =
             svc->acceptance.spec ? spec_find(a->spec, svc->name) : NULL;
-        const bool leaving = a->spec->requested && !spec_find(a->spec->requested, svc->name);
-        updating |= (svc->update.phase && !leaving) || added_delays_jobs(svc);
+        updating |= (svc->update.phase && !staged_removes(svc)) || added_delays_jobs(svc);
         if (def && def->awaited && (!def->def->replicas || state__has_fact(svc, def->hash)))
             accept_candidate(svc);
     }

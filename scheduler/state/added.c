@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "data_inventory.h"
 #include "draft.h"
 #include "proto/base/str.h"
 #include "rules.h"
@@ -75,6 +76,17 @@ static bool takes_clients(const struct spec *before, const Orlop__Service *def) 
     return false;
 }
 
+bool added_survives_revert(const struct service *svc) {
+    if (!added_is_candidate(svc) || takes_clients(svc->acceptance.spec, rule_wanted(svc)->def))
+        return false;
+    const bool stateful = !update_is_stateless(svc);
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (data_in_task(t) || (stateful && rule_healthy(t) && !t->status.failures)) return true;
+    }
+    return false;
+}
+
 static bool is_closed(const struct task *t, uint32_t port) {
     for (size_t i = 0; i < t->status.n_silent_ports; i++)
         if (t->more->silent_ports[i] == port) return true;
@@ -118,7 +130,7 @@ Orlop__UpdatePhase added_verdict(const struct service *svc, int64_t now_ms, bool
             update_count_failure(t, now_ms, waits, ret);
     }
     if (ret->failed) return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
-    const bool stopped = !ret->standing && svc->n_resting;
+    const bool stopped = !ret->standing;
     return stopped || ret->standing < rule_active(svc) ? ORLOP__UPDATE_PHASE__UPDATE_ROLLING
                                                        : ORLOP__UPDATE_PHASE__UPDATE_DONE;
 }

@@ -15,6 +15,8 @@ bool added_is_candidate(const struct service *svc);
 bool added_is_on_trial(const struct service *svc);
 /* Scheduled jobs wait for a candidate, unless a stateless service has already been accepted with the release's code. */
 bool added_delays_jobs(const struct service *svc);
+/* Whether SVC is a candidate that has data, and holds no route, port or address that a revert must return. */
+bool added_survives_revert(const struct service *svc);
 
 /* The verdict on a candidate: DONE, ROLLING_BACK with ret->reason, or ROLLING with ret->wake_ms. WAITS: its
  * dependencies are not ready. */

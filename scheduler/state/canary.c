@@ -4,6 +4,7 @@
 #include "network_change.h"
 #include "rules.h"
 #include "rules_move.h"
+#include "staged.h"
 
 const Orlop__Canary *canary_config(const struct service *svc) {
     if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;
@@ -30,19 +31,8 @@ bool canary_is_unproven(const struct task *t) {
            !network_change_reverts(svc);
 }
 
-/* The deployment that brought the candidate asked for no replicas, so it has nothing to try. */
-static bool is_deployed_empty(const struct service *svc) {
-    const struct spec_service *def = state_def_in(svc->app->spec, svc);
-    for (size_t i = 0; i < svc->app->n_history; i++) {
-        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
-        if (!before || !spec_is_alike(before, def)) break;
-        def = before;
-    }
-    return !def->def->replicas;
-}
-
 bool canary_is_stopped(const struct service *svc) {
-    return canary_is_undecided(svc) && !rule_active(svc) && !is_deployed_empty(svc);
+    return canary_is_undecided(svc) && !rule_active(svc) && !staged_is_deployed_empty(svc);
 }
 
 void canary_skip(struct app *a) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "staged.h"
 
+#include <errno.h>
+
 #include "accepted_spec.h"
 #include "added.h"
 #include "app_history.h"
@@ -175,6 +177,37 @@ bool staged_is_due(const struct app *a) {
             return false;
     }
     return swaps_check_none(a->state, a->name, NULL) == 0;
+}
+
+bool staged_is_deployed_empty(const struct service *svc) {
+    const struct spec_service *def = state_def_in(svc->app->spec, svc);
+    for (size_t i = 0; i < svc->app->n_history; i++) {
+        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
+        if (!before || !spec_is_alike(before, def)) break;
+        def = before;
+    }
+    return !def->def->replicas;
+}
+
+bool staged_removes(const struct service *svc) {
+    const struct spec *requested = svc->app->spec->requested;
+    return requested && !spec_find(requested, svc->name);
+}
+
+bool staged_is_stopped(const struct service *svc) {
+    if (!svc->app->spec->requested || staged_removes(svc) ||
+        svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
+        return false;
+    const struct spec_service *def = state_def_in(svc->app->spec, svc);
+    if (def->def->schedule || rule_active(svc)) return false;
+    return spec_is_global(def) ? svc->n_resting > 0 : !staged_is_deployed_empty(svc);
+}
+
+int staged_check_none(const struct app *a, struct err *why) {
+    if (!a || a->removing || !a->spec->requested) return 0;
+    return err_say(why, -EBUSY,
+                   "app %s has an unfinished release: complete it with `orlop up`, or roll it back",
+                   a->spec->app->name);
 }
 
 void staged_discard(struct spec *p) {

@@ -17,6 +17,14 @@ bool staged_stays_rejected(const struct app *a, const struct spec *requested,
                            const Orlop__AppApplyRequest *r);
 /* Whether the requested manifest of A waits for nothing any more. */
 bool staged_is_due(const struct app *a);
+/* Whether the deployment that brought SVC's candidate requested no replicas, so that there is nothing to test. */
+bool staged_is_deployed_empty(const struct service *svc);
+/* Whether SVC is kept only until the staged release is accepted. */
+bool staged_removes(const struct service *svc);
+/* Whether a user has stopped SVC or scaled it to 0 during its staged update. The update continues after a start. */
+bool staged_is_stopped(const struct service *svc);
+/* -EBUSY if A (may be NULL) has pending removals. For requests whose new revision would discard them. */
+must_use int staged_check_none(const struct app *a, struct err *why);
 void staged_discard(struct spec *p);
 
 /* The definition for T's node. It has the routes that T gets on acceptance, so that the node checks their ports. */

@@ -439,6 +439,8 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);
     if (!e && a->spec->requested) e = scale_requested(a->spec->requested, r, p);
+    if (!e && p->requested && !s->admitted)
+        e = state_policy.check_quota(s, a, p->requested->app, why);
     if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
     if (!e) e = apply__check_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)

@@ -14,6 +14,7 @@
 #include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/update.h"
 
 /* Omits the settings that are applied at each start. The rest determine the container's files, and
@@ -224,7 +225,8 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
     if (!asked && s->rules < RULES_IN_PLACE) return 0; /* must match older schedulers */
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
-    if (!r->in_place) return 0;
+    if (r->in_place || r->create) e = staged_check_none(a, why);
+    if (e < 0 || !r->in_place) return e;
     if (s->rules < RULES_IN_PLACE)
         return err_say(why, -ENOTSUP,
                        "cannot change a container in place until all nodes are upgraded");

@@ -38,7 +38,7 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
     int e = *r->to ? value_container(r->to, why) : err_say(why, -EINVAL, "the new name is missing");
     if (!e && state_task_named(s, tenant_beside(a->name, r->to, full)))
         e = err_say(why, -EEXIST, "container %s already exists", r->to);
-    return e;
+    return e < 0 ? e : staged_check_none(a, why);
 }
 
 static void replace(char **at, const char *from, char *to) {
@@ -73,7 +73,6 @@ static int take_along(struct state *s, struct app *a, struct service *svc, struc
     a->spec = spec_ref(p);
     derived_note_names(a, p);
     apply__note_usage(a);
-    staged_discard(old);
     int r = state__push_history(a, old);
     if (!r) r = app_history_record_revision(a);
     state__trim_history(a);

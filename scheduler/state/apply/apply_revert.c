@@ -107,12 +107,23 @@ static int deploy_accepted(struct app *a, const struct spec *networks, const cha
     return 1;
 }
 
+/* Accepts the added services that must survive the revert which FAILED causes. */
+static void keep_added_data(const struct service *failed) {
+    void *value;
+    for (size_t i = 0; map_next(&failed->app->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        if (svc != failed && added_survives_revert(svc))
+            spec_unref(steal_ptr(&svc->acceptance.spec));
+    }
+}
+
 static int reject_added(struct service *svc, const char *reason) {
     struct app *a = svc->app;
     char text[UPDATE_REASON_MAX + 40];
     snprintf(text, sizeof text, "rolling back with its release: %s", reason);
     state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
     staged_discard(a->spec);
+    keep_added_data(svc);
     return deploy_accepted(a, svc->acceptance.spec, rule_wanted(svc)->def->name, reason);
 }
 
@@ -143,6 +154,7 @@ int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e, st
 
 static int revert_whole(struct service *svc, bool with_networks, const char *reason) {
     struct app *a = svc->app;
+    keep_added_data(svc);
     int r = deploy_accepted(a, with_networks ? svc->update.good : NULL, svc->name, reason);
     if (r <= 0) return r;
     char text[SPEC_REASON_MAX + 40];
@@ -166,6 +178,8 @@ static int revert_settings(struct service *svc, struct err *why) {
 
 int apply__revert_release(struct service *svc, char *reason, size_t size) {
     struct err why = {0};
+    /* A newer release removes SVC and has replaced the settings of its failed update. */
+    if (staged_removes(svc) && !network_change_reverts(svc)) return 0;
     if (!update_has_failed(svc)) staged_discard(svc->app->spec);
     int r = network_change_reverts(svc) ? revert_whole(svc, true, reason) : 0;
     if (r || !release_settings_changed(svc)) return r;

@@ -476,6 +476,22 @@ static void test_routes_times_replicas_are_limited(void **state) {
     s.web.replicas = most;
     assert_string_equal(tenancy_up(f, &s).text, "");
     assert_int_equal(tenancy_scale(f, "acme@shop", most + 1).code, -EDQUOT);
+
+    /* A renamed service gets its routes on acceptance, but they count before that. */
+    s.remove_orphans = true;
+    s.web.n_mounts = s.web.n_ports = s.app.n_volumes = 0;
+    s.web.name = "old";
+    s.web.replicas = 1;
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    tenancy_run_task_of(f, state_service(&f->state, "acme@shop", "old"), 1);
+    s.web.name = "web";
+    assert_string_equal(tenancy_up(f, &s).text, "");
+    assert_non_null(state_app(&f->state, "acme@shop")->spec->requested);
+    assert_int_equal(tenancy_scale(f, "acme@shop", most + 1).code, -EDQUOT);
+    assert_int_equal(tenancy_scale(f, "acme@shop", most).code, 0);
+    struct quota_use use;
+    quota_sum(&f->state, "acme", NULL, &use);
+    assert_int_equal(use.routed, QUOTA_ROUTED_MAX);
 }
 
 static void test_each_permitted_app_can_have_a_network(void **state) {

@@ -65,6 +65,14 @@ static void add_app(const struct state *s, struct quota_use *u, const Orlop__App
     for (size_t i = 0; i < a->n_networks; i++) u->networks += !a->networks[i]->external;
 }
 
+/* The acceptance of a staged release can move routes to a service with more replicas, and checks no quota. */
+static void add_revision(const struct state *s, struct quota_use *u, const struct spec *p) {
+    struct quota_use accepted = *u;
+    add_app(s, u, p->app);
+    if (p->requested) add_app(s, &accepted, p->requested->app);
+    if (accepted.routed > u->routed) u->routed = accepted.routed;
+}
+
 static bool has_volume(const struct spec *p, const char *name) {
     for (size_t i = 0; i < p->app->n_volumes; i++)
         if (str_eq(p->app->volumes[i]->name, name)) return true;
@@ -117,7 +125,7 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
         const Orlop__Swap *test = test_restore_of(s, a->spec->app);
         if (a != but && !(test && test->revision == a->spec->revision))
-            add_app(s, ret, a->spec->app);
+            add_revision(s, ret, a->spec);
         add_oneoffs(ret, a);
     }
     list_each (it, &s->standing)
