@@ -122,10 +122,11 @@ static int connect_within(const struct addrinfo *a, int timeout_ms) {
 static const struct addrinfo *choose_address(const struct addrinfo *all,
                                              char address[static ADDRESS_MAX]) {
     char ip[HOST_IP_MAX], port[sizeof "65535"];
+    ensure(all);
     for (const struct addrinfo *a = all; a; a = a->ai_next)
         if (a->ai_family == AF_INET) return a;
-    if (all && getnameinfo(all->ai_addr, all->ai_addrlen, ip, sizeof ip, port, sizeof port,
-                           NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+    if (getnameinfo(all->ai_addr, all->ai_addrlen, ip, sizeof ip, port, sizeof port,
+                    NI_NUMERICHOST | NI_NUMERICSERV) == 0)
         snprintf(address, ADDRESS_MAX, "[%s]:%s", ip, port);
     return all;
 }

@@ -74,34 +74,38 @@ static bool same_release(const struct spec *a, const struct spec *b) {
     return !revisions_differ(a->app, b->app, NULL, 0);
 }
 
+static struct spec *retained(const struct app *a, size_t index) {
+    ensure(index <= a->n_history);
+    return index ? a->history[index - 1] : a->spec;
+}
+
 /* The index of the newest revision that the rollback at INDEX has not undone. A rollback of single services may equal no
  * older revision; it undoes the release that it replaced. */
 static size_t undone_until(const struct app *a, size_t index) {
     size_t i;
     for (i = index + 1; i <= a->n_history; i++)
-        if (same_release(app_history_at(a, index), app_history_at(a, i))) return i;
+        if (same_release(retained(a, index), retained(a, i))) return i;
     for (i = index + 2; i <= a->n_history; i++)
-        if (!same_release(app_history_at(a, index + 1), app_history_at(a, i))) break;
+        if (!same_release(retained(a, index + 1), retained(a, i))) break;
     return i;
 }
 
 /* The index of the release before that at INDEX. */
 static size_t previous_release(const struct app *a, size_t index) {
-    size_t i =
-        app_history_at(a, index)->cause == SPEC_ROLLBACK ? undone_until(a, index) : index + 1;
-    while (i <= a->n_history && app_history_at(a, i)->staged) i++;
+    size_t i = retained(a, index)->cause == SPEC_ROLLBACK ? undone_until(a, index) : index + 1;
+    while (i <= a->n_history && retained(a, i)->staged) i++;
     return i;
 }
 
 bool app_history_passes_over(const struct app *a, const struct spec *p) {
     for (size_t i = 0; i <= a->n_history; i = previous_release(a, i))
-        if (app_history_at(a, i) == p) return false;
+        if (retained(a, i) == p) return false;
     return true;
 }
 
 const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p) {
     for (size_t i = a->n_history + 1; p->staged && i-- > 0;) {
-        const struct spec *later = app_history_at(a, i);
+        const struct spec *later = retained(a, i);
         if (later->revision <= p->revision) continue;
         if (later->cause == SPEC_ACCEPT) return later;
         if (!later->staged || !same_release(p, later)) break;
@@ -120,7 +124,7 @@ struct spec *app_history_rollback_target(const struct app *a) {
         if (p && (!served || p->revision < served->revision)) served = p;
     }
     for (size_t i = 0; (i = served ? i + 1 : previous_release(a, i)) <= a->n_history;) {
-        struct spec *p = app_history_at(a, i);
+        struct spec *p = retained(a, i);
         if ((served ? p->revision <= served->revision
                     : revisions_differ(a->spec->app, p->app, NULL, 0)) &&
             !has_unaccepted(a, p))
@@ -247,8 +251,7 @@ int app_history_record_deletion(const struct task *t) {
 }
 
 struct spec *app_history_at(const struct app *a, size_t index) {
-    if (index > a->n_history) return NULL;
-    return index ? a->history[index - 1] : a->spec;
+    return index > a->n_history ? NULL : retained(a, index);
 }
 
 int app_history_encode(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out) {

@@ -229,6 +229,7 @@ int apply__network_remove(struct state *s, const Orlop__NetworkRemoveRequest *r,
     int e = net_may_remove(s, r, why);
     if (e < 0) return e;
     struct network *n = find_standalone(s, r->tenant, r->name);
+    ensure(n);
     if ((e = detach_stopped(s, n)) < 0) return e;
     net_emit(s, CHANGE_NETWORK_REMOVED, n, NULL);
     return net_retire(s, n);
