@@ -17,6 +17,7 @@
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/update.h"
 
@@ -243,8 +244,8 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
-    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) &&
-        !canary_is_stopped(svc)) /* I23 */
+    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) && !canary_is_stopped(svc) &&
+        !staged_is_stopped(svc)) /* I23 */
         return err_say(why, -EAGAIN, "the update of %s in %s goes on", svc->name, svc->app->name);
     if (failed || paused || ready == rule_active(svc)) return 0;
     return err_say(why, -EAGAIN, "%s of %s has %u of %u replicas", svc->name, svc->app->name, ready,
