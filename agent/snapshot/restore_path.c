@@ -12,8 +12,8 @@
  *   undone     the files that an undo has moved so far; they become new/entry
  *
  * If the host path is a mount point, the work directory is inside it, where containers can change it. So the files are
- * staged only in the swap step, when those have stopped. Two markers in the swap's directory record this:
- * HASH.deferred, and HASH.begun once the target may have changed.
+ * staged only in the swap step, when those have stopped. The marker HASH.deferred in the swap's directory records this.
+ * Every bind mount gets the marker HASH.begun before its target changes.
  */
 #include "agent/snapshot/restore_path.h"
 
@@ -185,8 +185,8 @@ static int open_work(const struct restore_dir *f, enum work_mode mode, struct pa
     /* After a reboot, the disk may not be mounted yet. The leader retries. */
     if (all == -ENOENT && has_marker(f, "begun"))
         return err_say(err, -EBUSY,
-                       "%.140s is missing: mount its file system, or create that directory to give "
-                       "up the previous files",
+                       "%.140s is missing: mount its file system, or create that directory with "
+                       "mode 700 to give up the previous files",
                        path);
     snprintf(name, sizeof name, "%016llx", hash_text(f->what->subpath));
     int r = all < 0 ? all : open_private(all, name, mode);
@@ -419,6 +419,7 @@ int restore_path_swap(const struct restore_dir *f, const struct snapstore *store
         return 0; /* the files were written since the staging, or are on a mount now */
     r = open_parent(&t, err);
     if (r == 0 && staged) r = check_host_path(f, &t, err);
+    if (r == 0 && is_bind_fill(f) && !has_marker(f, "begun")) r = set_marker(f, "begun", err);
     if (r < 0) return r;
     if (staged && !entry_exists(t.work, "old")) r = move_target_out(&t, "outgoing", "old");
     if (r == 0 && staged) r = rename_in_work(&t, STAGED, "incoming");
@@ -433,6 +434,13 @@ static int withdraw_restored(const struct path_target *t, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot bring back the previous \"%.100s\"", t->name) : 0;
 }
 
+/* The app may have deleted `new`, which is empty after the swap. A fill with `if_missing` may not have been swapped. */
+static int recreate_new_directory(const struct restore_dir *f, int work, struct err *err) {
+    if (!has_marker(f, "begun") || (f->what->if_missing && !entry_exists(work, "old"))) return 0;
+    if (mkdirat(work, "new", 0700) == 0 || errno == EEXIST) return 0;
+    return err_set(err, -errno, "cannot write to the work directory of the restore");
+}
+
 int restore_path_undo(const struct restore_dir *f, struct err *err) {
     PATH_TARGET(t);
     const bool inside = restore_path_is_deferred(f);
@@ -441,6 +449,7 @@ int restore_path_undo(const struct restore_dir *f, struct err *err) {
     r = r < 0 ? err_set(err, r, "cannot examine the restored path")
               : open_work(f, inside ? WORK_ANY_OWNER : WORK_PRIVATE, &t, err);
     if (r < 0) return r == -ENOENT ? 0 : r;
+    if ((r = recreate_new_directory(f, t.work, err)) < 0) return r;
     const bool swapped = entry_exists(t.work, "new") && !entry_exists(t.work, STAGED);
     const char *previous = entry_exists(t.work, "old") ? "old" : "outgoing";
     if (!swapped && !entry_exists(t.work, previous)) return 0;

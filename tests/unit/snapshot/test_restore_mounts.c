@@ -8,6 +8,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -234,6 +235,34 @@ static void test_undo_waits_for_the_disk(void **state) {
     expect_finally(current);
 }
 
+static void test_undo_waits_for_the_parent_disk(void **state) {
+    (void) state;
+    prepare(0);
+    OK(rename("project", "disk"));
+    bind_directory("disk", "project");
+    OK(stage());
+    OK(swap());
+    OK(umount("project"));
+    assert_int_equal(undo(), -EBUSY);
+    assert_int_equal(swap(), -EBUSY);
+    bind_directory("disk", "project");
+    OK(undo());
+    expect_finally(current);
+}
+
+static void test_undo_after_the_app_deleted_empty_directories(void **state) {
+    glob_t found;
+    (void) state;
+    prepare(MOUNT_AT_TOP);
+    OK(stage());
+    OK(swap());
+    OK(glob("project/data/" SNAPSTORE_WORK_PREFIX "*/*/new", 0, NULL, &found));
+    OK(rmdir(found.gl_pathv[0]));
+    globfree(&found);
+    OK(undo());
+    expect_finally(current);
+}
+
 static void test_undo_leaves_a_new_mount(void **state) {
     (void) state;
     prepare(0);
@@ -301,6 +330,8 @@ int main(void) {
         cmocka_unit_test(test_killed_undo_continues),
         cmocka_unit_test(test_mount_is_missing_after_a_reboot),
         cmocka_unit_test(test_undo_waits_for_the_disk),
+        cmocka_unit_test(test_undo_waits_for_the_parent_disk),
+        cmocka_unit_test(test_undo_after_the_app_deleted_empty_directories),
         cmocka_unit_test(test_undo_leaves_a_new_mount),
         cmocka_unit_test(test_mount_over_saved_files_is_refused),
         cmocka_unit_test(test_new_disks_count_as_empty),
