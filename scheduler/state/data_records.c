@@ -112,10 +112,19 @@ const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
     return NULL;
 }
 
-/* A service waits for any other volume (locality.h). */
+/* A service waits for any other volume (locality.h). The scheduler cannot tell whether a host path has survived. */
 static bool restarts_empty(const Orlop__DataEntry *e) {
     return !e->diverged && !e->lost && !*e->excluded &&
-           (*e->task || (e->kind == DATA_KIND(VOLUME) && e->per_node));
+           (*e->task || e->kind == DATA_KIND(BIND) ||
+            (e->kind == DATA_KIND(VOLUME) && e->per_node));
+}
+
+/* An unresolved earlier loss keeps its time. */
+static int record_loss(struct state *s, Orlop__DataEntry e) {
+    char key[DATA_KEY_MAX];
+    e.lost = e.diverged = true;
+    e.since_unix_ms = s->now_ms;
+    return map_get(&s->data_diverged, data_key(&e, key)) ? 0 : add_record(s, &e);
 }
 
 int data_records_node_reset(struct state *s, const struct data_list *before) {
@@ -124,12 +133,14 @@ int data_records_node_reset(struct state *s, const struct data_list *before) {
     for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
         Orlop__DataEntry e = *before->v[i];
         const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
-        if (restarts_empty(&e)) e.lost = e.diverged = true;
+        const bool is_new_loss = restarts_empty(&e);
         e.task = no_task;
         e.node_away = false;
-        /* Host paths are outside the state directory. A backup notices if they are missing. */
+        if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
+        /* Host paths are outside the state directory, so they stay in the inventory. */
         if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
             r = add_record(s, &e);
+        if (!r && is_new_loss) r = record_loss(s, e);
     }
     return r;
 }
@@ -137,7 +148,12 @@ int data_records_node_reset(struct state *s, const struct data_list *before) {
 /* --- removed apps --- */
 
 static bool is_container_loss_of(const Orlop__DataEntry *e, const void *app) {
-    return data_is_loss(e) && e->kind != DATA_KIND(VOLUME) && str_eq(e->app, app);
+    return data_is_loss(e) && str_eq(e->app, app) &&
+           (e->kind == DATA_KIND(ANONYMOUS) || e->kind == DATA_KIND(VM_DISK));
+}
+
+static bool is_host_path_loss_of(const Orlop__DataEntry *e, const void *app) {
+    return data_is_loss(e) && e->kind == DATA_KIND(BIND) && str_eq(e->app, app);
 }
 
 static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
@@ -154,7 +170,10 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
     if (s->rules < RULES_DATA_RECORDS || (a->removing && !volumes)) return 0;
     data_records_remove(s, is_host_path_of, a->name);
     data_records_remove(s, is_container_loss_of, a->name);
-    if (volumes) return 0;
+    if (volumes) {
+        data_records_remove(s, is_host_path_loss_of, a->name);
+        return 0;
+    }
     int r = data_list(s, (struct data_filter){.app = a->name, .project_files = true}, &list);
     for (size_t i = 0; !r && i < list.n; i++)
         if (outlives_app(list.v[i], a)) r = add_record(s, list.v[i]);
@@ -212,18 +231,24 @@ static int record_restored(struct state *s, const Orlop__Swap *w, const Orlop__S
 
 static bool diverged_in_swap(const Orlop__DataEntry *e, const void *swap) {
     const Orlop__Swap *w = swap;
-    return e->diverged && e->swap == w->id && str_eq(e->app, w->app);
+    return e->diverged && !e->lost && e->swap == w->id && str_eq(e->app, w->app);
 }
 
-static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
-    const Orlop__Swap *w = swap;
+static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e) {
     const Orlop__SnapPlace__Kind kind = e->kind == DATA_KIND(VM_DISK)
                                             ? ORLOP__SNAP_PLACE__KIND__ROOT
                                             : ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
     for (size_t i = 0; data_is_loss(e) && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const Orlop__SnapPlace *p = f->place;
-        if (!*f->tree || !f->bytes || *f->subpath) continue;
+        if (!*f->tree || f->if_missing) continue;
+        if (e->kind == DATA_KIND(BIND)) {
+            if (fill_replaces(f, e) &&
+                (str_eq(f->node, e->node) || (!e->per_node && str_eq(w->app, e->app))))
+                return true;
+            continue;
+        }
+        if (!f->bytes || *f->subpath) continue;
         if (e->kind == DATA_KIND(VOLUME)
                 ? fill_replaces(f, e) && str_eq(f->node, e->node)
                 : p->kind == kind && p->slot == e->slot && str_eq(p->service, e->service) &&
@@ -233,12 +258,34 @@ static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
     return false;
 }
 
+static bool is_saved_before(const Orlop__Snap *snap, int64_t time_ms) {
+    for (size_t i = 0; i < snap->n_left_out; i++)
+        if (str_eq(snap->left_out[i], DATA_MIXED_AGE_NOTE)) return false;
+    return snap->moment_unix_ms < time_ms;
+}
+
+void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source) {
+    Orlop__DataEntry *e;
+    if (!source || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        if (swap_replaces_loss(w, e))
+            e->swap = is_saved_before(source, e->since_unix_ms) ? w->id : 0;
+}
+
+static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
+    const Orlop__Swap *w = swap;
+    return e->swap && e->swap == w->id && swap_replaces_loss(w, e);
+}
+
+void data_records_swap_done(struct state *s, const Orlop__Swap *w) {
+    if (data_records_find_loss(s)) data_records_remove(s, is_restored_loss, w);
+}
+
 int data_records_swapped(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);
     if (w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return 0;
-    data_records_remove(s, is_restored_loss, w);
     for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
         r = record_restored(s, w, w->fills[i]);
     if (!r) r = data_list(s, (struct data_filter){.app = w->app}, &list);

@@ -10,6 +10,9 @@
 
 #include "data_list.h"
 
+/* In Snap.left_out: some parts may be newer than the snapshot's time, so restoring it resolves no loss. */
+#define DATA_MIXED_AGE_NOTE "recent changes to some data: the backup is incomplete"
+
 bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
 /* The node on which the removed APP has a host path at or below PATH, or NULL. */
 const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
@@ -25,6 +28,10 @@ must_use int data_records_add_global(struct state *s, const char *volume, const 
 /* Call before A loses its tasks. VOLUMES: the user gives up its data. */
 must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
 must_use int data_records_swapped(struct state *s, const Orlop__Swap *w);
+/* A restore resolves a loss if SOURCE (may be NULL) is older, and only when it can no longer be undone. SOURCE may have
+ * been deleted by then, so the first call stores W's ID in the loss's `swap`. */
+void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source);
+void data_records_swap_done(struct state *s, const Orlop__Swap *w);
 /* A node has returned with an empty state directory. BEFORE lists what it had, with project files and losses. */
 must_use int data_records_node_reset(struct state *s, const struct data_list *before);
 

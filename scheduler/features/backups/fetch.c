@@ -7,6 +7,7 @@
 #include "api.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 #include "state/fetch_scope.h"
@@ -166,11 +167,23 @@ static void report_older_parts(struct fetch_op *x, const Orlop__BackupUpload *u)
     }
 }
 
+static void note_mixed_age(struct fetch_op *x) {
+    const Orlop__Snap *saved = x->app->snap;
+    x->snap.left_out = NULL;
+    x->snap.n_left_out = 0;
+    PB_LIST_ADD(&x->op.base.arena, &x->snap, left_out, DATA_MIXED_AGE_NOTE);
+    for (size_t i = 0; i < saved->n_left_out; i++)
+        PB_LIST_ADD(&x->op.base.arena, &x->snap, left_out, saved->left_out[i]);
+}
+
 static int download_next(struct operation *op) {
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     Orlop__EntrySnapAdd entry;
     if (x->n_downloaded == x->app->n_uploads) {
-        int r = make_entry(x, &entry);
+        if (x->snap.moment_unix_ms != x->app->snap->moment_unix_ms &&
+            data_records_find_loss(&op->sched->state))
+            note_mixed_age(x);
+        int r = op->arena.exhausted ? -ENOMEM : make_entry(x, &entry);
         return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, snapshot_logged);
     }
     Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];

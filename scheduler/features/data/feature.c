@@ -32,15 +32,18 @@ static void report_diverged_task(const struct problem_sink *to, const struct tas
 static void report_loss(const struct problem_sink *to, Orlop__DataEntry e,
                         const struct service *svc) {
     char remedy[DATA_TEXT_MAX], what[DATA_TEXT_MAX];
-    if (svc) e.name = (char *) (uintptr_t) tenant_bare(e.name);
+    const bool is_path = e.kind == DATA_KIND(BIND);
+    const char *quote = is_path ? "'" : "";
+    if (svc && !is_path) e.name = (char *) (uintptr_t) tenant_bare(e.name);
     snprintf(remedy, sizeof remedy,
              "restore it from a snapshot or a complete backup, or keep the current files with "
-             "`orlop data rm --node %s %s`",
-             e.node, e.name);
+             "`orlop data rm --node %s %s%s%s`",
+             e.node, quote, e.name, quote);
     const struct finding f = {
         .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
     problem_report(to, f, "node %s rejoined without its state, and %s lost %s", e.node,
-                   e.kind == DATA_KIND(VOLUME) ? "may have" : "has", data_describe(&e, what));
+                   is_path || e.kind == DATA_KIND(VOLUME) ? "may have" : "has",
+                   data_describe(&e, what));
 }
 
 /* While its node is down, that is the problem, and no remedy would work. */

@@ -318,8 +318,9 @@ static void rewrite_locations(struct restore_plan *p) {
     m->n_homes = kept;
     kept = 0;
     for (size_t i = 0; i < m->n_data; i++) {
+        if (m->data[i]->diverged) continue;
         m->data[i]->node = new_node_name(p, m->data[i]->node);
-        if (!m->data[i]->diverged) m->data[kept++] = m->data[i];
+        m->data[kept++] = m->data[i];
     }
     m->n_data = kept;
     for (size_t i = 0; i < m->n_images; i++)

@@ -28,6 +28,14 @@ static int check_removable(const struct state *s, const Orlop__DataEntry *e, str
                    tenant_bare(e->app));
 }
 
+/* Accepting a loss must not also remove the current data of that name. */
+static void prefer_losses(struct data_list *list) {
+    size_t n = 0;
+    for (size_t i = 0; i < list->n; i++)
+        if (data_is_loss(list->v[i])) list->v[n++] = list->v[i];
+    if (n) list->n = n;
+}
+
 /* Leaves in LIST the entries that R removes. */
 static int select_removed(const struct state *s, const Orlop__DataRemoveRequest *r,
                           struct data_list *list, struct err *why) {
@@ -46,6 +54,7 @@ static int select_removed(const struct state *s, const Orlop__DataRemoveRequest 
         if (is_requested(list->v[i], r) && check_removable(s, list->v[i], &refusal) == 0)
             list->v[n++] = list->v[i];
     list->n = n;
+    prefer_losses(list);
     return n ? 0 : err_say(why, refusal.code, "%s", refusal.text);
 }
 
@@ -123,8 +132,9 @@ static void free_data(struct state *s) {
     rows_fini(&s->data_apps, row_free);
 }
 
+/* A loss outlives its node: its record keeps the last complete backup from expiring. */
 static bool is_on_node(const Orlop__DataEntry *e, const void *node) {
-    return str_eq(e->node, node);
+    return !data_is_loss(e) && str_eq(e->node, node);
 }
 
 static int forget_node_data(struct state *s, const struct node *n) {

@@ -22,6 +22,7 @@
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_records.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/tables.h"
@@ -69,6 +70,7 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
     snprintf(text, sizeof text, "%s%s: %s%s%s", snaps_swap_word(&next),
              next.back ? " is undone" : "", phase_text(&next), *next.text ? ": " : "", next.text);
     if (phase != ORLOP__SWAP__PHASE__STAGING) wake_services(s, &next);
+    if (phase == ORLOP__SWAP__PHASE__DONE) data_records_swap_done(s, &next);
     if (snaps_swap_is_over(&next)) {
         for (size_t i = 0; i < next.n_fills; i++)
             if (snaps__stale(s, next.fills[i]->node) < 0) return -ENOMEM;
@@ -353,7 +355,7 @@ static void prune_finished_swaps(struct state *s) {
 }
 
 int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
-    char digest[SNAPS_DIGEST_MAX] = "", none[] = "";
+    char digest[SNAPS_DIGEST_MAX] = "", none[] = "", key[TENANT_FULL_MAX];
     char user[sizeof((struct spec *) NULL)->author] = "";
     int e = apply__may_swap(s, r, why);
     if (!e && s->rules >= RULES_ACCEPTED) e = app_history_entry_user(s, user, sizeof user);
@@ -374,6 +376,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.back = false;
     next.revision = 0;
     next.aside_bytes = snaps_quota_aside(s, &next);
+    data_records_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
     e = data_only_keep_definition(s, &next);
     return e < 0 ? e : enter_phase(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
