@@ -4,7 +4,6 @@
 #include "network_change.h"
 #include "rules.h"
 #include "rules_move.h"
-#include "staged.h"
 
 const Orlop__Canary *canary_config(const struct service *svc) {
     if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;
@@ -32,7 +31,7 @@ bool canary_is_unproven(const struct task *t) {
 }
 
 bool canary_is_stopped(const struct service *svc) {
-    return canary_is_undecided(svc) && !rule_active(svc) && !staged_is_deployed_empty(svc);
+    return canary_is_undecided(svc) && !rule_active(svc) && !rule_is_deployed_empty(svc);
 }
 
 void canary_skip(struct app *a) {

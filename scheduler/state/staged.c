@@ -179,16 +179,6 @@ bool staged_is_due(const struct app *a) {
     return swaps_check_none(a->state, a->name, NULL) == 0;
 }
 
-bool staged_is_deployed_empty(const struct service *svc) {
-    const struct spec_service *def = state_def_in(svc->app->spec, svc);
-    for (size_t i = 0; i < svc->app->n_history; i++) {
-        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
-        if (!before || !spec_is_alike(before, def)) break;
-        def = before;
-    }
-    return !def->def->replicas;
-}
-
 bool staged_removes(const struct service *svc) {
     const struct spec *requested = svc->app->spec->requested;
     return requested && !spec_find(requested, svc->name);
@@ -200,7 +190,7 @@ bool staged_is_stopped(const struct service *svc) {
         return false;
     const struct spec_service *def = state_def_in(svc->app->spec, svc);
     if (def->def->schedule || rule_active(svc)) return false;
-    return spec_is_global(def) ? svc->n_resting > 0 : !staged_is_deployed_empty(svc);
+    return spec_is_global(def) ? svc->n_resting > 0 : !rule_is_deployed_empty(svc);
 }
 
 int staged_check_none(const struct app *a, struct err *why) {

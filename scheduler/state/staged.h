@@ -17,8 +17,6 @@ bool staged_stays_rejected(const struct app *a, const struct spec *requested,
                            const Orlop__AppApplyRequest *r);
 /* Whether the requested manifest of A waits for nothing any more. */
 bool staged_is_due(const struct app *a);
-/* Whether the deployment that brought SVC's candidate requested no replicas, so that there is nothing to test. */
-bool staged_is_deployed_empty(const struct service *svc);
 /* Whether SVC is kept only until the staged release is accepted. */
 bool staged_removes(const struct service *svc);
 /* Whether a user has stopped SVC or scaled it to 0 during its staged update. The update continues after a start. */
