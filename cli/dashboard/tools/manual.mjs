@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// The manual as trees of [tag, attributes, children], so that the page never parses HTML.
+// The manual as trees of [tag, ...children], so that the page never parses HTML.
 import fs from "node:fs";
 import path from "node:path";
-
-const anchorOf = (heading) =>
-  heading
-    .toLowerCase()
-    .replace(/[^\w\- ]/g, "")
-    .replaceAll(" ", "-");
 
 function hrefOf(link, page) {
   if (link.includes(":")) return link;
@@ -18,29 +12,29 @@ function hrefOf(link, page) {
 
 function treeOf(token, page) {
   const all = (tokens) => tokens.map((one) => treeOf(one, page));
-  const row = (tag) => (cells) => ["tr", {}, cells.map((cell) => [cell.text ? tag : "td", {}, all(cell.tokens)])];
+  const row = (tag) => (cells) => ["tr", ...cells.map((cell) => [cell.text ? tag : "td", ...all(cell.tokens)])];
   switch (token.type) {
     case "heading":
-      return [`h${token.depth}`, { id: `at-${anchorOf(token.text)}` }, all(token.tokens)];
+      return [`h${token.depth}`, ...all(token.tokens)];
     case "paragraph":
-      return ["p", {}, all(token.tokens)];
+      return ["p", ...all(token.tokens)];
     case "list":
-      return [token.ordered ? "ol" : "ul", {}, token.items.map((item) => ["li", {}, all(item.tokens)])];
+      return [token.ordered ? "ol" : "ul", ...token.items.map((item) => ["li", ...all(item.tokens)])];
     case "table":
-      return ["table", {}, [row("th")(token.header), ...token.rows.map(row("td"))]];
+      return ["table", row("th")(token.header), ...token.rows.map(row("td"))];
     case "code":
-      return ["pre", { tabindex: 0 }, [token.text]];
+      return [{ tag: "pre", tabindex: 0 }, token.text];
     case "codespan":
-      return ["code", {}, [token.text]];
+      return ["code", token.text];
     case "link":
-      return ["a", { href: hrefOf(token.href, page) }, all(token.tokens)];
+      return [{ tag: "a", href: hrefOf(token.href, page) }, ...all(token.tokens)];
     case "strong":
     case "em":
     case "blockquote":
-      return [token.type, {}, all(token.tokens)];
+      return [token.type, ...all(token.tokens)];
     case "text":
     case "escape":
-      return token.tokens ? ["span", {}, all(token.tokens)] : token.text;
+      return token.tokens ? ["span", ...all(token.tokens)] : token.text;
     default:
       return token.raw.startsWith("<!--") ? "" : token.raw;
   }
@@ -51,7 +45,7 @@ export function manualOf(folder, lexer) {
   const files = [...namesIn(""), ...namesIn("reference")].filter((file) => file.endsWith(".md"));
   return files.map((file) => {
     const name = file.replace(/\.md$/, "");
-    const tokens = lexer(fs.readFileSync(path.join(folder, file), "utf8"));
+    const tokens = lexer(fs.readFileSync(path.join(folder, file), "utf8")).filter((token) => token.type !== "space");
     const title = tokens.find((token) => token.type === "heading")?.text.replaceAll("`", "") ?? name;
     return { name, title, body: tokens.map((token) => treeOf(token, name)) };
   });

@@ -8,17 +8,31 @@ import { Failure } from "../parts/basics";
 import { Missing } from "./missing";
 
 type Tree = string | Element;
-type Element = [tag: string, attributes: object, children: Tree[]];
+type Element = [tagAndAttributes: string | { tag: string }, ...children: Tree[]];
 interface Page {
   name: string;
   title: string;
   body: Tree[];
 }
 
+function textOf(tree: Tree): string {
+  if (typeof tree === "string") return tree;
+  const [, ...children] = tree;
+  return children.map(textOf).join("");
+}
+
+const anchorOf = (heading: string) =>
+  heading
+    .toLowerCase()
+    .replace(/[^\w\- ]/g, "")
+    .replaceAll(" ", "-");
+
 function drawn(tree: Tree): ComponentChild {
   if (typeof tree === "string") return tree;
-  const [tag, attributes, children] = tree;
-  return h(tag, attributes, children.map(drawn));
+  const [head, ...children] = tree;
+  const { tag, ...attributes } = typeof head === "string" ? { tag: head } : head;
+  const id = /^h\d$/.test(tag) ? `at-${anchorOf(textOf(tree))}` : undefined;
+  return h(tag, { ...attributes, id }, children.map(drawn));
 }
 
 const load = async (signal: AbortSignal): Promise<Page[]> => (await fetch("manual.json", { signal })).json();
