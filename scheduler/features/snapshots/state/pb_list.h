@@ -22,7 +22,7 @@ static inline void *pb_list_new(struct arena *a, const ProtobufCMessageDescripto
 static inline void *pb_list_with(struct arena *a, void *v, size_t *n, const void *item) {
     const void **to = *n & (*n - 1) ? v : arena_alloc(a, (*n ? 2 * *n : 1) * sizeof *to);
     if (!to || !item) return v;
-    if (*n && to != v) memcpy(to, v, *n * sizeof *to);
+    if (v && to != v) memcpy(to, v, *n * sizeof *to);
     to[(*n)++] = item;
     return to;
 }
