@@ -108,9 +108,9 @@ static bool addresses_overlap(const char *a, const char *b) {
 }
 
 bool rule_ports_conflict(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
-                         bool strangers) {
+                         bool cross_tenant) {
     if (!a->published || a->published != b->published || a->protocol != b->protocol) return false;
-    if (strangers && s->rules >= RULES_PORTS_OF_OTHERS)
+    if (cross_tenant && s->rules >= RULES_PORTS_OF_OTHERS)
         return addresses_overlap(a->host_ip, b->host_ip);
     return !*a->host_ip || !*b->host_ip || str_eq(a->host_ip, b->host_ip);
 }
@@ -139,9 +139,9 @@ static const struct task *find_port_holder(const struct node *n, const struct se
         if (t->service == but || !t->holds || rule_final(t)) continue;
         for (size_t i = 0; i < t->def->def->n_ports; i++) {
             const Orlop__Port *other = t->def->def->ports[i];
-            bool strangers = !tenant_same(but->app->name, t->service->app->name);
-            if (!other->host || !rule_ports_conflict(n->state, other, port, strangers)) continue;
-            if (!strangers || !has_unpublished(t->service, port)) return t;
+            bool cross_tenant = !tenant_same(but->app->name, t->service->app->name);
+            if (!other->host || !rule_ports_conflict(n->state, other, port, cross_tenant)) continue;
+            if (!cross_tenant || !has_unpublished(t->service, port)) return t;
         }
     }
     return NULL;

@@ -7,9 +7,9 @@
 #include "locality.h"
 #include "rules.h"
 
-/* Whether A and B conflict on the host. STRANGERS: they have different owners (tenants or administrators). */
+/* Whether A and B conflict on the host. CROSS_TENANT: they have different owners (tenants or administrators). */
 bool rule_ports_conflict(const struct state *s, const Orlop__Port *a, const Orlop__Port *b,
-                         bool strangers);
+                         bool cross_tenant);
 bool rule_has_host_port(const struct spec_service *def);
 /* Checks constraints, N's mode, max_replicas_per_node and host ports. MORE: replicas already planned for N. */
 must_use int rule_belongs(const struct node *n, const struct service *svc,

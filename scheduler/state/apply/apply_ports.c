@@ -34,7 +34,7 @@ struct ports {
     struct arena arena;
     struct index by_number;
     bool no_memory;
-    bool of_strangers; /* only other tenants' ports conflict */
+    bool cross_tenant_only; /* only other tenants' ports conflict */
 };
 
 static uint64_t key_of(const Orlop__Port *p) {
@@ -144,11 +144,11 @@ static bool is_kept(const struct ports *x, const Orlop__Port *port) {
  * tenants they always conflict, or a waiting task would take over the port as soon as the other
  * container stops. */
 static bool conflicts(const struct ports *x, const struct published *a, const Orlop__Port *b) {
-    bool strangers = is_other_tenant(x, a->app);
+    bool cross_tenant = is_other_tenant(x, a->app);
     bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
-                 !(strangers && x->s->rules >= RULES_PORTS_OF_OTHERS);
-    return !apart && (strangers || !x->of_strangers) &&
-           rule_ports_conflict(x->s, a->port, b, strangers) && !(strangers && is_kept(x, b));
+                 !(cross_tenant && x->s->rules >= RULES_PORTS_OF_OTHERS);
+    return !apart && (cross_tenant || !x->cross_tenant_only) &&
+           rule_ports_conflict(x->s, a->port, b, cross_tenant) && !(cross_tenant && is_kept(x, b));
 }
 
 /* Returns another published port that conflicts with PORT, or NULL. */
@@ -180,14 +180,14 @@ static int report_conflict(const struct ports *x, const Orlop__Port *port,
                    by->app->name, *tenant ? " of tenant " : "", tenant);
 }
 
-static int check_ports(const struct state *s, const struct spec *p, bool of_strangers,
+static int check_ports(const struct state *s, const struct spec *p, bool cross_tenant_only,
                        struct err *why) {
     struct ports x;
     size_t n = 0;
     for (size_t i = 0; i < p->app->n_services; i++) n += p->app->services[i]->n_ports;
     if (!n) return 0;
     int r = ports_init(&x, s, p, false);
-    x.of_strangers = of_strangers;
+    x.cross_tenant_only = cross_tenant_only;
     for (size_t i = 0; i < p->app->n_services; i++)
         for (size_t k = 0; k < p->app->services[i]->n_ports && !r; k++) {
             const Orlop__Port *port = p->app->services[i]->ports[k];
