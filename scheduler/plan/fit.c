@@ -547,13 +547,20 @@ static uint64_t scan_dense(struct fit *f, const uint32_t *classes, uint32_t n) {
     return best;
 }
 
+/* If this holds for the lowest KEY of a class, a scan of the class would find nothing better. */
+static inline bool fits_without_penalty(const struct fit *f, uint64_t key) {
+    return true_key(f, key) == key && fit_has_room(&f->nodes.rows[fit_row_in(key)], &f->one);
+}
+
 /* scan() of N CLASSES. FIRST, the most promising one, lets most others be skipped. */
 static uint64_t scan_sparse(const struct fit *f, const uint32_t *classes, uint32_t n,
                             uint32_t first) {
     uint64_t best = scan(f, first, FIT_OUT);
-    for (uint32_t i = 0; i < n; i++)
-        if (fit_root(&f->nodes, classes[i]) < best && classes[i] != first)
-            best = scan(f, classes[i], best);
+    for (uint32_t i = 0; i < n; i++) {
+        uint64_t root = fit_root(&f->nodes, classes[i]);
+        if (root >= best || classes[i] == first) continue;
+        best = fits_without_penalty(f, root) ? root : scan(f, classes[i], best);
+    }
     return best;
 }
 
@@ -569,7 +576,7 @@ static uint32_t best_row(struct fit *f) {
         best = fit_root(x, classes[i]) < best ? fit_root(x, classes[i]) : best;
     if (best == FIT_OUT) return NO_ROW;
     const struct fit_row *top = &x->rows[fit_row_in(best)];
-    if (true_key(f, best) == best && fit_has_room(top, &f->one)) return fit_row_in(best);
+    if (fits_without_penalty(f, best)) return fit_row_in(best);
     best = is_dense(f, n) ? scan_dense(f, classes, n) : scan_sparse(f, classes, n, top->class);
     return best == FIT_OUT ? NO_ROW : fit_row_in(best);
 }
@@ -696,10 +703,23 @@ struct fit_miss *fit_known_miss(const struct place *p) {
     return is_plain_demand(p) ? fit_misses_find(&d->fit->misses, p) : NULL;
 }
 
+/* Switching to another service is mostly cache misses. Prefetching lets them overlap. */
+static void prefetch_service(const struct place *p) {
+    enum { CACHE_LINE = 64 };
+    const Orlop__Service *def = p->def->def;
+    for (size_t at = 0; at < sizeof *def; at += CACHE_LINE) expect((const char *) def + at);
+    expect(&p->def->task_bytes);
+    expect(p->svc->mates.table);
+    expect(p->svc->mates.of_class);
+    expect(def->placement);
+    if (def->resources) expect(&def->resources->cpu_reservation_millis);
+}
+
 int fit_pick(const struct place *p, const struct node **ret) {
     struct state *s = p->svc->app->state;
     const struct fit *f = s->derived.fit;
     bool same = f && f->plan == p->loads->plan && f->svc == p->svc && f->def == p->def;
+    if (!same) prefetch_service(p);
     bool joined = same ? f->joined : place__is_joined(p);
     const struct node *home = same && !f->may_have_home ? NULL : place__home(p, joined);
     *ret = home ? home : p->only;

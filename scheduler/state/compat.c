@@ -20,11 +20,11 @@ static void agree_on_statuses(struct state *s, const Orlop__EntryRules *e) {
         struct task *t = value;
         if (t->status.n_silent_ports) state__touch_service(s, t->service);
         t->status.n_silent_ports = 0;
-        t->status.anonymous = false;
+        task__set_anonymous(t, false);
     }
     for (size_t i = 0; i < e->n_anonymous; i++) {
         struct task *t = state_task(s, e->anonymous[i]);
-        if (t) t->status.anonymous = true;
+        if (t) task__set_anonymous(t, true);
     }
 }
 

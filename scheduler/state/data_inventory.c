@@ -65,9 +65,14 @@ bool data_has_diverged(const struct task *t) {
     return holder && holder->node != t->node;
 }
 
+bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *def) {
+    return svc->had_anonymous || def->def->suspend_after_ms;
+}
+
 /* The node whose tasks have data that a container of DEF in SLOT uses. A one-shot service can run again anywhere. */
 static const struct node *task_data_node(const struct service *svc, const struct spec_service *def,
                                          uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
+    if (!data_may_be_in_tasks(svc, def)) return NULL;
     const struct task *t = anonymous_holder(svc, slot);
     if (t && data_in_anonymous(t) && !spec_is_global(def) && !rule_is_oneshot(svc)) {
         snprintf(what, LOCALITY_TEXT_MAX, "its anonymous volume");
@@ -168,7 +173,7 @@ void data__orphaned(struct task *t) {
 }
 
 void data__reported(struct task *t, const Orlop__TaskStatus *st) {
-    if (t->superseded && st->anonymous) t->status.anonymous = true;
+    if (t->superseded && st->anonymous) task__set_anonymous(t, true);
     /* The node's last scan can finish after the task has ended. */
     if (st->anonymous && rule_final(t)) t->status.anonymous_unchanged = st->anonymous_unchanged;
     if (!state_version_at_least(t->service, RULES_TASK_DATA) || !t->status.anonymous) return;

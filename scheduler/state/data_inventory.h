@@ -22,6 +22,8 @@ bool data_in_vm_disk(const struct task *t);
 bool data_in_task(const struct task *t);
 /* Whether T has data, and its replica has continued without it. */
 bool data_has_diverged(const struct task *t);
+/* False if no task of SVC can have data that a container of DEF uses. Reads no task, since few are in the CPU cache. */
+bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *def);
 /* Whether T's replica is pinned to T's node. WHAT (LOCALITY_TEXT_MAX bytes, or NULL) gets the cause. */
 bool data_pins_task(const struct task *t, char *what);
 /* The only node on which a new task in SLOT finds its data, or NULL. WHAT is as for locality_home(). */

@@ -138,6 +138,7 @@ struct service {
     uint64_t restarted_idx; /* idx of the last restart; equal for services restarted together */
     bool removed;           /* not in app->spec any more */
     bool held;              /* kept stopped while its files are swapped: swap_locks.h */
+    bool had_anonymous;     /* false: no task has `status.anonymous`; derived, and never reset */
     struct slots resting;   /* replicas that a user stopped or removed */
     uint32_t n_resting;
     struct vip *vips; /* one for each network */

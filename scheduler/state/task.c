@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "state.h"
 
 static char empty_text[] = "";
 static const struct task_more no_more = {.orders = ORLOP__TASK_ORDERS__INIT,
@@ -182,6 +183,11 @@ static int set_more(struct task *t, const Orlop__TaskStatus *from) {
     return r < 0 ? r : set_text(&to->last_end, from->last_end);
 }
 
+void task__set_anonymous(struct task *t, bool anonymous) {
+    t->status.anonymous = anonymous;
+    if (anonymous) t->service->had_anonymous = true;
+}
+
 int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     struct task_status *to = &t->status;
     to->boot = from->boot;
@@ -198,7 +204,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     to->failures = from->failures;
     to->paused = from->paused;
     to->suspended = from->suspended;
-    to->anonymous = from->anonymous;
+    task__set_anonymous(t, from->anonymous);
     to->anonymous_unchanged = from->anonymous_unchanged;
     int r = set_text(&to->reason, from->reason);
     /* The command never changes, and a restarted agent no longer reports it. */

@@ -122,6 +122,8 @@ must_use int task__set_orders(struct task *t, const Orlop__TaskOrders *orders);
 must_use int task__set_root(struct task *t, const char *root);
 /* Copies all fields except `gone`. Keeps the command if FROM has none. */
 must_use int task__set_status(struct task *t, const Orlop__TaskStatus *from);
+/* The only way to set status.anonymous: it also maintains service.had_anonymous. */
+void task__set_anonymous(struct task *t, bool anonymous);
 must_use int task__set_reason(struct task *t, const char *reason);
 /* Replaces T's addresses; at most UINT8_MAX. */
 must_use int task__set_addresses(struct task *t, Orlop__TaskAddress *const *v, size_t n);
