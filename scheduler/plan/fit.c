@@ -8,6 +8,7 @@
 #include "fit_misses.h"
 #include "fit_query.h"
 #include "proto/base/mem.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/swap_locks.h"
 
 enum { LEAVES_A_MARK = 32 }; /* one mark costs as much as scanning this many leaves */
@@ -271,7 +272,7 @@ static int select_service(struct fit *f, const struct place *p, bool joined) {
     f->of_tenant = p->svc->app->owner.set;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests ||
-                       snaps_swap(p->s, p->svc->app->name);
+                       data_may_be_in_tasks(p->svc, p->def) || snaps_swap(p->s, p->svc->app->name);
     f->surprises = 0;
     f->asked = f->heaped = false;
     return 0;
