@@ -78,13 +78,26 @@ case_last_complete_backup_stays() {
     expect_output 0 '^1$' orlop backup ls -q
 }
 
-case_restore_or_removal_resolves_it() {
+case_restore_resolves_it() {
     expect_code 0 orlop restore shop anonymous global host --from 1
     for service in anonymous global host; do expect_output 0 precious orlop -p shop exec -T $service cat /data/word; done
     eventually '^cache$' lost .service
     expect_code 0 orlop backup state state-with-loss
     expect_code 0 orlop restore --force state-with-loss
     eventually '^cache$' lost .service
+}
+
+case_cluster_restore_keeps_it() {
+    expect_code 0 orlop backup setup
+    expect_output 1 'incomplete: the loss of' orlop backup run
+    expect_output 0 'warning: the loss of .*cache' orlop restore --cluster --force --yes "${repository[@]}"
+    eventually '^cache$' lost .service
+    expect_code 0 orlop backup setup
+    expect_output 1 'incomplete: the loss of' orlop backup run
+    expect_output 0 '^1$' orlop backup ls -q
+}
+
+case_removal_resolves_it() {
     expect_code 0 eval "$(lost '.remedy | split("`")[1]')"
     eventually '^$' lost .service
 }

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/constraint.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/data_list.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/rules.h"
@@ -305,6 +306,26 @@ static void rewrite_apps(struct restore_plan *p) {
     m->snaps = NULL;
 }
 
+/* Diverged copies stay behind on the old nodes. A loss still keeps the last backup with its data from expiring. */
+static void rewrite_data_records(struct restore_plan *p) {
+    Orlop__Snapshot *m = p->state;
+    char what[DATA_TEXT_MAX];
+    size_t kept = 0;
+    for (size_t i = 0; i < m->n_data; i++) {
+        Orlop__DataEntry *e = m->data[i];
+        if (e->diverged && !data_is_loss(e)) continue;
+        if (data_is_loss(e))
+            ADD_LINE(
+                p, warnings,
+                "the loss of %s on node %s was unresolved; an earlier backup may have that data",
+                data_describe(e, what), e->node);
+        e->node = new_node_name(p, e->node);
+        e->swap = 0; /* the restored state has no swaps */
+        m->data[kept++] = e;
+    }
+    m->n_data = kept;
+}
+
 static void rewrite_locations(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     Orlop__Routing *routing = m->routing ? m->routing->routing : NULL;
@@ -316,13 +337,7 @@ static void rewrite_locations(struct restore_plan *p) {
         if (home->lost || locality_is_bind_key(home->volume)) m->homes[kept++] = home;
     }
     m->n_homes = kept;
-    kept = 0;
-    for (size_t i = 0; i < m->n_data; i++) {
-        if (m->data[i]->diverged) continue;
-        m->data[i]->node = new_node_name(p, m->data[i]->node);
-        m->data[kept++] = m->data[i];
-    }
-    m->n_data = kept;
+    rewrite_data_records(p);
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->node = arena_strdup(p->arena, p->image_node);
     if (!routing) return;
