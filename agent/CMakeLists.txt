@@ -72,7 +72,7 @@ target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapsho
 target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
   snapshot/memory_vm.c)
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c
-  snapshot/bind_check.c snapshot/live.c snapshot/mounted_tree.c snapshot/restore_path.c snapshot/sources.c)
+  snapshot/bind_check.c snapshot/disk_check.c snapshot/live.c snapshot/mounted_tree.c snapshot/restore_path.c snapshot/sources.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)
 target_sources(orlop_agent PRIVATE logs/archive.c prepare/apparmor.c task/preflight.c task/preflight_host.c prepare/userns.c)
 

@@ -10,6 +10,7 @@
 
 #include "agent/prepare/quota.h"
 #include "agent/snapshot/bind_check.h"
+#include "agent/snapshot/disk_check.h"
 #include "proto/base/fd.h"
 #include "proto/base/subpath.h"
 #include "proto/model/microvm.h"
@@ -141,12 +142,23 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     return add_directory(s, i, real, result->file, err);
 }
 
+static int check_source_disks(const struct snap_sources *s, const struct paths *paths,
+                              struct err *err) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < s->n; i++) {
+        const Orlop__SnapPlace *place = s->request->places[s->places[i]]->place;
+        const char *name = *place->path ? place->path : place->volume;
+        if (*name && !place->project_file) r = disk_check_source(paths, name, &s->v[i], err);
+    }
+    return r;
+}
+
 int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < s->request->n_places; i++)
         if (s->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
             r = open_bind(s, paths, i, err);
-    return r;
+    return r == 0 && s->request->for_backup ? check_source_disks(s, paths, err) : r;
 }
 
 /* ---- results ---- */
