@@ -269,15 +269,29 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
     return 0;
 }
 
+/* An older agent ignores SwapFill.root and keeps the newest writable layer, even that of a stopped canary. */
+static int check_agent_keeps_root(const struct task *t, struct err *why) {
+    if (t->node->inventory->rules >= RULES_ACCEPTED) return 0;
+    for (const struct task *newer = t->newer; newer; newer = newer->newer)
+        if (newer->node == t->node && !rule_forgotten(newer) &&
+            !str_eq(task_root(newer), task_root(t)))
+            return err_say(why, -ENOTSUP,
+                           "%s has an unfinished or failed update, so an undo would lose its "
+                           "container's files on node %s: upgrade Orlop on that node first",
+                           t->service->name, t->node->name);
+    return 0;
+}
+
 /* An undo returns to the accepted release, so it needs the files of that release's replica. The replica restarts on
  * one node, and its anonymous volumes decide which. */
-static int put_replica_aside(struct rollback *b, const struct task *newest) {
+static int put_replica_aside(struct rollback *b, const struct task *newest, struct err *why) {
     const struct service *svc = newest->service;
     const struct spec_service *def = spec_find(accepted_spec_of(svc), svc->name);
     struct saved_replica replica = selection_replica(newest, def ? def : newest->def);
     if (!replica.root || replica.root->node != replica.anonymous->node)
         replica.root = replica.anonymous;
-    int r = put_aside(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
+    int r = check_agent_keeps_root(replica.root, why);
+    if (!r) r = put_aside(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
     return r < 0 ? r : put_aside(b, replica.anonymous, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
 }
 
@@ -346,7 +360,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
          slot++) {
         const struct task *t = swaps_placed(svc, slot);
         if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
-        r = put_replica_aside(b, t);
+        r = put_replica_aside(b, t, why);
         if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* fail early: put_aside is quadratic */
             r = err_say(why, -E2BIG,
                         "a rollback replaces at most %d parts: scale the app down first",
