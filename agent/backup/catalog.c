@@ -38,9 +38,11 @@ static int image_archive_path(struct backup_step *s, const char *digest,
 
 /* A key derivation takes about as long as a start of restic, so the two run in parallel. */
 struct catalog_crypto {
-    struct backup_step step; /* has only `request`, `dir` and `err` */
+    struct backup_step step; /* has only the fields that its thread uses */
     char path[CATALOG_PATH_MAX];
     struct buf encrypted;
+    uint8_t *decrypted;
+    size_t decrypted_len;
     int result;
 };
 
@@ -199,22 +201,61 @@ static int decrypt_with_keyring(struct backup_step *s, uint8_t **ret, size_t *re
     return r < 0 ? r : backup_find_node_key(s);
 }
 
-int backup_step_read(struct backup_step *s) {
-    char path[CATALOG_PATH_MAX];
-    auto_free uint8_t *data = NULL;
-    size_t len = 0;
-    int r = shared_catalog_path(s, path);
-    if (r == 0) r = backup_step_list(s);
-    if (r == 0) r = select_backup(s);
-    if (r == 0) r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
+static int download_catalog(struct backup_step *s, uint8_t **ret, size_t *ret_len) {
+    int r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
     if (r < 0) return r;
-    r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &data, &len);
-    if (r == -EACCES) r = decrypt_with_keyring(s, &data, &len);
+    r = backup_decrypt(s, s->request->repository->passphrase, &s->output, ret, ret_len);
+    if (r == -EACCES) r = decrypt_with_keyring(s, ret, ret_len);
     if (r == -EACCES)
         return err_say(&s->err, -EBADMSG,
                        "the passphrase opens the repository, but this backup was made with another "
                        "one; use that one, after `restic key add` if it was removed");
-    if (r < 0) return err_wrap(&s->err, -EBADMSG, "cannot decrypt the backup's catalog");
+    return r < 0 ? err_wrap(&s->err, -EBADMSG, "cannot decrypt the backup's catalog") : 0;
+}
+
+/* Downloads the catalog that the listing will most likely select. After a failure, download_catalog reports the cause. */
+static void *prefetch_catalog(void *ctx) {
+    struct catalog_crypto *c = ctx;
+    struct backup_step *s = &c->step;
+    char tags[64] = BACKUP_TAG ",catalog";
+    if (s->request->info->number)
+        snprintf(tags, sizeof tags, BACKUP_TAG ",catalog,backup=%" PRIu64,
+                 s->request->info->number);
+    buf_init(&s->output, BACKUP_CATALOG_MAX);
+    int r = backup_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--tag",
+                                         tags, "latest", CATALOG_FILE));
+    if (r == 0)
+        r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &c->decrypted,
+                           &c->decrypted_len);
+    if (r < 0) c->decrypted_len = 0;
+    buf_fini(&s->output);
+    return NULL;
+}
+
+/* Two clusters may have written the same number, and then only the restic ID tells their catalogs apart. */
+static bool is_selected_catalog(const struct backup_step *s, const uint8_t *data, size_t len) {
+    const uint64_t number = s->response.backups[0]->number;
+    size_t n = 0;
+    for (size_t i = 0; i < s->index.n_catalogs; i++) n += s->index.catalogs[i]->number == number;
+    if (n != 1 || !len) return false;
+    SCOPED_ARENA(a, BACKUP_CATALOG_MAX);
+    const Orlop__BackupCatalog *c = arena_unpack(&a, &orlop__backup_catalog__descriptor, data, len);
+    return c && c->info && c->info->number == number;
+}
+
+int backup_step_read(struct backup_step *s) {
+    char path[CATALOG_PATH_MAX];
+    struct catalog_crypto prefetch = {.step = {.request = s->request, .restic = s->restic}};
+    int r = shared_catalog_path(s, path);
+    if (r == 0) r = run_in_parallel(backup_step_list, s, prefetch_catalog, &prefetch);
+    auto_free uint8_t *data = prefetch.decrypted;
+    size_t len = prefetch.decrypted_len;
+    if (r == 0) r = select_backup(s);
+    if (r == 0 && !is_selected_catalog(s, data, len)) {
+        mem_free(steal_ptr(&data));
+        r = download_catalog(s, &data, &len);
+    }
+    if (r < 0) return r;
     auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     r = fd < 0 ? -errno : fd_write_all(fd, data, len);
     return r < 0 ? err_set(&s->err, r, "cannot write %s", path) : 0;

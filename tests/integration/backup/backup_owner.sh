@@ -19,7 +19,9 @@ kill_after_claim # an interrupted setup can be repeated without --force
 expect_output 1 "killed by signal 9" orlop backup setup "${repository[@]}" "${keep_one[@]}"
 expect_code 0 orlop backup setup "${repository[@]}" "${keep_one[@]}"
 expect_code 0 orlop backup run
+restic_hook 'dump*\ --\ *' 'exit 1' # the catalog that was downloaded during the listing suffices
 expect_code 0 drill orlop backup restore --yes "${repository[@]}"
+expect_code 0 rm hook
 notes_write production
 expect_code 0 orlop backup run
 
