@@ -112,7 +112,9 @@ static void propose_write(struct write_call *w, Orlop__Entry *e) {
                 ? err_say(&why, -EAGAIN, "a backup is being restored; retry")
                 : apply_admits(&s->state, e->what_case, &e->app_apply->base, &why);
     if (!r && (r = sched_propose(s, &e, 1, write_applied, w)) < 0)
-        (void) err_say(&why, r, "the scheduler cannot accept changes now; nothing was changed");
+        (void) err_say(&why, r, "the scheduler cannot %s; nothing was changed",
+                       r == -EIO ? "create the encryption key in its state directory"
+                                 : "accept changes now");
     w->proposed = r == 0;
     if (r < 0) reject_write(w, r, why.text);
 }

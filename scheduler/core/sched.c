@@ -32,13 +32,20 @@ int64_t sched_now_ms(struct sched *s) {
 
 /* --- proposals ------------------------------------------------------------------------------- */
 
-/* Encrypts log data with STATE/cluster/key. If that fails, as when a full disk prevents creating
- * the key after an upgrade, the data stays unencrypted so that the scheduler can start. */
+/* Encrypts log data with STATE/cluster/key. -EIO: the key cannot be created; the data is unchanged. */
 int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
     struct err err = {0};
     int r = s->seal ? seal_encrypt(s->seal, data, len, &err) : 0;
-    if (r < 0) log_warn("log.seal", "error=\"%s\" next=\"write it unencrypted\"", err.text);
-    return r == -ENOMEM ? r : 0;
+    if (r < 0) log_warn("log.seal", "error=\"%s\"", err.text);
+    return r == 0 || r == -ENOMEM ? r : -EIO;
+}
+
+/* Release 0.1.0 had no key, and a full disk can prevent its creation after the upgrade. The scheduler must still start
+ * and remove apps. Of the entries that a full disk admits, only that of `run` can contain secrets. */
+static bool may_stay_unencrypted(const struct state *s, Orlop__Entry *const *entries, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (entries[i]->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return false;
+    return urgency_of(s, entries, n) != URGENCY_NONE;
 }
 
 int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
@@ -52,6 +59,7 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     if (!data) return -ENOMEM;
     (void) sanitize_strings(b.base.descriptor, data, len);
     int r = sched__seal(s, &data, &len);
+    if (r == -EIO && may_stay_unencrypted(&s->state, entries, n)) r = 0;
     if (r < 0) return r;
     enum urgency u = urgency_of(&s->state, entries, n);
     bool vital = u == URGENCY_VITAL || (u == URGENCY_ROUTINE && !store_reserve_is_low(s->store));
