@@ -29,16 +29,17 @@ static const struct usage usage = {
     .max = 1,
     .others = others};
 
-/* Reads all of stdin, and strips trailing newlines. */
+/* Reads all of stdin, and strips trailing newlines. The caller frees *RET, also after a failure. */
 static int read_stdin(char **ret) {
-    char *text = need(mem_zalloc(WORD_MAX));
-    ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX - 1);
-    if (n < 0) {
-        mem_free(text);
-        return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text((int) n));
-    }
-    while (n > 0 && strchr("\r\n", text[n - 1])) text[--n] = 0;
+    char *text = need(mem_zalloc(WORD_MAX + 1));
+    ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX + 1);
     *ret = text;
+    if (n < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text((int) n));
+    text[WORD_MAX] = 0;
+    if (n > WORD_MAX)
+        return cli_fail(EXIT_USAGE, "the password is longer than %d KiB", WORD_MAX >> 10);
+    while (n > 0 && strchr("\r\n", text[n - 1])) text[--n] = 0;
+    if (strlen(text) != (size_t) n) return cli_fail(EXIT_USAGE, "the password contains a NUL byte");
     return *text ? 0 : cli_fail(EXIT_USAGE, "no password on stdin");
 }
 

@@ -14,6 +14,8 @@ import busybox
 # The file: others' keys stay, only its owner reads it, no password that the registry refuses gets into it.
 echo '{"HttpHeaders": {"X": "y"}, "auths": {"ghcr.io": {"auth": "YTpi"}}}' >"$DOCKER_CONFIG/config.json"
 login() { printf '%s' "$1" | orlop login -u "$registry_user" --password-stdin localhost:5000; }
+expect_output 1 "longer than 64 KiB" login "$(printf %65537s x)"
+expect_output 1 "NUL byte" orlop login -u "$registry_user" --password-stdin localhost:5000 < <(printf '%s\0x' "$registry_password")
 expect_code 1 login wrong
 expect_match "the cause" "localhost:5000 rejected the credentials" "$out"
 expect_code 0 login "$registry_password"
