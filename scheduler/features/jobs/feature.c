@@ -89,16 +89,17 @@ static void explain_job(struct why *w, const struct service *job) {
 static bool check_run(const struct problem_sink *to, const struct app_facts *facts,
                       const struct service *svc, const struct service *run) {
     const struct task *t = jobs_task(run);
-    const char *name = jobs_container_name(run), *stopped = run->job.text;
+    const char *name = jobs_container_name(run);
+    const enum job_stop stopped = jobs_stop_code(run);
     struct finding f = {.kind = PROBLEM_JOB_FAILED, .service = svc};
     struct err why;
     if (!t) return false;
     if (jobs_completed(run)) return true;
     f.since_ms = t->ended_ms;
-    if (stopped && strstr(stopped, "takes its place")) return false;
+    if (stopped == JOB_STOP_REPLACED) return false;
     if (stopped) {
-        if (strstr(stopped, "timeout")) f.kind = PROBLEM_JOB_TIMED_OUT;
-        problem_report(to, f, "%s was stopped: %s", name, stopped);
+        if (stopped == JOB_STOP_TIMEOUT) f.kind = PROBLEM_JOB_TIMED_OUT;
+        problem_report(to, f, "%s was stopped: %s", name, run->job.text);
         return true;
     }
     if (run->n_resting || !(rule_final(t) || facts->crash_loops(t, to->now_ms))) return false;

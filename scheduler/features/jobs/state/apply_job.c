@@ -49,8 +49,8 @@ static int stop_replaced_runs(struct state *s, const Orlop__Schedule *def, const
     int e = 0;
     for (size_t i = 0; i < runs->n && !e; i++) {
         bool lost = jobs_is_lost(runs->v[i], s->now_ms);
-        snprintf(text, sizeof text, "%s%s takes its place", lost ? "its node is down, and " : "",
-                 next);
+        snprintf(text, sizeof text, "%s%s%s", lost ? "its node is down, and " : "", next,
+                 jobs_stop_encode(JOB_STOP_REPLACED));
         if (lost || def->overlap == ORLOP__SCHEDULE__OVERLAP__REPLACE)
             e = stop_run(s, runs->v[i], text);
     }

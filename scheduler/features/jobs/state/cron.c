@@ -14,11 +14,6 @@ enum {
     RECENT_FAILURE_S = 5, /* a restart can be over between two checks */
 };
 
-/* Why a stuck run is stopped. */
-static const char failing_outdated[] = "it was failing, and the job has been updated";
-static const char unstarted_outdated[] = "it could not start, and the job has been updated";
-static const char retries_exhausted[] = "it kept failing until the next run was due";
-
 struct job_scan {
     struct plan *p;
     int64_t wall_s;
@@ -79,46 +74,45 @@ static bool is_outdated(const struct job_scan *l, const struct service *run) {
     return r > 0;
 }
 
-/* A run that makes no progress must not block the schedule. NULL: RUN is not stuck. */
-static const char *why_stuck(const struct job_scan *l, const struct service *run) {
+/* A run that makes no progress must not block the schedule. */
+static enum job_stop why_stuck(const struct job_scan *l, const struct service *run) {
     const struct task *t = jobs_task(run);
     const Orlop__RestartPolicy *policy = t->def->def->restart;
     bool retrying = is_retrying(l, t);
-    if (!retrying && rule_started(t)) return NULL;
-    if (retrying && is_outdated(l, run)) return failing_outdated;
+    if (!retrying && rule_started(t)) return JOB_STOP_NONE;
+    if (retrying && is_outdated(l, run)) return JOB_STOP_FAILING_OUTDATED;
     int64_t created_s = l->wall_s - (l->p->now_ms - t->created_ms) / 1000;
-    if (!schedule_last(&l->when, created_s, l->wall_s)) return NULL;
-    if (!retrying) return is_outdated(l, run) ? unstarted_outdated : NULL;
+    if (!schedule_last(&l->when, created_s, l->wall_s)) return JOB_STOP_NONE;
+    if (!retrying) return is_outdated(l, run) ? JOB_STOP_UNSTARTED_OUTDATED : JOB_STOP_NONE;
     bool exhausted = policy && !policy->max_attempts && t->status.restarts >= RETRIES_MAX;
-    return exhausted ? retries_exhausted : NULL;
+    return exhausted ? JOB_STOP_RETRIES_EXHAUSTED : JOB_STOP_NONE;
 }
 
-/* Returns NULL if RUN may continue. */
-static const char *why_to_stop(const struct job_scan *l, const struct service *run) {
+static enum job_stop why_to_stop(const struct job_scan *l, const struct service *run) {
     const struct task *t = jobs_task(run);
     int64_t for_s = jobs_run_of(run)->for_unix_s;
-    if (!t || run->n_resting) return NULL;
-    if (!t->node && for_s && is_late(l, for_s)) return "it could not begin before its deadline";
+    if (!t || run->n_resting) return JOB_STOP_NONE;
+    if (!t->node && for_s && is_late(l, for_s)) return JOB_STOP_DEADLINE;
     bool too_long =
         l->def->timeout_ms && l->p->now_ms - t->created_ms >= (int64_t) l->def->timeout_ms;
-    return too_long ? "it took longer than its timeout" : why_stuck(l, run);
+    return too_long ? JOB_STOP_TIMEOUT : why_stuck(l, run);
 }
 
-static void add_stop(const struct job_scan *l, const struct service *run, const char *reason) {
+static void add_stop(const struct job_scan *l, const struct service *run, enum job_stop reason) {
     Orlop__EntryJobStop *e =
         plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_STOP, &orlop__entry_job_stop__descriptor);
     if (!e) return;
     e->app = run->app->name;
     e->service = run->name;
-    e->reason = (char *) (uintptr_t) reason;
+    e->reason = (char *) (uintptr_t) jobs_stop_encode(reason);
 }
 
-/* RUN is stopped as stuck, and its node can end it. REASON may be NULL. */
-static bool is_being_cleared(const struct service *run, const char *reason) {
+/* RUN is stopped as stuck, and its node can end it. */
+static bool is_being_cleared(const struct service *run, enum job_stop reason) {
     const struct task *t = jobs_task(run);
-    if (!reason || !t || rule_final(t) || (t->node && !t->node->up)) return false;
-    return str_eq(reason, failing_outdated) || str_eq(reason, unstarted_outdated) ||
-           str_eq(reason, retries_exhausted);
+    if (!t || rule_final(t) || (t->node && !t->node->up)) return false;
+    return reason == JOB_STOP_FAILING_OUTDATED || reason == JOB_STOP_UNSTARTED_OUTDATED ||
+           reason == JOB_STOP_RETRIES_EXHAUSTED;
 }
 
 /* Successful and failed runs have separate history limits, so neither kind evicts the other. */
@@ -128,9 +122,9 @@ static void plan_run_cleanup(struct job_scan *l) {
     for (size_t i = 0; i < l->runs.n; i++) {
         const struct service *run = l->runs.v[i];
         bool over = rule_oneoff_over(run);
-        const char *reason = over ? NULL : why_to_stop(l, run);
+        const enum job_stop reason = over ? JOB_STOP_NONE : why_to_stop(l, run);
         if (reason) add_stop(l, run, reason);
-        l->clearing |= is_being_cleared(run, reason ? reason : run->job.text);
+        l->clearing |= is_being_cleared(run, reason ? reason : jobs_stop_code(run));
         if (over && (jobs_completed(run) ? ++completed : ++others) > l->def->keep)
             plan__remove_oneoff(l->p, run);
     }

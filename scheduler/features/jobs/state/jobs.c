@@ -9,6 +9,28 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 
+/* These strings are part of the format of Raft logs and snapshots: do not reword them. */
+static const char *const stored_stops[JOB_STOP_UNKNOWN] = {
+    [JOB_STOP_REPLACED] = " takes its place",
+    [JOB_STOP_TIMEOUT] = "it took longer than its timeout",
+    [JOB_STOP_DEADLINE] = "it could not begin before its deadline",
+    [JOB_STOP_FAILING_OUTDATED] = "it was failing, and the job has been updated",
+    [JOB_STOP_UNSTARTED_OUTDATED] = "it could not start, and the job has been updated",
+    [JOB_STOP_RETRIES_EXHAUSTED] = "it kept failing until the next run was due",
+};
+
+const char *jobs_stop_encode(enum job_stop code) {
+    ensure(code > JOB_STOP_NONE && code < JOB_STOP_UNKNOWN);
+    return stored_stops[code];
+}
+
+enum job_stop jobs_stop_code(const struct service *run) {
+    if (!run->job.text) return JOB_STOP_NONE;
+    for (enum job_stop code = JOB_STOP_REPLACED; code < JOB_STOP_UNKNOWN; code++)
+        if (str_ends(run->job.text, stored_stops[code])) return code;
+    return JOB_STOP_UNKNOWN;
+}
+
 const struct task *jobs_task(const struct service *run) {
     return rule_newest(run->app->state, run, 1);
 }

@@ -13,6 +13,22 @@ enum {
     JOBS_LOST_MS = 60000,   /* after this node downtime, a run no longer blocks the next */
 };
 
+/* Why the scheduler stops a run. */
+enum job_stop {
+    JOB_STOP_NONE,
+    JOB_STOP_REPLACED,
+    JOB_STOP_TIMEOUT,
+    JOB_STOP_DEADLINE,
+    JOB_STOP_FAILING_OUTDATED,
+    JOB_STOP_UNSTARTED_OUTDATED,
+    JOB_STOP_RETRIES_EXHAUSTED,
+    JOB_STOP_UNKNOWN, /* written by another version */
+};
+
+/* CODE as the Raft log stores it. For JOB_STOP_REPLACED, it follows the name of the next run. */
+const char *jobs_stop_encode(enum job_stop code);
+enum job_stop jobs_stop_code(const struct service *run);
+
 /* The container of RUN; NULL: it is not made yet. */
 const struct task *jobs_task(const struct service *run);
 const char *jobs_container_name(const struct service *run);
