@@ -14,6 +14,7 @@
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"
+#include "history.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
 #include "restore.h"
@@ -109,6 +110,29 @@ static int preview(struct client *c, Orlop__AppApplyRequest q, uint64_t target) 
     return dry_run_preview(c, &dry);
 }
 
+static bool was_superseded(struct client *c, const Orlop__AppSpecAnswer *old, struct arena *a) {
+    Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
+    void *response;
+    q.app = old->app->name;
+    if (client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q.base, &orlop__app_history__descriptor,
+                   a, &response, NULL) < 0)
+        return false;
+    const Orlop__AppHistory *h = response;
+    for (size_t i = 0; i < h->n_revisions; i++)
+        if (h->revisions[i]->revision == old->revision) return h->revisions[i]->n_superseded > 0;
+    return false;
+}
+
+static void warn_unaccepted(struct client *c, const Orlop__AppSpecAnswer *old,
+                            const struct args *names, struct arena *a) {
+    const bool superseded = old->n_failed && was_superseded(c, old, a);
+    for (size_t i = 0; i < old->n_failed; i++)
+        if (!names->n || up_is_named(names, old->failed[i]))
+            fprintf(stderr, "orlop: warning: service %s %s in revision %llu\n", old->failed[i],
+                    superseded ? "was superseded before it was accepted" : "failed",
+                    (unsigned long long) old->revision);
+}
+
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
                  bool dry_run, struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -121,10 +145,7 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     q.remove_orphans = names->n == 0;
     q.only = names->operands;
     q.n_only = (size_t) names->n;
-    for (size_t i = 0; i < old->n_failed; i++)
-        if (!names->n || up_is_named(names, old->failed[i]))
-            fprintf(stderr, "orlop: warning: service %s failed in revision %llu\n", old->failed[i],
-                    (unsigned long long) old->revision);
+    warn_unaccepted(c, old, names, a);
     if (dry_run) return preview(c, q, old->revision);
     void *answer;
     int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q.base,
