@@ -466,6 +466,11 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
                    !updating && !(out->awaited && c.running);
     out->update = svc->update.phase;
     out->update_text = describe_update(d, svc);
+    const char *refusal = svc->update.phase ? NULL : staged_failure(svc);
+    if (refusal) {
+        out->update = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+        out->update_text = arena_strdup(&d->arena, refusal);
+    }
     if (svc->update.good && (!str_empty(out->update_text) || update_is_blocked(svc)))
         out->good_revision = svc->update.good->revision;
     out->oneshot_done = wanted && state__has_fact(svc, wanted->hash);

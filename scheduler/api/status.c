@@ -156,7 +156,7 @@ static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct 
     l->m.app = (char *) (uintptr_t) tenant_bare(app);
     const struct app *a = state_app(&s->state, app);
     l->m.exists = a != NULL;
-    if (a) l->m.revert_reason = a->spec->revert_reason;
+    if (a && a->spec->cause == SPEC_REVERT) l->m.revert_reason = a->spec->revert_reason;
     l->m.revision = a ? a->spec->revision : 0;
     l->m.removing = a && a->removing;
     l->m.removing_volumes = l->m.removing && a->remove_volumes;

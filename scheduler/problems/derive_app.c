@@ -13,6 +13,7 @@
 #include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
+#include "scheduler/state/staged.h"
 #include "scheduler/state/update.h"
 
 struct subject {
@@ -154,6 +155,11 @@ static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *s
         f.kind = PROBLEM_ROLLOUT_FAILED;
         problem_report(x->to, f, "%s", st->update_text);
         return;
+    }
+    if (staged_failure(svc)) {
+        struct finding refused = finding_of(x, PROBLEM_ROLLOUT_FAILED);
+        refused.remedy = "fix the cause, then repeat `orlop up`";
+        problem_report(x->to, refused, "%s", st->update_text);
     }
     const char *reason = app_history_revert_reason(svc);
     if (reason) {

@@ -15,6 +15,28 @@ const struct spec_service *accepted_job(const struct service *job) {
     return def && def->def->schedule ? def : NULL;
 }
 
+static bool has_started(const struct service *svc, const struct spec_service *def) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_started(t) && spec_is_alike(t->def, def)) return true;
+    }
+    return svc->acceptance.proven;
+}
+
+const struct spec *accepted_before_migration(const struct service *svc) {
+    const struct spec_service *def =
+        accepted_has_candidate(svc) ? NULL : state_def_in(svc->app->spec, svc);
+    for (size_t i = 0; def && !def->def->schedule && i < def->def->n_depends_on; i++) {
+        const Orlop__Dependency *dep = def->def->depends_on[i];
+        if (dep->optional || dep->condition != ORLOP__DEPENDENCY__CONDITION__COMPLETED) continue;
+        const struct service *d = map_get(&svc->app->services, dep->service);
+        const struct spec *p = d ? d->acceptance.spec : NULL;
+        const struct spec_service *before = p ? spec_find(p, svc->name) : NULL;
+        if (before && !spec_is_alike(before, def)) return has_started(svc, def) ? NULL : p;
+    }
+    return NULL;
+}
+
 bool accepted_repeat_failed(const struct task *t) {
     if (!t->service->acceptance.repeated || t->want != ORLOP__WANT__WANT_RUN || !rule_current(t))
         return false;
@@ -60,8 +82,8 @@ void accepted__revise(struct service *svc, struct spec *old) {
     const struct spec_service *before = spec_find(old, svc->name);
     const struct spec_service *now = spec_find(a->spec, svc->name);
     struct acceptance *x = &svc->acceptance;
-    if (added_is_candidate(svc) && a->spec->cause == SPEC_DEPLOY && before && !before->awaited &&
-        !before->def->schedule)
+    if (added_is_candidate(svc) && (a->spec->cause == SPEC_DEPLOY || a->spec->requested) &&
+        before && !before->awaited && !before->def->schedule)
         return;
     if (a->removing || !now || !(now->awaited || now->def->schedule)) {
         accept_candidate(svc);
@@ -72,7 +94,7 @@ void accepted__revise(struct service *svc, struct spec *old) {
     x->repeated = now->awaited && a->spec->cause == SPEC_ROLLBACK && succeeded_before(a, now);
     if (a->spec->cause != SPEC_DEPLOY || (x->spec && !differs(spec_find(x->spec, svc->name), now)))
         accept_candidate(svc);
-    else if (!x->spec && (!before || !before->awaited || state__has_fact(svc, before->hash)))
+    else if (!x->spec)
         x->spec = spec_ref(old);
 }
 
@@ -113,8 +135,10 @@ void accepted__settle(struct app *a) {
         if (def && def->awaited && (!def->def->replicas || state__has_fact(svc, def->hash)))
             accept_candidate(svc);
     }
-    for (size_t i = 0; !updating && a->spec->has_jobs && map_next(&a->services, &i, NULL, &value);)
-        accept_if_job(value);
+    if (!a->spec->has_jobs) return;
+    for (size_t i = 0; !updating && map_next(&a->services, &i, NULL, &value);)
+        updating = accepted_before_migration(value) != NULL;
+    for (size_t i = 0; !updating && map_next(&a->services, &i, NULL, &value);) accept_if_job(value);
 }
 
 static bool is_included(const Orlop__AppApplyRequest *r, const struct service *svc) {
@@ -127,7 +151,8 @@ static bool is_included(const Orlop__AppApplyRequest *r, const struct service *s
 static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *r) {
     for (size_t i = 0; i < r->n_only; i++) {
         const struct service *svc = map_get(&a->services, r->only[i]);
-        if (svc && (svc->update.phase || added_is_candidate(svc))) return;
+        if (svc && (svc->update.phase || added_is_candidate(svc) || accepted_before_migration(svc)))
+            return;
     }
     for (size_t i = 0; i < r->n_only; i++) {
         struct service *svc = map_get(&a->services, r->only[i]);
@@ -135,10 +160,22 @@ static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *
     }
 }
 
-void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r) {
-    const bool goes_back = app_history_cause(a, r) != SPEC_DEPLOY;
+/* R has made the newest revision. If it has restored only data, the pending release continues. */
+static bool restore_withdraws(const struct app *a, const Orlop__AppApplyRequest *r) {
+    for (size_t i = 0; !a->spec->requested && a->n_history && i < r->n_only; i++) {
+        const struct spec_service *now = spec_find(a->spec, r->only[i]);
+        if (now && differs(spec_find(a->history[0], r->only[i]), now)) return true;
+    }
+    return false;
+}
+
+void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r, bool changed) {
+    const enum spec_cause cause = app_history_cause(a, r);
+    const bool goes_back =
+        cause == SPEC_RESTORE ? changed && restore_withdraws(a, r) : cause != SPEC_DEPLOY;
     void *value;
-    *a->spec->revert_reason = '\0'; /* the user has asked for what the revert deployed */
+    /* The user has asked for what a revert deployed, or retries removals that failed. */
+    *a->spec->revert_reason = '\0';
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         if (svc->acceptance.spec)

@@ -6,7 +6,7 @@
  *   migration                 when it completes, because the data has changed by then
  *   scheduled job             when the app's updates and the job's own migrations have succeeded
  *   replacement service       when its replicas are stable (added.h)
- *   any other service         at once, because it has nothing to fall back to
+ *   any other service         with the migrations that it waits for, or else at once
  *
  * Replica counts, routes and the set of services follow the updates of their release (release_settings.h).
  * Code that runs, copies or saves a service outside a rollout gets its definition here. */
@@ -17,6 +17,9 @@
 
 /* The accepted definition of a scheduled job; NULL if it has none yet. */
 const struct spec_service *accepted_job(const struct service *job);
+
+/* If SVC was changed without an update and still waits for a candidate migration: the revision before that. Else NULL. */
+const struct spec *accepted_before_migration(const struct service *svc);
 
 /* All accepted definitions and settings of A as one revision. Its number is that of its oldest part, which also decides
  * on ports, addresses and dependencies if the parts contradict each other. Call spec_unpin(). NULL: out of memory. */
@@ -33,12 +36,12 @@ bool accepted_repeat_failed(const struct task *t);
 
 /* --- for apply; these do nothing before RULES_ACCEPTED ---------------------------------------- */
 
-/* The newest revision has replaced OLD. Call this before SVC forgets that it has completed. */
+/* The newest revision has replaced OLD. */
 void accepted__revise(struct service *svc, struct spec *old);
 /* T has worked, so its definition remains something to fall back to during an outage. */
 void accepted__prove(const struct task *t);
-/* R has been applied to A, whether or not it made a revision. */
-void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r);
+/* R has been applied to A. CHANGED: it made a revision. */
+void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r, bool changed);
 /* Accepts the migrations and jobs of A that wait for nothing any more. */
 void accepted__settle(struct app *a);
 /* Derives the accepted jobs and migrations of a state of version 8 from its unfinished updates. */

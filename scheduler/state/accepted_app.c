@@ -38,13 +38,14 @@ static bool is_added_and_waiting(const struct service *svc, const Orlop__Service
 
 /* Replaces NEWEST in X with the accepted definition of SVC. */
 static void put_accepted(struct draft *x, const struct service *svc, const Orlop__Service *newest) {
-    const struct spec *p = accepted_spec_of(svc);
+    const struct spec *p = accepted_before_migration(svc);
+    if (!p) p = accepted_spec_of(svc);
     const struct spec_service *accepted = spec_find(p, svc->name);
     if (!accepted || is_added_and_waiting(svc, accepted->def)) {
         map_del(&x->services, svc->name);
         return;
     }
-    Orlop__Service *def = accepted_has_candidate(svc) ? draft_put_service(x, accepted->def) : NULL;
+    Orlop__Service *def = p != svc->app->spec ? draft_put_service(x, accepted->def) : NULL;
     if (!def) return;
     draft_add_definitions(x, p->app);
     draft_claim_routes(x, def);
@@ -67,7 +68,8 @@ static void put_services(struct draft *x, const struct app *a) {
     }
     for (size_t i = 0; i < newest->n_services; i++) {
         const struct service *svc = map_get(&a->services, newest->services[i]->name);
-        if (svc && map_get(&x->services, svc->name) && !accepted_has_candidate(svc))
+        if (svc && map_get(&x->services, svc->name) && !accepted_has_candidate(svc) &&
+            !accepted_before_migration(svc))
             put_attachments(x, a->spec, newest->services[i]);
     }
 }

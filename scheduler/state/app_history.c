@@ -188,7 +188,8 @@ void app_history_record_revert(const struct app *a, const char *service, enum sp
 
 const char *app_history_revert_reason(const struct service *svc) {
     const struct app *a = svc->app;
-    const struct spec *rejected = *a->spec->revert_reason ? app_history_at(a, 1) : NULL;
+    const struct spec *rejected =
+        a->spec->cause == SPEC_REVERT && *a->spec->revert_reason ? app_history_at(a, 1) : NULL;
     for (size_t i = 0; rejected && i < rejected->app->n_services; i++) {
         const struct spec_service *def = &rejected->services[i];
         if (def->failed && !def->once && spec_find(a->spec, def->def->name))

@@ -168,7 +168,7 @@ int staged_manifest(const struct app *a, const struct spec *requested,
 /* --- during the rollout ---------------------------------------------------------------------- */
 
 bool staged_is_due(const struct app *a) {
-    if (!a->spec->requested || a->removing) return false;
+    if (!a->spec->requested || a->removing || *a->spec->revert_reason) return false;
     for (size_t i = 0; i < a->spec->requested->app->n_services; i++) {
         const struct spec_service *def = &a->spec->requested->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
@@ -177,6 +177,28 @@ bool staged_is_due(const struct app *a) {
             return false;
     }
     return swaps_check_none(a->state, a->name, NULL) == 0;
+}
+
+const char *staged_failure(const struct service *svc) {
+    const struct spec *p = svc->app->spec;
+    if (!p->requested || !*p->revert_reason || svc->app->removing) return NULL;
+    for (size_t i = 0; i < p->requested->app->n_services; i++) {
+        const Orlop__Service *def = p->requested->app->services[i];
+        if (!def->schedule) return str_eq(def->name, svc->name) ? p->revert_reason : NULL;
+    }
+    return NULL;
+}
+
+bool staged_survives(const struct app *a, const Orlop__AppApplyRequest *r) {
+    if (!a || a->removing || !a->spec->requested || !r->n_only ||
+        app_history_cause(a, r) != SPEC_RESTORE)
+        return false;
+    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    for (size_t i = 0; w && i < w->n_services; i++) {
+        const struct service *svc = map_get(&a->services, w->services[i]);
+        if (svc && accepted_has_candidate(svc)) return false;
+    }
+    return true;
 }
 
 bool staged_removes(const struct service *svc) {

@@ -17,6 +17,12 @@ bool staged_stays_rejected(const struct app *a, const struct spec *requested,
                            const Orlop__AppApplyRequest *r);
 /* Whether the requested manifest of A waits for nothing any more. */
 bool staged_is_due(const struct app *a);
+/* Why the requested manifest was refused when it was due, or NULL. One service of the app reports that. The removals
+ * stay pending, and the next deployment retries them. */
+const char *staged_failure(const struct service *svc);
+/* Whether R is a partial restore after which the staged release of A (may be NULL) continues. Restoring a candidate or its
+ * files withdraws the release instead, because the restored service may need what the release removes. */
+bool staged_survives(const struct app *a, const Orlop__AppApplyRequest *r);
 /* Whether SVC is kept only until the staged release is accepted. */
 bool staged_removes(const struct service *svc);
 /* Whether a user has stopped SVC or scaled it to 0 during its staged update. The update continues after a start. */

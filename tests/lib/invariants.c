@@ -8,7 +8,6 @@
 #include "proto/base/str.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/blocks.h"
-#include "scheduler/state/canary.h"
 #include "scheduler/state/net.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/quota_bytes.h"
@@ -17,8 +16,8 @@
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/state_codec.h"
+#include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
 /* An address has one holder, and it is a task's of that network. */
@@ -224,6 +223,16 @@ static bool has_paused_peer(const struct service *svc) {
     return false;
 }
 
+/* A candidate without replicas cannot be judged. Only a canary or pending removals need that verdict. */
+static bool waits_for_start(const struct service *svc) {
+    const struct spec *p = svc->app->spec;
+    const struct spec_service *def = spec_find(p, svc->name);
+    if (!def || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING || rule_active(svc))
+        return false;
+    return (def->def->canary && !svc->update.promoted) ||
+           (p->requested && spec_find(p->requested, svc->name));
+}
+
 /* Each slot has a current task that is ready, unless one has failed for good. */
 static int settled(const struct state *s, const struct service *svc, struct err *why) {
     if (svc->removed)
@@ -244,8 +253,8 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
-    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) && !canary_is_stopped(svc) &&
-        !staged_is_stopped(svc)) /* I23 */
+    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) &&
+        !waits_for_start(svc)) /* I23 */
         return err_say(why, -EAGAIN, "the update of %s in %s goes on", svc->name, svc->app->name);
     if (failed || paused || ready == rule_active(svc)) return 0;
     return err_say(why, -EAGAIN, "%s of %s has %u of %u replicas", svc->name, svc->app->name, ready,
@@ -257,10 +266,17 @@ int invariants_at_rest(const struct state *s, struct err *why) {
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing) return err_say(why, -EAGAIN, "app %s is not removed yet", a->name);
+        bool undecided = false;
         for (size_t k = 0; map_next(&a->services, &k, NULL, &inner);) {
             int r = settled(s, inner, why);
             if (r < 0) return r;
+            const struct service *svc = inner;
+            undecided |=
+                svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING || svc->acceptance.spec;
         }
+        if (a->spec->requested && !undecided && !*a->spec->revert_reason &&
+            swaps_check_none(s, a->name, NULL) == 0) /* I23 */
+            return err_say(why, -EAGAIN, "the removals of %s are pending for no reason", a->name);
     }
     return 0;
 }

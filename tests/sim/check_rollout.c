@@ -47,14 +47,20 @@ static bool completed_before_revert(const struct service *dependency, const stru
     return false;
 }
 
+static bool has_image_of(const struct spec *p, const struct task *t) {
+    const struct spec_service *def = spec_find(p, t->service->name);
+    return def && str_eq(def->def->image, t->def->def->image);
+}
+
 /* A later revision may have corrected the dependency and left T's service unchanged. */
 static bool has_completed_since(const struct service *dependency, const struct task *t) {
     const struct app *a = dependency->app;
     for (size_t i = 0; i < a->n_history; i++)
-        if (a->history[i]->revision >= t->spec->revision &&
+        if (a->history[i]->revision >= t->spec->revision && has_image_of(a->history[i], t) &&
             has_completed(dependency, a->history[i]))
             return true;
-    return has_completed(dependency, a->spec) || completed_before_revert(dependency, t->spec);
+    return (has_image_of(a->spec, t) && has_completed(dependency, a->spec)) ||
+           completed_before_revert(dependency, t->spec);
 }
 
 void check_rollout_assigned(const struct task *t) {

@@ -18,6 +18,10 @@ static unsigned release_of(const struct spec *p, const struct service *svc) {
     return number;
 }
 
+static bool was_accepted(unsigned release) {
+    return check.accepted_releases >> release % 64 & 1;
+}
+
 /* T does not take over from a replica that works, or that was stopped for it. */
 static bool adds_capacity(const struct task *t) {
     const struct task *old = t->older;
@@ -25,29 +29,51 @@ static bool adds_capacity(const struct task *t) {
                     old->want == ORLOP__WANT__WANT_RUN);
 }
 
-/* A job waits for every update of its app, so it can lag behind an API that had never worked and was accepted at once. */
+/* A job waits for every update of its release, so it can lag behind the API. A worker that is being removed is no
+ * part of the release. */
 static bool waits_for_worker(const struct service *api, unsigned release) {
-    void *svc;
-    if (api->update.phase || !(check.accepted_releases >> release % 64 & 1)) return false;
-    for (size_t i = 0; map_next(&api->app->services, &i, NULL, &svc);)
-        if (((const struct service *) svc)->update.phase) return true;
+    const struct spec *requested = api->app->spec->requested;
+    void *value;
+    if (api->update.phase || !was_accepted(release)) return false;
+    for (size_t i = 0; map_next(&api->app->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->update.phase && (!requested || spec_find(requested, svc->name))) return true;
+    }
     return false;
 }
 
+static bool is_migrated(const struct app *a) {
+    const struct service *migration = map_get(&a->services, "migrate");
+    const struct spec_service *def = spec_find(a->spec, "migrate");
+    ensure(migration && def);
+    list_each (it, &migration->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->status.state == ORLOP__TASK_STATE__COMPLETE && rule_current(t)) return true;
+    }
+    return !def->def->replicas;
+}
+
 void check_release(const struct change *c) {
+    const bool completed = c->task && c->task->status.state == ORLOP__TASK_STATE__COMPLETE;
     if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
-        c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_SWAP)
+        c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_SWAP &&
+        c->kind != CHANGE_APP_REMOVING && !(completed && c->kind == CHANGE_TASK_STATE))
         return;
     if (c->kind == CHANGE_UPDATE || c->kind == CHANGE_SWAP) sim_trace("%s", c->text);
     const struct service *api = state_service(&check_truth, "one", "api");
     if (!api || api->app != c->app) return;
     struct check_service *known = check_service(api->id);
+    if (c->app->removing) {
+        known->accepted = 0; /* the next deployment is a first one */
+        return;
+    }
     const unsigned newest = release_of(c->app->spec, api);
-    if (newest < check.last_release && !(check.accepted_releases >> newest % 64 & 1))
+    if (newest < check.last_release && !was_accepted(newest))
         sim_violated("I38", "a restore or a revert deploys release %u, which was never accepted",
                      newest);
     if (newest > check.last_release) check.last_release = newest;
-    if (!api->update.phase) known->accepted = newest;
+    if (!api->update.phase && (!known->accepted || was_accepted(newest) || is_migrated(c->app)))
+        known->accepted = newest;
     check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);

@@ -174,7 +174,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
     m.revision = a->spec->revision;
     m.changed = changed;
-    accepted__submit(a, r);
+    accepted__submit(a, r, changed);
     credentials_take(&a->logins, logins);
     apply__note_usage(a);
     if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;
@@ -231,13 +231,13 @@ static const Orlop__App *merge_base(const struct app *a, const Orlop__AppApplyRe
     return a->spec->requested && staged_applies(a, r) ? a->spec->requested->app : a->spec->app;
 }
 
-static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
-                     bool asked, struct spec **ret, struct err *why) {
+static int make_merged(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
+                       const Orlop__App *base, bool asked, struct spec **ret, struct err *why) {
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App merged;
     struct spec *p = NULL;
-    int e = merge(&arena, r, merge_base(a, r), &merged);
+    int e = merge(&arena, r, base, &merged);
     if (!e && a && !a->removing && r->n_only && app_history_cause(a, r) == SPEC_RESTORE)
         e = keep_networks(&arena, a->spec, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);
@@ -258,6 +258,21 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     }
     *ret = p;
     return 0;
+}
+
+static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
+                     bool asked, struct spec **ret, struct err *why) {
+    struct spec *requested = NULL;
+    int e = staged_survives(a, r)
+                ? make_merged(s, a, r, a->spec->requested->app, asked, &requested, why)
+                : 0;
+    if (!e) e = make_merged(s, a, r, merge_base(a, r), asked, ret, why);
+    if (!e && requested) {
+        (*ret)->staged = true;
+        (*ret)->requested = steal_ptr(&requested);
+    }
+    spec_unref(requested);
+    return e;
 }
 
 static bool is_same(const struct app *a, const struct spec *p) {

@@ -8,6 +8,7 @@
 
 #include "apply_internal.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
@@ -46,18 +47,18 @@ int apply__accept_release(struct service *svc, struct err *why) {
     struct spec *requested = steal_ptr(&a->spec->requested);
     struct err refusal = {0};
     int r = deploy_manifest(a, requested->app, true, &refusal);
+    if (r < 0 && r != -ENOMEM) {
+        a->spec->requested = requested;
+        snprintf(a->spec->revert_reason, sizeof a->spec->revert_reason,
+                 "the removals of its release failed: %.200s", refusal.text);
+        str_make_printable(a->spec->revert_reason, ""); /* truncated UTF-8 could not be stored */
+        state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, a->spec->revert_reason);
+        return 0;
+    }
     spec_unref(requested);
-    if (r == -ENOMEM) return r;
-    if (r > 0)
-        a->spec->cause = SPEC_ACCEPT;
-    else
-        a->spec->staged = false;
-    if (r >= 0) return 0;
-    char text[SPEC_REASON_MAX];
-    snprintf(text, sizeof text, "done, but the removals of its release failed: %.200s",
-             refusal.text);
-    state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
-    return 0;
+    if (r > 0) a->spec->cause = SPEC_ACCEPT;
+    if (r == 0) a->spec->staged = false;
+    return r < 0 ? r : 0;
 }
 
 /* The migrations of A that are accepted and have completed. */
@@ -180,6 +181,11 @@ int apply__revert_release(struct service *svc, char *reason, size_t size) {
     struct err why = {0};
     /* A newer release removes SVC and has replaced the settings of its failed update. */
     if (staged_removes(svc) && !network_change_reverts(svc)) return 0;
+    /* It serves its clients until acceptance, which it cannot do from the old network. */
+    if (staged_removes(svc)) {
+        const size_t at = strnlen(reason, size / 2);
+        snprintf(reason + at, size - at, "; remove %s before you change the network", svc->name);
+    }
     if (!update_has_failed(svc)) staged_discard(svc->app->spec);
     int r = network_change_reverts(svc) ? revert_whole(svc, true, reason) : 0;
     if (r || !release_settings_changed(svc)) return r;

@@ -263,6 +263,18 @@ static void test_failed_rollout(void **state) {
     assert_string_equal(after("$ service web\n" START), "");
 }
 
+#define NETWORK_OWNER "$ network n name=shared\n$ service proxy net=n\n$ apply b\n"
+#define WITHOUT_STORE "$ network n name=shared external\n$ service web image=v2\n$ apply a\n"
+
+static void test_failed_removals_are_a_problem_until_retried(void **state) {
+    (void) state;
+    assert_string_equal(after(NETWORK_OWNER "$ service web\n$ service store\n" START), "");
+    assert_string_equal(after(WITHOUT_STORE "$ remove b\n$ rest"), "web:rollout.failed");
+    assert_non_null(state_service(&sc.s, "a", "store"));
+    assert_string_equal(after(NETWORK_OWNER WITHOUT_STORE "$ rest"), "");
+    assert_null(state_service(&sc.s, "a", "store"));
+}
+
 static void test_blocked_rollout(void **state) {
     (void) state;
     assert_string_equal(after("$ service web\n" START), "");
@@ -480,6 +492,7 @@ int main(void) {
         TEST(test_route_without_proxy),
         TEST(test_jobs),
         TEST(test_failed_rollout),
+        TEST(test_failed_removals_are_a_problem_until_retried),
         TEST(test_blocked_rollout),
         TEST(test_crash_under_a_restart_policy),
         TEST(test_delay_and_flapping),
