@@ -81,7 +81,7 @@ struct spec {
     bool staged;            /* it has kept parts of the previous release: staged.h */
     struct spec *requested; /* owned; the same without those parts, until the release is decided */
     enum spec_cause cause;
-    char revert_reason[SPEC_REASON_MAX]; /* SPEC_REVERT: what failed */
+    char revert_reason[SPEC_REASON_MAX]; /* SPEC_REVERT: what failed; or staged_failure() */
 };
 
 /* Makes a mutable deep copy of APP, with one reference. spec_seal() computes its hashes and indexes, and freezes it.
