@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cdi/cdi.h"
 #include "agent/dns/dns.h"
 #include "agent/health/health.h"
 #include "agent/host/disk_rates.h"
@@ -576,6 +577,16 @@ int __wrap_fd_replace_file(int dirfd, const char *path, const void *data, size_t
     (void) data;
     (void) n;
     (void) mode;
+    return 0;
+}
+
+/* Simulated nodes do not have the CDI directories of this machine. */
+void cdi_dirs_init(struct cdi_dirs *d) {
+    d->n = 0;
+}
+
+uint64_t cdi_fingerprint(const struct cdi_dirs *dirs) {
+    (void) dirs;
     return 0;
 }
 
