@@ -7,8 +7,9 @@ cd "$(dirname "$0")/../.." || exit 1
 tree=$PWD bad=0
 wrong() { echo "FAILED: $*" && bad=1; }
 
-size=$(cat "$www"/*.gz "$www"/*.woff2 | wc -c)
-echo "compressed: $size bytes"
+# What a browser downloads. It accepts Brotli over HTTPS and from loopback; other clients get gzip.
+size=$(cat "$www"/*.br "$www"/*.woff2 | wc -c)
+echo "compressed: $size bytes; with gzip: $(cat "$www"/*.gz "$www"/*.woff2 | wc -c)"
 [ "$size" -le 300000 ] || wrong "the page is larger than 300 kB"
 ! grep -n '"resolved"' cli/dashboard/package-lock.json tests/page/package-lock.json || wrong "a lock file names a registry"
 ! grep -rnE 'innerHTML|InnerHTML|outerHTML|insertAdjacentHTML' cli/dashboard/src || wrong "text must not become markup"

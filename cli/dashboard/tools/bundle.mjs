@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Makes ./www of ../src and ./node_modules: one flat folder, each text also as NAME.gz.
+// Makes ./www of ../src and ./node_modules: one flat folder, each text also as NAME.br and NAME.gz.
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
+import { brotliCompressSync, gzipSync } from "node:zlib";
 import { manualOf } from "./manual.mjs";
 
 const require = createRequire(path.resolve("package.json"));
@@ -69,6 +69,9 @@ const files = [
 ];
 fs.mkdirSync("www");
 for (const [name, bytes] of files) {
-  if (!name.endsWith(".woff2")) fs.writeFileSync(`www/${name}.gz`, gzipSync(bytes, { level: 9 }));
+  if (!name.endsWith(".woff2")) {
+    fs.writeFileSync(`www/${name}.br`, brotliCompressSync(bytes));
+    fs.writeFileSync(`www/${name}.gz`, gzipSync(bytes, { level: 9 }));
+  }
   fs.writeFileSync(`www/${name}`, bytes);
 }

@@ -68,28 +68,35 @@ static void send_file(struct call *c, const struct www_file *f, const char *type
 }
 
 /* RFC 9110, 12.5.3: a weight of 0 refuses the coding. */
-static bool accepts_gzip(const char *list) {
+static bool accepts_coding(const char *list, const char *coding) {
     for (; list && *(list += strspn(list, ", \t")); list += strcspn(list, ",")) {
         size_t n = strcspn(list, ",; \t");
-        if (n != strlen("gzip") || strncasecmp(list, "gzip", n) != 0) continue;
+        if (n != strlen(coding) || strncasecmp(list, coding, n) != 0) continue;
         const char *weight = list + n + strspn(list + n, "; \t");
         return strncasecmp(weight, "q=", 2) != 0 || strtod(weight + 2, NULL) > 0;
     }
     return false;
 }
 
+static void send_smallest(struct call *c, const char *name, const char *type) {
+    static const struct { const char *name, *suffix; } codings[] = {{"br", ".br"}, {"gzip", ".gz"}};
+    const char *accepted = http_header(c->http, "Accept-Encoding");
+    const struct www_file *f = NULL;
+    for (size_t i = 0; !f && i < array_len(codings); i++) {
+        char compressed[WWW_NAME_MAX];
+        snprintf(compressed, sizeof compressed, "%s%s", name, codings[i].suffix);
+        if (accepts_coding(accepted, codings[i].name)) f = map_get(&files, compressed);
+        if (f) http_set_header(c->http, "Content-Encoding", codings[i].name);
+    }
+    send_file(c, f ? f : map_get(&files, name), type);
+}
+
 void www_serve(struct call *c) {
     const char *path = http_path(c->http),
                *name = str_eq(path, "/") ? "index.html" : path + (*path == '/');
     const char *type = content_type(name);
-    char packed[WWW_NAME_MAX];
-    const struct www_file *plain = type ? map_get(&files, name) : NULL;
-    snprintf(packed, sizeof packed, "%s.gz", name);
-    const struct www_file *gzipped =
-        accepts_gzip(http_header(c->http, "Accept-Encoding")) ? map_get(&files, packed) : NULL;
-    if (plain && gzipped) http_set_header(c->http, "Content-Encoding", "gzip");
-    if (plain)
-        send_file(c, gzipped ? gzipped : plain, type);
+    if (type && map_get(&files, name))
+        send_smallest(c, name, type);
     else if (str_eq(path, "/"))
         call_respond_text(c, 404, "text/plain",
                           "The dashboard is not included: Orlop was built without npm. The API is "

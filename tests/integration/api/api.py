@@ -332,7 +332,8 @@ def check_other_sites():
         assert b"root:" not in response.read() and "Access-Control-Allow-Origin" not in response.headers
         assert "frame-ancestors 'none'" in response.headers["Content-Security-Policy"] and "unsafe" not in str(response.headers)
         same("sniffing", "nosniff", response.headers["X-Content-Type-Options"])
-    for accepted, encoding in ("gzip", "gzip"), ("br, gzip;q=1.0", "gzip"), ("gzip ; q=0", None), ("gzipped", None):
+    for accepted, encoding in (("gzip", "gzip"), ("zstd, gzip;q=1.0", "gzip"), ("gzip ; q=0", None), ("gzipped", None),
+                               ("gzip, deflate, br", "br"), ("br;q=0, gzip", "gzip")):
         response = nobody.send("/", Accept_Encoding=accepted)
         if response.status != 404:  # built without the dashboard
             same(accepted, encoding, response.headers["Content-Encoding"])
