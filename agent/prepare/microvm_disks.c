@@ -81,15 +81,25 @@ enum {
     TENANT_DISK_TIB = 16, /* bounds mke2fs, whose time and memory are not charged to the tenant */
 };
 
-/* mke2fs rejects a journal that takes half the disk, so small disks get its default journal
- * size. */
+/* As in a container with a disk quota, except that the inode tables take at most a 16th of a small disk. */
+static uint64_t inode_count(uint64_t bytes) {
+    enum { MIN_BYTES_PER_INODE = 4 << 10 };
+    uint64_t n = quota_files(bytes);
+    if (n > bytes / MIN_BYTES_PER_INODE) n = bytes / MIN_BYTES_PER_INODE;
+    return n < INT32_MAX ? n : INT32_MAX; /* ext4 has 32-bit inode numbers */
+}
+
+/* Small disks get mke2fs's default journal and block size, because it rejects a journal that takes half the disk.
+ * Others get blocks that still suit them after they have grown. */
 static int make_file_system(char *path, uint64_t bytes, struct err *err) {
     static char name[] = "mke2fs", quiet[] = "-qF", type[] = "-text4", reserved[] = "-m0",
-                inodes[] = "-i65536", journal[] = "-Jsize=16", extended[] = "-E",
+                journal[] = "-Jsize=16", blocks[] = "-b4096", extended[] = "-E",
                 empty[] = "nodiscard,assume_storage_prezeroed=1";
-    char program[] = "/sbin/mke2fs", output[ERR_TEXT_MAX] = "";
+    char program[] = "/sbin/mke2fs", output[ERR_TEXT_MAX] = "", inodes[24];
+    const bool small = bytes < SMALL_DISK_BYTES;
+    snprintf(inodes, sizeof inodes, "-N%llu", (unsigned long long) inode_count(bytes));
     char *argv[] = {
-        name,     quiet, type, reserved, inodes, bytes < SMALL_DISK_BYTES ? quiet : journal,
+        name,     quiet, type, reserved, inodes, small ? quiet : journal, small ? quiet : blocks,
         extended, empty, path, NULL};
     int r = program_run(program, argv, "", MKFS_TIMEOUT_MS, output, sizeof output);
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
@@ -206,12 +216,13 @@ static int admit_size(const struct microvm *vm, const char *dir, struct err *err
 }
 
 /* Returns the index of the disk at PATH, adding it if necessary. Two VMs would corrupt its file
- * system, so it is locked until the VM closes it. Returns -EBUSY if another VM has the lock. */
-static int add_writable_disk(struct microvm *vm, const char *path, uint64_t bytes,
+ * system, so it is locked until the VM closes it. Returns -EBUSY if another VM has the lock.
+ * With GROW, a smaller file is extended to BYTES. Its contents are untrusted, so only the guest resizes the file system. */
+static int add_writable_disk(struct microvm *vm, const char *path, uint64_t bytes, bool grow,
                              struct err *err) {
     char name[FD_PATH_MAX];
     struct stat st;
-    if (vm->in->owner.set && bytes > (uint64_t) TENANT_DISK_TIB << 40 && is_missing(path))
+    if (vm->in->owner.set && bytes > (uint64_t) TENANT_DISK_TIB << 40 && (grow || is_missing(path)))
         return err_say(err, -EFBIG, "a tenant's micro-VM has disks of at most %d TiB",
                        TENANT_DISK_TIB);
     if (has_quota(vm) && bytes == MICROVM_UNLIMITED_BYTES) bytes -= 4096;
@@ -225,6 +236,10 @@ static int add_writable_disk(struct microvm *vm, const char *path, uint64_t byte
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
         return err_say(err, errno == EWOULDBLOCK ? -EBUSY : -errno,
                        "the disk is in use by another micro-VM");
+    if (grow &&
+        (fstat(fd, &st) < 0 || ((uint64_t) st.st_size < bytes && ftruncate(fd, (off_t) bytes) < 0)))
+        return err_set(err, -errno, "cannot grow the disk to %llu MiB",
+                       (unsigned long long) (bytes >> 20));
     return add_disk(vm, steal_fd(&fd), false, err);
 }
 
@@ -263,7 +278,7 @@ int microvm_add_root(struct microvm *vm, int root, struct err *err) {
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT, vm->task_dir);
     int i = admit_size(vm, path, err);
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT "/disk", vm->task_dir);
-    if (i == 0) i = add_writable_disk(vm, path, bytes, err);
+    if (i == 0) i = add_writable_disk(vm, path, bytes, false, err);
     return i < 0 ? err_wrap(err, i, "root file system") : add_guest_mount(vm, i, &own, err);
 }
 
@@ -316,6 +331,14 @@ int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err)
     return add_guest_mount(vm, index, &d, err);
 }
 
+/* The `size` of the named volume at M; 0: none. The quota does not count that of an external volume. */
+static uint64_t requested_bytes(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+    for (size_t i = 0; *m->source && i < task->n_volumes; i++)
+        if (str_eq(task->volumes[i]->key, m->source) && !task->volumes[i]->external)
+            return task->volumes[i]->size_bytes;
+    return 0;
+}
+
 /* A tenant's anonymous volume gets the size of the root, which is how the quota counts it. Volumes
  * that the image declares are unknown to the quota, and share one such size. */
 static uint64_t volume_disk_bytes(const struct microvm *vm, const Orlop__Mount *m) {
@@ -325,9 +348,7 @@ static uint64_t volume_disk_bytes(const struct microvm *vm, const Orlop__Mount *
     if (bytes && vm->image_volumes)
         bytes =
             bytes / vm->image_volumes > MIN_DISK_BYTES ? bytes / vm->image_volumes : MIN_DISK_BYTES;
-    for (size_t i = 0; i < task->n_volumes; i++)
-        if (*m->source && str_eq(task->volumes[i]->key, m->source))
-            bytes = task->volumes[i]->size_bytes;
+    if (*m->source) bytes = requested_bytes(task, m);
     return bytes ? bytes : MICROVM_UNLIMITED_BYTES;
 }
 
@@ -404,7 +425,8 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
                        "external volume %s has no disk yet: first mount it in a micro-VM of the "
                        "app that owns it",
                        m->source);
-    int i = add_writable_disk(vm, path, volume_disk_bytes(vm, m), err);
+    d.size_bytes = requested_bytes(vm->in->task, m);
+    int i = add_writable_disk(vm, path, volume_disk_bytes(vm, m), d.size_bytes != 0, err);
     return i < 0 ? err_wrap(err, i, "volume %s", *m->source ? m->source : m->target)
                  : add_guest_mount(vm, i, &d, err);
 }

@@ -4,7 +4,7 @@ target_link_libraries(orlop_guest_serve PUBLIC orlop_guest_frames orlop_containe
   orlop_tree)
 
 if(ORLOP_SANITIZE STREQUAL "")
-  add_executable(orlop-guest machine.c main.c memory.c renew.c resume.c root.c start.c)
+  add_executable(orlop-guest grow.c machine.c main.c memory.c renew.c resume.c root.c start.c)
   target_link_libraries(orlop-guest PRIVATE orlop_guest_serve ${PROTOBUF_C_STATIC})
   target_link_options(orlop-guest PRIVATE -static-pie -Wl,--strip-debug) # it lies in each guest's memory
   install(TARGETS orlop-guest RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "grow.h"
 #include "machine.h"
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
@@ -32,9 +33,13 @@ static int mount_disk(const Orlop__GuestDisk *d, const char *target, bool read_o
     int r = machine_find_disk(d->index, disk, err);
     if (r == 0) r = make_directory(target, err);
     if (r < 0) return r;
-    r = read_only ? -EROFS : sys_mount(disk, target, d->file_system, 0, NULL);
+    /* The inode tables of added block groups are holes in the node's file, so zeroing them only wastes space. */
+    const char *options = str_eq(d->file_system, "ext4") ? "noinit_itable" : NULL;
+    r = read_only ? -EROFS : sys_mount(disk, target, d->file_system, 0, options);
     if (r == -EROFS || r == -EACCES) r = sys_mount(disk, target, d->file_system, MS_RDONLY, NULL);
-    return r < 0 ? err_set(err, r, "cannot mount disk %u, %s", d->index, d->file_system) : 0;
+    if (r < 0) return err_set(err, r, "cannot mount disk %u, %s", d->index, d->file_system);
+    r = d->size_bytes ? grow_file_system(disk, target, d->size_bytes, err) : 0;
+    return r < 0 ? err_wrap(err, r, "volume at %s", d->target) : 0;
 }
 
 static const Orlop__GuestDisk *find_use(const Orlop__GuestStart *s, Orlop__GuestDisk__Use use) {
