@@ -368,6 +368,8 @@ static void add_volume(struct manifest_text *m, char **words, size_t n) {
     for (size_t i = 2; i < n; i++) {
         if (str_eq(words[i], "external"))
             v->external = true;
+        else if (str_starts(words[i], "size="))
+            v->size_bytes = strtoull(words[i] + 5, NULL, 10) << 20;
         else if (str_starts(words[i], "name="))
             v->name = keep(m, words[i] + 5);
         else

@@ -12,7 +12,7 @@
  *           [memory_limit=MIB] [cpu_limit=MILLIS] [docker_api=all] [secret=EXTERNAL] [route=HOST] [labelled=HOST]
  *           [scale=MIN:MAX] [schedule=TEXT [zone=RULE] [overlap=allow|replace] [deadline=MS] [timeout=MS] [keep=N]]
  *   network KEY [name=N] [external] [internal] [subnet=CIDR] [gateway=IP]
- *   volume KEY [name=N] [external]
+ *   volume KEY [name=N] [external] [size=MIB]
  */
 #ifndef ORLOP_TEST_MANIFEST_TEXT_H
 #define ORLOP_TEST_MANIFEST_TEXT_H

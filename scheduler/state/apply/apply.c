@@ -23,6 +23,7 @@
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/state_feature.h"
+#include "scheduler/state/volume_format.h"
 
 enum {
     ANSWER_MAX = 64 << 10,
@@ -116,6 +117,12 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     return apply_in_feature(s, e, answer, why);
 }
 
+static int admit_deployment(const struct state *s, const Orlop__AppApplyRequest *r,
+                            struct err *why) {
+    int e = apply_admits_app(s, r, why);
+    return e ? e : volume_format_admit(s, r, why);
+}
+
 static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
     int e = apply__may_life(s, r, why);
     if (e || r->verb != ORLOP__LIFE_VERB__LIFE_RENAME) return e;
@@ -124,7 +131,7 @@ static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, str
 
 static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, const void *r,
                          struct err *why) {
-    if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return apply_admits_app(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return admit_deployment(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_SCALE) return apply_admits_scale(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
