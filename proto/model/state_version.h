@@ -45,6 +45,8 @@ enum {
     RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */
     RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
     RULES_TENANT_NETWORKS = 9,  /* a tenant may have 128 networks instead of 64 */
+    RULES_STOPPED_QUOTA = 9,    /* stopped containers release their CPU and memory quota */
+    RULES_JOIN_TOKENS = 9,      /* join tokens and API tokens have separate limits */
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
     RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
     RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */

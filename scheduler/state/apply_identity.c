@@ -190,13 +190,19 @@ static void forget_old_tokens(struct state *s) {
             forget_token(s, t);
 }
 
-/* Evicts the oldest browser token, so that abandoned sessions cannot prevent joins. */
-static int make_room_for_token(struct state *s, struct err *why) {
-    const Orlop__StoredToken *t;
-    if (map_len(&s->identities.tokens) < IDENTITIES_TOKENS_MAX) return 0;
+/* Join tokens have their own limit, so that API tokens cannot prevent joins. At the limit, the oldest browser token
+ * is evicted. */
+static int make_room_for_token(struct state *s, Orlop__TokenKind kind, struct err *why) {
+    const Orlop__StoredToken *t, *evicted = NULL;
+    size_t n = 0;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
-        if (!is_of_browser(t)) continue;
-        forget_token(s, t);
+        if (s->rules >= RULES_JOIN_TOKENS && !t->kind != !kind) continue;
+        if (!evicted && is_of_browser(t)) evicted = t;
+        n++;
+    }
+    if (n < IDENTITIES_TOKENS_MAX) return 0;
+    if (evicted) {
+        forget_token(s, evicted);
         return 0;
     }
     return err_say(why, -ENOSPC, "the limit of %d tokens is reached: remove some",
@@ -271,7 +277,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
     if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION) return add_session(s, &t, r->link, why);
-    e = make_room_for_token(s, why);
+    e = make_room_for_token(s, t.kind, why);
     return e < 0 ? e : set_row(&s->identities.tokens, id, &t.base);
 }
 
@@ -535,7 +541,7 @@ int identities_put(struct arena *a, const struct state *s, Orlop__Snapshot *out)
 int identities_restore(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     char id[TOKEN_ID_MAX];
     int r = 0;
-    if (m->n_cas > IDENTITIES_CAS_MAX || m->n_tokens > IDENTITIES_TOKENS_MAX ||
+    if (m->n_cas > IDENTITIES_CAS_MAX || m->n_tokens > 2 * (size_t) IDENTITIES_TOKENS_MAX ||
         m->n_principals > IDENTITIES_MAX)
         return err_say(err, -EBADMSG, "Raft snapshot: too many identities");
     for (size_t i = 0; i < m->n_cas && !r; i++)

@@ -130,6 +130,23 @@ static struct err add_token(struct fixture *f, char letter, char *role, uint32_t
     return add_token_for(f, letter, role, uses, 1);
 }
 
+static int add_token_of_kind(struct fixture *f, Orlop__TokenKind kind) {
+    uint8_t hash[TOKEN_HASH_LEN], secret[TOKEN_SECRET_LEN] = {0};
+    Orlop__RequestId id = next_request(f);
+    Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    memcpy(secret, &id.number, sizeof id.number);
+    token_hash(secret, hash);
+    r.request = &id;
+    r.role = "admin";
+    r.kind = kind;
+    r.hash = (ProtobufCBinaryData){sizeof hash, hash};
+    r.ttl_ms = HOUR_MS;
+    e.what_case = ORLOP__ENTRY__WHAT_TOKEN_CREATE;
+    e.token_create = &r;
+    return apply_one(f, &e).code;
+}
+
 /* TOKEN 0: none. KEY: a letter too. */
 static struct err join(struct fixture *f, char token, char *name, uint64_t id, char key, char *ca) {
     uint8_t hash[TOKEN_HASH_LEN], digest[CERT_KEY_LEN];
@@ -240,6 +257,27 @@ static void test_a_corrected_clock_revives_and_extends_no_token(void **state) {
     assert_int_equal(join(f, 'z', "z", 4, 'z', "CA 2").code, 0);
     f->now_ms += HOUR_MS;
     assert_refused(join(f, 'y', "late", 5, 'l', "CA 2"), -EACCES, "has expired");
+}
+
+static void test_api_tokens_do_not_block_join_tokens(void **state) {
+    const Orlop__TokenKind api = ORLOP__TOKEN_KIND__TOKEN_API, node = ORLOP__TOKEN_KIND__TOKEN_JOIN;
+    struct fixture *f = *state;
+    struct state loaded;
+    Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
+    SCOPED_ARENA(a, 1 << 20);
+    assert_int_equal(add_ca(f, "one", "").code, 0);
+    f->state.rules = RULES_JOIN_TOKENS - 1;
+    for (int i = 0; i < IDENTITIES_TOKENS_MAX; i++) assert_int_equal(add_token_of_kind(f, api), 0);
+    assert_int_equal(add_token_of_kind(f, node), -ENOSPC); /* old logs replay unchanged */
+    f->state.rules = RULES_JOIN_TOKENS;
+    for (int i = 0; i < IDENTITIES_TOKENS_MAX; i++) assert_int_equal(add_token_of_kind(f, node), 0);
+    assert_int_equal(add_token_of_kind(f, node), -ENOSPC);
+    assert_int_equal(add_token_of_kind(f, api), -ENOSPC);
+    state_init(&loaded);
+    assert_int_equal(identities_put(&a, &f->state, &m), 0);
+    assert_int_equal(identities_restore(&loaded, &m, NULL), 0);
+    assert_int_equal(map_len(&loaded.identities.tokens), 2 * IDENTITIES_TOKENS_MAX);
+    state_fini(&loaded);
 }
 
 static void test_token_runs_out(void **state) {
@@ -631,6 +669,7 @@ int main(void) {
         T(test_repeated_join_costs_no_use_and_no_name),
         T(test_a_clock_that_was_behind_expires_no_long_lived_token),
         T(test_a_corrected_clock_revives_and_extends_no_token),
+        T(test_api_tokens_do_not_block_join_tokens),
         T(test_token_runs_out),
         T(test_token_ends_with_its_ca_by_the_newer_rules),
         T(test_who_has_left_is_remembered_until_the_certificates_end),
