@@ -345,7 +345,9 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
     if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    return image_import_quietly(b->client, out, NULL, b->ret_digest);
+    /* The audit log records the request's name, which replaces those in the archive. */
+    char *name = names->n == 1 ? names->v[0] : NULL;
+    return image_import_quietly(b->client, out, name, b->ret_digest);
 }
 
 /* Deletes the cache if it depends on layers of removed images. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "audit_target.h"
+#include "build.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -12,11 +13,13 @@
 #include "proto/model/state_version.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/problems/problems.h"
+#include "scheduler/raft/store.h"
+#include "scheduler/state/members.h"
 
 enum { LIST_BUDGET_BYTES = 1 << 20 };
 enum { USER_MAX = 160 }; /* with AUDIT_TARGET_MAX, a full log fits one response */
 
-/* NULL for an internal method. */
+/* NULL for a method that only Orlop itself calls. */
 static const char *action_of(uint32_t method) {
     static const struct {
         uint32_t method;
@@ -25,10 +28,21 @@ static const char *action_of(uint32_t method) {
 #define PUBLIC(number, name, ...) {number, name},
 #define INTERNAL(...)
 #include "proto/model/methods.def"
+        {ORLOP__BUILD_METHOD__BUILD_RUN, "image-build"}, /* has no HTTP endpoint */
     };
     for (size_t i = 0; i < array_len(names); i++)
         if (names[i].method == method) return names[i].name;
     return NULL;
+}
+
+/* The name of this scheduler's node while its agent is not connected, as after a restart or an election. */
+static const char *own_node_name(const struct sched *s) {
+    const struct member *m = state_member(&s->state, store_id(s->store));
+    const char *name = NULL;
+    size_t i = 0;
+    if (m) return m->node;
+    return map_len(&s->state.nodes) == 1 && map_next(&s->state.nodes, &i, &name, NULL) ? name
+                                                                                       : "unknown";
 }
 
 /* Returns the role. A scheduler's certificate stands for a local user of its node, whose request it has forwarded. */
@@ -46,7 +60,7 @@ static const char *identify_caller(const struct sched *s, struct bus_stream *str
     }
     const char *node = *q->caller ? q->caller : forward_local_node(s, stream);
     snprintf(user, USER_MAX, "local %s%s%.100s", q->local_user, *q->local_user ? "@" : "",
-             node ? node : "leader");
+             node ? node : own_node_name(s));
     return role_name(ROLE_ADMIN);
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "build.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
@@ -133,6 +134,8 @@ static void put_message(struct writer *w, const ProtobufCMessage *m) {
         put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
     } else if (m && m->descriptor == &orlop__token_create_request__descriptor) {
         put_token(w, (const void *) m);
+    } else if (m && m->descriptor == &orlop__build_node__descriptor) {
+        put_string(w, "node", ((const Orlop__BuildNode *) (const void *) m)->name);
     } else if (m) {
         put_fields(w, m, false);
         put_fields(w, m, true);
@@ -143,7 +146,9 @@ void audit_target(const struct state *s, const char *tenant, const ProtobufCMess
                   char ret[static AUDIT_TARGET_MAX]) {
     struct writer w = {.state = s, .tenant = tenant, .text = ret};
     put_message(&w, req);
-    if (!w.len) put_text(&w, "cluster");
+    if (!w.len)
+        put_text(&w, req->descriptor == &orlop__image_import_request__descriptor ? "archive"
+                                                                                 : "cluster");
     if (w.len == AUDIT_TARGET_MAX - 1) memset(ret + w.len - 3, '.', 3);
     ret[w.len] = 0;
 }

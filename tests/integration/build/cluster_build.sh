@@ -53,6 +53,7 @@ expect_match "the node" "building on m1" "$out"
 expect "the container" "link sub one more it's first single $(sha256sum <token)" \
     "$(inside 'ls -A /context; cat /context/link /more /word /conf/setting /single /sum' | paste -sd ' ')"
 expect_code 0 on 2 orlop image inspect extra
+expect_output 0 "image-build +started +node=m1" on 1 orlop audit
 expect "copies of the secret" "" "$(grep -rlsF -D skip -f token "$test_dir"/1/{state,run/logs} || true)"
 touch -d 2001-01-01 conf conf/setting single # as in a new checkout
 expect_code 0 laptop orlop up
