@@ -371,13 +371,35 @@ static void make_config(struct call *c) {
         read_files(c);
 }
 
+static void refuse_tenant(struct call *c) {
+    const struct commit *x = c->data;
+    if (x->image->remote)
+        call_refuse(c, 404, "No such image: %s", x->found->info->image_digest);
+    else
+        call_refuse(c, 403, "tenants cannot commit containers: all tenants could use the image");
+}
+
+/* An image that can be resolved but not inspected exists, and the caller is a tenant. */
+static void check_image(struct call *c) {
+    struct commit *x = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    if (x->image) {
+        make_config(c);
+        return;
+    }
+    q.name = x->found->info->image_digest;
+    q.known = true;
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &x->image);
+    call_then(c, refuse_tenant);
+}
+
 static void request_image(struct call *c) {
     struct commit *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     c->kind = NULL;
     q.name = x->found->info->image_digest;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
-    call_then(c, make_config);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
+    call_then(c, check_image);
 }
 
 void docker_commit(struct call *c) {

@@ -23,6 +23,8 @@ struct things {
     const Orlop__NetworkListAnswer *networks;
     const Orlop__ImageInfo *before, *since;
     int64_t until_ns;
+    const Orlop__ImageInfo *resolved;
+    struct err unresolved;
 };
 
 static void fini(struct call *c) {
@@ -132,18 +134,55 @@ static void respond_image(struct call *c) {
     call_respond(c, 200, docker_image_full(((struct things *) c->data)->answer));
 }
 
-static void request_image(struct call *c, bool with_manifest, void (*next)(struct call *)) {
+static void respond_resolved_image(struct call *c) {
+    struct things *t = c->data;
+    Orlop__ImageInfo *m = t->answer;
+    struct err why = {0};
+    m->names = t->resolved->names;
+    m->n_names = str_eq(c->name, m->digest) ? 0 : t->resolved->n_names;
+    if (docker_image_admit(m, &why) < 0)
+        call_fail(c, &why);
+    else
+        respond_image(c);
+}
+
+static void request_resolved_config(struct call *c) {
+    struct things *t = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    if (t->resolved ? t->resolved->remote : t->unresolved.code == -EPERM)
+        (void) err_say(&t->unresolved, -ENOENT, "no such image");
+    if (!t->resolved || t->unresolved.code) {
+        call_fail(c, &t->unresolved);
+        return;
+    }
+    q.name = t->resolved->digest;
+    q.known = true;
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &t->answer);
+    call_then(c, respond_resolved_image);
+}
+
+/* IMAGE_INSPECT finds nothing for a tenant. Resolving the name and then the digest returns the redacted config of an
+ * image that the tenant may run. */
+static void resolve_if_missing(struct call *c) {
+    struct things *t = c->data;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    if (t->answer) {
+        respond_image(c);
+        return;
+    }
+    q.name = c->name;
+    q.known = true;
+    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &t->resolved, &t->unresolved);
+    call_then(c, request_resolved_config);
+}
+
+void docker_inspect_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct things *t = init_call_data(c);
     c->kind = "image";
     q.name = c->name;
-    q.with_manifest = with_manifest;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
-    call_then(c, next);
-}
-
-void docker_inspect_image(struct call *c) {
-    request_image(c, false, respond_image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
+    call_then(c, resolve_if_missing);
 }
 
 static void respond_history(struct call *c) {
@@ -151,7 +190,13 @@ static void respond_history(struct call *c) {
 }
 
 void docker_show_history(struct call *c) {
-    request_image(c, true, respond_history);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    struct things *t = init_call_data(c);
+    c->kind = "image";
+    q.name = c->name;
+    q.with_manifest = true;
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
+    call_then(c, respond_history);
 }
 
 /* --- networks ---------------------------------------------------------------------------------- */

@@ -67,6 +67,9 @@ if ! grep -qa '__[at]san_init' "$ORLOP_BUILD/cli/gateway/orlop-http"; then # a s
         "$(prlimit --data -o HARD --noheadings --raw -p "$(pgrep -nf "^orlop-http --for-tenant $test_dir/")")"
 fi
 expect_match "a tenant's info" '"Containers":1,' "$(ask acme /info)"
+expect_match "an image that a tenant can run" '"Architecture":"[a-z].* 200$' "$(ask acme /images/busybox/json | tr -d '\n')"
+for who in acme admin viewer; do expect_match "a missing image" "No such image.* 404$" "$(ask $who /images/none/json | tr -d '\n')"; done
+expect_match "a tenant's commit" " 403$" "$(ask acme '/commit?container=theirs-box-1' -X POST)"
 expect "by a name" "OK 200" "$(host=orlop.example ask viewer /_ping --resolve orlop.example:2376:127.0.0.1)"
 expect_match "without a certificate" "requires a cluster certificate.* 403$" \
     "$(curl -sS --noproxy '*' --cacert config/contexts/admin/ca.pem -w ' %{http_code}' https://192.0.2.1:2376/_ping 2>&1)"
