@@ -124,12 +124,15 @@ static void propose_write(struct write_call *w, Orlop__Entry *e) {
 static bool uses_quota(const Orlop__Entry *e) {
     const Orlop__Entry__WhatCase what = e->what_case;
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE)
-        return e->app_life->verb == ORLOP__LIFE_VERB__LIFE_RENAME;
+        return e->app_life->verb == ORLOP__LIFE_VERB__LIFE_RENAME ||
+               e->app_life->verb == ORLOP__LIFE_VERB__LIFE_START ||
+               e->app_life->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
     if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN)
         return !e->swap_begin->undo && !e->swap_begin->accept;
     return what == ORLOP__ENTRY__WHAT_APP_APPLY || what == ORLOP__ENTRY__WHAT_APP_SCALE ||
            what == ORLOP__ENTRY__WHAT_APP_RUN || what == ORLOP__ENTRY__WHAT_JOB_RUN ||
-           what == ORLOP__ENTRY__WHAT_NETWORK_CREATE || what == ORLOP__ENTRY__WHAT_CONTENT_CREATE;
+           what == ORLOP__ENTRY__WHAT_NETWORK_CREATE || what == ORLOP__ENTRY__WHAT_CONTENT_CREATE ||
+           what == ORLOP__ENTRY__WHAT_APP_RESTART;
 }
 
 /* Distinguishes tenants that had the same name. -1: it does not exist. */

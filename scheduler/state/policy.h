@@ -6,6 +6,14 @@
 
 #include "quota_nodes.h"
 
+/* The replicas of APP that a request starts. */
+struct starting {
+    const struct app *app;
+    /* Whether it starts SLOT if a user has stopped that. NULL: it starts none of those. */
+    bool (*includes)(const void *ctx, const struct service *svc, uint32_t slot);
+    const void *ctx;
+};
+
 struct state_policy {
     /* Run only on the leader, against the state that the write will be applied to (api/write.h).
      * New policies belong here, and need no state version. */
@@ -15,7 +23,8 @@ struct state_policy {
 
     /* Run on the leader, and again in apply unless state.admitted is set. Released logs depend on their results. */
     int (*check_quota)(const struct state *s, const struct app *old, const Orlop__App *app,
-                       struct err *why);
+                       const Orlop__AppApplyRequest *request, struct err *why);
+    int (*check_start)(const struct starting *what, struct err *why);
     int (*check_oneoff)(const struct state *s, const struct app *a, const struct spec *p,
                         const char *service, struct err *why);
     int (*check_isolation)(const struct state *s, const struct app *old, const Orlop__App *app,

@@ -22,7 +22,8 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
     if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
     /* The maximum was within the quota at deployment, but the quota may have been lowered since. */
-    return to > rule_replicas(svc) ? state_policy.check_quota(a->state, a, a->spec->app, why) : 0;
+    return to > rule_replicas(svc) ? state_policy.check_quota(a->state, a, a->spec->app, NULL, why)
+                                   : 0;
 }
 
 int scale_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {

@@ -209,7 +209,7 @@ static int stage(const struct state *s, const struct app *a, const Orlop__AppApp
     if (e <= 0) return e;
     e = check_merged(s, &app, false, &why);
     if (!e) e = spec_copy(&app, (*p)->revision, &staged);
-    if (!e) e = state_policy.check_quota(s, a, staged->app, &why);
+    if (!e) e = state_policy.check_quota(s, a, staged->app, r, &why);
     if (!e) e = apply__choose_ports(s, staged, a, &why);
     if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, staged, false, &why);
     if (!e) e = spec_seal(staged);
@@ -245,7 +245,7 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);
     arena_fini(&arena);
     if (!e) e = state_policy.complete_spec(s, p);
-    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, why);
+    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, r, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, p, asked, why);
     if (!e) e = spec_seal(p);
@@ -449,13 +449,13 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
     if (!e && apply__check_work(s, a->spec->app, NULL) == 0) e = apply__check_work(s, p->app, why);
-    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, why);
+    if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, NULL, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_start(s, a, why);
     if (!e) e = spec_seal(p);
     if (!e && a->spec->requested) e = scale_requested(a->spec->requested, r, p);
     if (!e && p->requested && !s->admitted)
-        e = state_policy.check_quota(s, a, p->requested->app, why);
+        e = state_policy.check_quota(s, a, p->requested->app, NULL, why);
     if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
     if (!e) e = apply__check_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)
@@ -539,6 +539,7 @@ int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r,
             return err_say(why, -ENOENT, "app %s has no service %s", tenant_bare(a->name),
                            r->services[i]);
     e = net_check_start(s, a, why);
+    if (!e && !s->admitted) e = state_policy.check_start(&(struct starting){.app = a}, why);
     return e < 0 ? e : apply__check_start(s, a, why);
 }
 

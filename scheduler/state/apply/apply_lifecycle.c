@@ -14,6 +14,7 @@
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_standalone.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
@@ -379,6 +380,23 @@ static int check_halt_would_hold(const struct state *s, const struct app *a,
     return meets ? swaps_check_none(s, r->app, why) : 0;
 }
 
+static bool selects_slot(const void *ctx, const struct service *svc, uint32_t slot) {
+    struct life l = *(const struct life *) ctx;
+    l.newest = current_task(svc->app->state, svc, slot);
+    if (!l.newest) return false;
+    l.svc = l.newest->service;
+    return is_named(&l);
+}
+
+static int check_start_quota(const struct app *a, const Orlop__AppLifeRequest *r, struct err *why) {
+    struct map chosen = {0};
+    const struct life selection = {.r = r, .chosen = &chosen};
+    int e = select_services(a, r, &chosen);
+    if (!e) e = state_policy.check_start(&(struct starting){a, selects_slot, &selection}, why);
+    map_fini(&chosen);
+    return e;
+}
+
 int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
@@ -406,6 +424,7 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
     }
     if (!starts(r)) return check_halt_would_hold(s, a, r, why);
     int e = net_check_start(s, a, why);
+    if (!e && a->owner.set && !s->admitted) e = check_start_quota(a, r, why);
     return e < 0 ? e : apply__check_start(s, a, why);
 }
 

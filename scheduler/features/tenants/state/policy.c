@@ -176,6 +176,7 @@ const struct state_policy state_policy = {
     .admit_request = admit_request,
     .admit_app = admit_app,
     .check_quota = quota_check,
+    .check_start = quota_check_start,
     .check_oneoff = quota_check_run,
     .check_isolation = check_isolations,
     .check_shares = check_shares,

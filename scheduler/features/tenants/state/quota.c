@@ -9,6 +9,7 @@
 #include "quota_disk.h"
 #include "quota_lingering.h"
 #include "quota_math.h"
+#include "quota_stopped.h"
 #include "quota_volumes.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/rules.h"
@@ -16,14 +17,16 @@
 #include "scheduler/state/swap_locks.h"
 #include "tenants.h"
 
+/* STOPPED may be NULL. */
 static void add_service(const struct state *s, struct quota_use *u, const Orlop__Service *d,
-                        size_t nodes) {
+                        size_t nodes, const struct quota_stopped *stopped) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = d->resources ? d->resources : &none;
     uint64_t replicas = quota_replicas(d, nodes);
+    uint64_t running = replicas - (stopped ? quota_stopped_replicas(stopped, d, replicas) : 0);
     quota_add(&u->tasks, 1, replicas);
-    quota_add(&u->cpu_millis, r->cpu_limit_millis, replicas);
-    quota_add(&u->memory_bytes, r->memory_limit_bytes, replicas);
+    quota_add(&u->cpu_millis, r->cpu_limit_millis, running);
+    quota_add(&u->memory_bytes, r->memory_limit_bytes, running);
     quota_add(&u->disk_bytes, quota_disk_of_task(s, d), replicas);
     quota_add(&u->ports, d->n_ports, 1);
     if (s->rules >= RULES_ROUTES) quota_add(&u->routed, d->n_routes, replicas);
@@ -53,10 +56,11 @@ static bool counts_declared_volumes(const struct state *s) {
     return s->rules < RULES_VOLUMES_ON_NODES;
 }
 
-static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a) {
+static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a,
+                    struct quota_stopped stopped) {
     size_t nodes = map_len(&s->nodes);
     u->apps++;
-    for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes);
+    for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes, &stopped);
     for (size_t i = 0; counts_declared_volumes(s) && i < a->n_volumes; i++) {
         uint64_t n = count_volume_instances(a, a->volumes[i], nodes);
         u->volumes += n;
@@ -66,10 +70,11 @@ static void add_app(const struct state *s, struct quota_use *u, const Orlop__App
 }
 
 /* The acceptance of a staged release can move routes to a service with more replicas, and checks no quota. */
-static void add_revision(const struct state *s, struct quota_use *u, const struct spec *p) {
+static void add_revision(const struct state *s, struct quota_use *u, const struct spec *p,
+                         struct quota_stopped stopped) {
     struct quota_use accepted = *u;
-    add_app(s, u, p->app);
-    if (p->requested) add_app(s, &accepted, p->requested->app);
+    add_app(s, u, p->app, stopped);
+    if (p->requested) add_app(s, &accepted, p->requested->app, stopped);
     if (accepted.routed > u->routed) u->routed = accepted.routed;
 }
 
@@ -90,7 +95,7 @@ static const Orlop__Service *find_service(const struct spec *p, const char *name
 static void add_oneoff(struct quota_use *u, const struct app *a, const struct spec *p,
                        const char *service) {
     const Orlop__Service *d = find_service(p, service);
-    if (d) add_service(a->state, u, d, 1);
+    if (d) add_service(a->state, u, d, 1, NULL);
     for (size_t i = 0; counts_declared_volumes(a->state) && i < p->app->n_volumes; i++) {
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
@@ -116,8 +121,9 @@ static const Orlop__Swap *test_restore_of(const struct state *s, const Orlop__Ap
     return w && w->verification && !snaps_swap_is_over(w) ? w : NULL;
 }
 
-void quota_sum(const struct state *s, const char *tenant, const struct app *but,
-               struct quota_use *ret) {
+/* As quota_sum(), after the request STARTING (may be NULL). */
+static void sum_apps(const struct state *s, const char *tenant, const struct app *but,
+                     const struct starting *starting, struct quota_use *ret) {
     void *value;
     *ret = (struct quota_use){0};
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -125,11 +131,16 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
         const Orlop__Swap *test = test_restore_of(s, a->spec->app);
         if (a != but && !(test && test->revision == a->spec->revision))
-            add_revision(s, ret, a->spec);
+            add_revision(s, ret, a->spec, quota_stopped_of(a, starting));
         add_oneoffs(ret, a);
     }
     list_each (it, &s->standing)
         ret->networks += str_eq(list_entry(it, struct network, app_link)->tenant, tenant);
+}
+
+void quota_sum(const struct state *s, const char *tenant, const struct app *but,
+               struct quota_use *ret) {
+    sum_apps(s, tenant, but, NULL, ret);
 }
 
 /* A service needs a limit for each resource that has a quota, or its usage cannot be summed. */
@@ -291,14 +302,24 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
         const struct spec_service *was =
             old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
         struct quota_use before = {0}, after = {0};
-        if (was) add_service(s, &before, was->def, nodes);
-        add_service(s, &after, app->services[i], nodes);
+        if (was) add_service(s, &before, was->def, nodes, NULL);
+        add_service(s, &after, app->services[i], nodes, NULL);
         if (exceeds_any(&after, &before)) return true;
         before = per_replica(&before);
         after = per_replica(&after);
         if (s->rules >= RULES_LARGER_IS_MORE && exceeds_any(&after, &before)) return true;
     }
     return false;
+}
+
+/* Whether WHAT starts a replica that has released its quota. */
+static bool reclaims_quota(const struct starting *what) {
+    const struct app *a = what->app;
+    struct quota_use before = {0}, after = {0};
+    if (!a) return false;
+    add_app(a->state, &before, a->spec->app, quota_stopped_of(a, NULL));
+    add_app(a->state, &after, a->spec->app, quota_stopped_of(a, what));
+    return exceeds_any(&after, &before);
 }
 
 /* Whether a service of APP publishes more ports than in OLD. */
@@ -360,7 +381,7 @@ static int check_change(const struct state *s, struct balance *b, struct quota_c
 }
 
 int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
-                struct err *why) {
+                const Orlop__AppApplyRequest *request, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
     struct balance b = {.t = t};
     int r = 0;
@@ -370,7 +391,8 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     const Orlop__Swap *test = test_restore_of(s, app);
     if (r < 0 || (test && test->phase == ORLOP__SWAP__PHASE__SWAPPING)) return r;
     quota_sum(s, t->name, old, &b.wants);
-    add_app(s, &b.wants, app);
+    const struct starting starting = {old, request ? quota_deployment_starts : NULL, request};
+    add_app(s, &b.wants, app, quota_stopped_of(old, &starting));
     const struct quota_change next = {.app = app};
     bool more = grows(s, old, app);
     b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
@@ -384,7 +406,15 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
         quota_sum(s, t->name, NULL, &before);
         if (b.wants.tasks < before.tasks && check_change(s, &less, next, true, NULL) == 0) return 0;
     }
-    return check_change(s, &b, next, more, why);
+    return check_change(s, &b, next, more || reclaims_quota(&starting), why);
+}
+
+int quota_check_start(const struct starting *what, struct err *why) {
+    const struct state *s = what->app->state;
+    struct balance b = {.t = state_tenant(s, what->app->spec->app->tenant), .adds_nothing = true};
+    if (!b.t || !reclaims_quota(what)) return 0;
+    sum_apps(s, b.t->name, NULL, what, &b.wants);
+    return check_change(s, &b, (struct quota_change){0}, true, why);
 }
 
 /* Returns the disk usage of the finished runs of OF's job. It counts as reclaimable, or a job's
@@ -444,7 +474,8 @@ int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err 
     const Orlop__Swap *w;
     struct balance b = {.t = state_tenant(s, owner.name), .adds_nothing = true};
     if (!b.t || s->admitted) return 0;
-    quota_sum(s, owner.name, NULL, &b.wants);
+    const struct starting starting = {state_app(s, next->app), quota_swap_starts, next};
+    sum_apps(s, owner.name, NULL, &starting, &b.wants);
     add_staged(&b.wants, next->app, next);
     for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
         add_staged(&b.wants, next->app, w);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Tenant quota checks. Pure; event loop only. Compose keys forbidden to tenants are in proto/validate/check_service.c.
  * Usage is the desired state (limits times replicas, and unfinished one-offs) plus containers that linger on nodes
- * (quota_lingering.h). A change that enlarges nothing need not wait for those, so a tenant at its quota can still update. */
+ * (quota_lingering.h). A change that enlarges nothing need not wait for those, so a tenant at its quota can still update.
+ * Stopped replicas use no CPU or memory (quota_stopped.h). */
 #ifndef ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_H
 #define ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_H
 
-#include "scheduler/state/state.h"
+#include "scheduler/state/policy.h"
 
 enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 128 }; /* fixed limits for every tenant */
 _Static_assert(QUOTA_NETWORKS_MAX >= QUOTA_APPS_MAX, "each app needs its default network");
@@ -24,9 +25,12 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
 /* Total usage, including named volumes and lingering containers. -ENOMEM. */
 must_use int quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
 
-/* Checks that APP may replace OLD (may be NULL). -EDQUOT. */
+/* Checks that APP may replace OLD (may be NULL). REQUEST is the deployment, or NULL for scaling. -EDQUOT. */
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
-                         struct err *why);
+                         const Orlop__AppApplyRequest *request, struct err *why);
+
+/* Checks that stopped replicas may start. A restart of running ones passes even over quota. */
+must_use int quota_check_start(const struct starting *what, struct err *why);
 
 /* The amount by which TENANT exceeds its disk quota. -ENOMEM. */
 must_use int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes);

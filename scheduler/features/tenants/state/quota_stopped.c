@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "quota_stopped.h"
+
+#include "proto/base/str.h"
+#include "scheduler/state/draft.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/swap_locks.h"
+#include "scheduler/state/update.h"
+
+/* As in quota_lingering.h, containers on nodes that are down do not count. */
+static bool has_exited(const struct service *svc, uint32_t slot) {
+    for (const struct task *t = state_newest(svc, slot); t; t = t->older)
+        if ((!rule_final(t) || t->holds) && (!t->node || t->node->up)) return false;
+    return true;
+}
+
+/* A swap starts its services when it ends or is undone, without another check. */
+static const Orlop__Swap *active_swap(const struct app *a) {
+    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    return w && !snaps_swap_is_over(w) ? w : NULL;
+}
+
+static bool has_finished(const struct app *a) {
+    void *value;
+    if (a->spec->requested || active_swap(a)) return false;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (svc->oneoff) continue;
+        const uint32_t last = rule_replicas(svc);
+        if (update_is_advancing(svc)) return false;
+        for (uint32_t slot = 1; slot <= last; slot++) {
+            const struct task *t = state_newest(svc, slot);
+            if (slots_has(&svc->resting, slot) || rule_is_gap(svc, slot)) continue;
+            if (!t || !rule_over(t)) return false;
+        }
+    }
+    return true;
+}
+
+struct quota_stopped quota_stopped_of(const struct app *a, const struct starting *starting) {
+    if (!a || a->removing || a->state->rules < RULES_STOPPED_QUOTA)
+        return (struct quota_stopped){0};
+    if (starting && starting->app == a) return (struct quota_stopped){a, starting, false};
+    return (struct quota_stopped){a, NULL, has_finished(a)};
+}
+
+/* A change of the replica count starts all stopped replicas of a service. */
+static bool is_scaled(const struct spec *p, const Orlop__Service *d) {
+    const struct spec_service *other = p ? spec_find(p, d->name) : NULL;
+    if (!other || other->def == d) return false;
+    const Orlop__Service *o = other->def;
+    return o->replicas != d->replicas || o->mode != d->mode || !o->autoscale != !d->autoscale ||
+           (d->autoscale && !draft_same(o->autoscale, d->autoscale));
+}
+
+static bool stays_stopped(const struct quota_stopped *q, const struct service *svc, uint32_t slot) {
+    const struct starting *s = q->starting;
+    const struct task *t = state_newest(svc, slot);
+    if (!slots_has(&svc->resting, slot)) return q->finished && t && rule_over(t);
+    return !s || !s->includes || !s->includes(s->ctx, svc, slot);
+}
+
+uint64_t quota_stopped_replicas(const struct quota_stopped *q, const Orlop__Service *d,
+                                uint64_t replicas) {
+    const struct app *a = q->app;
+    const struct service *svc = a ? map_get(&a->services, d->name) : NULL;
+    if (!svc || svc->oneoff || (!svc->n_resting && !q->finished)) return 0;
+    const Orlop__Swap *w = active_swap(a);
+    if ((w && snaps_swap_is_of(w, d->name)) || is_scaled(a->spec, d) ||
+        is_scaled(a->spec->requested, d))
+        return 0;
+    const uint32_t last = rule_replicas(svc);
+    uint64_t n = 0;
+    for (uint32_t slot = 1; slot <= last; slot++)
+        n += !rule_is_gap(svc, slot) && has_exited(svc, slot) && stays_stopped(q, svc, slot);
+    /* An autoscaled service counts with its maximum, but does not scale while it is stopped. */
+    if (d->autoscale && n && n == last && svc->n_resting) return replicas;
+    return n < replicas ? n : replicas;
+}
+
+/* A rollback leaves stopped replicas alone. Other requests count even without `start`: a restore is admitted as one. */
+bool quota_deployment_starts(const void *request, const struct service *svc, uint32_t slot) {
+    const Orlop__AppApplyRequest *r = request;
+    (void) slot;
+    if (r->skip_canary && !r->start) return false;
+    for (size_t i = 0; i < r->n_only; i++)
+        if (str_eq(r->only[i], svc->name)) return true;
+    for (size_t i = 0; !r->n_only && i < r->app->n_services; i++)
+        if (str_eq(r->app->services[i]->name, svc->name)) return true;
+    return false;
+}
+
+bool quota_swap_starts(const void *swap, const struct service *svc, uint32_t slot) {
+    (void) slot;
+    return snaps_swap_is_of(swap, svc->name);
+}
