@@ -71,12 +71,17 @@ each_step() {
             held=false
         fi
         wait "$debugger"
+        $held || expect_match "the reason why GDB detached" SIGWINCH "$(cat gdb.out)"
         wait "$client"
         code=$?
         echo "$1, step $step: exit code $code: $(tail -n 1 command.out)"
         [ $code -lt 124 ] || fail "the command hangs or crashes"
         wait_until 120 is_settled || fail "the cluster does not recover: $(orlop status; orlop app ls)"
         "after_$1" $code
+        if ! $held && [ "$(leader "$via")" != "$lead" ]; then
+            echo "$1, step $step: repeated, because an unplanned election hid the steps from GDB"
+            held=true step=$((step - 1))
+        fi
     done
     expect "the undisturbed command" 0 $code
     [ $step -gt 2 ] || fail "only $((step - 1)) steps were found"
@@ -139,6 +144,95 @@ after_verify() {
 case_verify() {
     expect_code 0 orlop backup run
     each_step verify backup verify notes
+}
+
+notes_node() { orlop -p notes ps --format '{{.Node}}'; }
+move_notes() {
+    [ "$(notes_node)" = "$1" ] || expect_code 0 orlop -p notes move db "$1"
+    wait_until 120 is_settled || fail "the move does not end"
+}
+before_move() { move_notes "$home" && notes_write "move$step"; }
+after_move() {
+    [ "$1" = 0 ] || move_notes "$other"
+    expect "the node and its data" "$other move$step" "$(notes_node) $(notes_read)"
+}
+case_move() {
+    each_step move -p notes move db "$other"
+    move_notes "$home"
+}
+
+before_import() {
+    notes_write "import$step"
+    rm -f notes.snapshot
+    expect_code 0 orlop snapshot create --name exported notes
+    expect_code 0 orlop snapshot export exported notes.snapshot
+    expect_code 0 orlop snapshot rm exported
+}
+after_import() {
+    [ "$1" = 0 ] || has_snapshot ^imported || expect_code 0 orlop snapshot import notes.snapshot --name imported
+    expect_restored imported "import$step"
+    expect_code 0 orlop snapshot rm imported
+}
+case_import() { each_step import snapshot import notes.snapshot --name imported; }
+
+before_prune() {
+    expect_code 0 orlop backup setup "${keep_one[@]}" --keep-last 2
+    notes_write "prune$step"
+    expect_code 0 orlop backup run
+    expect_code 0 orlop backup setup "${keep_one[@]}"
+    expect "backups before pruning" 2 "$(backup_numbers | wc -w)"
+}
+after_prune() {
+    [ "$1" = 0 ] || expect_code 0 orlop backup prune
+    expect "backups after pruning" 1 "$(backup_numbers | wc -w)"
+    expect_restored latest "prune$step"
+}
+case_prune() {
+    expect_code 0 orlop backup run
+    each_step prune backup prune
+}
+
+# Each step switches to an unused repository.
+before_setup() {
+    notes_write "setup$step"
+    rm -rf second
+    (backup_local "$test_dir/second") || exit 1
+}
+after_setup() {
+    [ "$1" = 0 ] || expect_code 0 orlop backup setup "$test_dir/second" "${repository[@]:1}"
+    expect_code 0 orlop backup run
+    expect_output 0 . ls second/snapshots
+    expect_code 0 orlop backup setup --force "${repository[@]}"
+}
+case_setup() { each_step setup backup setup "$test_dir/second" "${repository[@]:1}"; }
+
+before_passphrase() { echo "passphrase $step-$RANDOM" >new-passphrase; }
+after_passphrase() {
+    expect_output 0 . backup_numbers
+    [ "$1" = 0 ] || expect_code 0 orlop backup passphrase --passphrase-file new-passphrase
+    expect_match "the old passphrase" 'wrong password' "$(plain_restic --no-lock cat config 2>&1)"
+    cp new-passphrase passphrase
+    expect "keys" 2 "$(find repository/keys -type f | wc -l)"
+    expect_code 0 orlop restore --cluster --force --dry-run "${repository[@]}"
+}
+case_passphrase() {
+    notes_write saved
+    expect_code 0 orlop backup run
+    each_step passphrase backup passphrase --passphrase-file new-passphrase
+    expect_restored latest saved
+}
+
+before_cluster() { notes_write "current$step"; }
+after_cluster() {
+    [ "$1" = 0 ] || [ "$(notes_read)" != "current$step" ] || expect_code 0 orlop restore --cluster --force --again --yes
+    expect "the restored data" saved "$(notes_read)"
+    wait_until 120 is_settled || fail "the restore does not end"
+}
+case_cluster() {
+    notes_write saved
+    expect_code 0 orlop backup run
+    each_step cluster restore --cluster --force --again --yes
+    expect_code 0 orlop backup setup
 }
 
 run_cases "$@"
