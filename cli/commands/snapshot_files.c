@@ -44,6 +44,11 @@ static const struct usage copy_usage = {
 
 static int exit_of_transfer(const struct client *c, int r, const struct err *err) {
     if (client_interrupted(c)) return EXIT_INTERRUPTED;
+    if (r == -ECONNRESET)
+        return cli_fail(
+            cli_exit_of(r),
+            "the connection to the leader or a node was lost (%s); run the command again",
+            *err->text ? err->text : err_text(r));
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", *err->text ? err->text : err_text(r)) : 0;
 }
 
