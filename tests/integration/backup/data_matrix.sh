@@ -14,18 +14,23 @@ table='
 command          volume    anonymous bind      mount     vm-disk
 write            listed    listed    listed    listed    listed
 drain            intact    intact    intact    intact    intact
+volume_rm        intact    intact    intact    intact    intact
 restart          intact    intact    intact    intact    intact
 snapshot         snapshot  snapshot  snapshot  named     snapshot
 restore_snapshot intact    intact    intact    intact    intact
 backup           saved     saved     saved     named     saved
 restore_backup   intact    intact    intact    intact    intact
 move             moved     moved     moved     intact    moved
+node_rm          moved     moved     moved     intact    moved
 prune            intact    intact    intact    intact    intact
 update           intact    intact    intact    intact    empty
 down             listed    unlisted  listed    listed    unlisted
+node_rm_down     listed    unlisted  listed    listed    unlisted
+prune_down       listed    unlisted  listed    listed    unlisted
 backup_down      saved     unlisted  saved     named     unlisted
 path_down        listed    unlisted  listed    listed    unlisted
 clone_down       cloned    unlisted  cloned    listed    unlisted
+volume_rm_down   unlisted  unlisted  listed    listed    unlisted
 restore_down     intact    empty     intact    intact    empty
 restore_cluster  intact    empty     intact    intact    empty
 down_volumes     unlisted  unlisted  unlisted  unlisted  unlisted'
@@ -41,6 +46,8 @@ check_cloned() { expect "the clone's word of $1" precious "$(on 1 orlop -p copy 
 check_named() { expect_match "the omission of $1" 'file system mounted at disk' "$report"; }
 
 mapfile -t saved_kinds < <(printf '%s\n' "${kinds[@]}" | grep -vx mount)
+node_options=()
+[[ ${kinds[*]} != *vm-disk* ]] || node_options=(--microvm-emulation)
 await_suspension() { [[ ${kinds[*]} != *vm-disk* ]] || eventually '[Ss]uspended' o ps vm-disk; }
 restore_from() {
     for kind in "${saved_kinds[@]}"; do write_word "$kind" damaged; done
@@ -52,6 +59,7 @@ do_drain() {
     expect_output 1 'has the only copy of' o node drain --timeout 1 m1
     expect_code 0 o node activate m1
 }
+do_volume_rm() { expect_output 1 'use' o volume rm shop_data; }
 do_restart() { expect_code 0 o restart; }
 do_snapshot() {
     await_suspension
@@ -71,6 +79,21 @@ do_move() {
         if [ "$kind" = mount ]; then expect_output 1 'mounted at disk' o move --binds mount m2; else expect_code 0 o move --binds "$kind" m2; fi
     done
 }
+# Removing a node that is up is always refused, so the node is stopped first.
+refuse_node_rm() {
+    o restore shop --accept >/dev/null 2>&1 # the last move may be over already
+    expect_code 0 machine_stop 2
+    eventually 'm2 +down' o node ls
+    expect_output 1 'node m2 has .*--force' o node rm m2
+    expect_code 0 on 2 orlop dev --detach "${node_options[@]}"
+    wait_until 60 cluster_is 2 1 || fail "m2 does not return"
+}
+do_node_rm() {
+    refuse_node_rm
+    expect_code 0 o restart # the services have no restart policy
+}
+do_node_rm_down() { refuse_node_rm; }
+do_prune_down() { expect_empty "pruned volumes" o volume prune -f; }
 do_prune() {
     expect_empty "pruned volumes" o volume prune -af
     expect_output 1 'app shop uses this data' o data rm "$project/files"
@@ -80,7 +103,7 @@ do_prune() {
 }
 do_update() { V=2 expect_code 0 up; }
 do_down() {
-    o restore shop --accept >/dev/null 2>&1 # the last move may be over already
+    o restore shop --accept >/dev/null 2>&1 # the last restore may be over already
     expect_code 0 o down
 }
 # restore_path DIRECTORY ARGS...: restores only the word in DIRECTORY, and keeps the replaced one
@@ -111,13 +134,12 @@ do_clone_down() {
     expect_output 0 '^volume: started' o backup verify shop
     expect_code 0 o clone shop copy volume bind --backup latest
 }
-lose_files() {
+do_volume_rm_down() {
+    expect_code 0 on 1 orlop -p copy down -v
     expect_code 0 o volume rm shop_data
-    expect_code 0 rm -r "$test_dir/home2/shop/files" "$test_dir/home1/shop/"{compose.yaml,.env}
 }
 do_restore_down() {
-    expect_code 0 on 1 orlop -p copy down -v
-    lose_files
+    expect_code 0 rm -r "$test_dir/home2/shop/files" "$test_dir/home1/shop/"{compose.yaml,.env}
     expect_code 0 o restore shop --from latest --no-binds
     expect ".env" UNUSED=1 "$(cat "$test_dir/home1/shop/.env")"
     expect_code 0 up
