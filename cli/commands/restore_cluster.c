@@ -72,7 +72,9 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     const Orlop__BackupPlan *plan = answer;
     print_plan(plan);
     if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
-    if (!how->yes && !plan->resumes && (r = prompt_confirm(NULL, NULL, 0))) return r;
+    /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
+    const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);
+    if (!how->yes && needs_consent && (r = prompt_confirm(NULL, NULL, 0))) return r;
     q->backup = plan->backup;
     q->resume = plan->resumes;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);

@@ -15,6 +15,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/features/snapshots/replaced.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/session/agents.h"
@@ -23,6 +24,7 @@
 
 enum { RECOVERY_POLL_MS = 100, RECOVERY_RELEASE_MS = 5000, RECOVERY_RETRY_MS = 600000 };
 enum { RECOVERY_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download the data again */
+enum { RECOVERY_LIST_MS = 60000, RECOVERY_LIST_BYTES = 32 << 20 }; /* for a node's volumes */
 
 struct recovery {
     struct fetch_op fetch;
@@ -34,6 +36,10 @@ struct recovery {
     uint64_t swap_id;             /* of its rollback; 0: none was proposed */
     bool fetched;                 /* by this operation, so no earlier rollback has used it */
     struct err swap_error;
+    Orlop__Snap *listed; /* a copy of that snapshot, for the search for existing volumes */
+    bool *exists;        /* for each of its parts */
+    size_t next_part;
+    bool got_list;    /* a valid response to the current request */
     op_step *proceed; /* after check_repeated */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
@@ -85,17 +91,106 @@ static void leave_stopped(const struct state *s, Orlop__Swap *w) {
     w->n_services = kept;
 }
 
+static bool may_overwrite(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    return q->force || (state && state->recovery->overwrite);
+}
+
+static void on_existing_volumes(void *ctx, struct node_call *call, const void *message) {
+    struct recovery *x = recovery_of(ctx);
+    const Orlop__VolumeListAnswer *m = message;
+    x->got_list = m != NULL;
+    for (size_t i = 0; m && i < x->listed->n_parts; i++) {
+        const Orlop__SnapPart *p = x->listed->parts[i];
+        if (!*p->place->volume || !str_eq(p->node, call->node)) continue;
+        for (size_t k = 0; k < m->n_volumes; k++)
+            x->exists[i] |= str_eq(m->volumes[k]->name, p->place->volume);
+    }
+}
+
+static void on_volumes_listed(void *ctx, const struct node_call *call, const struct err *err) {
+    struct err result = *err;
+    if (!result.code && !recovery_of(ctx)->got_list) err_say(&result, -EBADMSG, "invalid response");
+    if (result.code) err_wrap(&result, -EIO, "cannot list the volumes of node %s", call->node);
+    op_resume(ctx, &result);
+}
+
+static int list_next_node(struct operation *op) {
+    static const Orlop__VolumeListRequest all = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    static const struct node_call_ops ops = {.type = &orlop__volume_list_answer__descriptor,
+                                             .decode_bytes = RECOVERY_LIST_BYTES,
+                                             .response = on_existing_volumes,
+                                             .done = on_volumes_listed};
+    struct recovery *x = recovery_of(op);
+    const Orlop__Snap *snap = x->listed;
+    if (x->next_part == snap->n_parts) return restore_app(op);
+    const char *node = snap->parts[x->next_part]->node;
+    const struct node *n = state_node(&op->sched->state, node);
+    /* Agents reconnect after an election. */
+    if (n && n->up && !agents_conn(op->sched->agents, node))
+        return op_delay(op, RECOVERY_POLL_MS, list_next_node);
+    while (x->next_part < snap->n_parts && str_eq(snap->parts[x->next_part]->node, node))
+        x->next_part++;
+    x->got_list = false;
+    int r = node_call_start(op->sched, node, ORLOP__METHOD__VOLUME_LIST, &all.base, &ops, op,
+                            &op->call);
+    if (r < 0) return err_set(&op->err, r, "cannot list the volumes of node %s", node);
+    node_call_set_timeout(op->sched, op->call, RECOVERY_LIST_MS);
+    return op_await(op, list_next_node);
+}
+
+/* A node can have volumes that the state does not record, for example after the scheduler's state was lost. They may be newer than the backup. */
+static int find_existing_volumes(struct operation *op, const Orlop__Snap *snap) {
+    struct recovery *x = recovery_of(op);
+    x->listed = arena_copy(&op->arena, &snap->base);
+    x->exists = arena_alloc(&op->arena, (snap->n_parts + 1) * sizeof *x->exists);
+    if (!x->listed || !x->exists) return err_say(&op->err, -ENOMEM, "out of memory");
+    memset(x->exists, 0, snap->n_parts * sizeof *x->exists);
+    x->next_part = 0;
+    return list_next_node(op);
+}
+
+static bool has_existing_volume(const struct recovery *x, const Orlop__SwapFill *f) {
+    for (size_t i = 0; i < x->listed->n_parts; i++)
+        if (x->exists[i] && str_eq(x->listed->parts[i]->node, f->node) &&
+            str_eq(x->listed->parts[i]->place->volume, f->place->volume))
+            return true;
+    return false;
+}
+
+/* Makes W save the existing volumes as a snapshot. If that fails, W fails and replaces nothing. */
+static int keep_existing_volumes(struct operation *op, struct arena *a, Orlop__Swap *w) {
+    Orlop__SnapRollbackPlan plan = ORLOP__SNAP_ROLLBACK_PLAN__INIT;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        Orlop__SwapFill *f = w->fills[i];
+        if (!has_existing_volume(recovery_of(op), f)) continue;
+        f->overwrite = true;
+        if (str_empty(plan.keep_as)) replaced_plan(op->sched, a, w, &plan);
+        if (str_empty(plan.keep_as))
+            return err_say(&op->err, -EEXIST,
+                           "node %s already has volume %.100s: upgrade all schedulers to keep it, "
+                           "or overwrite it with --force",
+                           f->node, f->place->volume);
+        w->keep_as = plan.keep_as;
+        op_progress(op, "%s: the existing volume %s on %s will be kept as snapshot %s", w->app,
+                    f->place->volume, f->node, w->keep_as);
+    }
+    return 0;
+}
+
 static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
     struct recovery *x = recovery_of(op);
     const struct state *s = &op->sched->state;
-    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
-    const Orlop__BackupState *state = backups_get(s);
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
-    bool overwrite = q->force || (state && state->recovery->overwrite);
+    const bool overwrite = may_overwrite(op);
+    if (!overwrite && (!x->listed || x->listed->id != snap->id))
+        return find_existing_volumes(op, snap);
     const struct rollback_options options = {.binds = overwrite ? ROLLBACK_BINDS_OVERWRITE
                                                                 : ROLLBACK_BINDS_CREATE};
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     int r = rollback_plan_with(&a, s, snap, &options, &begin, &op->err);
+    if (r >= 0 && !overwrite) r = keep_existing_volumes(op, &a, begin.swap);
     if (r < 0) return r;
     begin.request = next_request_id(x);
     begin.manifest = NULL; /* the restored state has the app, in the same or a newer revision */
@@ -155,6 +250,9 @@ static int restore_app(struct operation *op) {
     if (!x->swap_id) return snap ? begin_rollback(op, snap) : fetch_current_app(op);
     err_say(&x->swap_error, -EIO, "%s",
             w && w->id == x->swap_id ? w->text : "its rollback did not start");
+    if (w && w->id == x->swap_id && *w->keep_as)
+        err_say(&x->swap_error, -EIO, "%.160s; --force overwrites existing data without a snapshot",
+                w->text);
     /* The rollback may have taken some of the snapshot's files. */
     return snap ? remove_fetched(op, snap, rollback_failed) : rollback_failed(op);
 }
@@ -182,6 +280,7 @@ static int restore_next_app(struct operation *op) {
                               tenant_bare(x->fetch.app->status->app), b->info.number);
     x->swap_id = 0;
     x->fetched = false;
+    x->listed = NULL;
     op->on_error = app_not_restored;
     return op_delay(op, 0, restore_app);
 }
@@ -386,26 +485,50 @@ void backup_recovery_tick(struct sched *s) {
     }
 }
 
+static int send_restore_plan(struct operation *op) {
+    bus_respond_pb(op->client, &recovery_of(op)->plan.plan.base);
+    return OP_DONE;
+}
+
 static int report_plan(struct operation *op) {
     op_keep_catalog(op);
     int r = make_plan(op);
-    if (r < 0) return r;
-    bus_respond_pb(op->client, &recovery_of(op)->plan.plan.base);
-    return OP_DONE;
+    return r < 0 ? r : send_restore_plan(op);
+}
+
+static void warn_of_overwrites(struct operation *op, const Orlop__BackupApp *app) {
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++) {
+            const Orlop__SnapPlace *p = app->uploads[i]->parts[k]->place;
+            if (*p->path || *p->volume)
+                PB_LIST_ADD(&op->arena, &recovery_of(op)->plan.plan, warnings,
+                            backup_text(&op->arena, "any current data will be lost: %s %s",
+                                        *p->path ? "host path" : "volume",
+                                        *p->path ? p->path : p->volume));
+        }
+}
+
+static int report_forced_resume(struct operation *op) {
+    const Orlop__BackupCatalog *c = backup_of(op)->catalog;
+    for (size_t i = 0; i < c->n_apps; i++)
+        if (backups_is_restoring(&op->sched->state, c->apps[i]->status->app))
+            warn_of_overwrites(op, c->apps[i]);
+    return send_restore_plan(op);
 }
 
 static int plan_or_resume(struct operation *op) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
-    Orlop__BackupPlan plan = ORLOP__BACKUP_PLAN__INIT;
+    Orlop__BackupPlan *plan = &recovery_of(op)->plan.plan;
     if (!m) return op_read_catalog(op, q->backup, report_plan);
-    plan.backup = m->backup;
-    plan.resumes = true;
+    orlop__backup_plan__init(plan);
+    plan->backup = m->backup;
+    plan->resumes = true;
     for (size_t i = 0; i < m->n_apps; i++)
-        PB_LIST_ADD(&op->arena, &plan, steps,
+        PB_LIST_ADD(&op->arena, plan, steps,
                     backup_text(&op->arena, "%s: restore its data", m->apps[i]));
-    bus_respond_pb(op->client, &plan.base);
-    return OP_DONE;
+    return q->force && !m->overwrite ? op_read_catalog(op, m->backup, report_forced_resume)
+                                     : send_restore_plan(op);
 }
 
 static int start_plan(struct operation *op) {

@@ -7,6 +7,7 @@
 #include "backups.h"
 #include "coverage.h"
 #include "proto/base/mem.h"
+#include "proto/base/subpath.h"
 #include "proto/model/constraint.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/data_list.h"
@@ -15,6 +16,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"
+#include "scheduler/state/state_feature.h"
 
 #define ADD_LINE(p, list, ...)                                                                     \
     PB_LIST_ADD((p)->arena, &(p)->plan, list, backup_text((p)->arena, __VA_ARGS__))
@@ -217,6 +219,29 @@ static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
                  app->backup);
 }
 
+static bool upload_overlaps(const Orlop__BackupUpload *u, const char *name) {
+    for (size_t i = 0; *name && i < u->n_parts; i++) {
+        const Orlop__SnapPlace *place = u->parts[i]->place;
+        if (str_eq(place->volume, name) || subpath_of(name, place->path) ||
+            subpath_of(place->path, name))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the plan writes to the volume or host path NAME on NODE, a node of this cluster. */
+static bool restore_plan_overwrites(const struct restore_plan *p, const char *node,
+                                    const char *name) {
+    for (size_t i = 0; i < p->catalog->n_apps; i++)
+        for (size_t k = 0; k < p->catalog->apps[i]->n_uploads; k++) {
+            const Orlop__BackupUpload *u = p->catalog->apps[i]->uploads[k];
+            if (!upload_overlaps(u, name)) continue;
+            const char *target = restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, u->node);
+            if (target && str_eq(target, node)) return true;
+        }
+    return false;
+}
+
 /* --- the state ------------------------------------------------------------------------------- */
 
 static bool has_host_path(const Orlop__BackupApp *data, const char *path) {
@@ -407,13 +432,33 @@ static void warn_if_unplaceable(struct restore_plan *p, const struct app *a,
              def->def->name, home ? home->name : "every node");
 }
 
+/* The restored state has no snapshots that could keep this data, so the user must see what --force gives up. */
+static int warn_of_discarded_data(struct restore_plan *p, const struct state *restored) {
+    char what[DATA_TEXT_MAX];
+    auto_data_list struct data_list data = {0};
+    auto_strv struct strv snapshots = {0};
+    int r = data_list(p->present, (struct data_filter){0}, &data);
+    for (size_t i = 0; !r && i < data.n; i++) {
+        const Orlop__DataEntry *e = data.v[i];
+        if (!e->lost && (*e->task || restore_plan_overwrites(p, e->node, e->name)))
+            ADD_LINE(p, warnings, "current data will be lost: %s on node %s",
+                     data_describe(e, what), e->node);
+    }
+    if (!r) r = STATE_FEATURES_CALL(list_not_in, p->present, restored, &snapshots);
+    for (size_t i = 0; !r && i < snapshots.n; i++)
+        ADD_LINE(p, warnings, "current data will be lost: %s", snapshots.v[i]);
+    return r;
+}
+
 static int check_new_state(struct restore_plan *p, struct err *why) {
     auto_free struct state *s = mem_zalloc(sizeof *s);
     void *value;
     if (!s) return -ENOMEM;
     state_init(s);
     int r = state_decode_as_of(s, p->present->applied_idx, p->packed.data, p->packed.len, why);
-    if (!r && !p->request->force) r = only_copy_check_restore(p->present, s, why);
+    if (!r)
+        r = p->request->force ? warn_of_discarded_data(p, s)
+                              : only_copy_check_restore(p->present, s, why);
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         for (size_t k = 0; k < a->spec->app->n_services; k++)
@@ -450,7 +495,7 @@ int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct 
     if (p->request->force)
         ADD_LINE(p, warnings,
                  "this cluster's apps and snapshots are removed, and the volumes and host paths "
-                 "above are overwritten");
+                 "above are overwritten; no snapshot keeps the replaced data");
     for (size_t i = 0; i < c->n_apps; i++)
         plan_app_data(p, c->apps[i]); /* first, to spread the data */
     r = replace_nodes(p);
