@@ -28,6 +28,7 @@
 #include "proto/platform/program.h"
 #include "result.h"
 #include "step.h"
+#include "step_order.h"
 
 enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
 
@@ -156,12 +157,12 @@ static int open_build_dir(struct build *b, struct err *err) {
 }
 
 /* "buildah version 1.28.2 (...)" -> 128; 0: unknown. */
-static unsigned version_of(const char *program) {
-    char out[256];
+static unsigned read_version(struct build *b) {
     unsigned major, minor;
     char *argv[] = {(char[]){"buildah"}, (char[]){"--version"}, NULL};
-    if (program_run(program, argv, "", VERSION_MS, out, sizeof out) != 0) return 0;
-    return sscanf(out, "buildah version %u.%u", &major, &minor) == 2 ? major * 100 + minor : 0;
+    if (program_run(b->program, argv, "", VERSION_MS, b->version, sizeof b->version) != 0) return 0;
+    return sscanf(b->version, "buildah version %u.%u", &major, &minor) == 2 ? major * 100 + minor
+                                                                            : 0;
 }
 
 /* ---- base images ---- */
@@ -266,6 +267,8 @@ int build__make(struct build *b, const char *text) {
     int r;
     buildah_build_args(b->what, &b->places, &args, &env);
     if (b->open_source) buildah_without_git(&env);
+    /* Spares each of the many helper processes of Buildah a garbage collection. */
+    ensure(strv_add(&env, "GOGC=400") == 0);
     do {
         if (files_put(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
@@ -277,6 +280,8 @@ int build__make(struct build *b, const char *text) {
                        *why = build_progress_error(&progress, reason);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
+    if (b->what->no_cache && step_order_newest_first(b->cache, &err) < 0)
+        r = cli_fail(EXIT_FAILED, "%s", err.text);
     return r ? EXIT_FAILED : 0;
 }
 
@@ -288,7 +293,7 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
     const struct compose_build *w = b->what;
     struct dockerfile_ops asks;
     build__callbacks(b, &asks);
-    asks.buildah = version_of(b->program);
+    asks.buildah = read_version(b);
     int r = 0;
     if (w->dockerfile_inline)
         text = need(mem_strdup(w->dockerfile_inline));
@@ -305,7 +310,8 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
 /* -ECANCELED: the reason has been printed. */
 static int read_dockerfile(struct build *b, struct dockerfile *ret, struct err *err) {
     auto_free char *path = build_dockerfile_path(b->what);
-    int r = build__open_views(b, path, err);
+    int r = result_cache_open(b, err);
+    if (r == 0) r = build__open_views(b, path, err);
     return r < 0 ? r : translate_dockerfile(b, path, ret, err);
 }
 
@@ -350,6 +356,20 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     return image_import_quietly(b->client, out, name, b->ret_digest);
 }
 
+static int reuse_or_build(struct build *b, const struct dockerfile *d, const struct strv *names) {
+    auto_free char *layout = need(mem_printf("%s/reused", b->dir));
+    const char *digest = result_cache_find(b, d);
+    struct err err = {0};
+    if (digest && build_result_reuse(&b->base, digest, layout, names)) {
+        if (!b->quiet) fputs("--> Using cache for all steps\n", stderr);
+        return image_import_quietly(b->client, layout, NULL, b->ret_digest);
+    }
+    int r = build__make(b, buf_str(&d->text));
+    if (!r) r = export_result(b, d->image, names);
+    if (!r && result_cache_store(b, d, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    return r;
+}
+
 /* Deletes the cache if it depends on layers of removed images. */
 static int drop_lost_cache(struct build *b, struct err *err) {
     if (!build_base_lost(&b->base, b->cache)) return 0;
@@ -383,8 +403,7 @@ static int run_build(struct build *b, const struct strv *names) {
     if (!r && (r = read_dockerfile(b, &d, &err)) < 0)
         r = r == -ECANCELED ? EXIT_FAILED
                             : cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    if (!r) r = build__make(b, buf_str(&d.text));
-    if (!r) r = export_result(b, d.image, names);
+    if (!r) r = reuse_or_build(b, &d, names);
     dockerfile_fini(&d);
     return r;
 }
@@ -399,6 +418,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
                        .peer = peer,
                        .ret_digest = ret_digest,
                        .lock = -1,
+                       .results.dir = -1,
                        .piped = -1};
     if (program_in_path("buildah", b.program) < 0)
         return cli_fail(EXIT_FAILED,
@@ -416,7 +436,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     if (!r) r = run_build(&b, &names);
     build_base_close(&b.base);
     struct strv *const lists[] = {&b.optional, &b.given, &b.digests, &b.ignored,
-                                  &b.folders,  &b.known, &names};
+                                  &b.folders,  &b.known, &b.sources, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     json_decref(b.origins);
@@ -424,6 +444,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* the next build retries */
     fd_close(&b.lock);
     fd_close(&b.piped);
+    fd_close(&b.results.dir);
     return r;
 }
 

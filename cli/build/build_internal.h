@@ -9,6 +9,8 @@
 #include "cli/operations/build/local.h"
 #include "dockerfile.h"
 #include "proto/platform/program.h"
+#include "result_cache.h"
+#include "view.h"
 
 /* What a builder for a remote client (builder.h) supplies. The callbacks return an exit code, and print any error. */
 struct build_peer {
@@ -16,6 +18,12 @@ struct build_peer {
     /* Makes sure that the base image NAME is in this node's store. */
     int (*fetch_image)(void *ctx, const char *name, struct arena *a, const Orlop__ImageInfo **ret);
     void *ctx;
+};
+
+struct build_view {
+    const char *name; /* in `COPY --from` */
+    struct view view;
+    const struct build_view *next;
 };
 
 struct build {
@@ -26,6 +34,7 @@ struct build {
     const struct build_peer *peer; /* NULL: the user is on this node */
     char *ret_digest;
     char program[PROGRAM_PATH_MAX];
+    char version[256];          /* output of `buildah --version` */
     char store[PATHS_FULL_MAX]; /* STATE/build */
     char dir[PATHS_FULL_MAX];   /* this build's directory */
     char cache[PATHS_FULL_MAX + 8], run[PATHS_FULL_MAX], own[PATHS_FULL_MAX + 8];
@@ -38,6 +47,7 @@ struct build {
     const Orlop__ImageListAnswer *images;
     struct build_base base;
     struct strv optional; /* see struct dockerfile_ops */
+    struct strv sources;  /* likewise */
     json_t *origins;      /* likewise */
     struct strv given;    /* names of the images that Buildah may use */
     struct strv digests;  /* parallel to GIVEN */
@@ -46,6 +56,10 @@ struct build {
     struct strv known;    /* "STAGE=DIGEST" */
     char *seen;           /* path of the filtered context */
     bool open_source;     /* an image can influence an ADD source */
+
+    const struct build_view *named_views; /* in the arena */
+    char generated[FILES_HEX];            /* hash of the files that the translator wrote */
+    struct result_cache results;
 };
 
 /* Returns an exit code, and prints any error. PEER may be NULL. */

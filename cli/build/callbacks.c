@@ -17,12 +17,31 @@ static struct view context_of(const struct build *b) {
     return (struct view){.context = b->what->context, .patterns = &b->ignored, .root = ""};
 }
 
+static const struct strv *copy_patterns(struct arena *a, const struct strv *from) {
+    if (!from) return NULL;
+    struct strv *to = need(arena_alloc(a, sizeof *to));
+    to->v = need(arena_alloc(a, (from->n + 1) * sizeof *to->v));
+    for (; to->n < from->n; to->n++) to->v[to->n] = need(arena_strdup(a, from->v[to->n]));
+    return to;
+}
+
+static void record_view(struct build *b, const char *name, const struct view *v) {
+    struct arena *a = &b->arena;
+    struct build_view *copy = need(arena_alloc(a, sizeof *copy));
+    *copy = (struct build_view){need(arena_strdup(a, name)), *v, b->named_views};
+    copy->view.root = need(arena_strdup(a, v->root));
+    copy->view.more = copy_patterns(a, v->more);
+    if (v->patterns != &b->ignored) copy->view.patterns = copy_patterns(a, v->patterns);
+    b->named_views = copy;
+}
+
 static int add_folder(struct build *b, const char *name, const struct view *v, char **ret_seen,
                       struct err *err) {
     char *seen;
     int r = view_prepare(v, b->views, &seen, err);
     if (r < 0) return r;
     ensure(strv_take(&b->folders, need(mem_printf("%s=%s", name, seen))) == 0);
+    record_view(b, name, v);
     if (ret_seen)
         *ret_seen = seen;
     else
@@ -66,7 +85,8 @@ static bool may_be_archive(void *ctx, const char *path) {
 }
 
 static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
-    const struct build *b = ctx;
+    struct build *b = ctx;
+    result_cache_hash(b->generated, content);
     return files_put(b->dir, content, strlen(content), err, "%s", path);
 }
 
@@ -169,6 +189,7 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .contexts = b->what->contexts,
                                    .open_source = &b->open_source,
                                    .optional = &b->optional,
+                                   .sources = &b->sources,
                                    .origins = b->origins,
                                    .labels = b->what->labels,
                                    .target = b->what->target,

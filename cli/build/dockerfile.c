@@ -35,7 +35,7 @@ static void record_history(struct reader *r, const char *text, int steps) {
 }
 
 /* Buildah's WORKDIR makes no layer, so the directory exists only after a step that makes one. */
-static void create_workdir(struct reader *r) {
+void dockerfile__create_workdir(struct reader *r) {
     if (!r->pending_workdir) return;
     dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
     record_history(r, "WORKDIR .",
@@ -48,7 +48,7 @@ static void create_workdir(struct reader *r) {
 /* If a stage's last step comes from the cache, an old Buildah mounts the files from before that step. */
 static void end_stage(struct reader *r) {
     size_t n = r->stages.n;
-    create_workdir(r);
+    dockerfile__create_workdir(r);
     if (n && n <= r->unseen.n && *r->unseen.v[n - 1]) {
         dockerfile__put(r, "ARG ORLOP_END=1\n");
         record_history(r, "ARG ORLOP_END=1", record_steps(r, r->first_line, "finish the stage"));
@@ -145,6 +145,7 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
     (void) record_steps(r, r->first_line, text); /* FROM is not in the history */
     if (files) {
         dockerfile__put(r, "COPY --from=%s --chown=0:0 . /\n", base);
+        dockerfile__record_source(r, base, ".");
         record_history(r, text, record_steps(r, r->first_line, text));
     }
     return run_triggers(r, document != NULL, err);
@@ -194,10 +195,10 @@ static const struct {
     bool after_workdir; /* it would change how Buildah creates a pending WORKDIR */
     bool may_be_empty;
 } handlers[] = {
-    {"ADD", dockerfile__copy, .after_workdir = true},
+    {"ADD", .handler = dockerfile__copy},
     {"ARG", .handler = dockerfile__arg},
     {"CMD", dockerfile__cmd, .may_be_empty = true},
-    {"COPY", dockerfile__copy, .after_workdir = true},
+    {"COPY", .handler = dockerfile__copy},
     {"ENTRYPOINT", dockerfile__entrypoint, .may_be_empty = true},
     {"ENV", .handler = dockerfile__env},
     {"EXPOSE", .handler = dockerfile__expose},
@@ -225,7 +226,7 @@ static int translate(struct reader *r, const struct instruction *in, struct err 
         return str_eq(in->keyword, "ARG")
                    ? dockerfile__global_arg(r, in, err)
                    : dockerfile__error(r, err, "only ARG can precede the first FROM");
-    if (handlers[i].after_workdir) create_workdir(r);
+    if (handlers[i].after_workdir) dockerfile__create_workdir(r);
     int e = handlers[i].handler(r, in, err);
     auto_free char *arguments = dockerfile__with_heredocs(in, in->rest),
                    *text = need(mem_printf("%s %s", in->keyword, arguments));

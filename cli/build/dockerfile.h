@@ -29,6 +29,8 @@ enum { DOCKERFILE_MAX = 4 << 20 };
 #define DOCKERFILE_WORKDIR "orlop-workdir" /* empty */
 #define DOCKERFILE_INLINED "orlop-inlined" /* heredoc files */
 
+#define DOCKERFILE_REMOTE "://" /* in `sources`: the source is a URL */
+
 #define DOCKERFILE_EMPTY_STEP "COPY --from=" DOCKERFILE_WORKDIR " . /"
 
 /* Below the build's directory. */
@@ -61,6 +63,8 @@ struct dockerfile_ops {
     char *const *labels;      /* "NAME=VALUE" of --label; NULL: none */
     struct strv
         *optional; /* receives the steps to skip if their patterns match nothing; may be NULL */
+    /* Receives two strings for each source of COPY and ADD: its context, stage or image, and its pattern; may be NULL. */
+    struct strv *sources;
     /* Receives an array for each stage, with the "position" and "text" of the instruction behind each step; may be NULL. */
     json_t *origins;
     /* Computes a content digest of SOURCE in FROM: "" (the context), an additional context, an image, or a stage of

@@ -130,12 +130,18 @@ static void free_copy(struct copy *c) {
     mem_free(c->from);
 }
 
+void dockerfile__record_source(const struct reader *r, const char *from, const char *glob) {
+    struct strv *to = r->asks->sources;
+    if (to) ensure(strv_add(to, from) == 0 && strv_add(to, glob) == 0);
+}
+
 /* Ends an instruction. Buildah also expands the elements of the JSON form. */
-static void put_words(struct reader *r, const char *const *words, size_t n) {
+static void put_words(struct reader *r, const char *from, const char *const *words, size_t n) {
     json_auto_t *list = need(json_array());
     bool plain = true;
     for (size_t i = 0; i < n; i++) {
         auto_free char *quoted = dockerfile__quote(*words[i] ? words[i] : ".");
+        if (i + 1 < n) dockerfile__record_source(r, from, words[i]);
         plain &= str_eq(quoted, words[i]);
         ensure(json_array_append_new(list, dockerfile__string(quoted)) == 0);
     }
@@ -159,7 +165,8 @@ static int copy_heredoc(struct reader *r, const struct copy *c, const struct her
     if (e < 0) return e;
     put_head(r, c, DOCKERFILE_INLINED, true);
     if (!c->mode) dockerfile__put(r, " --chmod=644");
-    put_words(r, (const char *[]){path + sizeof DOCKERFILE_INLINED_DIR, target_of(c)}, 2);
+    put_words(r, DOCKERFILE_INLINED,
+              (const char *[]){path + sizeof DOCKERFILE_INLINED_DIR, target_of(c)}, 2);
     return r->asks->put_file(r->asks->ctx, path, content, err);
 }
 
@@ -172,7 +179,7 @@ static bool is_pattern(const char *s) {
 static void put_copy(struct reader *r, const struct copy *c, const char *from, const char *source,
                      const char *target) {
     put_head(r, c, from, true);
-    put_words(r, (const char *[]){source, target}, 2);
+    put_words(r, from, (const char *[]){source, target}, 2);
 }
 
 /* Copies all of PART into the target directory. Frees PART's patterns. */
@@ -331,7 +338,7 @@ static int copy_context(struct reader *r, const struct copy *c, struct err *err)
     int e = is_plain(r, c, &plain, err);
     if (e == 0 && plain) {
         put_head(r, c, DOCKERFILE_CONTEXT, true);
-        put_words(r, (const char *const *) c->words.v, c->words.n);
+        put_words(r, DOCKERFILE_CONTEXT, (const char *const *) c->words.v, c->words.n);
     }
     for (size_t i = 0; e == 0 && !plain && i + 1 < c->words.n; i++)
         e = copy_source(r, c, c->words.v[i], err);
@@ -348,7 +355,7 @@ static void put_copy_from(struct reader *r, const struct copy *c, const char *co
     bool optional = r->asks->optional;
     put_head(r, c, c->from, context && *context == '/');
     if (c->parents) dockerfile__put(r, " --parents");
-    put_words(r, words, n);
+    put_words(r, c->from, words, n);
     for (size_t i = 0; i + 1 < n; i++) optional &= strpbrk(words[i], "*?[") != NULL;
     if (optional) {
         const char *line = buf_str(&r->out->text) + start;
@@ -386,18 +393,35 @@ static int add_source(struct reader *r, const struct copy *c, const char *source
         return dockerfile__error(r, err,
                                  "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
     dockerfile__put(r, "ADD%s", buf_str(&c->options));
-    put_words(r, (const char *[]){source, target_of(c)}, 2);
+    put_words(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
+              (const char *[]){source, target_of(c)}, 2);
     return 0;
+}
+
+/* A plain COPY into the working directory creates it as WORKDIR does for root, which saves a step. */
+static void prepare_workdir(struct reader *r, struct copy *c) {
+    const char *user = json_string_value(json_object_get(r->stage->config, "User"));
+    const bool plain = !c->add && !c->from && !c->options.len && !c->in->n_docs && str_empty(user);
+    if (r->pending_workdir && plain && (str_eq(target_of(c), ".") || str_eq(target_of(c), "./"))) {
+        char **target = &c->words.v[c->words.n - 1];
+        mem_free(*target);
+        *target = need(mem_strdup("./")); /* Buildah would take a missing "." for a file */
+    } else {
+        dockerfile__create_workdir(r);
+    }
 }
 
 int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err) {
     struct copy c;
     int e = read_copy(r, in, &c, err);
+    if (e == 0) prepare_workdir(r, &c);
+    const size_t start = r->out->text.len;
     for (size_t i = 0; e == 0 && c.add && i + 1 < c.words.n; i++)
         e = add_source(r, &c, c.words.v[i], err);
     if (e == 0 && !c.add && c.words.n > 1)
         e = c.from ? copy_from(r, &c, err) : copy_context(r, &c, err);
     for (size_t i = 0; e == 0 && i < in->n_docs; i++) e = copy_heredoc(r, &c, &in->docs[i], err);
+    if (r->out->text.len > start) r->pending_workdir = 0;
     free_copy(&c);
     return e;
 }

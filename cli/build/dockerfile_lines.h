@@ -93,6 +93,8 @@ void dockerfile__read_from(const struct reader *r, const char *rest, struct from
 void dockerfile__free_from(struct from *f);
 
 void dockerfile__put(struct reader *r, const char *fmt, ...) printf_like(2, 3);
+/* Writes a step that creates the pending WORKDIR, if there is one. */
+void dockerfile__create_workdir(struct reader *r);
 /* VALUE as a word that Buildah takes literally (mem_free). */
 char *dockerfile__quote(const char *value);
 /* TEXT, followed by IN's heredocs (mem_free). */
@@ -111,6 +113,8 @@ const char *dockerfile__option(const struct reader *r, const char *s, char **ret
 char *dockerfile__stage(const struct reader *r, const char *s);
 /* Makes NAME available for `from=`, if it is an image. */
 must_use int dockerfile__use_source(const struct reader *r, const char *name);
+/* Adds to `sources` of struct dockerfile_ops. */
+void dockerfile__record_source(const struct reader *r, const char *from, const char *glob);
 /* The value of the additional context NAME, or NULL. */
 const char *dockerfile__context(const struct reader *r, const char *name);
 

@@ -19,8 +19,9 @@ enum { PREFIX_LEN = sizeof "sha256:" - 1 };
 
 #define OCI "application/vnd.oci.image."
 
+static const char layout[] = "{\"imageLayoutVersion\":\"1.0.0\"}";
+
 int build_result_prepare(const struct build_base *b, const char *dir, struct err *err) {
-    static const char layout[] = "{\"imageLayoutVersion\":\"1.0.0\"}";
     size_t i;
     json_t *layer;
     int r = files_put(dir, layout, sizeof layout - 1, err, "oci-layout");
@@ -227,4 +228,39 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
     if (r == 0) r = put_index(dir, entry, names, err);
     if (r == 0) drop_empty(b, dir);
     return r;
+}
+
+/* ---- an earlier result ---- */
+
+static const char *digest_in(const json_t *descriptor) {
+    return json_string_value(json_object_get(descriptor, "digest"));
+}
+
+static bool is_reusable(const struct build_base *b, const char *digest) {
+    return build_base_is_digest(digest) && build_base_is_public(b, digest);
+}
+
+/* Returns the document's size, or 0 on failure. */
+static size_t copy_document(const struct build_base *b, const char *digest, const char *dir) {
+    if (!is_reusable(b, digest)) return 0;
+    auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN)),
+                   *text = NULL;
+    size_t n;
+    if (fd_read_file(AT_FDCWD, path, FILES_DOCUMENT_MAX, &text, &n) < 0) return 0;
+    return files_put(dir, text, n, NULL, "blobs/sha256/%s", digest + PREFIX_LEN) < 0 ? 0 : n;
+}
+
+bool build_result_reuse(const struct build_base *b, const char *digest, const char *dir,
+                        const struct strv *names) {
+    struct err err = {0};
+    size_t size = copy_document(b, digest, dir);
+    json_auto_t *manifest = size ? read_blob(dir, digest, &err) : NULL;
+    if (!copy_document(b, digest_in(json_object_get(manifest, "config")), dir)) return false;
+    const json_t *layers = json_object_get(manifest, "layers");
+    for (size_t i = 0; i < json_array_size(layers); i++)
+        if (!is_reusable(b, digest_in(json_array_get(layers, i)))) return false;
+    json_auto_t *entry = need(json_pack("{s:s, s:s, s:I}", "mediaType", OCI "manifest.v1+json",
+                                        "digest", digest, "size", (json_int_t) size));
+    return files_put(dir, layout, sizeof layout - 1, &err, "oci-layout") == 0 &&
+           put_index(dir, entry, names, &err) == 0;
 }

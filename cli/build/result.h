@@ -16,4 +16,9 @@ must_use int build_result_finish(const struct build_base *b, const Orlop__ImageL
                                  const char *dir, const json_t *image, const struct strv *names,
                                  struct err *err);
 
+/* Instead of those two: writes a layout to DIR that tags the stored image DIGEST with NAMES. False if a part of the image is
+ * missing on this node, or is private to a tenant. */
+bool build_result_reuse(const struct build_base *b, const char *digest, const char *dir,
+                        const struct strv *names);
+
 #endif

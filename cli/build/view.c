@@ -4,12 +4,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/limits.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "cli/core/cli.h"
@@ -216,9 +218,11 @@ static int mount_source(int source, bool folder, int seen) {
                               MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
     if (mkdir("below", 0755) < 0 && errno != EEXIST) return -errno;
     r = sys_move_mount(tree, "", AT_FDCWD, "below", MOVE_MOUNT_F_EMPTY_PATH);
+    /* Without "volatile", the unmount syncs the whole file system. It leaves a marker that prevents the next mount. */
+    if (r == 0) r = fd_remove_tree(AT_FDCWD, "work/work");
     if (r == 0)
         r = sys_mount("overlay", to, "overlay", 0,
-                      "lowerdir=below,upperdir=hidden,workdir=work,metacopy=on");
+                      "lowerdir=below,upperdir=hidden,workdir=work,metacopy=on,volatile");
     return r < 0 ? r : sys_umount2("below", MNT_DETACH);
 }
 
@@ -264,34 +268,98 @@ static int add_file(EVP_MD_CTX *md, const char *path) {
     return (int) n;
 }
 
-static int hash_entry(EVP_MD_CTX *md, const struct view *v, const char *path, struct err *err) {
+struct hash {
+    const struct view *view;
+    EVP_MD_CTX *md;
+    bool copied;     /* for view_digest_copied */
+    bool whole_view; /* the source can lead to any file of the view */
+    int64_t changed_ns;
+    struct err *err;
+};
+
+static void hash_text(struct hash *h, const char *text) {
+    ensure(EVP_DigestUpdate(h->md, text, strlen(text) + 1) == 1);
+}
+
+static int hash_xattrs(struct hash *h, const char *full) {
+    ssize_t n = llistxattr(full, NULL, 0);
+    if (n <= 0) return n == 0 || errno == ENOTSUP ? 0 : -errno;
+    auto_free char *names = need(mem_alloc(XATTR_LIST_MAX)),
+                   *value = need(mem_alloc(XATTR_SIZE_MAX));
+    if ((n = llistxattr(full, names, XATTR_LIST_MAX)) < 0) return -errno;
+    for (const char *name = names; name < names + n; name += strlen(name) + 1) {
+        char sum[FILES_HEX];
+        ssize_t len = lgetxattr(full, name, value, XATTR_SIZE_MAX);
+        if (len < 0) return -errno;
+        files_sha256(value, (size_t) len, sum);
+        hash_text(h, name);
+        hash_text(h, sum);
+    }
+    return 0;
+}
+
+static int hash_metadata(struct hash *h, const char *full, const struct stat *st) {
+    const bool linked = !S_ISDIR(st->st_mode) && st->st_nlink > 1;
+    const int64_t changed_ns = (int64_t) st->st_ctim.tv_sec * 1000000000 + st->st_ctim.tv_nsec;
+    auto_free char *text =
+        need(mem_printf("%u %u %ju %ju", st->st_uid, st->st_gid, (uintmax_t) st->st_rdev,
+                        linked ? (uintmax_t) st->st_ino : 0));
+    if (changed_ns > h->changed_ns) h->changed_ns = changed_ns;
+    int r = hash_xattrs(h, full);
+    hash_text(h, text);
+    return r;
+}
+
+static int hash_inode(struct hash *h, const char *path, const char *full, const struct stat *st) {
+    char target[PATH_MAX] = "";
+    auto_free char *facts = need(
+        mem_printf("%o %lld", st->st_mode, S_ISREG(st->st_mode) ? (long long) st->st_size : 0));
+    if (S_ISLNK(st->st_mode) && readlink(full, target, sizeof target - 1) < 0) return -errno;
+    hash_text(h, path);
+    hash_text(h, facts);
+    hash_text(h, target);
+    int r = h->copied ? hash_metadata(h, full, st) : 0;
+    return r == 0 && S_ISREG(st->st_mode) ? add_file(h->md, full) : r;
+}
+
+/* PATH has matched the start of the source, and REST remains of it. REST is NULL below the source, where symlinks are not
+ * followed. */
+static int hash_entry(struct hash *h, const char *path, const char *rest) {
+    const struct view *v = h->view;
     struct stat st;
-    auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
+    /* The root itself may be a symlink. */
+    auto_free char *whole = join(v->root, *path ? path : "."), *full = join(v->context, whole);
     bool out = *path && is_hidden(v, path);
     if (lstat(full, &st) < 0)
-        return errno == ENOENT ? 0 : err_set(err, -errno, "cannot access %s", full);
+        return errno == ENOENT ? 0 : err_set(h->err, -errno, "cannot access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(v, path))) return 0;
-    auto_free char *facts =
-        need(mem_printf("%o %lld", st.st_mode, S_ISREG(st.st_mode) ? (long long) st.st_size : 0));
-    if (!out) ensure(EVP_DigestUpdate(md, path, strlen(path) + 1) == 1);
-    if (!out) ensure(EVP_DigestUpdate(md, facts, strlen(facts) + 1) == 1);
-    int r = 0;
-    if (S_ISREG(st.st_mode)) {
-        r = add_file(md, full);
-    } else if (S_ISLNK(st.st_mode)) {
-        char target[4096];
-        ssize_t n = readlink(full, target, sizeof target);
-        if (n > 0) ensure(EVP_DigestUpdate(md, target, (size_t) n) == 1);
-    }
-    if (r < 0) return err_set(err, r, "cannot read %s", full);
+    h->whole_view |= rest && S_ISLNK(st.st_mode);
+    int r = h->copied || (!out && str_empty(rest)) ? hash_inode(h, path, full, &st) : 0;
+    if (r < 0) return err_set(h->err, r, "cannot read %s", full);
     if (!S_ISDIR(st.st_mode)) return 0;
+    auto_free char *part = str_empty(rest) ? NULL : need(mem_strndup(rest, strcspn(rest, "/")));
+    const char *next = part ? rest + strlen(part) + (strchr(rest, '/') != NULL) : NULL;
     auto_strv struct strv names = {0};
     r = names_in(full, &names);
-    if (r < 0) (void) err_set(err, r, "cannot read directory %s", full);
+    if (r < 0) (void) err_set(h->err, r, "cannot read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
+        if (part && !(h->copied ? ignore_glob(part, names.v[i]) : str_eq(part, names.v[i])))
+            continue;
         auto_free char *below = join(path, names.v[i]);
-        r = hash_entry(md, v, below, err);
+        r = hash_entry(h, below, next);
     }
+    return r;
+}
+
+static int hash_source(struct hash *h, const char *source, char ret[static FILES_HEX]) {
+    unsigned char sum[EVP_MAX_MD_SIZE];
+    h->md = need(EVP_MD_CTX_new());
+    ensure(EVP_DigestInit_ex(h->md, EVP_sha256(), NULL) == 1);
+    int r = h->whole_view ? 0 : hash_entry(h, "", source);
+    if (r == 0 && h->whole_view) r = hash_entry(h, "", NULL);
+    ensure(EVP_DigestFinal_ex(h->md, sum, NULL) == 1);
+    EVP_MD_CTX_free(h->md);
+    for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
     return r;
 }
 
@@ -312,18 +380,26 @@ static bool leads_out(const struct view *v, const char *path) {
 
 int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
                 struct err *err) {
-    unsigned char sum[EVP_MAX_MD_SIZE];
     if (!is_visible(v, path))
         return err_say(err, -ENOENT, "%s does not contain the mount source %s", v->context, path);
     if (leads_out(v, path))
         return err_say(err, -EPERM, "the mount of %s resolves to a host path outside the build",
                        path);
-    EVP_MD_CTX *md = need(EVP_MD_CTX_new());
-    ensure(EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1);
-    int r = hash_entry(md, v, path, err);
-    ensure(EVP_DigestFinal_ex(md, sum, NULL) == 1);
-    EVP_MD_CTX_free(md);
-    for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
+    return hash_source(&(struct hash){.view = v, .err = err}, path, ret);
+}
+
+int view_digest_copied(const struct view *v, const char *glob, char ret[static FILES_HEX],
+                       int64_t *changed_ns, struct err *err) {
+    auto_free char *cleaned = ignore_clean(glob);
+    /* Buildah may match more than ignore_glob does, except for a plain "*". */
+    struct hash h = {.view = v,
+                     .copied = true,
+                     .changed_ns = *changed_ns,
+                     .err = err,
+                     .whole_view =
+                         strpbrk(glob, "?[\\") || strstr(glob, "**") || strstr(glob, "..")};
+    int r = hash_source(&h, cleaned, ret);
+    *changed_ns = h.changed_ns;
     return r;
 }
 

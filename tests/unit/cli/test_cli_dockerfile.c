@@ -184,6 +184,8 @@ static void test_dockerfile_is_translated(void **state) {
          "FROM a\nWORKDIR /x\nCOPY --from=orlop-workdir . /\nWORKDIR /y\nRUN z\n"
          "WORKDIR /z\nCOPY --from=orlop-workdir . /\nUSER u\nWORKDIR /u\n"
          "COPY --from=orlop-workdir . /\n"},
+        {"a plain COPY creates the working directory", "FROM a\nWORKDIR /x\nCOPY f .\n",
+         "FROM a\nWORKDIR /x\nCOPY --from=orlop-context --chown=0:0 f ./\n"},
         {"contexts of the Compose file", "FROM base AS a\nFROM more\n",
          "FROM base AS a\nFROM scratch\nCOPY --from=more --chown=0:0 . /\n"},
         {"a heredoc that is copied", "FROM a\nCOPY --chown=1 <<'F' /f\n$x\nF\n",

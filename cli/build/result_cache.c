@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "result_cache.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "build_internal.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+/* --- the key ---------------------------------------------------------------------------------- */
+
+void result_cache_hash(char key[static FILES_HEX], const char *text) {
+    auto_free char *both = need(mem_printf("%s %s", key, text));
+    files_sha256(both, strlen(both), key);
+}
+
+/* An upgrade replaces the file, even if the version number stays the same. */
+static bool hash_program(char key[static FILES_HEX], const char *path) {
+    struct stat st;
+    if (stat(path, &st) < 0) return false;
+    auto_free char *identity = need(mem_printf("%s %ju %jd.%ld", path, (uintmax_t) st.st_ino,
+                                               (intmax_t) st.st_ctim.tv_sec, st.st_ctim.tv_nsec));
+    result_cache_hash(key, identity);
+    return true;
+}
+
+/* Hashes Buildah's command line, so that new options are covered too. The paths differ between builds, and are left out. */
+static void hash_options(char key[static FILES_HEX], const struct build *b) {
+    const struct build_paths paths = {.cache = "",
+                                      .run = "",
+                                      .base = "",
+                                      .context = "",
+                                      .folders = &(struct strv){0},
+                                      .dockerfile = "",
+                                      .ignorefile = "",
+                                      .runtime = "",
+                                      .id = "",
+                                      .files_max = b->places.files_max,
+                                      .processes_max = b->places.processes_max};
+    struct compose_build options = *b->what;
+    auto_strv struct strv words = {0};
+    options.no_cache = false; /* later builds reuse its result */
+    buildah_build_args(&options, &paths, &words, &words);
+    for (size_t i = 0; i < words.n; i++) result_cache_hash(key, words.v[i]);
+    result_cache_hash(key, options.network ? options.network : "default");
+}
+
+/* A source that is not in a view is in a stage, an image or a heredoc, which the rest of the key covers. */
+static bool hash_sources(struct result_key *key, const struct build *b) {
+    for (size_t i = 0; i + 1 < b->sources.n; i += 2) {
+        const char *from = b->sources.v[i], *glob = b->sources.v[i + 1];
+        if (str_eq(from, DOCKERFILE_REMOTE)) return false;
+        for (const struct build_view *v = b->named_views; v; v = v->next) {
+            char digest[FILES_HEX];
+            struct err err = {0};
+            if (strcasecmp(v->name, from) != 0) continue;
+            if (view_digest_copied(&v->view, glob, digest, &key->changed_ns, &err) < 0)
+                return false;
+            result_cache_hash(key->hex, digest);
+        }
+    }
+    return true;
+}
+
+static bool has_external_inputs(const struct compose_build *w) {
+    for (char **c = w->contexts; c && *c; c++) {
+        const char *value = strchr(*c, '=') + 1;
+        if (*value != '/' && !str_starts(value, "docker-image://")) return true;
+    }
+    return w->n_secrets || (w->ssh && *w->ssh);
+}
+
+/* The key is empty if some input cannot be hashed. */
+static struct result_key compute_key(const struct build *b, const struct dockerfile *d) {
+    auto_free char *settings = need(json_dumps(d->image, JSON_COMPACT));
+    struct result_key key = {0};
+    char self[PROGRAM_PATH_MAX];
+    struct err err = {0};
+    result_cache_hash(key.hex, b->version);
+    result_cache_hash(key.hex, buf_str(&d->text));
+    result_cache_hash(key.hex, settings);
+    result_cache_hash(key.hex, b->generated);
+    for (size_t i = 0; i < b->digests.n; i++) result_cache_hash(key.hex, b->digests.v[i]);
+    hash_options(key.hex, b);
+    bool complete = !has_external_inputs(b->what) && program_self(self, &err) == 0 &&
+                    hash_program(key.hex, self) && hash_program(key.hex, b->program) &&
+                    hash_sources(&key, b);
+    return complete ? key : (struct result_key){0};
+}
+
+/* --- entries ---------------------------------------------------------------------------------- */
+
+/* A concurrent build keeps its descriptor of the removed directory, and so cannot add an outdated entry. */
+static int open_entries(struct build *b, struct err *err) {
+    auto_free char *path = need(mem_printf("%s/results", b->base.made)),
+                   *old = need(mem_printf("%s/old-results", b->dir));
+    fd_close(&b->results.dir);
+    if (b->what->no_cache) {
+        (void) !fd_remove_tree(AT_FDCWD, old); /* the rename reports a failure */
+        if (rename(path, old) < 0 && errno != ENOENT)
+            return err_set(err, -errno, "cannot remove %s", path);
+    }
+    if (fd_mkdirs(AT_FDCWD, path, 0700) == 0)
+        b->results.dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return 0;
+}
+
+int result_cache_open(struct build *b, struct err *err) {
+    b->results.opened_ns = clock_unix_ns();
+    return open_entries(b, err);
+}
+
+const char *result_cache_find(struct build *b, const struct dockerfile *d) {
+    struct result_cache *c = &b->results;
+    auto_free char *digest = NULL;
+    c->key = compute_key(b, d);
+    if (!*c->key.hex || b->what->no_cache ||
+        fd_read_file(c->dir, c->key.hex, IMPORT_DIGEST_MAX, &digest, NULL) < 0)
+        return NULL;
+    for (size_t i = 0; i < b->images->n_images; i++)
+        if (str_eq(b->images->images[i]->digest, digest)) return b->images->images[i]->digest;
+    return NULL;
+}
+
+/* Buildah reads the live context, so the image may not match the key if a source changed meanwhile, even if it changed back. */
+static bool is_unchanged(const struct build *b, const struct dockerfile *d) {
+    const struct result_key *before = &b->results.key;
+    if (!*before->hex || before->changed_ns > b->results.opened_ns) return false;
+    const struct result_key after = compute_key(b, d);
+    return str_eq(after.hex, before->hex) && after.changed_ns == before->changed_ns;
+}
+
+/* No fsync: a truncated entry matches no image. */
+int result_cache_store(struct build *b, const struct dockerfile *d, struct err *err) {
+    int r = b->what->no_cache ? open_entries(b, err) : 0;
+    if (r < 0 || !is_unchanged(b, d)) return r;
+    auto_fd int fd =
+        openat(b->results.dir, b->results.key.hex, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd >= 0) (void) !fd_write_all(fd, b->ret_digest, strlen(b->ret_digest));
+    return 0;
+}
