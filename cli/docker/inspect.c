@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/ipv6.h"
 #include "proto/model/shared_ns.h"
+#include "proto/model/tenant.h"
 
 json_t *docker_texts(char *const *v, size_t n) {
     json_t *list = need(json_array());
@@ -253,6 +254,27 @@ static void add_subnet(json_t *to, const struct docker_subnet *s, const Orlop__T
     create_set(endpoint, "GlobalIPv6PrefixLen", json_integer(v6.subnet.prefix_len));
 }
 
+/* Unless the user set a MAC address, the node derives it from the IPv4 address. */
+static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
+    uint32_t a;
+    if (*n->mac_address || str_to_ipv4(address, &a) < 0) return json_string(n->mac_address);
+    return json_sprintf("02:4f:%02x:%02x:%02x:%02x", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
+}
+
+static void identify_endpoints(json_t *all, const Orlop__TaskInfo *t, const Orlop__Service *s,
+                               const Orlop__App *app) {
+    char id[DOCKER_ID_MAX];
+    for (size_t i = 0; i < s->n_networks; i++) {
+        const char *name = docker_network_of_key(app, s->networks[i]->network);
+        json_t *one = json_object_get(all, name);
+        if (!one) continue;
+        const char *address = schema_text(one, "IPAddress");
+        create_set(one, "MacAddress", mac_of(s->networks[i], address));
+        if (*address)
+            create_set(one, "EndpointID", json_string(docker_endpoint_id(t->task, name, id)));
+    }
+}
+
 static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
                         const struct docker_related *x) {
     json_t *object = need(json_object());
@@ -266,7 +288,22 @@ static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
         add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
     if (*s->network_mode && !shared_ns_container(s->network_mode))
         add_network(object, s->network_mode, "", "", 0, x);
+    identify_endpoints(object, t, s, x->app);
     return object;
+}
+
+/* Adds the default host name, as the agent derives it. It is not known here for a one-off, for a container that uses the node's
+ * name, or if the agent shortens it. */
+static json_t *config_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
+                         const struct docker_related *x) {
+    enum { HOSTNAME_LEN_MAX = 63 };
+    json_t *config = docker_render(F_CONFIG, t, s, x);
+    if (*s->hostname) return config;
+    auto_free char *name = need(mem_printf("%s-%s-%u", tenant_bare(t->app), t->service, t->slot));
+    if (!t->oneoff && !s->host_uts && !str_eq(s->network_mode, "host") &&
+        strlen(name) <= HOSTNAME_LEN_MAX)
+        create_set(config, "Hostname", json_string(name));
+    return config;
 }
 
 json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_related *around) {
@@ -285,7 +322,7 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         state(t, around), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
         t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
         docker_render(F_HOST, t, s, around), "Mounts", mounts(s, t->node, around), "Config",
-        docker_render(F_CONFIG, t, s, around), "NetworkSettings", network));
+        config_of(t, s, around), "NetworkSettings", network));
 }
 
 /* --- services, volumes, networks and nodes --------------------------------------------------- */

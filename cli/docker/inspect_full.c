@@ -144,13 +144,6 @@ static json_t *links_of(const Orlop__Service *s) {
     return list;
 }
 
-/* Unless the user set a MAC address, the node derives it from the IPv4 address. */
-static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
-    uint32_t a;
-    if (*n->mac_address || str_to_ipv4(address, &a) < 0) return json_string(n->mac_address);
-    return json_sprintf("02:4f:%02x:%02x:%02x:%02x", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
-}
-
 static void add_options(json_t *to, const Orlop__Service *s, const char *network) {
     json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS), *own = json_object_get(all, network);
     create_set(to, "DriverOpts", json_is_object(own) ? json_incref(own) : json_null());
@@ -158,20 +151,16 @@ static void add_options(json_t *to, const Orlop__Service *s, const char *network
 }
 
 static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
-                            const Orlop__ServiceNetwork *n, const char *network) {
+                            const Orlop__ServiceNetwork *n) {
     json_t *aliases = docker_texts(n->aliases, n->n_aliases),
            *names = need(json_pack("[s]", t->name));
-    char id[DOCKER_ID_MAX];
     if (!docker_made(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
         create_push(aliases, json_string(t->service));
     ensure(json_array_extend(names, aliases) == 0);
     create_set(to, "DNSNames", names);
     create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
     create_set(to, "Links", links_of(s));
-    create_set(to, "MacAddress", mac_of(n, schema_text(to, "IPAddress")));
     add_options(to, s, n->network);
-    if (*schema_text(to, "IPAddress"))
-        create_set(to, "EndpointID", json_string(docker_endpoint_id(t->task, network, id)));
     if (*n->ipv4_address || *n->ipv6_address)
         create_set(to, "IPAMConfig",
                    json_pack("{s:s*, s:s*}", "IPv4Address",
@@ -188,7 +177,7 @@ static void finish_networks(json_t *to, const Orlop__TaskInfo *t, const Orlop__S
     for (size_t i = 0; i < s->n_networks; i++) {
         const char *name = docker_network_of_key(app, s->networks[i]->network);
         json_t *one = json_object_get(all, name);
-        if (one) finish_endpoint(one, t, s, s->networks[i], name);
+        if (one) finish_endpoint(one, t, s, s->networks[i]);
     }
     docker_add_defaults(
         to, "{'Bridge': '', 'SandboxID': '', 'SandboxKey': '', 'Gateway': "

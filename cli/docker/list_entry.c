@@ -95,8 +95,9 @@ static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
     write_number(d, "-", t->slot);
 }
 
-/* IN is NULL if the container has no address in this network. */
-static void write_network(struct dump *d, size_t *n, const char *name,
+/* IN is NULL if the container has no address in this network. The MAC address stays empty, because the scheduler does not
+ * send a custom one. */
+static void write_network(struct dump *d, size_t *n, const char *task, const char *name,
                           const struct docker_subnet *in, const Orlop__TaskAddress *a) {
     struct ipv6_network v6;
     bool dual = in && ipv6_network_parse(in->network->ipv6, &v6);
@@ -105,7 +106,9 @@ static void write_network(struct dump *d, size_t *n, const char *name,
     text(d, "\"", name);
     dump_raw(d, "\":{\"NetworkID\":\"");
     dump_raw(d, docker_id_of(name, id));
-    text(d, "\",\"EndpointID\":\"\",\"IPAddress\":\"", in ? str_from_ipv4(a->address, quad) : "");
+    dump_raw(d, "\",\"EndpointID\":\"");
+    if (in) dump_raw(d, docker_endpoint_id(task, name, id));
+    text(d, "\",\"IPAddress\":\"", in ? str_from_ipv4(a->address, quad) : "");
     text(d, "\",\"Gateway\":\"", in ? in->network->gateway : "");
     write_number(d, "\",\"IPPrefixLen\":", in ? in->bits : 0);
     text(d, ",\"MacAddress\":\"\",\"IPv6Gateway\":\"", dual ? in->network->ipv6->gateway : "");
@@ -120,12 +123,12 @@ static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struc
     size_t n = 0;
     for (size_t i = 0; i < t->n_addresses; i++) {
         const struct docker_subnet *in = docker_index_subnet(x, t->addresses[i]->address);
-        if (in) write_network(d, &n, in->network->name, in, t->addresses[i]);
+        if (in) write_network(d, &n, t->task, in->network->name, in, t->addresses[i]);
     }
     for (size_t i = 0; !t->n_addresses && i < at->n_networks; i++)
-        write_network(d, &n, at->networks[i], NULL, NULL);
+        write_network(d, &n, t->task, at->networks[i], NULL, NULL);
     if (*at->network_mode && !shared_ns_container(at->network_mode))
-        write_network(d, &n, at->network_mode, NULL, NULL);
+        write_network(d, &n, t->task, at->network_mode, NULL, NULL);
 }
 
 static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {

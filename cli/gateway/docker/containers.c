@@ -77,8 +77,10 @@ static void request_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const
     call_request(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &l->images);
 }
 
+enum { SIZE_UNKNOWN = -1 }; /* clients read an omitted size as 0 */
+
 struct sizes {
-    uint64_t own, with_image;
+    int64_t own, with_image;
 };
 
 /* An untrusted node can report 100,000 rows, so index them instead of searching per container. */
@@ -86,6 +88,7 @@ static void index_sizes(struct look *l) {
     if (!l->usage) return;
     for (size_t i = 0; i < l->usage->n_tasks; i++) {
         Orlop__TaskUsage *u = l->usage->tasks[i];
+        if (u->own_kernel) continue; /* the node does not measure a micro-VM */
         ensure(map_set(&l->roots, u->task, &u->root_bytes) == 0);
     }
     for (size_t i = 0; i < l->images->n_images; i++) {
@@ -94,14 +97,15 @@ static void index_sizes(struct look *l) {
     }
 }
 
-static uint64_t bytes_of(const struct map *sizes, const char *key) {
+static int64_t bytes_of(const struct map *sizes, const char *key) {
     const uint64_t *bytes = map_get(sizes, key);
-    return bytes ? *bytes : 0;
+    return bytes && *bytes <= INT64_MAX / 2 ? (int64_t) *bytes : SIZE_UNKNOWN;
 }
 
 static struct sizes sizes_of(const struct look *l, const Orlop__TaskInfo *t) {
-    uint64_t own = bytes_of(&l->roots, t->task);
-    return (struct sizes){own, own + bytes_of(&l->image_sizes, t->image_digest)};
+    int64_t own = bytes_of(&l->roots, t->task), image = bytes_of(&l->image_sizes, t->image_digest);
+    if (!*t->node) own = 0; /* it has no files yet */
+    return (struct sizes){own, own < 0 || image < 0 ? SIZE_UNKNOWN : own + image};
 }
 
 /* --- a list ------------------------------------------------------------------------------------ */
@@ -123,10 +127,9 @@ static void write_batch(struct look *l, const Orlop__TaskListAnswer *batch) {
         docker_write_listed(&d, t, &l->index);
         if (l->usage) {
             struct sizes s = sizes_of(l, t);
-            dump_raw(&d, ",\"SizeRw\":");
-            dump_number(&d, s.own);
-            dump_raw(&d, ",\"SizeRootFs\":");
-            dump_number(&d, s.with_image);
+            auto_free char *text = need(mem_printf(",\"SizeRw\":%lld,\"SizeRootFs\":%lld",
+                                                   (long long) s.own, (long long) s.with_image));
+            dump_raw(&d, text);
         }
         dump_raw(&d, "}");
     }

@@ -6,6 +6,7 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
+#include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"
 #include "cli/output/render.h"
 #include "docker.h"
@@ -100,7 +101,7 @@ struct info {
 };
 
 struct totals {
-    int containers, running, paused, stopped;
+    int containers, running, paused, stopped, unknown;
     uint64_t cpu_millis, memory_bytes;
 };
 
@@ -111,8 +112,10 @@ static struct totals count_totals(const struct info *i) {
         if (!render_is_current(i->tasks->tasks[k])) continue;
         t.containers++;
         t.running += str_eq(state, "running");
+        t.unknown += str_eq(state, "unknown");
         t.paused += str_eq(state, "paused");
-        t.stopped += str_eq(state, "exited") || str_eq(state, "created");
+        t.stopped +=
+            str_eq(state, "exited") || str_eq(state, "created") || str_eq(state, "restarting");
     }
     for (size_t k = 0; k < i->nodes->n_nodes; k++) {
         const Orlop__Inventory *has = i->nodes->nodes[k]->inventory;
@@ -166,6 +169,12 @@ static void respond_info(struct call *c) {
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
     add_settings(j, i->nodes);
+    if (t.unknown)
+        create_set(
+            j, "Warnings",
+            json_pack("[o]", json_sprintf(
+                                 "WARNING: containers in an unknown state on unreachable nodes: %d",
+                                 t.unknown)));
     if (root_dir && str_is_utf8(root_dir, strlen(root_dir)))
         ensure(json_object_set_new(j, "DockerRootDir", json_string(root_dir)) == 0);
     call_respond(c, 200, j);

@@ -79,6 +79,15 @@ for change in changes + [("POST", "/containers/site-whoami-1/pause")]:
     assert read.ask(*change)[0] in (403, 501), (change, read.ask(*change))
 assert "access is read-only" in read.run("site-whoami-1", "touch", "/well")[1]
 
+# A container can find itself by its host name, and responses have its true identity.
+own = read.get("/containers/" + orlop("exec", "-T", "whoami", "hostname") + "/json")
+same(own["Config"]["Hostname"], orlop("exec", "-T", "whoami", "hostname"))
+def endpoint(container): return container["NetworkSettings"]["Networks"]["site_default"]
+listed, = [endpoint(c) for c in read.get("/containers/json") if c["Id"] == own["Id"]]
+same(listed["EndpointID"], endpoint(own)["EndpointID"])
+same(orlop("inspect", "--format", "{{.NetworkSettings.Networks.site_default.MacAddress}}", "site-whoami-1"),
+     orlop("exec", "-T", "whoami", "cat", "/sys/class/net/eth0/address"))
+
 # app: its own containers, and no way out
 same(app.names(), site)
 for target in "/containers/json?all=1", "/networks", "/volumes", "/services", "/tasks", "/images/json", "/info", "/events?since=1h&until=0s":
@@ -140,3 +149,25 @@ except http.client.IncompleteRead: pass
 ' || fail "a client that has outlived its container is not cut off"
 on 1 orlop down -v >out 2>&1 && on 1 orlop -f other.yaml down -v >out 2>&1 || fail "down: $(cat out)"
 wait_until 30 eval '! workers' || fail "workers are left"
+
+# The size and state of a container on an unreachable node are unknown.
+cat >compose.yaml <<'YAML'
+name: split
+x-box: &box {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"]}
+services:
+  near: {<<: *box, deploy: {placement: {constraints: [node.hostname == m1]}}}
+  far: {<<: *box, deploy: {placement: {constraints: [node.hostname == m2]}}}
+YAML
+expect_code 0 on 1 orlop up --wait
+machine_kill 2
+is_unknown() {
+    on 1 python3 -c "
+from inside import *
+api = Inside(pid_of('split-near-1'))
+assert 'unreachable nodes: 1' in api.get('/info')['Warnings'][0]
+sizes = {c['State']: (c['SizeRw'], c['SizeRootFs']) for c in api.get('/containers/json?all=1&size=1')}
+assert sizes['unknown'] == (-1, -1) and 0 <= sizes['running'][0] < sizes['running'][1], sizes"
+}
+has_unknown() { on 1 orlop ps -a --status unknown -q | grep -q .; }
+wait_until 60 has_unknown || fail "m2 is still up"
+expect_code 0 is_unknown
