@@ -118,17 +118,24 @@ static int connect_within(const struct addrinfo *a, int timeout_ms) {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
 }
 
-/* The bus resolves names to IPv4 only, so a name without an IPv4 address is replaced in ADDRESS by an IPv6 literal. */
-static const struct addrinfo *choose_address(const struct addrinfo *all,
-                                             char address[static ADDRESS_MAX]) {
+static const struct addrinfo *first_of_family(const struct addrinfo *a, int family) {
+    while (a && a->ai_family != family) a = a->ai_next;
+    return a;
+}
+
+/* Tries IPv4 and then IPv6, like the bus. If IPv6 works, its literal replaces ADDRESS, so that the caller derives this
+ * machine's address from the right family. */
+static int connect_to_either(const struct addrinfo *all, char address[static ADDRESS_MAX]) {
     char ip[HOST_IP_MAX], port[sizeof "65535"];
-    ensure(all);
-    for (const struct addrinfo *a = all; a; a = a->ai_next)
-        if (a->ai_family == AF_INET) return a;
-    if (getnameinfo(all->ai_addr, all->ai_addrlen, ip, sizeof ip, port, sizeof port,
+    const struct addrinfo *v4 = first_of_family(all, AF_INET), *v6 = first_of_family(all, AF_INET6);
+    int r4 = v4 ? connect_within(v4, CONNECT_TIMEOUT_MS) : -EAFNOSUPPORT;
+    if (r4 == 0 || !v6) return r4;
+    int r6 = connect_within(v6, CONNECT_TIMEOUT_MS);
+    if (r6 < 0) return v4 ? r4 : r6;
+    if (getnameinfo(v6->ai_addr, v6->ai_addrlen, ip, sizeof ip, port, sizeof port,
                     NI_NUMERICHOST | NI_NUMERICSERV) == 0)
         snprintf(address, ADDRESS_MAX, "[%s]:%s", ip, port);
-    return all;
+    return 0;
 }
 
 /* A plain TCP connect detects a wrong address quickly: even a busy scheduler's kernel accepts at
@@ -140,7 +147,7 @@ static int check_reachable(char address[static ADDRESS_MAX], struct err *err) {
     host_of(address, host, &port);
     int r = getaddrinfo(host, port + 1, &hints, &found);
     if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
-    r = connect_within(choose_address(found, address), CONNECT_TIMEOUT_MS);
+    r = connect_to_either(found, address);
     freeaddrinfo(found);
     return r < 0 ? err_set(err, r, "cannot connect") : 0;
 }

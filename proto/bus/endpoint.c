@@ -24,6 +24,7 @@
 enum {
     ACCEPTS = 16, /* concurrent accepts, and so the limit per loop iteration */
     DIAL_MS = 10000,
+    FALLBACK_MS = 2000,      /* for IPv6, if the name also has an IPv4 address */
     DIALER_GRACE_MS = 30000, /* the resolver's own timeout */
     SHAKE_BYTES = 32 << 10,
     /* Prioritized reads per handshake, so that a slow sender cannot block its lane. */
@@ -205,7 +206,9 @@ struct wire_dialer {
     struct endpoint endpoint;
     struct maker maker;
     nng_stream_dialer *nng;
-    bool cut_short; /* closed during a dial */
+    nng_stream_dialer *ipv6; /* only for a host name */
+    int ipv4_error;          /* nng's code, while IPV6 dials */
+    bool cut_short;          /* closed during a dial */
 };
 
 static void on_made(void *arg) {
@@ -230,6 +233,17 @@ static void take_stream(struct endpoint *e, nng_stream *stream) {
         e->made(e->owner, w, w ? 0 : -ENOMEM, "out of memory");
 }
 
+/* Returns 0 if it dials again, or else the error to report. NNG_EADDRINVAL: the name has no address of that family. */
+static int fall_back_to_ipv6(struct wire_dialer *d, int code) {
+    if (d->ipv4_error) return d->ipv4_error == NNG_EADDRINVAL ? code : d->ipv4_error;
+    if (!d->ipv6) return code;
+    d->ipv4_error = code;
+    d->maker.busy = true;
+    nng_aio_set_timeout(d->maker.aio, code == NNG_EADDRINVAL ? DIAL_MS : FALLBACK_MS);
+    nng_stream_dialer_dial(d->ipv6, d->maker.aio);
+    return 0;
+}
+
 static void deliver_made(struct mail *m) {
     struct maker *k = container_of(m, struct maker, mail);
     struct endpoint *e = k->of;
@@ -241,7 +255,8 @@ static void deliver_made(struct mail *m) {
         if (stream) nng_stream_free(stream);
         k->free(k);
     } else if (code) {
-        e->made(e->owner, NULL, wire__errno(code), nng_strerror(code));
+        if (!e->listens) code = fall_back_to_ipv6(container_of(k, struct wire_dialer, maker), code);
+        if (code) e->made(e->owner, NULL, wire__errno(code), nng_strerror(code));
     } else {
         take_stream(e, stream);
         if (e->listens && e->tls) wire_accept(container_of(e, struct wire_listener, endpoint));
@@ -279,8 +294,8 @@ static int check_url(struct endpoint *e, const char *url, char buf[static URL_MA
     if (!(e->listens ? e->pool->tls.listen : e->pool->tls.dial))
         return err_say(err, -ENOKEY, "'%s' needs a certificate, and there is none", url);
     /* nng only tries a name's first address, which is IPv6 if there is one, but schedulers listen
-     * on IPv4 unless given an IPv6 literal. So names use tcp4. Literals do not, because nng only
-     * resolves configured address families, and loopback does not count as configured. */
+     * on IPv4 unless given an IPv6 literal. So names use tcp4, and then tcp6. Literals do not,
+     * because nng only resolves configured address families, and loopback does not count. */
     const char *host = strstr(url, "://") + strlen("://");
     bool is_name = !e->listens && *host != '[' && host[strspn(host, "0123456789.:")] != '\0';
     snprintf(buf, URL_MAX, "%s://%s", is_name ? "tcp4" : "tcp", host);
@@ -396,10 +411,15 @@ void wire_listener_close(struct wire_listener *l) {
  * freed only after the resolver's timeout. Any that remain at exit are not freed. */
 struct resting {
     struct list link;
-    nng_stream_dialer *nng;
+    nng_stream_dialer *nng, *ipv6;
     int64_t since_ms;
 };
 static struct list resting = {&resting, &resting}; /* the oldest first; [bus] */
+
+static void free_nng_dialers(nng_stream_dialer *first, nng_stream_dialer *ipv6) {
+    nng_stream_dialer_free(first);
+    if (ipv6) nng_stream_dialer_free(ipv6);
+}
 
 static void free_expired_dialers(void) {
     int64_t now_ms = clock_mono_ms();
@@ -407,7 +427,7 @@ static void free_expired_dialers(void) {
         struct resting *r = list_entry(it, struct resting, link);
         if (now_ms - r->since_ms < DIALER_GRACE_MS) return;
         list_del(it);
-        nng_stream_dialer_free(r->nng);
+        free_nng_dialers(r->nng, r->ipv6);
         mem_free(r);
     }
 }
@@ -417,10 +437,10 @@ static void dialer_free(struct maker *k) {
     struct resting *r = d->cut_short ? mem_zalloc(sizeof *r) : NULL;
     maker_fini(k);
     if (r) {
-        *r = (struct resting){.nng = d->nng, .since_ms = clock_mono_ms()};
+        *r = (struct resting){.nng = d->nng, .ipv6 = d->ipv6, .since_ms = clock_mono_ms()};
         list_add_tail(&resting, &r->link);
     } else {
-        nng_stream_dialer_free(d->nng);
+        free_nng_dialers(d->nng, d->ipv6);
     }
     mem_free(d);
 }
@@ -436,12 +456,17 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
     if (r < 0) return r;
     int code = nng_stream_dialer_alloc(&d->nng, url);
     if (code) return err_set(err, wire__errno(code), "cannot dial %s", url);
-    r = maker_init(&d->maker, &d->endpoint, dialer_free);
+    if (str_starts(url, "tcp4://")) {
+        buf[strlen("tcp")] = '6';
+        code = nng_stream_dialer_alloc(&d->ipv6, buf);
+    }
+    /* nng can be built without IPv6. */
+    r = code && code != NNG_ENOTSUP ? wire__errno(code)
+                                    : maker_init(&d->maker, &d->endpoint, dialer_free);
     if (r < 0) {
-        nng_stream_dialer_free(d->nng);
+        free_nng_dialers(d->nng, d->ipv6);
         return err_set(err, r, "cannot dial %s", url);
     }
-    nng_aio_set_timeout(d->maker.aio, DIAL_MS);
     *ret = steal_ptr(&d);
     return 0;
 }
@@ -449,6 +474,8 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
 void wire_dial(struct wire_dialer *d) {
     if (d->maker.busy || d->maker.closing) return;
     d->maker.busy = true;
+    d->ipv4_error = 0;
+    nng_aio_set_timeout(d->maker.aio, DIAL_MS);
     nng_stream_dialer_dial(d->nng, d->maker.aio);
 }
 
@@ -462,4 +489,5 @@ void wire_dialer_close(struct wire_dialer *d) {
     d->cut_short = d->maker.busy;
     maker_close(&d->maker);
     nng_stream_dialer_close(d->nng);
+    if (d->ipv6) nng_stream_dialer_close(d->ipv6);
 }

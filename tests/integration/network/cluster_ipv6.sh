@@ -18,6 +18,14 @@ machine_join 2 scheduler
 echo "$(address 1) only6.test" >"$test_dir/hosts"
 on 3 mount --bind "$test_dir/hosts" /etc/hosts || fail "no hosts file"
 expect_code 0 on 3 orlop join only6.test --token "$(on 1 orlop token create --role scheduler 2>/dev/null)"
+# A context also stores the schedulers' addresses. With wrong ports in those, only the host name works.
+printf '%s both.test\n' 127.0.0.9 "$(address 1)" >>"$test_dir/hosts"
+for name in only6 both; do
+    client=(on 3 env ORLOP_CONFIG_DIR="$test_dir/$name" orlop)
+    expect_code 0 "${client[@]}" context create c --host $name.test --token "$(on 1 orlop token create --role admin 2>/dev/null)"
+    LC_ALL=C sed -i 's/]:7670/]:1111/g' "$(find "$test_dir/$name" -name members)" || fail "cannot edit the context"
+    expect_code 0 "${client[@]}" --context c node ls
+done
 on 3 umount /etc/hosts
 wait_until 30 cluster_is 3 3 || fail "they do not come together: $(on 1 orlop node ls 2>&1)"
 
