@@ -42,6 +42,7 @@ enum {
     RULES_DATA_RECORDS = 9,     /* data outlives its app in the inventory and in backups */
     RULES_RESTORE_MISSING = 9,  /* missing host paths are restored; no undo of a cluster restore */
     RULES_BACKUP_KEYRINGS = 9,  /* catalogs from before a change of the passphrase stay readable */
+    RULES_LABEL_COUNT = 9,      /* the limit of node labels counts those left after a request */
     RULES_KEEP_REPLACED = 9,    /* Swap.keep_as; stored messages name `orlop restore` */
     RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
     RULES_TENANT_NETWORKS = 9,  /* a tenant may have 128 networks instead of 64 */

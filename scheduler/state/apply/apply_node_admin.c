@@ -14,6 +14,19 @@
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_feature.h"
 
+/* The number of labels that N would have after R, or -ENOMEM. */
+static ssize_t count_labels_after(struct node *n, const Orlop__NodeLabelRequest *r) {
+    struct map keys = {0};
+    const char *key;
+    int e = 0;
+    for (size_t i = 0; !e && map_next(&n->labels, &i, &key, NULL);) e = map_set(&keys, key, n);
+    for (size_t i = 0; i < r->n_remove; i++) (void) map_del(&keys, r->remove[i]);
+    for (size_t i = 0; !e && i < r->n_set; i++) e = map_set(&keys, r->set[i]->key, n);
+    ssize_t count = e < 0 ? e : (ssize_t) map_len(&keys);
+    map_fini(&keys);
+    return count;
+}
+
 /* Running tasks are not moved: constraints only affect later placements. */
 int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct err *why) {
     struct node *n = state_node(s, r->node);
@@ -22,7 +35,10 @@ int apply__node_label(struct state *s, const Orlop__NodeLabelRequest *r, struct 
     for (size_t i = 0; i < r->n_set && !e; i++)
         e = check_node_label(r->set[i]->key, r->set[i]->value, why);
     if (e < 0) return e;
-    if (map_len(&n->labels) + r->n_set > STATE_LABELS_MAX)
+    ssize_t count = s->rules >= RULES_LABEL_COUNT ? count_labels_after(n, r)
+                                                  : (ssize_t) (map_len(&n->labels) + r->n_set);
+    if (count < 0) return (int) count;
+    if (count > STATE_LABELS_MAX)
         return err_say(why, -ENOSPC, "a node has at most %d labels", STATE_LABELS_MAX);
     for (size_t i = 0; i < r->n_remove && !e; i++) e = state__set_label(n, r->remove[i], NULL);
     for (size_t i = 0; i < r->n_set && !e; i++)

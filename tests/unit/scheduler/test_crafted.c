@@ -603,6 +603,37 @@ static void test_who_does_not_get_ready_holds_up_nobodys_drain(void **state) {
     }
 }
 
+static void test_the_label_limit_counts_the_result(void **state) {
+    struct state *s = &((struct fixture *) *state)->state;
+    Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
+    const struct {
+        uint32_t rules;
+        char *set, *remove;
+        int code;
+    } cases[] = {{RULES_LABEL_COUNT - 1, "k0", NULL, -ENOSPC},
+                 {RULES_LABEL_COUNT, "k0", NULL, 0},
+                 {RULES_LABEL_COUNT, "new", "absent", -ENOSPC},
+                 {RULES_LABEL_COUNT, "new", "k0", 0}};
+    made_node(s, "n1", &inventory, NULL, 0);
+    for (int i = 0; i < STATE_LABELS_MAX; i++) {
+        auto_free char *label = mem_printf("k%d=v", i);
+        made_labels(s, "n1", (const char *[]){label}, 1);
+    }
+    for (size_t i = 0; i < array_len(cases); i++) {
+        Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *set[] = {&label, &label};
+        Orlop__NodeLabelRequest r = ORLOP__NODE_LABEL_REQUEST__INIT;
+        Orlop__Entry e = ORLOP__ENTRY__INIT, *entries[] = {&e};
+        char *remove = cases[i].remove;
+        label.key = cases[i].set, label.value = "w";
+        r.request = made_request(), r.node = "n1";
+        r.set = set, r.n_set = array_len(set), r.remove = &remove, r.n_remove = remove != NULL;
+        e.what_case = ORLOP__ENTRY__WHAT_NODE_LABEL, e.node_label = &r;
+        s->rules = cases[i].rules;
+        assert_int_equal(made_apply_all(s, entries, 1, &(struct err){0}), cases[i].code);
+        assert_int_equal(map_len(&state_node(s, "n1")->labels), STATE_LABELS_MAX);
+    }
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -625,6 +656,7 @@ int main(void) {
         T(test_runs_by_hand_have_a_share_of_the_memory),
         T(test_constraints_are_few_and_short),
         T(test_dependencies_are_few),
+        T(test_the_label_limit_counts_the_result),
         T(test_who_does_not_get_ready_holds_up_nobodys_drain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
