@@ -99,11 +99,17 @@ static json_t *to_json(json_t *args) {
     return r;
 }
 
-static json_t *change_case(json_t *args, int (*to)(int), bool first_only) {
+/* As in Go's strings.Title. */
+static bool separates_words(unsigned char c) {
+    return c < 0x80 && !isalnum(c) && c != '_';
+}
+
+static json_t *change_case(json_t *args, int (*to)(int), bool initials_only) {
     if (!text(args, 0)) return NULL;
     char *s = need(mem_strdup(text(args, 0)));
     for (char *c = s; *c; c++)
-        if (!first_only || c == s) *c = (char) to((unsigned char) *c);
+        if (!initials_only || c == s || separates_words((unsigned char) c[-1]))
+            *c = (char) to((unsigned char) *c);
     json_t *r = need(json_string(s));
     mem_free(s);
     return r;

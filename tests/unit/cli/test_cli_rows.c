@@ -55,6 +55,7 @@ static void test_templates_print_as_with_docker(void **state) {
         {"{{range .Label}}<{{.}}>{{end}}", "<front>"},
         {"{{(index .Publishers 0).PublishedPort}} {{index .Publishers 1 \"PublishedPort\"}}",
          "80 81"},
+        {"{{title \"up 2nd web-db a_b naïve\"}}", "Up 2nd Web-Db A_b Naïve"},
         {"{{.State | upper | json}}", "\"RUNNING\""},
         {"{{json .Publishers}}", "[{\"PublishedPort\":80,\"URL\":\"::\"},{\"PublishedPort\":81,"
                                  "\"URL\":\"\"}]"},
