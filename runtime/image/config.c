@@ -99,6 +99,20 @@ static int copy_short(const json_t *obj, const char *key, const char *usual, cha
     return 0;
 }
 
+/* As in Docker, the image's SHELL runs a CMD-SHELL test. */
+static int apply_shell(const json_t *obj, struct strv *test, struct err *err) {
+    auto_strv struct strv shell = {0};
+    if (test->n < 2 || !str_eq(test->v[0], "CMD-SHELL")) return 0;
+    int r = image__json_strv(obj, "Shell", &shell, err);
+    if (r < 0 || !shell.n) return r;
+    auto_strv struct strv old = *test;
+    *test = (struct strv){0};
+    r = strv_add(test, "CMD");
+    for (size_t i = 0; r == 0 && i < shell.n; i++) r = strv_add(test, shell.v[i]);
+    for (size_t i = 1; r == 0 && i < old.n; i++) r = strv_add(test, old.v[i]);
+    return r < 0 ? err_set(err, r, "cannot read the healthcheck") : 0;
+}
+
 static int parse_health(const json_t *obj, struct image_config *c, struct err *err) {
     json_t *h = NULL;
     uint64_t retries = 0;
@@ -118,7 +132,7 @@ static int parse_health(const json_t *obj, struct image_config *c, struct err *e
     c->health_start_period_ms /= NS_PER_MS;
     c->health_start_interval_ms /= NS_PER_MS;
     if (c->health_test.n && str_eq(c->health_test.v[0], "NONE")) strv_fini(&c->health_test);
-    return 0;
+    return apply_shell(obj, &c->health_test, err);
 }
 
 static int parse_run(const json_t *doc, struct image_config *c, struct err *err) {

@@ -295,6 +295,20 @@ static void test_config_without_a_platform_is_this_machines(void **state) {
     }
 }
 
+static void test_healthcheck_uses_the_images_shell(void **state) {
+    (void) state;
+    static const char text[] = "{\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[]},"
+                               "\"config\":{\"Shell\":[\"bash\",\"-ec\"],"
+                               "\"Healthcheck\":{\"Test\":[\"CMD-SHELL\",\"a b\"]}}}";
+    static const char *const expected[] = {"CMD", "bash", "-ec", "a b"};
+    struct image_config_doc c = {0};
+    assert_int_equal(image__config_parse(text, sizeof text - 1, "c", &c, NULL), 0);
+    assert_int_equal(c.config.health_test.n, array_len(expected));
+    for (size_t i = 0; i < array_len(expected); i++)
+        assert_string_equal(c.config.health_test.v[i], expected[i]);
+    image__config_doc_fini(&c);
+}
+
 static void test_config_of_wrong_types_is_refused(void **state) {
     (void) state;
     static const char *const run[] = {
@@ -385,6 +399,7 @@ int main(void) {
         cmocka_unit_test(test_index_with_layers_is_refused),
         cmocka_unit_test(test_config_full_is_read),
         cmocka_unit_test(test_config_without_a_platform_is_this_machines),
+        cmocka_unit_test(test_healthcheck_uses_the_images_shell),
         cmocka_unit_test(test_config_of_wrong_types_is_refused),
         cmocka_unit_test(test_time_parse_is_strict),
         cmocka_unit_test(test_config_parse_survives_every_failed_allocation),
