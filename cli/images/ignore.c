@@ -171,7 +171,7 @@ char *ignore_clean(const char *path) {
 static int read_patterns(const char *context, const char *dockerfile, char **ret, struct err *err) {
     auto_free char *own = need(mem_printf("%s.dockerignore", dockerfile)),
                    *general = need(mem_printf("%s/.dockerignore", context));
-    int r = files_read_text(own, FILE_MAX, ret);
+    int r = *dockerfile ? files_read_text(own, FILE_MAX, ret) : -ENOENT;
     if (r == -ENOENT) r = files_read_text(general, FILE_MAX, ret);
     if (r == -ENOENT) *ret = need(mem_strdup(""));
     return r < 0 && r != -ENOENT ? err_set(err, r, "cannot read the .dockerignore of %s", context)

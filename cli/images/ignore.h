@@ -21,7 +21,7 @@ bool ignore_glob(const char *pattern, const char *name);
 /* "./a//b/../c/" -> "a/c": mem_free. */
 char *ignore_clean(const char *path);
 
-/* Reads DOCKERFILE.dockerignore, or else CONTEXT's .dockerignore. */
+/* Reads DOCKERFILE.dockerignore, or else CONTEXT's .dockerignore. DOCKERFILE may be "". */
 must_use int ignore_read(const char *context, const char *dockerfile, struct strv *ret,
                          struct err *err);
 
