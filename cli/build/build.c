@@ -22,6 +22,7 @@
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "cli/operations/build/spec.h"
+#include "mount_guard.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
@@ -307,14 +308,6 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
     return r < 0 && r != -ECANCELED && !placed ? err_wrap(err, r, "%s", path) : r;
 }
 
-/* -ECANCELED: the reason has been printed. */
-static int read_dockerfile(struct build *b, struct dockerfile *ret, struct err *err) {
-    auto_free char *path = build_dockerfile_path(b->what);
-    int r = result_cache_open(b, err);
-    if (r == 0) r = build__open_views(b, path, err);
-    return r < 0 ? r : translate_dockerfile(b, path, ret, err);
-}
-
 /* ---- the result ---- */
 
 /* The result's fully qualified names. */
@@ -356,6 +349,7 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     return image_import_quietly(b->client, out, name, b->ret_digest);
 }
 
+/* Returns an exit code, or -EAGAIN if the translation is outdated. */
 static int reuse_or_build(struct build *b, const struct dockerfile *d, const struct strv *names) {
     auto_free char *layout = need(mem_printf("%s/reused", b->dir));
     const char *digest = result_cache_find(b, d);
@@ -365,8 +359,30 @@ static int reuse_or_build(struct build *b, const struct dockerfile *d, const str
         return image_import_quietly(b->client, layout, NULL, b->ret_digest);
     }
     int r = build__make(b, buf_str(&d->text));
+    if (build__found_setgid(b)) return -EAGAIN;
     if (!r) r = export_result(b, d->image, names);
     if (!r && result_cache_store(b, d, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
+    return r;
+}
+
+/* Returns the same. */
+static int translate_and_build(struct build *b, const char *path, const struct strv *names) {
+    struct dockerfile d = {0};
+    struct err err = {0};
+    int r = translate_dockerfile(b, path, &d, &err);
+    if (r == 0)
+        r = reuse_or_build(b, &d, names);
+    else if (r == -ECANCELED) /* already printed; a mounted stage may have failed */
+        r = build__found_setgid(b) ? -EAGAIN : EXIT_FAILED;
+    else
+        r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    mount_guards_release(b);
+    dockerfile_fini(&d);
+    strv_fini(&b->sources);
+    strv_fini(&b->optional);
+    strv_fini(&b->known);
+    ensure(json_array_clear(b->origins) == 0);
+    *b->generated = 0;
     return r;
 }
 
@@ -392,7 +408,7 @@ static int add_context_images(struct build *b) {
 
 static int run_build(struct build *b, const struct strv *names) {
     struct err err = {0};
-    struct dockerfile d = {0};
+    auto_free char *path = build_dockerfile_path(b->what);
     int r = list_images(b);
     if (r) return r;
     if (open_build_dir(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
@@ -400,11 +416,12 @@ static int run_build(struct build *b, const struct strv *names) {
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
     if (!r) r = add_context_images(b);
-    if (!r && (r = read_dockerfile(b, &d, &err)) < 0)
-        r = r == -ECANCELED ? EXIT_FAILED
-                            : cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    if (!r) r = reuse_or_build(b, &d, names);
-    dockerfile_fini(&d);
+    if (r) return r;
+    if (result_cache_open(b, &err) < 0 || build__open_views(b, path, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    while ((r = translate_and_build(b, path, names)) == -EAGAIN)
+        if (!b->quiet)
+            fputs("--> Repeating the steps that write below a setgid directory\n", stderr);
     return r;
 }
 
@@ -435,8 +452,8 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
     if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run_build(&b, &names);
     build_base_close(&b.base);
-    struct strv *const lists[] = {&b.optional, &b.given, &b.digests, &b.ignored,
-                                  &b.folders,  &b.known, &b.sources, &names};
+    struct strv *const lists[] = {&b.given,        &b.digests,     &b.ignored, &b.folders,
+                                  &b.setgid_paths, &b.plain_paths, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     json_decref(b.origins);

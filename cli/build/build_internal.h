@@ -60,6 +60,9 @@ struct build {
     const struct build_view *named_views; /* in the arena */
     char generated[FILES_HEX];            /* hash of the files that the translator wrote */
     struct result_cache results;
+    struct mount_guard *guards;            /* in the arena */
+    const char *context;                   /* without symlinks */
+    struct strv setgid_paths, plain_paths; /* targets with and without the steps of setgid.h */
 };
 
 /* Returns an exit code, and prints any error. PEER may be NULL. */
@@ -79,6 +82,8 @@ must_use int build__write_host_paths(const struct build *b, struct err *err);
 
 /* Prepares filtered views of the build's context directories. */
 must_use int build__open_views(struct build *b, const char *dockerfile, struct err *err);
+/* Call after Buildah. True if its new layers require the steps of setgid.h for more paths. */
+bool build__found_setgid(struct build *b);
 /* Fills in the translator's callbacks. They return -ECANCELED if the error is already printed. */
 void build__callbacks(struct build *b, struct dockerfile_ops *ret);
 

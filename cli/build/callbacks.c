@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Callbacks through which the Dockerfile translator queries files, stages and images. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "build_internal.h"
 #include "cli/images/ignore.h"
+#include "mount_guard.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "setgid.h"
 #include "view.h"
 
 /* --- directories ------------------------------------------------------------------------------ */
 
 static struct view context_of(const struct build *b) {
-    return (struct view){.context = b->what->context, .patterns = &b->ignored, .root = ""};
+    return (struct view){.context = b->context, .patterns = &b->ignored, .root = ""};
 }
 
 static const struct strv *copy_patterns(struct arena *a, const struct strv *from) {
@@ -49,17 +53,25 @@ static int add_folder(struct build *b, const char *name, const struct view *v, c
     return 0;
 }
 
+/* Resolved once, so that the view and the digests agree even if a symlink is switched. */
+static const char *resolve_context(struct build *b, const char *path) {
+    auto_free char *real = realpath(path, NULL);
+    return real ? need(arena_strdup(&b->arena, real)) : path; /* view_prepare reports the error */
+}
+
 /* Creates views of the context and of local `additional_contexts`, each with its .dockerignore. */
 int build__open_views(struct build *b, const char *dockerfile, struct err *err) {
     char **contexts = b->what->contexts;
+    b->context = resolve_context(b, b->what->context);
     /* A remote client has filtered the context already. */
-    int r = b->peer ? 0 : ignore_read(b->what->context, dockerfile, &b->ignored, err);
+    int r = b->peer ? 0 : ignore_read(b->context, dockerfile, &b->ignored, err);
     const struct view whole = context_of(b);
     if (r == 0) r = add_folder(b, DOCKERFILE_CONTEXT, &whole, &b->seen, err);
     b->places.context = b->seen;
     for (size_t i = 0; r == 0 && contexts && contexts[i]; i++) {
         const char *folder = strchr(contexts[i], '=') + 1;
         auto_free char *name = need(mem_strndup(contexts[i], (size_t) (folder - 1 - contexts[i])));
+        if (*folder == '/') folder = resolve_context(b, folder);
         struct strv ignored = {0};
         const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
         if (*folder == '/') r = ignore_read(folder, "", &ignored, err);
@@ -134,28 +146,31 @@ static int digest_of_image(struct build *b, const char *name, char ret[static FI
     return 0;
 }
 
-static int digest_of_folder(const char *folder, const char *source, char ret[static FILES_HEX],
-                            struct err *err) {
-    auto_strv struct strv ignored = {0};
-    const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
-    int r = ignore_read(folder, "", &ignored, err);
-    if (r == 0) r = view_digest(&v, source, ret, err);
-    return r;
+static int digest_of_view(struct build *b, const char *name, const char *path,
+                          char ret[static FILES_HEX], struct err *err) {
+    const struct build_view *v = b->named_views;
+    const size_t first = b->sources.n;
+    while (v && !str_eq(v->name, name)) v = v->next;
+    ensure(v && strv_add(&b->sources, name) == 0 && strv_add(&b->sources, path) == 0);
+    int r = view_digest(&v->view, path, ret, err);
+    /* A remote client's context is locked during the build. */
+    return r < 0 || b->peer ? r : mount_guard_add(b, first, ret, err);
 }
 
 static int digest_of(void *ctx, const char *from, const char *text, const char *source,
                      char ret[static FILES_HEX], struct err *err) {
     static const char image[] = "docker-image://";
     struct build *b = ctx;
-    const struct view v = context_of(b);
     auto_free char *path = ignore_clean(source);
-    if (!*from) return view_digest(&v, path, ret, err);
+    if (!*from) return digest_of_view(b, DOCKERFILE_CONTEXT, path, ret, err);
     for (char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (strlen(from) != (size_t) (value - 1 - *c) || strncmp(*c, from, strlen(from)) != 0)
             continue;
-        if (*value == '/') return digest_of_folder(value, path, ret, err);
+        if (*value == '/') return digest_of_view(b, from, path, ret, err);
         if (str_starts(value, image)) return digest_of_image(b, value + sizeof image - 1, ret);
+        /* Only Buildah sees the content of a URL, so the step always runs. */
+        files_sha256(&b->results.opened_ns, sizeof b->results.opened_ns, ret);
         return 0;
     }
     if (!text) return digest_of_image(b, from, ret);
@@ -165,6 +180,7 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
             return 0;
         }
     int r = digest_of_stage(b, from, text, ret, err);
+    if (r == 0 && !b->peer) r = mount_guard_add(b, 0, ret, err);
     if (r == 0) ensure(strv_take(&b->known, need(mem_printf("%s=%s", from, ret))) == 0);
     return r;
 }
@@ -180,6 +196,47 @@ static int load_image(void *ctx, const char *name, json_t **ret) {
     *ret = build_base_config(&b->base, digest);
     if (!*ret) (void) cli_fail(EXIT_FAILED, "cannot read the configuration of image %s", name);
     return *ret ? 0 : -ECANCELED;
+}
+
+/* ---- setgid directories ---- */
+
+/* The layers of this build's images, and those of all cached steps. */
+static void list_layers(const struct build *b, struct strv *ret) {
+    auto_free char *cached = need(mem_printf("%s/overlay", b->cache));
+    for (size_t i = 0; i < b->digests.n; i++) {
+        json_auto_t *config = build_base_config(&b->base, b->digests.v[i]);
+        const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
+        const char *diff;
+        for (size_t k = 0; build_base_is_digest(diff = json_string_value(json_array_get(diffs, k)));
+             k++)
+            ensure(strv_take(ret, need(mem_printf("%s/layers/%s", b->base.images,
+                                                  diff + strlen("sha256:")))) == 0);
+    }
+    DIR *dir = opendir(cached);
+    if (!dir) return; /* the first build */
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+        if (*e->d_name != '.')
+            ensure(strv_take(ret, need(mem_printf("%s/%s/diff", cached, e->d_name))) == 0);
+    (void) closedir(dir);
+}
+
+static bool may_inherit_setgid(void *ctx, const char *path) {
+    struct build *b = ctx;
+    auto_strv struct strv layers = {0};
+    if (strv_has(&b->setgid_paths, path)) return true;
+    if (strv_has(&b->plain_paths, path)) return false;
+    list_layers(b, &layers);
+    const bool possible = setgid_is_possible(&layers, path);
+    ensure(strv_add(possible ? &b->setgid_paths : &b->plain_paths, path) == 0);
+    return possible;
+}
+
+bool build__found_setgid(struct build *b) {
+    auto_strv struct strv paths = b->plain_paths;
+    bool found = false;
+    b->plain_paths = (struct strv){0};
+    for (size_t i = 0; i < paths.n; i++) found |= may_inherit_setgid(b, paths.v[i]);
+    return found;
 }
 
 void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
@@ -200,6 +257,7 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .find = find_files,
                                    .is_dir = is_dir,
                                    .show = show_part,
+                                   .may_inherit_setgid = may_inherit_setgid,
                                    .ctx = b};
     ret->architecture = compose_host_arch();
 }

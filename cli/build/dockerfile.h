@@ -81,6 +81,8 @@ struct dockerfile_ops {
     bool (*is_dir)(void *ctx, const char *path);
     bool (*may_be_archive)(void *ctx, const char *path);
     int (*show)(void *ctx, const struct dockerfile_part *part, char **ret_name, struct err *err);
+    /* Whether a stage may have a setgid directory above PATH (setgid.h); may be NULL. */
+    bool (*may_inherit_setgid)(void *ctx, const char *path);
     void *ctx;
 };
 

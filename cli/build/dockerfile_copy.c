@@ -132,6 +132,10 @@ static void free_copy(struct copy *c) {
 
 void dockerfile__record_source(const struct reader *r, const char *from, const char *glob) {
     struct strv *to = r->asks->sources;
+    uint64_t number;
+    /* An additional context replaces the stage of that name, also if the stage is given by its number. */
+    if (!dockerfile__context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
+        from = r->stages.v[number];
     if (to) ensure(strv_add(to, from) == 0 && strv_add(to, glob) == 0);
 }
 
@@ -415,6 +419,8 @@ int dockerfile__copy(struct reader *r, const struct instruction *in, struct err 
     struct copy c;
     int e = read_copy(r, in, &c, err);
     if (e == 0) prepare_workdir(r, &c);
+    const int repair = e == 0 ? dockerfile__record_setgid(r, target_of(&c), err) : 0;
+    if (repair < 0) e = repair;
     const size_t start = r->out->text.len;
     for (size_t i = 0; e == 0 && c.add && i + 1 < c.words.n; i++)
         e = add_source(r, &c, c.words.v[i], err);
@@ -422,6 +428,7 @@ int dockerfile__copy(struct reader *r, const struct instruction *in, struct err 
         e = c.from ? copy_from(r, &c, err) : copy_context(r, &c, err);
     for (size_t i = 0; e == 0 && i < in->n_docs; i++) e = copy_heredoc(r, &c, &in->docs[i], err);
     if (r->out->text.len > start) r->pending_workdir = 0;
+    if (e == 0 && repair) e = dockerfile__repair_setgid(r, !c.owner, err);
     free_copy(&c);
     return e;
 }

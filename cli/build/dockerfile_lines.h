@@ -95,6 +95,11 @@ void dockerfile__free_from(struct from *f);
 void dockerfile__put(struct reader *r, const char *fmt, ...) printf_like(2, 3);
 /* Writes a step that creates the pending WORKDIR, if there is one. */
 void dockerfile__create_workdir(struct reader *r);
+/* The absolute path of PATH in the working directory (mem_free). */
+char *dockerfile__absolute(const struct reader *r, const char *path);
+/* Write the steps of setgid.h around an instruction that may create PATH. The first returns 1 if the second must follow. */
+must_use int dockerfile__record_setgid(struct reader *r, const char *path, struct err *err);
+must_use int dockerfile__repair_setgid(struct reader *r, bool inherit_group, struct err *err);
 /* VALUE as a word that Buildah takes literally (mem_free). */
 char *dockerfile__quote(const char *value);
 /* TEXT, followed by IN's heredocs (mem_free). */

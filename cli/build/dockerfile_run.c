@@ -356,3 +356,31 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
     strv_fini(&run.secrets);
     return e;
 }
+
+/* ---- internal steps ---- */
+
+/* Takes VALUE. The stage's user may not exist yet, which Buildah rejects for a RUN. */
+static int put_internal_step(struct reader *r, const char *action, json_t *value, struct err *err) {
+    const char *user = json_string_value(json_object_get(r->stage->config, "User"));
+    json_auto_t *step = need(json_pack("{s:[], s:{s:o}}", "args", STEP_INTERNAL, action, value));
+    auto_free char *text = need(json_dumps(step, JSON_COMPACT)),
+                   *quoted = str_empty(user) ? NULL : dockerfile__quote(user);
+    char name[FILES_HEX];
+    files_sha256(text, strlen(text), name);
+    auto_free char *path = need(mem_printf(DOCKERFILE_STEPS_DIR "/%s.json", name));
+    if (quoted) dockerfile__put(r, "USER 0\n");
+    dockerfile__put(r, "RUN" STEP_OPTION "%s.json %s\n", name, action);
+    if (quoted) dockerfile__put(r, "USER %s\n", quoted);
+    return r->asks->put_file(r->asks->ctx, path, text, err);
+}
+
+int dockerfile__record_setgid(struct reader *r, const char *path, struct err *err) {
+    auto_free char *full = dockerfile__absolute(r, path);
+    if (!r->asks->may_inherit_setgid || !r->asks->may_inherit_setgid(r->asks->ctx, full)) return 0;
+    int e = put_internal_step(r, STEP_RECORD_SETGID, dockerfile__string(full), err);
+    return e < 0 ? e : 1;
+}
+
+int dockerfile__repair_setgid(struct reader *r, bool inherit_group, struct err *err) {
+    return put_internal_step(r, STEP_REPAIR_SETGID, json_boolean(inherit_group), err);
+}

@@ -116,15 +116,26 @@ int dockerfile__user(struct reader *r, const struct instruction *in, struct err 
     return e < 0 ? e : share_setting(r, "USER", "User", user, err);
 }
 
+char *dockerfile__absolute(const struct reader *r, const char *path) {
+    const char *dir = json_string_value(json_object_get(r->stage->config, "WorkingDir"));
+    auto_free char *joined = need(mem_printf("/%s/%s", dir && *path != '/' ? dir : "", path)),
+                   *clean = ignore_clean(joined);
+    return need(mem_printf("/%s", clean));
+}
+
 int dockerfile__workdir(struct reader *r, const struct instruction *in, struct err *err) {
-    const char *old = json_string_value(json_object_get(r->stage->config, "WorkingDir"));
+    const char *user = json_string_value(json_object_get(r->stage->config, "User"));
     auto_free char *given = NULL;
     int e = dockerfile__expand(r, in->rest, &given, err);
     if (e < 0) return e;
-    auto_free char *joined = need(mem_printf("/%s/%s", old && *given != '/' ? old : "", given)),
-                   *clean = ignore_clean(joined), *path = need(mem_printf("/%s", clean));
-    r->pending_workdir = *clean ? r->first_line : 0;
-    return share_setting(r, "WORKDIR", "WorkingDir", path, err);
+    auto_free char *path = dockerfile__absolute(r, given);
+    const int repair = dockerfile__record_setgid(r, path, err);
+    if (repair < 0) return repair;
+    r->pending_workdir = path[1] && !repair ? r->first_line : 0;
+    e = share_setting(r, "WORKDIR", "WorkingDir", path, err);
+    if (e < 0 || !repair) return e;
+    dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
+    return dockerfile__repair_setgid(r, str_empty(user), err);
 }
 
 /* ---- commands ---- */
@@ -185,11 +196,8 @@ static int read_health_option(const struct reader *r, const char *option, json_t
     return dockerfile__error(r, err, "HEALTHCHECK has no option %.60s", option);
 }
 
-/* A SHELL is written into the command, because the agent runs CMD-SHELL with /bin/sh. */
-static json_t *health_command(const struct reader *r, const char *text) {
-    json_t *words = json_array_size(json_object_get(r->stage->config, "Shell"))
-                        ? dockerfile__command(r, text)
-                        : dockerfile__exec_form(text);
+static json_t *health_command(const char *text) {
+    json_t *words = dockerfile__exec_form(text);
     if (!words) return need(json_pack("[so]", "CMD-SHELL", dockerfile__string(text)));
     ensure(json_array_insert_new(words, 0, json_string("CMD")) == 0);
     return words;
@@ -203,10 +211,9 @@ int dockerfile__healthcheck(struct reader *r, const struct instruction *in, stru
         mem_free(option);
         if (e < 0) return e;
     }
-    json_t *test = dockerfile__has_keyword(s, "CMD")
-                       ? health_command(r, s + 3 + strspn(s + 3, " \t"))
-                   : strcasecmp(s, "NONE") == 0 ? need(json_pack("[s]", "NONE"))
-                                                : NULL;
+    json_t *test = dockerfile__has_keyword(s, "CMD") ? health_command(s + 3 + strspn(s + 3, " \t"))
+                   : strcasecmp(s, "NONE") == 0      ? need(json_pack("[s]", "NONE"))
+                                                     : NULL;
     if (!test) return dockerfile__error(r, err, "HEALTHCHECK needs NONE, or CMD and a command");
     ensure(json_object_set_new(check, "Test", test) == 0);
     set_setting(r, "Healthcheck", json_incref(check));

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "result_cache.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "build_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+
+enum { ENTRIES_MAX = 1000, CLOCK_POLL_US = 1000, CLOCK_POLLS = 50 };
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
@@ -53,20 +57,26 @@ static void hash_options(char key[static FILES_HEX], const struct build *b) {
 }
 
 /* A source that is not in a view is in a stage, an image or a heredoc, which the rest of the key covers. */
-static bool hash_sources(struct result_key *key, const struct build *b) {
-    for (size_t i = 0; i + 1 < b->sources.n; i += 2) {
+static bool hash_sources(const struct build *b, size_t first, size_t end, char *key,
+                         int64_t *changed_ns) {
+    for (size_t i = first; i + 1 < end; i += 2) {
         const char *from = b->sources.v[i], *glob = b->sources.v[i + 1];
-        if (str_eq(from, DOCKERFILE_REMOTE)) return false;
+        if (key && str_eq(from, DOCKERFILE_REMOTE)) return false;
         for (const struct build_view *v = b->named_views; v; v = v->next) {
             char digest[FILES_HEX];
             struct err err = {0};
             if (strcasecmp(v->name, from) != 0) continue;
-            if (view_digest_copied(&v->view, glob, digest, &key->changed_ns, &err) < 0)
+            if (view_digest_copied(&v->view, glob, key ? digest : NULL, changed_ns, &err) < 0)
                 return false;
-            result_cache_hash(key->hex, digest);
+            if (key) result_cache_hash(key, digest);
         }
     }
     return true;
+}
+
+int64_t result_cache_changed_ns(const struct build *b, size_t first, size_t end) {
+    int64_t ns = 0;
+    return hash_sources(b, first, end, NULL, &ns) ? ns : INT64_MAX;
 }
 
 static bool has_external_inputs(const struct compose_build *w) {
@@ -91,7 +101,7 @@ static struct result_key compute_key(const struct build *b, const struct dockerf
     hash_options(key.hex, b);
     bool complete = !has_external_inputs(b->what) && program_self(self, &err) == 0 &&
                     hash_program(key.hex, self) && hash_program(key.hex, b->program) &&
-                    hash_sources(&key, b);
+                    hash_sources(b, 0, b->sources.n, key.hex, &key.changed_ns);
     return complete ? key : (struct result_key){0};
 }
 
@@ -112,8 +122,18 @@ static int open_entries(struct build *b, struct err *err) {
     return 0;
 }
 
+/* File times come from the coarse clock, which lags by a few milliseconds. Afterwards, no change can appear older than NS. */
+static void await_coarse_clock(int64_t ns) {
+    struct timespec now;
+    for (int i = 0; i < CLOCK_POLLS && clock_gettime(CLOCK_REALTIME_COARSE, &now) == 0 &&
+                    (int64_t) now.tv_sec * 1000000000 + now.tv_nsec < ns;
+         i++)
+        (void) usleep(CLOCK_POLL_US);
+}
+
 int result_cache_open(struct build *b, struct err *err) {
     b->results.opened_ns = clock_unix_ns();
+    await_coarse_clock(b->results.opened_ns);
     return open_entries(b, err);
 }
 
@@ -132,15 +152,33 @@ const char *result_cache_find(struct build *b, const struct dockerfile *d) {
 /* Buildah reads the live context, so the image may not match the key if a source changed meanwhile, even if it changed back. */
 static bool is_unchanged(const struct build *b, const struct dockerfile *d) {
     const struct result_key *before = &b->results.key;
-    if (!*before->hex || before->changed_ns > b->results.opened_ns) return false;
+    if (!*before->hex || before->changed_ns >= b->results.opened_ns) return false;
     const struct result_key after = compute_key(b, d);
     return str_eq(after.hex, before->hex) && after.changed_ns == before->changed_ns;
+}
+
+/* Makes room for one entry. After a failure, the next build retries. */
+static void remove_oldest(const struct build *b) {
+    auto_free char *path = need(mem_printf("%s/results", b->base.made));
+    auto_strv struct strv entries = {0}; /* "MTIME/NAME" */
+    struct stat st;
+    DIR *dir = opendir(path);
+    if (!dir) return;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+        if (fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && S_ISREG(st.st_mode))
+            ensure(strv_take(&entries, need(mem_printf("%020jd/%s", (intmax_t) st.st_mtime,
+                                                       e->d_name))) == 0);
+    strv_sort(&entries);
+    for (size_t i = 0; i + ENTRIES_MAX <= entries.n; i++)
+        (void) unlinkat(dirfd(dir), strchr(entries.v[i], '/') + 1, 0);
+    (void) closedir(dir);
 }
 
 /* No fsync: a truncated entry matches no image. */
 int result_cache_store(struct build *b, const struct dockerfile *d, struct err *err) {
     int r = b->what->no_cache ? open_entries(b, err) : 0;
     if (r < 0 || !is_unchanged(b, d)) return r;
+    remove_oldest(b);
     auto_fd int fd =
         openat(b->results.dir, b->results.key.hex, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd >= 0) (void) !fd_write_all(fd, b->ret_digest, strlen(b->ret_digest));

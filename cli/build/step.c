@@ -23,6 +23,7 @@
 #include "proto/platform/sys.h"
 #include "runtime/confine/devices.h"
 #include "runtime/linux/user.h"
+#include "setgid.h"
 #include "step_seccomp.h"
 #include "step_source.h"
 
@@ -30,6 +31,8 @@ enum { SECRET_MAX = 1 << 20, CONFIG_MAX = 256 << 20, MOUNTINFO_MAX = 64 << 20, D
 
 /* A file in the bundle that lists the mount points created for the step. */
 static const char left_file[] = "orlop-left";
+/* Exists in the bundle of an internal step. */
+static const char internal_file[] = "orlop-internal";
 
 static const char *string_field(const json_t *o, const char *key) {
     const char *s = json_string_value(json_object_get(o, key));
@@ -176,6 +179,8 @@ static int apply_step_file(json_t *config, const char *name, struct err *err) {
         r = set_variable(json_object_get(process, "env"), variable, value);
     }
     if (r < 0) return err_say(err, -EBADMSG, "cannot read the step's command from %s", path);
+    (void) json_object_set(config, STEP_INTERNAL,
+                           json_object_get(step, STEP_INTERNAL)); /* may be absent */
     return json_is_true(json_object_get(step, "no_network")) ? isolate_network(config, err) : 0;
 }
 
@@ -371,6 +376,20 @@ static int narrow_devices(const char *name, struct err *err) {
     return r < 0 ? err_wrap(err, r, "cannot restrict the build step's device access") : 0;
 }
 
+static int run_internal_step(const json_t *action, const char *bundle, int root, struct err *err) {
+    const json_t *repair = json_object_get(action, STEP_REPAIR_SETGID);
+    int r = repair ? setgid_repair(root, json_is_true(repair))
+                   : setgid_record(root, string_field(action, STEP_RECORD_SETGID));
+    if (r < 0) return err_set(err, r, "cannot inherit the group of a setgid directory");
+    /* The image may have no program to run, but Buildah waits for a process. */
+    const pid_t pid = fork();
+    if (pid < 0) return err_set(err, -errno, "cannot start a process");
+    if (pid == 0) _exit(0);
+    auto_free char *text = need(mem_printf("%d", (int) pid));
+    r = files_put(bundle, text, strlen(text), err, "pid");
+    return r < 0 ? r : files_put(bundle, "", 0, err, "%s", internal_file);
+}
+
 static int prepare_bundle(const char *bundle, struct err *err) {
     json_auto_t *config = read_config(bundle);
     json_t *env = json_object_get(json_object_get(config, "process"), "env");
@@ -385,6 +404,8 @@ static int prepare_bundle(const char *bundle, struct err *err) {
     step_seccomp_restrict(json_object_get(json_object_get(config, "linux"), "seccomp"));
     if (r == 0) r = allow_devices(fd, err);
     if (r == 0) r = load_command(config, err);
+    const json_t *action = json_object_get(config, STEP_INTERNAL);
+    if (r == 0 && action) r = run_internal_step(action, bundle, fd, err);
     if (r == 0) r = place_mounts(config, bundle, fd, &left, err);
     if (r == 0 && str_empty(get_variable(env, "HOME")))
         r = set_home(env, json_object_get(config, "process"), fd);
@@ -444,6 +465,10 @@ int step_main(int argc, char **argv) {
             return cli_fail(EXIT_FAILED, "%s", err.text);
     int verb = 0;
     while (verb < argc && str_starts(argv[verb], "-")) verb++;
+    if (access(internal_file, F_OK) == 0) {
+        if (verb < argc && str_eq(argv[verb], "state")) puts("{\"status\":\"stopped\"}");
+        return 0;
+    }
     if (verb < argc && str_eq(argv[verb], "start") && narrow_devices(argv[argc - 1], &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (verb < argc && str_eq(argv[verb], "delete")) remove_mount_points();

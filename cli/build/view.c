@@ -271,6 +271,8 @@ static int add_file(EVP_MD_CTX *md, const char *path) {
 struct hash {
     const struct view *view;
     EVP_MD_CTX *md;
+    size_t entries; /* hashed so far */
+    bool times_only;
     bool copied;     /* for view_digest_copied */
     bool whole_view; /* the source can lead to any file of the view */
     int64_t changed_ns;
@@ -298,27 +300,33 @@ static int hash_xattrs(struct hash *h, const char *full) {
     return 0;
 }
 
-static int hash_metadata(struct hash *h, const char *full, const struct stat *st) {
+static void hash_identity(struct hash *h, const struct stat *st) {
     const bool linked = !S_ISDIR(st->st_mode) && st->st_nlink > 1;
-    const int64_t changed_ns = (int64_t) st->st_ctim.tv_sec * 1000000000 + st->st_ctim.tv_nsec;
     auto_free char *text =
         need(mem_printf("%u %u %ju %ju", st->st_uid, st->st_gid, (uintmax_t) st->st_rdev,
                         linked ? (uintmax_t) st->st_ino : 0));
-    if (changed_ns > h->changed_ns) h->changed_ns = changed_ns;
-    int r = hash_xattrs(h, full);
     hash_text(h, text);
-    return r;
+}
+
+/* A file system without fractions rounds down, by up to two seconds. */
+static void record_ctime(struct hash *h, const struct stat *st) {
+    const int64_t seconds = (int64_t) st->st_ctim.tv_sec + (st->st_ctim.tv_nsec ? 0 : 2),
+                  ns = seconds * 1000000000 + st->st_ctim.tv_nsec;
+    if (ns > h->changed_ns) h->changed_ns = ns;
 }
 
 static int hash_inode(struct hash *h, const char *path, const char *full, const struct stat *st) {
     char target[PATH_MAX] = "";
+    h->entries++;
+    if (h->times_only) return 0;
     auto_free char *facts = need(
         mem_printf("%o %lld", st->st_mode, S_ISREG(st->st_mode) ? (long long) st->st_size : 0));
     if (S_ISLNK(st->st_mode) && readlink(full, target, sizeof target - 1) < 0) return -errno;
     hash_text(h, path);
     hash_text(h, facts);
     hash_text(h, target);
-    int r = h->copied ? hash_metadata(h, full, st) : 0;
+    if (h->copied) hash_identity(h, st);
+    int r = hash_xattrs(h, full);
     return r == 0 && S_ISREG(st->st_mode) ? add_file(h->md, full) : r;
 }
 
@@ -334,13 +342,11 @@ static int hash_entry(struct hash *h, const char *path, const char *rest) {
         return errno == ENOENT ? 0 : err_set(h->err, -errno, "cannot access %s", full);
     if (out && !(S_ISDIR(st.st_mode) && may_have_more(v, path))) return 0;
     h->whole_view |= rest && S_ISLNK(st.st_mode);
-    int r = h->copied || (!out && str_empty(rest)) ? hash_inode(h, path, full, &st) : 0;
-    if (r < 0) return err_set(h->err, r, "cannot read %s", full);
-    if (!S_ISDIR(st.st_mode)) return 0;
+    const size_t before = h->entries;
     auto_free char *part = str_empty(rest) ? NULL : need(mem_strndup(rest, strcspn(rest, "/")));
     const char *next = part ? rest + strlen(part) + (strchr(rest, '/') != NULL) : NULL;
     auto_strv struct strv names = {0};
-    r = names_in(full, &names);
+    int r = S_ISDIR(st.st_mode) ? names_in(full, &names) : 0;
     if (r < 0) (void) err_set(h->err, r, "cannot read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         if (part && !(h->copied ? ignore_glob(part, names.v[i]) : str_eq(part, names.v[i])))
@@ -348,7 +354,12 @@ static int hash_entry(struct hash *h, const char *path, const char *rest) {
         auto_free char *below = join(path, names.v[i]);
         r = hash_entry(h, below, next);
     }
-    return r;
+    /* The root's other entries do not matter to a literal name, whose own ctime shows a rename. */
+    if (*path || !part || strchr(part, '*') || !strv_has(&names, part)) record_ctime(h, &st);
+    /* An excluded directory is in the view only if something below it is. */
+    if (r < 0 || (out && h->entries == before) || (part && !h->copied)) return r;
+    r = hash_inode(h, path, full, &st);
+    return r < 0 ? err_set(h->err, r, "cannot read %s", full) : 0;
 }
 
 static int hash_source(struct hash *h, const char *source, char ret[static FILES_HEX]) {
@@ -388,17 +399,18 @@ int view_digest(const struct view *v, const char *path, char ret[static FILES_HE
     return hash_source(&(struct hash){.view = v, .err = err}, path, ret);
 }
 
-int view_digest_copied(const struct view *v, const char *glob, char ret[static FILES_HEX],
-                       int64_t *changed_ns, struct err *err) {
+int view_digest_copied(const struct view *v, const char *glob, char *ret, int64_t *changed_ns,
+                       struct err *err) {
     auto_free char *cleaned = ignore_clean(glob);
     /* Buildah may match more than ignore_glob does, except for a plain "*". */
     struct hash h = {.view = v,
                      .copied = true,
+                     .times_only = !ret,
                      .changed_ns = *changed_ns,
                      .err = err,
                      .whole_view =
                          strpbrk(glob, "?[\\") || strstr(glob, "**") || strstr(glob, "..")};
-    int r = hash_source(&h, cleaned, ret);
+    int r = hash_source(&h, cleaned, ret ? ret : (char[FILES_HEX]){0});
     *changed_ns = h.changed_ns;
     return r;
 }

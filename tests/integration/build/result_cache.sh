@@ -185,4 +185,54 @@ case_source_changes_and_returns_during_the_build() {
     expect "the image and the context" "b a" "$(content /one.txt) $(<app/one.txt)"
     miss --network host --build-arg "URL=$url"
 }
+
+case_mount_changes_during_the_build() {
+    project 'FROM busybox' 'ARG URL' 'RUN wget -Y off -O - $URL/b' 'RUN --mount=source=one.txt,target=/m cp /m /copied'
+    serve
+    build --network host --build-arg "URL=$url"
+    echo a >app/one.txt
+    build --network host --build-arg "URL=$url"
+    expect "the mounted file" a "$(content /copied)"
+    hit --network host --build-arg "URL=$url"
+}
+
+case_killed_build_with_a_mount() {
+    local pid
+    project 'FROM busybox' 'RUN --mount=source=src,target=/m true'
+    build
+    hit
+    { cat app/Dockerfile && echo 'RUN echo step $((1 + 1)) runs; sleep 600'; } >app/Slow
+    "$ORLOP_BUILD/cli/orlop" build -t slow --network none -f "$PWD/app/Slow" app >log 2>&1 &
+    pid=$!
+    grep -q "step 2 runs" <(tail -n +1 -F --pid $pid log) || fail "the build ended: $(<log)"
+    hit
+    kill -KILL $pid
+    wait $pid
+    miss
+}
+
+case_ignore_files() {
+    project 'FROM scratch' 'COPY src /' 'COPY --from=more . /'
+    mkdir app/src/empty
+    build
+    after 'printf "src/empty\n!src/empty/kept\n" >.dockerignore' miss
+    after 'echo file >../.dockerignore' hit # the current directory is not a context
+}
+
+case_context_replaces_numbered_stage() {
+    project 'FROM busybox AS more' 'FROM busybox' 'COPY --from=0 file /'
+    build
+    echo b >more/file
+    build
+    expect "the copied file" b "$(content /file)"
+}
+
+case_oldest_entries_are_removed() {
+    local results=$ORLOP_STATE_DIR/build/made/results
+    project 'FROM scratch' 'COPY one.txt /bounded'
+    mkdir -p "$results" && touch -d 2020-01-01 "$results"/{1..1010}
+    build
+    hit
+    expect "entries" 1000 "$(find "$results" -type f | wc -l)"
+}
 run_cases "$@"
