@@ -14,13 +14,15 @@ Usage: install.sh [OPTIONS] FILE|URL     install or upgrade; containers keep run
 
   --prefix DIR     default: /usr/local for root, otherwise ~/.local
   --sha256 HEX     the archive's checksum (default: from SHA256SUMS beside it)
+  --public-key FILE
+                   require SHA256SUMS.sig beside it, signed with this SSH key
   --dependencies   install the distribution's packages for builds, routes and backups
   --microvm        also install QEMU, and the guest kernel from beside the archive
   --no-start       do not enable, start or restart the service
   --purge          also delete /var/lib/orlop, including all volumes
 
-Exit codes: 1 failure, 2 usage, 3 wrong or missing checksum, 4 unsupported host,
-5 Orlop is installed as a package, 7 needs root.
+Exit codes: 1 failure, 2 usage, 3 wrong or missing checksum or signature,
+4 unsupported host, 5 Orlop is installed as a package, 7 needs root.
 END
 }
 fail() { # CODE TEXT
@@ -38,12 +40,13 @@ system_files='systemd/system/orlop.service systemd/system/orlop-drain.service sy
     systemd/networkd.conf.d/50-orlop.conf NetworkManager/conf.d/50-orlop.conf'
 
 parse_arguments() {
-    prefix='' source='' checksum='' remove='' purge='' dependencies='' microvm='' start=1
+    prefix='' source='' checksum='' public_key='' remove='' purge='' dependencies='' microvm='' start=1
     while [ $# -gt 0 ]; do
-        case $1 in --prefix | --sha256) [ -n "${2-}" ] || fail 2 "$1 needs a value" ;; esac
+        case $1 in --prefix | --sha256 | --public-key) [ -n "${2-}" ] || fail 2 "$1 needs a value" ;; esac
         case $1 in
         --prefix) prefix=$2 && shift ;;
         --sha256) checksum=$2 && shift ;;
+        --public-key) public_key=$2 && shift ;;
         --dependencies) dependencies=1 ;;
         --microvm) dependencies=1 microvm=1 ;;
         --no-start) start= ;;
@@ -89,8 +92,23 @@ fetch() { # FILE|URL DESTINATION
     esac
 }
 
-fetch_checksums() { # as lines "HEX NAME"
-    fetch "${location%"$name"}SHA256SUMS" "$work/raw" && { tr -d '*\r\357\273\277' <"$work/raw" && echo; } >"$work/sums"
+verify_signature() { # FILE
+    has ssh-keygen || fail 4 "--public-key needs ssh-keygen: install the OpenSSH client"
+    [ -r "$public_key" ] || fail 2 "cannot read the public key $public_key"
+    tr -d '\r' <"$public_key" | sed -En 's/^(ssh|ecdsa|sk)-/builder &/p' >"$work/signers"
+    [ -s "$work/signers" ] || fail 2 "$public_key contains no SSH public key"
+    fetch "${location%"$name"}SHA256SUMS.sig" "$work/signature" || fail 3 "cannot read the signature: put SHA256SUMS.sig beside $name"
+    ssh-keygen -Y verify -f "$work/signers" -I builder -n orlop-release -s "$work/signature" <"$1" >/dev/null ||
+        fail 3 "wrong signature: SHA256SUMS was changed, or not signed with $public_key; nothing was installed"
+    echo "the release's signature is valid"
+}
+
+# Writes lines "HEX NAME". Only once, so that the archive and the guest kernel are from the same release.
+fetch_checksums() {
+    [ ! -e "$work/sums" ] || return 0
+    fetch "${location%"$name"}SHA256SUMS" "$work/raw" || return
+    [ -z "$public_key" ] || verify_signature "$work/raw"
+    { tr -d '*\r\357\273\277' <"$work/raw" && echo; } >"$work/sums"
 }
 
 verify() { # FILE NAME CHECKSUM
@@ -104,12 +122,13 @@ fetch_and_verify() {
     case $checksum,$source in ,http://*) fail 3 "a checksum from an http:// URL cannot be trusted: use https:// or --sha256" ;; esac
     case $microvm,$source in 1,http://*) fail 3 "the guest kernel's checksum from an http:// URL cannot be trusted: use https://" ;; esac
     fetch "$source" "$work/archive" || fail 1 "cannot read $name"
-    if [ -z "$checksum" ]; then
-        fetch_checksums || fail 3 "cannot verify $name: put SHA256SUMS beside it, or use --sha256"
+    [ -z "$checksum" ] || verify "$work/archive" "$name" "$checksum"
+    if [ -z "$checksum" ] || [ -n "$public_key" ]; then
+        fetch_checksums || fail 3 "cannot verify $name: put SHA256SUMS beside it, or use --sha256${public_key:+ without --public-key}"
         checksum=$(while read -r sum file; do [ "$file" != "$name" ] || echo "$sum"; done <"$work/sums")
         [ -n "$checksum" ] || fail 3 "cannot verify $name: SHA256SUMS does not list it"
+        verify "$work/archive" "$name" "$checksum"
     fi
-    verify "$work/archive" "$name" "$checksum"
     checksum=$actual
 }
 

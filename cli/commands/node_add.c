@@ -27,7 +27,8 @@ static const struct usage usage = {
     .max = 1};
 
 struct add {
-    const char *release, *role, *address;
+    struct release_source release;
+    const char *role, *address;
     char context[CONTEXT_NAME_MAX];
     bool microvm;
     bool selects; /* the context becomes the default */
@@ -72,7 +73,7 @@ static int install_if_missing(struct add *add) {
     struct host *h = &add->host;
     if (h->packaged || (*h->installed && (h->microvm || !add->microvm))) return 0;
     h->microvm |= add->microvm;
-    int r = host_load_release(h, add->release, &release);
+    int r = host_load_release(h, &add->release, &release);
     if (!r && *h->installed && !str_eq(h->installed, release.archive.sha256))
         return cli_fail(EXIT_FAILED,
                         "%s has another release; name that one with --release, or run 'orlop node "
@@ -243,8 +244,10 @@ int node_add(struct cli *cli, int argc, char **argv) {
     struct add add = {0};
     char full[ADDRESS_MAX];
     auto_args struct args args = {0};
-    const struct opt opts[] = {{0, "release", "DIR", OPT_TEXT, &add.release,
+    const struct opt opts[] = {{0, "release", "DIR", OPT_TEXT, &add.release.dir,
                                 "directory with the release's files (default: the current one)"},
+                               {0, "public-key", "FILE", OPT_TEXT, &add.release.public_key,
+                                "require the release to be signed with this SSH key"},
                                {0, "role", "ROLE", OPT_TEXT, &add.role,
                                 "scheduler or node (default: scheduler until there are three)"},
                                {0, "address", "HOST[:PORT]", OPT_TEXT, &add.address,

@@ -29,7 +29,7 @@ struct target {
 };
 
 struct upgrade {
-    const char *release;
+    struct release_source release;
     uint32_t timeout_s;
     char context[CONTEXT_NAME_MAX];
     struct client *client;
@@ -66,7 +66,7 @@ static int check(const struct upgrade *u, struct target *t) {
         return cli_fail(EXIT_FAILED,
                         "node %s has Orlop in /usr/bin; upgrade it with its package manager",
                         h->identity.name);
-    int r = host_load_release(h, u->release, &release);
+    int r = host_load_release(h, &u->release, &release);
     if (r) return r;
     if (n && n->inventory && version_is_older(release.version, n->inventory->version))
         return cli_fail(
@@ -99,7 +99,7 @@ static int upgrade_one(const struct upgrade *u, const struct host *h) {
     auto_release struct release_files release = {0};
     const char *name = h->identity.name;
     const Orlop__NodeInfo *n = membership_find(u->nodes, name);
-    int r = host_load_release(h, u->release, &release);
+    int r = host_load_release(h, &u->release, &release);
     bool current = !r && str_eq(h->installed, release.archive.sha256);
     if (!r && !current && n && *n->scheduler && membership_is_ready(n))
         r = await_other_schedulers(u, name);
@@ -129,8 +129,10 @@ int node_upgrade(struct cli *cli, int argc, char **argv) {
     struct upgrade u = {.timeout_s = NODE_SETUP_TIMEOUT_S};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_args struct args args = {0};
-    const struct opt opts[] = {{0, "release", "DIR", OPT_TEXT, &u.release,
+    const struct opt opts[] = {{0, "release", "DIR", OPT_TEXT, &u.release.dir,
                                 "directory with the release's files (default: the current one)"},
+                               {0, "public-key", "FILE", OPT_TEXT, &u.release.public_key,
+                                "require the release to be signed with this SSH key"},
                                {'t', "timeout", "SECONDS", OPT_NUMBER, &u.timeout_s,
                                 "maximum time for each node to become ready (default 120)"},
                                {0}};

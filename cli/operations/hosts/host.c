@@ -142,9 +142,10 @@ int host_probe(struct host *h) {
     return 0;
 }
 
-int host_load_release(const struct host *h, const char *dir, struct release_files *ret) {
+int host_load_release(const struct host *h, const struct release_source *source,
+                      struct release_files *ret) {
     struct err err = {0};
-    return release_files_load(dir, h->arch, h->microvm, ret, &err) < 0
+    return release_files_load(source, h->arch, h->microvm, ret, &err) < 0
                ? cli_fail(EXIT_FAILED, "%s", err.text)
                : 0;
 }

@@ -29,7 +29,8 @@ static inline const char *host_label(const struct host *h) {
 void host_report(const struct host *h, const char *fmt, ...) printf_like(2, 3);
 
 must_use int host_probe(struct host *h);
-must_use int host_load_release(const struct host *h, const char *dir, struct release_files *ret);
+must_use int host_load_release(const struct host *h, const struct release_source *source,
+                               struct release_files *ret);
 /* Installs the release, and starts or restarts Orlop. */
 must_use int host_install(const struct host *h, const struct release_files *r);
 /* WORDS are the step's name and arguments, and end with NULL. They appear on no command line. */

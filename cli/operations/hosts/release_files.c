@@ -11,6 +11,7 @@
 #include "cli/core/cli.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "release_signature.h"
 
 enum { SUMS_BYTES = 1 << 20, FILE_BYTES = 512 << 20, NAME_AT = FILES_HEX + 1 };
 
@@ -41,9 +42,9 @@ static int read_verified(const char *dir, const char *line, struct release_file 
                    path);
 }
 
-int release_files_load(const char *dir, const char *arch, bool with_kernel,
+int release_files_load(const struct release_source *source, const char *arch, bool with_kernel,
                        struct release_files *ret, struct err *err) {
-    if (!dir) dir = ".";
+    const char *dir = source->dir ? source->dir : ".";
     auto_free char *path = need(mem_printf("%s/SHA256SUMS", dir)), *text = NULL,
                    *pattern = need(mem_printf("orlop-[0-9]*-linux-%s.tar.gz", arch)),
                    *what = need(mem_printf("archive for %s", arch));
@@ -55,6 +56,8 @@ int release_files_load(const char *dir, const char *arch, bool with_kernel,
                        "cannot read %s: %s; --release names the directory with the release's "
                        "archives, install.sh and SHA256SUMS",
                        path, err_text(r));
+    if (source->public_key) r = release_signature_verify(path, text, source->public_key, err);
+    if (r < 0) return r;
     for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
          (line = strsep(&rest, "\r\n"));)
         if (strlen(line) > NAME_AT) ensure(strv_add(&lines, line) == 0);

@@ -7,6 +7,11 @@
 
 #include "cli/images/files.h"
 
+struct release_source {
+    const char *dir;        /* NULL: the current directory */
+    const char *public_key; /* a file; NULL: no signature is required */
+};
+
 struct release_file {
     char *data;
     size_t len;
@@ -19,9 +24,9 @@ struct release_files {
     struct release_file kernel; /* empty unless it was requested */
 };
 
-/* DIR NULL: the current directory. -EBADMSG: a checksum is wrong. Call release_files_fini afterwards, also after a failure. */
-must_use int release_files_load(const char *dir, const char *arch, bool with_kernel,
-                                struct release_files *ret, struct err *err);
+/* -EBADMSG: a checksum or the signature is wrong. Call release_files_fini afterwards, also after a failure. */
+must_use int release_files_load(const struct release_source *source, const char *arch,
+                                bool with_kernel, struct release_files *ret, struct err *err);
 void release_files_fini(struct release_files *r);
 #define auto_release __attribute__((cleanup(release_files_fini)))
 

@@ -22,13 +22,20 @@ refused 7 "host key is unknown" on_unknown_host laptop orlop node add ann@192.0.
 refused 7 "sudo without a password" laptop orlop node add bob@192.0.2.1
 refused 7 "cannot log in" laptop orlop node add eve@192.0.2.1
 refused 1 "wrong checksum" laptop orlop node add --release next ann@192.0.2.1
+for key in builder other; do expect_code 0 laptop ssh-keygen -q -t ed25519 -N '' -f $key; done
+sign() { rm -f "$1/SHA256SUMS.sig" && expect_code 0 ssh-keygen -Y sign -f builder -n orlop-release "$1/SHA256SUMS"; }
+refused 1 "cannot read the signature" laptop orlop node add --public-key builder.pub ann@192.0.2.1
+sign . && sign next
+refused 1 "wrong signature" laptop orlop node add --public-key other.pub ann@192.0.2.1
+refused 1 "contains no SSH public key" laptop orlop node add --public-key builder ann@192.0.2.1
+refused 1 "wrong checksum" laptop orlop node add --public-key builder.pub --release next ann@192.0.2.1
 refused 4 "not installed there" laptop orlop context create x --host ssh://ann@192.0.2.1
 refused 4 "same command again" cut_after 500000 laptop orlop node add ann@192.0.2.1
 expect_empty "installed files" on 1 find /usr/local -type f
 expect "contexts" default "$(laptop orlop context ls -q)"
 
 echo "== node add"
-expect_code 0 laptop orlop node add ann@192.0.2.1
+expect_code 0 laptop orlop node add --public-key builder.pub ann@192.0.2.1
 sshd_stop 1
 refused 4 "to start a new one" laptop orlop node add ann@192.0.2.2
 sshd_start 1
@@ -87,6 +94,8 @@ agents=$(agents) containers=$(containers)
 [ -n "$containers" ] || fail "no containers"
 (cd next && sha256sum install.sh "$archive" | sed 's/$/\r/' >SHA256SUMS)
 add_kernel next 2
+refused 1 "wrong signature" laptop orlop node upgrade --public-key builder.pub --release next
+sign next
 on 2 mount -o remount,ro,bind /usr/local
 refused 1 "stopped at node m2" laptop orlop node upgrade --release next m2 m"$(leader)"
 on 2 mount -o remount,rw,bind /usr/local
@@ -101,7 +110,7 @@ wait $!
 code=$?
 exec {lock}<&-
 expect "the exit code" 4 $code
-expect_code 0 laptop orlop node upgrade --release next
+expect_code 0 laptop orlop node upgrade --public-key builder.pub --release next
 expect_match "the interrupted step" "m3 already runs" "$out"
 expect_kernel 2
 expect_empty "agents that were not restarted" eval 'agents | grep -Fx "$agents"'

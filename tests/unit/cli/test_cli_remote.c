@@ -195,7 +195,7 @@ static void test_damaged_deploy_token_writes_nothing(void **state) {
 static int load_release(const char *sums, const char *arch) {
     auto_release struct release_files r = {0};
     assert_int_equal(files_put(".", sums, strlen(sums), NULL, "SHA256SUMS"), 0);
-    int result = release_files_load(NULL, arch, false, &r, NULL);
+    int result = release_files_load(&(struct release_source){0}, arch, false, &r, NULL);
     if (result == 0) assert_string_equal(r.version, "1.10.0");
     return result;
 }
