@@ -13,6 +13,7 @@
 #include "proto/model/defaults.h"
 #include "proto/model/ipv6_map.h"
 #include "proto/model/limits.h"
+#include "proto/model/template.h"
 #include "proto/model/tenant.h"
 
 enum { TTL = DEFAULT_DNS_TTL_S };
@@ -140,7 +141,8 @@ struct builder {
     const Orlop__ViewService *service;
     struct text *text;
     const char *app;
-    uint32_t *slots; /* of those that serve, sorted */
+    const char *hostname; /* the alias that has {{.Task.Slot}}, or NULL */
+    uint32_t *slots;      /* of those that serve, sorted */
     size_t n_serving;
 };
 
@@ -167,6 +169,19 @@ static int add_owner(struct builder *b, uint32_t address, const char *name, cons
     return r == 0 && task ? add(&b->table->tasks, &o, sizeof o) : r;
 }
 
+/* Skips a host name that has placeholders of the node or the task, or that duplicates TASK_NAME. */
+static int add_hostname(struct builder *b, uint32_t slot, const char *task_name,
+                        const uint32_t *address) {
+    char number[16], name[DNS_NAME_MAX];
+    snprintf(number, sizeof number, "%u", slot);
+    struct template_values values = {
+        {[TEMPLATE_SERVICE_NAME] = b->service->service, [TEMPLATE_TASK_SLOT] = number}};
+    if (template_expand(b->hostname, &values, name, sizeof name) >= sizeof name ||
+        strstr(name, "{{") || strcasecmp(name, task_name) == 0)
+        return 0;
+    return add_name(b, keep(b, mem_strdup(name)), address, 1);
+}
+
 /* The tasks of V, each by its own name. While a slot's old and new task overlap, the serving one
  * has it. */
 static int add_tasks(struct builder *b) {
@@ -184,6 +199,7 @@ static int add_tasks(struct builder *b) {
         if (r == 0 && !shadowed && !str_empty(v->cloned_from))
             r = add_name(b, keep(b, mem_printf("%s-%s-%u", v->cloned_from, v->service, e->slot)),
                          &all[i], 1);
+        if (r == 0 && !shadowed && b->hostname) r = add_hostname(b, e->slot, name, &all[i]);
         if (r == 0) r = add_owner(b, e->address, name, task);
         if (r < 0) return r;
     }
@@ -230,8 +246,12 @@ static int add_names(struct builder *b) {
     bool by_service = !v->no_service_name;
     if (by_service) r = add_name(b, keep(b, mem_strdup(v->service)), to, n_to);
     if (r == 0 && by_service) r = add_name(b, full, to, n_to);
-    for (size_t i = 0; r == 0 && i < v->n_aliases; i++)
-        r = add_name(b, keep(b, mem_strdup(v->aliases[i])), to, n_to);
+    for (size_t i = 0; r == 0 && i < v->n_aliases; i++) {
+        if (template_has(v->aliases[i], TEMPLATE_TASK_SLOT))
+            b->hostname = v->aliases[i];
+        else
+            r = add_name(b, keep(b, mem_strdup(v->aliases[i])), to, n_to);
+    }
     if (r == 0) r = add_name(b, keep(b, mem_printf("tasks.%s", v->service)), serving, n);
     if (r == 0) r = add_name(b, keep(b, mem_printf("tasks.%s.%s", v->service, app)), serving, n);
     const char *original = str_empty(v->cloned_from) ? NULL : v->cloned_from;

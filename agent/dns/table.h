@@ -4,6 +4,7 @@
  * packet filter drops spoofed ones.
  * - service, service.app, alias: the VIP, or the serving tasks if there is none
  * - tasks.service[.app]: the serving tasks; app-service-slot: that task
+ * - an alias with {{.Task.Slot}}, which is the service's `hostname`: the task in that slot
  * - any of these with .network appended, or by an external_links alias
  * - PTR: app-service-slot, or service.app for a VIP */
 #ifndef ORLOP_AGENT_DNS_TABLE_H

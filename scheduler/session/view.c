@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "proto/model/template.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/net_ipv6.h"
@@ -379,9 +380,11 @@ static void add_alias(struct build *b, Orlop__ViewService *out, char *name) {
     out->aliases = all;
 }
 
-/* As with Docker, other containers can resolve a `hostname`. One with placeholders differs for each task. */
+/* As with Docker, other containers can resolve a `hostname`. Agents expand the slot number for each task
+ * (agent/dns/table.h); to older agents, that template is an alias that no client looks up. */
 static void add_hostname(struct build *b, Orlop__ViewService *out, const Orlop__Service *d) {
-    if (!*d->hostname || strstr(d->hostname, "{{")) return;
+    if (!*d->hostname) return;
+    if (strstr(d->hostname, "{{") && !template_has(d->hostname, TEMPLATE_TASK_SLOT)) return;
     if (!out->no_service_name && strcasecmp(d->hostname, out->service) == 0) return;
     for (size_t i = 0; i < out->n_aliases; i++)
         if (strcasecmp(d->hostname, out->aliases[i]) == 0) return;

@@ -312,6 +312,7 @@ expect "with both replaced" "one two" "$(in_ borrower cat /anon/said | xargs)"
 # Of a range of ports each replica has a free one.
 each_answers() { [ "$(for port in 8300 8302; do curl -s "http://127.0.0.1:$port/"; done | xargs)" = "$1" ]; }
 wait_until 30 each_answers "each1 each2" || fail "a range of ports: $(orlop ps each; orlop why each)"
+expect "each replica's host name resolves" "each1 each2" "$(in_ each wget -qO- http://each1/ http://each2/ | xargs)"
 expect_match "its own alone" "^k-each-2 .*127.0.0.1:8302->80/tcp$" "$(orlop ps each | sed 's/ *$//')"
 expect_code 1 orlop scale each=3
 expect_match "one too many" "no port of 8300 to 8302 is free" "$out"
