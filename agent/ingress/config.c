@@ -5,16 +5,18 @@
 #include <stdio.h>
 
 #include "agent/ingress/diff.h"
+#include "agent/ingress/health.h"
 #include "agent/traffic/request_line.h"
 #include "proto/base/mem.h"
 
-/* Increment the number in a release that changes the configuration or the script: the agent then replaces a running
- * HAProxy. */
-#define HEAD "# orlop routes 3: "
+#define HEAD "# orlop routes %d: "
 
 __asm__(".pushsection .rodata\n"
         ".globl config_script\n"
-        "config_script: .incbin \"" ROUTE_SCRIPT "\"\n"
+        "config_script: .incbin \"" OPTIONS_SCRIPT "\"\n"
+        ".byte 0\n"
+        ".globl config_regex_script\n"
+        "config_regex_script: .incbin \"" REGEX_SCRIPT "\"\n"
         ".byte 0\n"
         ".popsection\n");
 
@@ -75,8 +77,9 @@ static const char find_client[] =
 #define BY_WILDCARD(path) "var(txn.host),regsub(^[^.]+,*),concat(," path ",/?),map_beg(routes,none)"
 static const char find_route[] =
     "  acl unusual_path var(txn.normal) -m found\n"
-    "  http-request deny deny_status 400 unless { req.fhdr(host) -m reg "
-    "'^[-.0-9A-Za-z]+(:[0-9]*)?$' }\n"
+    "  acl valid_host req.fhdr(host) -m reg '^[-.0-9A-Za-z]+(:[0-9]*)?$'\n"
+    "  acl health_path path " ROUTE_HEALTH_PATH "\n"
+    "  http-request deny deny_status 400 if !valid_host !health_path\n"
     "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower\n"
     "  http-request set-var(txn.path) path\n"
     "  http-request set-var(txn.route) " BY_HOST(
@@ -107,6 +110,20 @@ static const char find_route[] =
                                                                         "!{ "
                                                                         "var(txn.other),strcmp(txn."
                                                                         "route) eq 0 }\n";
+
+/* A route that matches the path takes precedence. Load balancers may send no host, or an IPv6 address. */
+static const char health_check[] =
+    "  acl checks_health var(txn.health) -m found\n"
+    "  http-request set-var(txn.health) str(state),map(health,starting) "
+    "if health_path !valid_host || health_path !{ var(txn.route) -m sub : }\n"
+    "  http-request set-log-level silent if checks_health\n"
+    "  http-request set-var(txn.now) date if checks_health\n"
+    "  http-request set-var(txn.health) str(stale) "
+    "if { var(txn.health) -m beg ok: } { var(txn.health),field(2,:),sub(txn.now) lt 0 }\n"
+    "  http-request return status 200 content-type text/plain string \"ok\\n\" "
+    "hdr cache-control no-store if { var(txn.health) -m beg ok: }\n"
+    "  http-request return status 503 content-type text/plain "
+    "lf-string \"%[var(txn.health),field(1,:)]\\n\" hdr cache-control no-store if checks_health\n";
 
 /* The response is the token and the account's thumbprint (RFC 8555, 8.3). Other tokens belong to an app's own ACME
  * client. */
@@ -207,6 +224,7 @@ static void write_frontend(const struct config *c, bool tls, struct buf *out) {
     buf_puts(out, find_client);
     buf_puts(out, challenge);
     buf_puts(out, find_route);
+    buf_puts(out, health_check);
     if (!tls) write_https_redirects(c, out);
     buf_puts(out, forwarding_headers);
     buf_puts(out, apply_options);
@@ -222,7 +240,7 @@ static void write_backend(uint32_t number, struct buf *out) {
 }
 
 void config_write(const struct config *c, struct buf *out) {
-    buf_printf(out, HEAD "%u %u\n", c->http_port, c->https_port);
+    buf_printf(out, HEAD "%u %u\n", CONFIG_VERSION, c->http_port, c->https_port);
     buf_printf(out, "global\n  fd-hard-limit %u\n", c->files);
     buf_puts(out, common);
     write_frontend(c, false, out);
@@ -232,12 +250,25 @@ void config_write(const struct config *c, struct buf *out) {
     for (uint32_t i = 0; i < ROUTE_DIFF_BACKENDS; i++) write_backend(i, out);
 }
 
-void config_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
+/* Advances *TEXT past the version. Returns 0 if the agent cannot use that version. */
+static int parse_version(const char **text) {
+    char head[32];
+    for (int version = CONFIG_VERSION_OLDEST; version <= CONFIG_VERSION; version++) {
+        snprintf(head, sizeof head, HEAD, version);
+        if (!str_starts(*text, head)) continue;
+        *text += strlen(head);
+        return version;
+    }
+    return 0;
+}
+
+int config_parse_head(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
     char line[32], *second = line;
-    if (!str_starts(text, HEAD)) return;
-    text += strlen(HEAD);
+    int version = parse_version(&text);
+    if (!version) return 0;
     snprintf(line, sizeof line, "%.*s", (int) strcspn(text, "\n"), text);
     const char *first = strsep(&second, " ");
     if (second && str_to_u32(first, UINT16_MAX, ret_http) == 0)
         (void) !str_to_u32(second, UINT16_MAX, ret_https);
+    return version;
 }

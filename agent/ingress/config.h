@@ -10,10 +10,20 @@
 #define CONFIG_FILE "haproxy.cfg"
 #define CONFIG_SOCKET "sock"
 #define CONFIG_SCRIPT "options.lua"
+#define CONFIG_REGEX_SCRIPT "regex.lua"
 
-extern const char config_script[]; /* the content of CONFIG_SCRIPT */
+extern const char config_script[], config_regex_script[]; /* the contents of the scripts */
 
 enum { CONFIG_LISTENERS = 4, CONFIG_FILES_MAX = 131072 };
+
+/* A release that changes the configuration or a script adds a version. Replacing HAProxy interrupts all routes, so the
+ * agent keeps an older process for as long as it supports them. */
+enum {
+    CONFIG_VERSION_OLDEST = 3, /* 0.4.0 */
+    CONFIG_VERSION_REGEX = 4,  /* CORS and regular expressions */
+    CONFIG_VERSION_HEALTH = 4,
+    CONFIG_VERSION = 4,
+};
 
 struct config {
     uint32_t http_port, https_port;
@@ -23,7 +33,7 @@ struct config {
 };
 
 void config_write(const struct config *c, struct buf *out);
-/* Parses the ports from configuration TEXT. Leaves them unchanged if it is from an incompatible release. */
-void config_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
+/* Returns the version of configuration TEXT, and its ports. Returns 0, without ports, if it is incompatible. */
+int config_parse_head(const char *text, uint32_t *ret_http, uint32_t *ret_https);
 
 #endif

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "agent/ingress/config.h"
+#include "agent/ingress/health.h"
 #include "agent/ingress/table.h"
 #include "agent/network/port_owner.h"
 #include "agent/traffic/request_pipe.h"
@@ -120,7 +121,7 @@ static void adopt_proxy(struct haproxy *h) {
     h->pidfd = pidfd < 0 ? -1 : pidfd;
     h->http_port = h->https_port = 0;
     if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) == 0)
-        config_ports(text, &h->http_port, &h->https_port);
+        h->version = config_parse_head(text, &h->http_port, &h->https_port);
 }
 
 void haproxy_retire(struct haproxy *h) {
@@ -194,6 +195,12 @@ static int write_files(const struct haproxy *h, const struct config *c, struct e
     for (size_t i = 0; !r && i < TABLE_MAPS; i++)
         r = fd_replace_file(dir, table_map_names[i], "", 0, 0600);
     if (!r) r = fd_replace_file(dir, CONFIG_SCRIPT, config_script, strlen(config_script), 0600);
+    if (!r)
+        r = fd_replace_file(dir, CONFIG_REGEX_SCRIPT, config_regex_script,
+                            strlen(config_regex_script), 0600);
+    if (!r)
+        r = fd_replace_file(dir, "health", ROUTE_HEALTH_INITIAL, strlen(ROUTE_HEALTH_INITIAL),
+                            0600);
     if (!r) r = fd_replace_file(dir, "certificates", "", 0, 0600);
     if (!r) r = fd_replace_file(dir, CONFIG_FILE, text.data, text.len, 0600);
     buf_fini(&text);
@@ -277,15 +284,19 @@ static int start_proxy(struct haproxy *h, struct err *err) {
     return r;
 }
 
-int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port, struct err *err) {
+int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port, int min_version,
+                struct err *err) {
     if (h->leaving >= 0 && ends_within(h->leaving, 0)) end_process(&h->leaving);
     adopt_proxy(h);
-    if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port) return 0;
+    if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port &&
+        h->version >= min_version)
+        return 0;
     if (h->pidfd >= 0) {
         haproxy_retire(h);
         /* Wait for it to release its ports. */
         (void) ends_within(h->leaving, 10 * HAPROXY_LOOK_MS);
     }
+    h->version = CONFIG_VERSION;
     h->http_port = http_port;
     h->https_port = https_port;
     return start_proxy(h, err);

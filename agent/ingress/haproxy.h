@@ -17,6 +17,7 @@ struct haproxy {
     int pidfd;   /* -1: none is known */
     int leaving; /* pidfd of the previous, draining process, or -1 */
     uint32_t http_port, https_port;
+    int version; /* of its configuration (config.h) */
 };
 
 void haproxy_init(struct haproxy *h, const struct paths *paths);
@@ -27,7 +28,7 @@ bool haproxy_lives(const struct haproxy *h);
 
 /* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
 must_use int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                         struct err *err);
+                         int min_version, struct err *err);
 /* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
 void haproxy_retire(struct haproxy *h);
 /* Kills all HAProxy processes and removes RUN/routes. */

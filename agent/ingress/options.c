@@ -9,6 +9,7 @@
 #include "proto/model/tenant.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
+#include "proto/validate/route_regex.h"
 
 enum { TEXT_MAX = 1 << 20, AUTH_SERVERS_MAX = 16 };
 
@@ -83,8 +84,54 @@ static void put_sticky(struct buf *out, const Orlop__RouteSticky *s) {
         s->secure ? "; Secure" : "", *s->same_site ? "; SameSite=" : "", s->same_site);
 }
 
+/* REPLACEMENT is NULL for an expression that only matches. */
+static void put_regex(struct buf *out, const char *name, const char *regex,
+                      const char *replacement) {
+    struct route_regex compiled;
+    if (route_regex_compile(regex, replacement ? replacement : "", &compiled, NULL) < 0) {
+        PUT(out, "closed", "1");
+        return;
+    }
+    PUT(out, name, "%s", compiled.program);
+    if (replacement) PUT(out, name, "%s", compiled.replacement);
+}
+
+static void put_regex_options(struct buf *out, const Orlop__RouteOptions *o) {
+    for (size_t i = 0; i < o->n_redirect_rules; i++) {
+        const Orlop__RouteRegexRule *rule = o->redirect_rules[i];
+        put_regex(out, "redirect_rule", rule->regex, rule->replacement);
+        PUT(out, "redirect_rule", "%d", rule->permanent != 0);
+    }
+    if (o->redirects_only) PUT(out, "redirects_only", "1");
+    for (size_t i = 0; i < o->n_strip_regexes; i++)
+        put_regex(out, "strip_regex", o->strip_regexes[i], NULL);
+    for (size_t i = 0; i < o->n_rewrite_rules; i++)
+        put_regex(out, "rewrite_rule", o->rewrite_rules[i]->regex,
+                  o->rewrite_rules[i]->replacement);
+}
+
+static void put_joined(struct buf *out, const char *name, char *const *values, size_t n) {
+    if (n) buf_add(out, name, strlen(name) + 1);
+    for (size_t i = 0; i < n; i++) {
+        buf_puts(out, values[i]);
+        buf_putc(out, i + 1 < n ? ',' : 0);
+    }
+}
+
+static void put_cors(struct buf *out, const Orlop__RouteCors *c) {
+    PUT(out, "cors", "1");
+    put_list(out, "origin", c->origins, c->n_origins);
+    for (size_t i = 0; i < c->n_origin_regexes; i++)
+        put_regex(out, "origin_regex", c->origin_regexes[i], NULL);
+    put_joined(out, "cors_methods", c->methods, c->n_methods);
+    put_joined(out, "cors_headers", c->headers, c->n_headers);
+    put_joined(out, "cors_expose", c->expose_headers, c->n_expose_headers);
+    if (c->credentials) PUT(out, "cors_credentials", "true");
+    PUT(out, "cors_max_age", "%u", c->max_age_s);
+}
+
 static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
-    if (*o->closed) PUT(out, "closed", "1");
+    if (route_options_closed(o)) PUT(out, "closed", "1");
     put_ranges(out, "allow", o->allow, o->n_allow);
     if (o->maintenance) {
         PUT(out, "maintenance", "%s", o->maintenance->page);
@@ -95,6 +142,8 @@ static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
         PUT(out, "rate_limit", "%u", o->rate_limit->period_ms);
         PUT(out, "rate_limit", "%u", o->rate_limit->burst);
     }
+    if (o->cors) put_cors(out, o->cors);
+    put_regex_options(out, o);
     if (o->redirect) {
         PUT(out, "redirect", "%s", o->redirect->to);
         if (o->redirect->keep_path) PUT(out, "keep_path", "1");
@@ -107,13 +156,15 @@ static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
     if (o->sticky) put_sticky(out, o->sticky);
 }
 
-char *route_options_encode(const Orlop__Route *r, const char *app, ProtobufCBinaryData users,
-                           const Orlop__ViewService *auth, struct arena *a) {
+char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
+                           ProtobufCBinaryData users, const Orlop__ViewService *auth,
+                           struct arena *a) {
     char key[ROUTE_KEY_MAX];
     struct buf text;
     buf_init(&text, TEXT_MAX);
     PUT(&text, "route", "%s", route_key(r, key));
-    if (tenant_of(app).set) PUT(&text, "tenant", "%s", tenant_of(app).name);
+    if (tenant_of(s->app).set) PUT(&text, "tenant", "%s", tenant_of(s->app).name);
+    PUT(&text, "backend", "%s/%s:%u", s->app, s->service, r->port);
     put_options(&text, r->options);
     if (r->options->basic_auth) put_basic_auth(&text, r->options->basic_auth, users);
     if (r->options->forward_auth) put_forward_auth(&text, r->options->forward_auth, auth);

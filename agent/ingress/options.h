@@ -7,10 +7,11 @@
 #include "agent.pb-c.h"
 #include "proto/codec/arena.h"
 
-/* R is a valid route of APP, with options. USERS is its htpasswd file. AUTH serves its forward authentication; without it, those
+/* R is a valid route of S, with options. USERS is its htpasswd file. AUTH serves its forward authentication; without it, those
  * requests get 503. Returns NULL if out of memory. */
-char *route_options_encode(const Orlop__Route *r, const char *app, ProtobufCBinaryData users,
-                           const Orlop__ViewService *auth, struct arena *a);
+char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
+                           ProtobufCBinaryData users, const Orlop__ViewService *auth,
+                           struct arena *a);
 
 /* Finds the service that AUTH names among ALL. It must belong to the tenant of FROM, share a network with FROM, and
  * accept proxies on the port. FROM's own app takes precedence. NULL: there is none, or the name is ambiguous. */

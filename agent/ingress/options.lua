@@ -2,10 +2,17 @@
 -- Applies route options inside HAProxy, for the requests of routes that have any. options.c encodes them.
 -- HAProxy continues after a Lua error, so the configuration rejects every request for which txn.admitted is not set.
 
+-- luacheck: read globals Map
+local regex = dofile("regex.lua")
+local route_map, data_map = Map.new("routes", Map._beg), Map.new("data", Map._str)
+
 local AUTH_TIMEOUT_S = 10
 local AUTH_RESPONSE_MAX = 40000 -- fits HAProxy's buffer
 local AUTH_ATTEMPTS = 3
 local CREDENTIALS_MAX = 400
+local REGEX_FREE_STEPS = 5000 -- for each request
+local REGEX_STEPS_PER_S = 200000 -- beyond those, for each tenant, or route without one
+local REPLACED_MAX = 8192 -- a URL or path after a replacement
 local MAINTENANCE_PAGE = "<!doctype html><title>Maintenance</title><h1>Down for maintenance</h1><p>Please try again later.\n"
 local HOP_BY_HOP = {
     ["connection"] = true, ["content-length"] = true, ["expect"] = true, ["keep-alive"] = true, ["te"] = true,
@@ -18,13 +25,13 @@ local function now_s()
     return now.sec + now.usec / 1e6
 end
 
--- Returns get(key, create, argument), which keeps the SIZE most recently used values, and at most twice as many.
+-- Returns get(key, create, ...), which keeps the SIZE most recently used values, and at most twice as many.
 local function new_cache(size)
     local recent, older, count = {}, {}, 0
-    return function(key, create, argument)
+    return function(key, create, ...)
         local value = recent[key]
         if value then return value end
-        value = older[key] or create(argument)
+        value = older[key] or create(...)
         if count >= size then recent, older, count = {}, recent, 0 end
         recent[key], count = value, count + 1
         return value
@@ -33,10 +40,10 @@ end
 
 local cached_options, cached_lock, cached_bucket = new_cache(1000), new_cache(1000), new_cache(50000)
 
--- Maps each option name to the list of its values.
-local function decode_options(txn)
+-- Maps each option name to the list of its values. The default for ENCODED is the request's route.
+local function decode_options(txn, encoded)
     local options = {verified = {}}
-    for name, value in txn.c:b64dec(txn:get_var("txn.options")):gmatch("([^\0]*)\0([^\0]*)\0") do
+    for name, value in txn.c:b64dec(encoded or txn:get_var("txn.options")):gmatch("([^\0]*)\0([^\0]*)\0") do
         options[name] = options[name] or {}
         table.insert(options[name], value)
     end
@@ -91,17 +98,23 @@ local function full_bucket(burst)
     return {tokens = burst, time = now_s()}
 end
 
+local function take_tokens(bucket, count, per_second, burst)
+    local now = now_s()
+    bucket.tokens = math.min(burst, bucket.tokens + math.max(0, now - bucket.time) * per_second)
+    bucket.time = now
+    if bucket.tokens < count then return false end
+    bucket.tokens = bucket.tokens - count
+    return true
+end
+
 local function limit_rate(txn, options)
     local requests, period_ms, burst = table.unpack(options.rate_limit)
-    local per_second, now = tonumber(requests) * 1000 / tonumber(period_ms), now_s()
+    local per_second = tonumber(requests) * 1000 / tonumber(period_ms)
     -- An IPv6 client controls a whole /64.
     local bucket = cached_bucket(client_address(txn):sub(1, 16) .. " " .. options.route[1], full_bucket, tonumber(burst))
-    bucket.tokens = math.min(tonumber(burst), bucket.tokens + math.max(0, now - bucket.time) * per_second)
-    bucket.time = now
-    if bucket.tokens < 1 then
+    if not take_tokens(bucket, 1, per_second, tonumber(burst)) then
         return text_response(429, "Too Many Requests", "retry-after", tostring(math.ceil((1 - bucket.tokens) / per_second)))
     end
-    bucket.tokens = bucket.tokens - 1
 end
 
 -- Authentication -----------------------------------------------------------------------------------
@@ -241,14 +254,23 @@ local function stripped_path(txn, options)
     return path
 end
 
-local function redirect(txn, options)
-    local location, is_get = options.redirect[1], txn.sf:method() == "GET"
-    if options.keep_path then
-        location = location:gsub("/$", "") .. stripped_path(txn, options) .. txn.sf:pathq():sub(#txn.sf:path() + 1)
-        location = location:gsub("^/[/\\]+", "/") -- to a browser, "//name" is another host
-    end
-    local status = options.permanent and (is_get and 301 or 308) or (is_get and 302 or 307)
+local function redirect_response(txn, location, permanent)
+    local is_get = txn.sf:method() == "GET"
+    local status = permanent and (is_get and 301 or 308) or (is_get and 302 or 307)
     return {status = status, headers = {location = {location}}, body = ""}
+end
+
+-- To a browser, "//name" is another host.
+local function with_single_slash(location)
+    return (location:gsub("^[/\\]+", "/"))
+end
+
+local function redirect(txn, options)
+    local location = options.redirect[1]
+    if options.keep_path then
+        location = with_single_slash(location:gsub("/$", "") .. stripped_path(txn, options) .. txn.sf:pathq():sub(#txn.sf:path() + 1))
+    end
+    return redirect_response(txn, location, options.permanent)
 end
 
 local function strip_prefix(txn, options)
@@ -285,18 +307,174 @@ local function read_sticky_cookie(txn, options)
     txn:set_var("txn.cookie", txn.sf:req_cook(options.cookie[1]))
 end
 
+-- Regular expressions ------------------------------------------------------------------------------
+
+-- Returns the spend function of regex.lua for one request. Ordinary URLs need only the free steps, so clients that
+-- send expensive ones do not affect them. After a refusal, the results of the expressions are not valid.
+local function new_budget(txn, options)
+    local spent, granted = 0, REGEX_FREE_STEPS
+    return function(steps)
+        spent = spent + steps
+        while spent > granted do
+            local bucket = cached_bucket("regex " .. (options.tenant or options.route)[1], full_bucket, REGEX_STEPS_PER_S)
+            -- On a busy machine, the bucket can refill as fast as one request empties it.
+            if spent > REGEX_STEPS_PER_S or not take_tokens(bucket, REGEX_FREE_STEPS, REGEX_STEPS_PER_S, REGEX_STEPS_PER_S) then
+                txn:set_var("txn.over_budget", true)
+                return false
+            end
+            granted = granted + REGEX_FREE_STEPS
+        end
+        return true
+    end
+end
+
+local function percent_encode(character)
+    return ("%%%02X"):format(character:byte())
+end
+
+local function percent_decode(digits)
+    return string.char(tonumber(digits, 16))
+end
+
+local function redirect_by_regex(txn, options, spend)
+    local url, rules = txn:get_var("txn.scheme") .. "://" .. txn.sf:req_fhdr("host") .. txn.sf:pathq(), options.redirect_rule
+    for i = 1, #rules, 3 do
+        local location = regex.replace(rules[i], rules[i + 1], url, REPLACED_MAX, spend)
+        if location and #location > REPLACED_MAX then return text_response(414, "URI Too Long") end
+        if location and location ~= url then
+            location = location:gsub("%G", percent_encode)
+            if rules[i + 1]:sub(1, 2) ~= "//" then location = with_single_slash(location) end
+            return redirect_response(txn, location, rules[i + 2] == "1")
+        end
+    end
+end
+
+local function not_found()
+    return text_response(404, "Not Found")
+end
+
+-- PATH as an app may interpret it. This and options_for_path correspond to find_route in config.c.
+local function normalized(path)
+    local segments = {}
+    path = path:gsub("%%(%x%x)", percent_decode):gsub("#.*", ""):gsub(";[^/]*", "")
+    for segment in path:gmatch("[^/\\]+") do
+        if segment ~= "." then segments[#segments + 1] = "/" .. segment end
+    end
+    return table.concat(segments) .. (path:find("[/\\]%.?$") and "/" or "")
+end
+
+local function options_for_path(txn, path)
+    local host = txn:get_var("txn.host")
+    local route = route_map:lookup(host .. path .. "/?") or route_map:lookup(host:gsub("^[^.]+", "*") .. path .. "/?")
+    local id = route and route:match(":(@%x*)$")
+    return id and cached_options(route, decode_options, txn, (assert(data_map:lookup(id))))
+end
+
+local RESTRICTIONS = {"closed", "allow", "maintenance", "maintenance_allow", "user", "user_header", "auth_host", "auth_path", "auth_header"}
+
+-- Whether a direct request for PATH would reach the same backend, through a restriction that OPTIONS lack.
+local function bypasses_restriction(txn, options, path)
+    local other = options_for_path(txn, path)
+    if not other or other == options or other.backend[1] ~= options.backend[1] then return false end
+    for _, name in ipairs(RESTRICTIONS) do
+        if other[name] and not (options[name] and table.concat(options[name], "\0") == table.concat(other[name], "\0")) then
+            return true
+        end
+    end
+    return false
+end
+
+-- The client controls parts of PATH, so it gets the checks of a request's own path.
+local function set_rewritten_path(txn, options, path)
+    path = path:sub(1, REPLACED_MAX + 1):gsub("^/?", "/"):gsub("[%G?#]", percent_encode)
+    if #path > REPLACED_MAX then return text_response(414, "URI Too Long") end
+    if (path:gsub("%%(%x%x)", percent_decode) .. "/"):find("[/\\]%.%.[/\\;]") then return text_response(400, "Bad Request") end
+    for _, target in ipairs({path, options.add_prefix and options.add_prefix[1] .. path}) do
+        if bypasses_restriction(txn, options, target) or bypasses_restriction(txn, options, normalized(target)) then
+            return text_response(403, "Forbidden")
+        end
+    end
+    assert(txn.http:req_set_path(path))
+end
+
+local function strip_by_regex(txn, options, spend)
+    local path = txn.sf:path()
+    for _, program in ipairs(options.strip_regex) do
+        local match = regex.find(program, path, 1, spend)
+        if match and match[1] == 1 and match[2] > 1 then
+            txn.http:req_set_header("x-forwarded-prefix", path:sub(1, match[2] - 1))
+            return set_rewritten_path(txn, options, path:sub(match[2]))
+        end
+    end
+end
+
+local function rewrite_by_regex(txn, options, spend)
+    local original, rules, path = txn.sf:path(), options.rewrite_rule, nil
+    for i = 1, #rules, 2 do
+        path = regex.replace(rules[i], rules[i + 1], path or original, REPLACED_MAX, spend) or path
+        if path and #path > REPLACED_MAX then break end
+    end
+    replace_request_header(txn, "x-replaced-path", path and {original} or NONE)
+    return path and set_rewritten_path(txn, options, path)
+end
+
+-- CORS ---------------------------------------------------------------------------------------------
+
+local function allowed_origin(origin, options, spend)
+    for _, allowed in ipairs(options.origin or NONE) do
+        if allowed == "*" or allowed == origin then return allowed end
+    end
+    for _, program in ipairs(origin ~= "" and options.origin_regex or NONE) do
+        if regex.find(program, origin, 1, spend) then return origin end
+    end
+end
+
+local function match_origin(txn, options, spend)
+    local origin = allowed_origin(txn.sf:req_fhdr("origin"), options, spend)
+    if origin then txn:set_var("txn.origin", origin) end
+end
+
+-- Browsers send a preflight request without credentials, so it precedes authentication. It never reaches the service.
+local function answer_preflight(txn, options)
+    if txn.sf:method() ~= "OPTIONS" or txn.sf:req_fhdr("origin") == "" or txn.sf:req_fhdr("access-control-request-method") == "" then
+        return
+    end
+    return {status = 200, body = "", is_preflight = true, headers = {
+        ["access-control-allow-methods"] = options.cors_methods,
+        ["access-control-allow-headers"] = options.cors_headers,
+        ["access-control-max-age"] = options.cors_max_age,
+    }}
+end
+
+local function add_cors_headers(txn, options, target, delete, add, is_preflight)
+    local origin = txn:get_var("txn.origin")
+    local headers = {
+        ["access-control-allow-origin"] = origin and {origin},
+        ["access-control-allow-credentials"] = options.cors_credentials,
+        ["access-control-expose-headers"] = not is_preflight and options.cors_expose or nil,
+    }
+    for name, values in pairs(headers) do change_headers(target, delete, add, {name, values[1]}) end
+    add(target, "vary", "Origin")
+end
+
 -- Actions ------------------------------------------------------------------------------------------
 
 -- Each step runs if the route has its option.
 local STEPS = {
     {"closed", unavailable},
     {"allow", check_allowlist},
+    {"cors", match_origin},
     {"maintenance", show_maintenance},
     {"rate_limit", limit_rate},
+    {"cors", answer_preflight},
+    {"redirect_rule", redirect_by_regex},
     {"redirect", redirect},
+    {"redirects_only", not_found},
     {"realm", check_basic_auth},
     {"auth_path", check_forward_auth},
     {"strip_prefix", strip_prefix},
+    {"strip_regex", strip_by_regex},
+    {"rewrite_rule", rewrite_by_regex},
     {"add_prefix", add_prefix},
     {"request_header", change_request_headers},
     {"cookie", read_sticky_cookie},
@@ -304,21 +482,27 @@ local STEPS = {
 
 core.register_action("route_request", {"http-req"}, function(txn)
     local options = options_of(txn)
+    local spend = (options.origin_regex or options.redirect_rule or options.strip_regex or options.rewrite_rule) and new_budget(txn, options)
     for _, step in ipairs(STEPS) do
-        local response = options[step[1]] and step[2](txn, options)
+        local response = options[step[1]] and step[2](txn, options, spend)
+        if spend and options[step[1]] and txn:get_var("txn.over_budget") then
+            response = text_response(503, "The route's regular expressions exceeded their CPU limit")
+        end
         if response then
             local reply = txn:reply(response)
             change_headers(reply, reply.del_header, reply.add_header, options.response_header or NONE)
+            if options.cors then add_cors_headers(txn, options, reply, reply.del_header, reply.add_header, response.is_preflight) end
             return txn:done(reply)
         end
     end
-    if options.response_header or options.cookie then txn:set_var("txn.edits_response", true) end
+    if options.response_header or options.cookie or options.cors then txn:set_var("txn.edits_response", true) end
     txn:set_var("txn.admitted", true)
 end)
 
 core.register_action("route_response", {"http-res"}, function(txn)
     local options, cookie = options_of(txn), txn:get_var("txn.new_cookie")
     change_headers(txn.http, txn.http.res_del_header, txn.http.res_add_header, options.response_header or NONE)
+    if options.cors then add_cors_headers(txn, options, txn.http, txn.http.res_del_header, txn.http.res_add_header) end
     if cookie and cookie ~= txn:get_var("txn.cookie") then
         txn.http:res_add_header("set-cookie", options.cookie[1] .. "=" .. cookie .. options.cookie[2])
     end

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "agent/ingress/config.h"
 #include "agent/ingress/diff.h"
 #include "agent/ingress/haproxy.h"
+#include "agent/ingress/health.h"
 #include "agent/ingress/passwords.h"
 #include "agent/network/avoid.h"
 #include "proto/base/clock.h"
@@ -13,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 #include "proto/base/vec.h"
+#include "proto/model/view_route.h"
 #include "runtime/linux/work_thread.h"
 
 enum {
@@ -23,6 +26,8 @@ enum {
     ROUTES_ANSWER_MAX = 128 << 20
 };
 
+enum sync_scope { SYNC_ALL, SYNC_HEALTH };
+
 /* The desired state: references to store objects, which are immutable while held. */
 struct desired_routes {
     struct astore_proxy proxy;
@@ -32,6 +37,7 @@ struct desired_routes {
     size_t n_held, n_services, n_lost, lost_cap;
     struct arena avoided; /* storage for avoid_unreachable */
     bool avoids;
+    const char *health; /* from route_health_state */
 };
 
 struct aroutes {
@@ -46,12 +52,14 @@ struct aroutes {
     Orlop__ProxyStatus status;
     struct err fault;
     int64_t again_ms; /* time of the next retry; 0: none */
+    int64_t renew_health_ms;
     bool busy, halted;
 
     /* Owned by the worker thread while `busy` is set. */
     struct haproxy haproxy;
     struct desired_routes wish;
     uint64_t wish_idx;
+    enum sync_scope scope;
     size_t turns;
     struct err outcome;
     bool serves, untidy, verifies_passwords;
@@ -115,8 +123,27 @@ static void apply_table(struct aroutes *r, const struct route_table *t) {
                        refusal.code ? refusal.text : "HAProxy did not apply the routes");
 }
 
-static void sync_proxy(void *ctx) {
-    struct aroutes *r = ctx;
+static int publish_health(struct aroutes *r) {
+    char command[80];
+    struct buf response;
+    snprintf(command, sizeof command, "set map health state %s:%lld", r->wish.health,
+             (long long) clock_unix_ms() / 1000 + ROUTE_HEALTH_VALID_S);
+    buf_init(&response, ROUTES_ANSWER_MAX);
+    int e = haproxy_command(&r->haproxy, command, &response, &r->outcome);
+    buf_fini(&response);
+    return e;
+}
+
+static int required_config_version(const struct desired_routes *w) {
+    for (size_t i = 0; i < w->n_services; i++)
+        for (size_t k = 0; k < w->services[i]->n_routes; k++) {
+            const Orlop__Route *route = view_route(w->services[i]->routes[k]);
+            if (route && route_options_need_v9(route->options)) return CONFIG_VERSION_REGEX;
+        }
+    return CONFIG_VERSION_OLDEST;
+}
+
+static void sync_routes(struct aroutes *r) {
     const struct desired_routes *w = &r->wish;
     struct astore_proxy_message proxy;
     struct route_table t;
@@ -128,7 +155,9 @@ static void sync_proxy(void *ctx) {
         r->untidy = r->haproxy.leaving >= 0;
         return;
     }
-    if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port, &r->outcome) < 0) return;
+    if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port,
+                    required_config_version(w), &r->outcome) < 0)
+        return;
     if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
     t.lost = w->lost;
@@ -139,6 +168,13 @@ static void sync_proxy(void *ctx) {
     if (!r->outcome.code) r->outcome = verifier;
     r->untidy |= r->haproxy.leaving >= 0;
     table_fini(&t);
+}
+
+static void sync_proxy(void *ctx) {
+    struct aroutes *r = ctx;
+    if (r->scope == SYNC_ALL) sync_routes(r);
+    if (r->serves && r->haproxy.version >= CONFIG_VERSION_HEALTH)
+        r->serves = publish_health(r) == 0;
 }
 
 /* --- event loop ------------------------------------------------------------------------------- */
@@ -203,9 +239,27 @@ static struct desired_routes collect_desired(const struct astore *s) {
     return w;
 }
 
+static const char *assess_health(const struct core *c, const struct desired_routes *w) {
+    struct route_health h = {
+        .draining = w->proxy.draining, .nodes = 1, .unreachable_nodes = map_len(&c->unreachable)};
+    void *value;
+    if (!h.unreachable_nodes) return route_health_state(&h);
+    for (size_t i = 0; map_next(astore_peers(c->store), &i, NULL, &value);) {
+        const Orlop__ViewPeer *peer = ((struct astore_object *) value)->message;
+        h.nodes += !peer->down;
+    }
+    for (size_t i = 0; i < w->n_services; i++) {
+        if (!w->services[i]->n_routes) continue;
+        enum avoid_reach reach = avoid_service_reach(c, w->services[i]);
+        h.services += reach != AVOID_NO_REPLICAS;
+        h.cut_off_services += reach == AVOID_CUT_OFF;
+    }
+    return route_health_state(&h);
+}
+
 static bool desired_equal(const struct desired_routes *a, const struct desired_routes *b) {
     if (!astore_proxy_equal(&a->proxy, &b->proxy) || a->n_held != b->n_held ||
-        a->n_lost != b->n_lost)
+        a->n_lost != b->n_lost || (a->proxy.http_port && !str_eq(a->health, b->health)))
         return false;
     return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
 }
@@ -221,7 +275,9 @@ static bool is_proxy_down(const struct aroutes *r) {
     return r->fault.code && !r->status.idx;
 }
 
-static void start_sync(struct aroutes *r) {
+static void start_sync(struct aroutes *r, enum sync_scope scope) {
+    r->scope = scope;
+    r->renew_health_ms = clock_mono_ms() + ROUTE_HEALTH_RENEW_MS;
     r->busy = true;
     r->core->jobs++;
     r->wish_idx = r->view_idx;
@@ -232,13 +288,14 @@ static void start_sync(struct aroutes *r) {
  * attempted too early is retried. */
 static void follow_view(struct aroutes *r) {
     struct desired_routes w = collect_desired(r->core->store);
+    w.health = assess_health(r->core, &w);
     w.avoids = avoid_unreachable_backends(r->core, w.services, w.n_services, &w.avoided);
     bool same = !w.avoids && !r->wish.avoids && desired_equal(&w, &r->wish);
     desired_fini(&r->wish);
     r->wish = w;
     r->behind = false;
     r->owed = true;
-    if (!same) start_sync(r);
+    if (!same) start_sync(r, SYNC_ALL);
     if (same && r->status.idx) r->status.idx = r->view_idx;
     if (same || is_proxy_down(r)) report_applied(r, r->view_idx);
 }
@@ -265,7 +322,9 @@ static void on_routes_timer(void *ctx) {
     if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
         (r->status.idx && !haproxy_lives(&r->haproxy)) ||
         (r->verifies_passwords && !passwords_is_running(&r->haproxy)))
-        start_sync(r);
+        start_sync(r, SYNC_ALL);
+    else if (r->status.idx && clock_mono_ms() >= r->renew_health_ms)
+        start_sync(r, SYNC_HEALTH);
 }
 
 void aroutes_view(struct aroutes *r, uint64_t idx) {
@@ -280,7 +339,7 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
         core_fatal("cannot start the ingress thread", -ENOMEM);
     if ((wanted || left) && !timer_active(&r->timer))
         timer_repeat(&r->timer, r->core->loop, ROUTES_LOOK_MS, ROUTES_LOOK_MS, on_routes_timer, r);
-    if (left) start_sync(r);
+    if (left) start_sync(r, SYNC_ALL);
     r->behind = true;
     if (!r->busy)
         follow_view(r);

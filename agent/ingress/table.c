@@ -63,11 +63,12 @@ static int table_add_cookie(struct route_table *t, struct table_server *v) {
 
 /* Options are stored under their hash, so that one command switches a route and its options together. The hash is
  * cryptographic, or one tenant could replace the options of another. */
-static int table_add_options(struct route_table *t, struct table_route *r, const char *app,
-                             const Orlop__ViewRouteName *m, const Orlop__ViewService *auth) {
+static int table_add_options(struct route_table *t, struct table_route *r,
+                             const Orlop__ViewService *s, const Orlop__ViewRouteName *m,
+                             const Orlop__ViewService *auth) {
     const Orlop__Route *route = view_route(m);
     uint64_t sum[4];
-    char *text = route_options_encode(route, app, m->users, auth, &t->arena);
+    char *text = route_options_encode(route, s, m->users, auth, &t->arena);
     if (!text || !EVP_Digest(text, strlen(text), (uint8_t *) sum, NULL, EVP_sha256(), NULL))
         return -ENOMEM;
     snprintf(r->options, sizeof r->options, "@%016" PRIx64 "%016" PRIx64, sum[0], sum[1]);
@@ -89,7 +90,7 @@ static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
     if (m->suspends) r->backend_kind |= TABLE_SUSPENDS;
     if (s->traffic && s->traffic->canary_percent) r->backend_kind |= TABLE_WEIGHTED;
     list_servers(r, s, m);
-    int e = route->options ? table_add_options(t, r, s->app, m, auth) : 0;
+    int e = route->options ? table_add_options(t, r, s, m, auth) : 0;
     return e ? e : map_set(&t->routes, route_key(route, key), r);
 }
 

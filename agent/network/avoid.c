@@ -23,6 +23,29 @@ static bool is_unreachable(const struct core *c, const Orlop__ViewNetwork *n,
     return map_get(&c->unreachable, best->node) != NULL;
 }
 
+static const Orlop__ViewRoute **list_failed_routes(const struct core *c,
+                                                   const Orlop__ViewNetwork *n, size_t *ret_n) {
+    const Orlop__ViewRoute **failed = core_must(mem_array(n->n_routes + 1, sizeof *failed));
+    *ret_n = 0;
+    for (size_t i = 0; i < n->n_routes; i++)
+        if (map_get(&c->unreachable, n->routes[i]->node)) failed[(*ret_n)++] = n->routes[i];
+    return failed;
+}
+
+enum avoid_reach avoid_service_reach(const struct core *c, const Orlop__ViewService *s) {
+    const Orlop__ViewNetwork *n = desired_net_network(c->store, s->network);
+    enum avoid_reach reach = AVOID_NO_REPLICAS;
+    size_t n_failed;
+    if (!n) return reach;
+    auto_free const Orlop__ViewRoute **failed = list_failed_routes(c, n, &n_failed);
+    for (size_t i = 0; i < s->n_endpoints; i++) {
+        if (!s->endpoints[i]->serving) continue;
+        if (!is_unreachable(c, n, failed, n_failed, s->endpoints[i])) return AVOID_REACHABLE;
+        reach = AVOID_CUT_OFF;
+    }
+    return reach;
+}
+
 static void *copy_of(struct arena *a, const void *from, size_t size) {
     return memcpy(core_must(arena_alloc(a, size)), from, size);
 }
@@ -31,11 +54,8 @@ static Orlop__ViewService *filter_endpoints(const struct core *c, Orlop__ViewSer
                                             bool for_routes, struct arena *a) {
     const Orlop__ViewNetwork *n = desired_net_network(c->store, s->network);
     if (!n || s->n_endpoints < 2) return s;
-    auto_free const Orlop__ViewRoute **failed =
-        core_must(mem_array(n->n_routes + 1, sizeof *failed));
-    size_t n_failed = 0, serving = 0, avoided = 0;
-    for (size_t i = 0; i < n->n_routes; i++)
-        if (map_get(&c->unreachable, n->routes[i]->node)) failed[n_failed++] = n->routes[i];
+    size_t n_failed, serving = 0, avoided = 0;
+    auto_free const Orlop__ViewRoute **failed = list_failed_routes(c, n, &n_failed);
     if (!n_failed) return s;
     Orlop__ViewService *copy = copy_of(a, s, sizeof *s);
     copy->endpoints = copy_of(a, s->endpoints, s->n_endpoints * sizeof *s->endpoints);

@@ -14,4 +14,8 @@ bool avoid_unreachable(const struct core *c, Orlop__ViewService **services, size
 bool avoid_unreachable_backends(const struct core *c, Orlop__ViewService **services, size_t n,
                                 struct arena *storage);
 
+/* Whether this node can reach a serving replica of S. */
+enum avoid_reach { AVOID_NO_REPLICAS, AVOID_REACHABLE, AVOID_CUT_OFF };
+enum avoid_reach avoid_service_reach(const struct core *c, const Orlop__ViewService *s);
+
 #endif

@@ -14,6 +14,7 @@ static void parse_ranges(char *const *texts, size_t n, struct astore_ranges *ret
 void astore_proxy_from_pb(struct astore_proxy *p, const Orlop__ViewProxy *m) {
     *p = (struct astore_proxy){0};
     if (!m) return;
+    p->draining = m->draining;
     p->http_port = m->http_port;
     p->https_port = m->https_port;
     snprintf(p->thumbprint, sizeof p->thumbprint, "%s", m->thumbprint);
@@ -38,6 +39,7 @@ Orlop__ViewProxy *astore_proxy_to_pb(const struct astore_proxy *p,
     Orlop__ViewProxy *m = &storage->m;
     if (!p->http_port) return NULL;
     orlop__view_proxy__init(m);
+    m->draining = p->draining;
     m->http_port = p->http_port;
     m->https_port = p->https_port;
     m->thumbprint = (char *) (uintptr_t) p->thumbprint;
@@ -55,7 +57,8 @@ static bool ranges_equal(const struct astore_ranges *a, const struct astore_rang
 
 bool astore_proxy_equal(const struct astore_proxy *a, const struct astore_proxy *b) {
     return a->http_port == b->http_port && a->https_port == b->https_port &&
-           str_eq(a->thumbprint, b->thumbprint) && str_eq(a->challenge_token, b->challenge_token) &&
+           a->draining == b->draining && str_eq(a->thumbprint, b->thumbprint) &&
+           str_eq(a->challenge_token, b->challenge_token) &&
            ranges_equal(&a->trusted_proxies, &b->trusted_proxies) &&
            ranges_equal(&a->proxy_protocol, &b->proxy_protocol);
 }

@@ -14,6 +14,7 @@ struct astore_ranges {
 
 struct astore_proxy {
     uint32_t http_port, https_port; /* 0: not an ingress node */
+    bool draining;
     char thumbprint[48], challenge_token[136];
     struct astore_ranges trusted_proxies, proxy_protocol;
 };

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 
 /* An older scheduler would store the options as unknown fields, and serve the route without them. */
@@ -13,10 +12,10 @@ static int check_options(struct client *c, const Orlop__App *app, struct arena *
     void *answer;
     int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, a,
                         &answer);
-    if (r || ((const Orlop__VersionAnswer *) answer)->state_version >= RULES_ROUTE_OPTIONS)
-        return r;
+    if (r) return r;
+    const Orlop__VersionAnswer *version = answer;
     for (size_t i = 0; i < app->n_services; i++)
-        if (route_downgrade(app->services[i], &err) < 0)
+        if (route_downgrade(app->services[i], version->state_version, &err) < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
     return 0;
 }

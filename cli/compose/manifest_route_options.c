@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "proto/validate/route.h"
+#include "proto/validate/route_options.h"
 
 char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name) {
     if (name && !cf_get(cf_get(m->model, "secrets"), name->s))
@@ -64,6 +65,63 @@ static bool redirects_to_itself(const Orlop__Route *r, const char *to) {
     return !*to || str_eq(to, "/");
 }
 
+Orlop__RouteRegexRule *cf_m_regex_rule(struct cf_manifest *m, const char *regex,
+                                       const char *replacement, bool permanent) {
+    Orlop__RouteRegexRule *ret = cf_m_alloc(m, sizeof *ret);
+    orlop__route_regex_rule__init(ret);
+    ret->regex = cf_m_text(m, regex);
+    ret->replacement = cf_m_text(m, replacement);
+    ret->permanent = permanent;
+    return ret;
+}
+
+static void load_regex_rules(struct cf_manifest *m, const struct cf_node *list,
+                             Orlop__RouteRegexRule ***rules, size_t *n) {
+    for (uint32_t i = 0; list && i < list->n; i++) {
+        const struct cf_node *item = list->items[i];
+        Orlop__RouteRegexRule *rule = cf_m_regex_rule(
+            m, cf_get_str(item, "match"), cf_get_str(item, "to"), cf_get_bool(item, "permanent"));
+        CF_M_ADD(m, *rules, *n, rule);
+    }
+}
+
+/* Rejects the settings that no browser would accept. */
+static void check_origins(struct cf_manifest *m, const struct cf_node *n,
+                          const Orlop__RouteCors *c) {
+    if (!c->n_origins && !c->n_origin_regexes)
+        cf_issue(m->c, n, "value", "`cors` needs `origins` or `origin_regex`");
+    for (size_t i = 0; i < c->n_origins; i++) {
+        const char *origin = c->origins[i], *host = strstr(origin, "://");
+        bool any = str_eq(origin, "*");
+        if (any && c->credentials)
+            cf_issue(m->c, n, "value",
+                     "browsers reject `credentials` with the origin *: list the origins");
+        if (!any && (!host || strpbrk(host + strlen("://"), "/*")))
+            cf_issue(m->c, n, "value",
+                     "invalid origin \"%.80s\": use SCHEME://HOST[:PORT], or `origin_regex`",
+                     origin);
+    }
+}
+
+static Orlop__RouteCors *load_cors(struct cf_manifest *m, const struct cf_node *n) {
+    if (!n) return NULL;
+    Orlop__RouteCors *ret = cf_m_alloc(m, sizeof *ret);
+    uint64_t max_age_s = cf_m_ms(m, n, "max_age") / 1000;
+    orlop__route_cors__init(ret);
+    cf_m_texts(m, cf_get(n, "origins"), &ret->origins, &ret->n_origins);
+    cf_m_texts(m, cf_get(n, "origin_regex"), &ret->origin_regexes, &ret->n_origin_regexes);
+    /* Without anchors, an expression for example.org would also allow example.org.other.test. */
+    for (size_t i = 0; i < ret->n_origin_regexes; i++)
+        ret->origin_regexes[i] = cf_m_text(m, cf_printf(m->c, "^(?:%s)$", ret->origin_regexes[i]));
+    cf_m_texts(m, cf_get(n, "methods"), &ret->methods, &ret->n_methods);
+    cf_m_texts(m, cf_get(n, "headers"), &ret->headers, &ret->n_headers);
+    cf_m_texts(m, cf_get(n, "expose_headers"), &ret->expose_headers, &ret->n_expose_headers);
+    ret->credentials = cf_get_bool(n, "credentials");
+    ret->max_age_s = max_age_s < UINT32_MAX ? (uint32_t) max_age_s : UINT32_MAX;
+    check_origins(m, n, ret);
+    return ret;
+}
+
 static Orlop__RouteBasicAuth *load_basic_auth(struct cf_manifest *m, const struct cf_node *n) {
     if (!n) return NULL;
     Orlop__RouteBasicAuth *ret = cf_m_alloc(m, sizeof *ret);
@@ -121,6 +179,8 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     if (allow && !o->n_allow) cf_issue(m->c, allow, "value", "`allow` needs at least one address");
     o->maintenance = load_maintenance(m, n);
     o->rate_limit = load_rate_limit(m, cf_get(n, "rate_limit"));
+    o->cors = load_cors(m, cf_get(n, "cors"));
+    load_regex_rules(m, cf_get(n, "redirect_regex"), &o->redirect_rules, &o->n_redirect_rules);
     o->redirect = load_redirect(m, cf_get(n, "redirect"));
     if (o->redirect && *o->redirect->to && redirects_to_itself(r, o->redirect->to))
         cf_issue(m->c, cf_get(n, "redirect"), "value", "the route redirects to itself");
@@ -128,9 +188,15 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     o->forward_auth = load_forward_auth(m, cf_get(n, "forward_auth"));
     if (cf_get_bool(n, "strip_prefix") && *r->path)
         CF_M_ADD(m, o->strip_prefixes, o->n_strip_prefixes, r->path);
+    load_regex_rules(m, cf_get(n, "rewrite_regex"), &o->rewrite_rules, &o->n_rewrite_rules);
+    for (size_t i = 0; i < o->n_rewrite_rules; i++)
+        if (strpbrk(o->rewrite_rules[i]->replacement, "?#"))
+            cf_issue(m->c, cf_get(n, "rewrite_regex"), "value",
+                     "a rewrite changes only the path, so `to` cannot contain ? or #");
     o->add_prefix = cf_m_text(m, cf_get_str(n, "add_prefix"));
     cf_m_pairs(m, cf_get(n, "request_headers"), &o->request_headers, &o->n_request_headers);
     cf_m_pairs(m, cf_get(n, "response_headers"), &o->response_headers, &o->n_response_headers);
     if (cf_get_bool(n, "sticky")) o->sticky = default_sticky(m, r);
+    route_options_close_for_older(o);
     return protobuf_c_message_get_packed_size(&o->base) ? o : NULL;
 }

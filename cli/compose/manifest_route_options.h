@@ -12,5 +12,7 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
 Orlop__RouteForwardAuth *cf_m_forward_auth(struct cf_manifest *m, const char *url);
 /* Returns the text of NAME ("" for NULL), and reports an undefined secret. */
 char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name);
+Orlop__RouteRegexRule *cf_m_regex_rule(struct cf_manifest *m, const char *regex,
+                                       const char *replacement, bool permanent);
 
 #endif

@@ -182,28 +182,42 @@ static void read_entry_points(struct traefik *t, struct router *r) {
         r->effect.problem = "tls.options is not supported, and may require client certificates";
 }
 
-/* Returns NULL, or why the router's redirectregex cannot be translated for ROUTE. */
-static const char *add_redirect(struct cf_manifest *m, const struct traefik_effect *e, bool https,
-                                Orlop__Route *route) {
-    const char *target = NULL;
-    const char *origin = cf_printf(m->c, "%s://%s/", https ? "https" : "http", route->host);
-    enum traefik_redirect kind = traefik_redirect(m->c, e->regex, e->replacement, origin, &target);
-    if (kind == TRAEFIK_REDIRECT_UNSUPPORTED || *route->host == '*')
-        return "redirectregex is supported only for all paths of a named host";
+static const char *origin_of(struct cf_manifest *m, const Orlop__Route *route, bool https) {
+    return cf_printf(m->c, "%s://%s/", https ? "https" : "http", route->host);
+}
+
+/* Both schemes of a router get the same result, because a route serves HTTP only if they have the same options. */
+static bool has_simple_redirect(struct cf_manifest *m, const struct router *r,
+                                const Orlop__Route *route) {
+    if (route->options->n_redirect_rules != 1 || *route->host == '*') return false;
+    const Orlop__RouteRegexRule *rule = route->options->redirect_rules[0];
+    const char *target;
+    for (int https = !r->http; https <= r->https; https++)
+        if (traefik_redirect(m->c, rule->regex, rule->replacement, origin_of(m, route, https),
+                             &target) == TRAEFIK_REDIRECT_UNSUPPORTED)
+            return false;
+    return true;
+}
+
+static void simplify_redirect(struct cf_manifest *m, bool https, Orlop__Route *route) {
+    const Orlop__RouteRegexRule *rule = route->options->redirect_rules[0];
+    const char *target = NULL, *origin = origin_of(m, route, https);
+    enum traefik_redirect kind =
+        traefik_redirect(m->c, rule->regex, rule->replacement, origin, &target);
+    route->options->n_redirect_rules = 0;
     bool keep_path = kind == TRAEFIK_REDIRECT_KEEP_PATH;
-    if (!target || (keep_path && str_eq(cf_printf(m->c, "%s/", target), origin))) return NULL;
+    if (!target || (keep_path && str_eq(cf_printf(m->c, "%s/", target), origin))) return;
     if (keep_path && str_eq(target, cf_printf(m->c, "https://%s", route->host))) {
-        route->http =
-            e->permanent ? ORLOP__ROUTE__HTTP__REDIRECT_MOVED : ORLOP__ROUTE__HTTP__REDIRECT_FOUND;
-        return NULL;
+        route->http = rule->permanent ? ORLOP__ROUTE__HTTP__REDIRECT_MOVED
+                                      : ORLOP__ROUTE__HTTP__REDIRECT_FOUND;
+        return;
     }
     Orlop__RouteRedirect *redirect = route->options->redirect = cf_m_alloc(m, sizeof *redirect);
     orlop__route_redirect__init(redirect);
     redirect->to = cf_m_text(m, target);
     redirect->keep_path = keep_path;
-    redirect->permanent = e->permanent;
+    redirect->permanent = rule->permanent;
     route->options->n_strip_prefixes = 0; /* they follow the redirect */
-    return NULL;
 }
 
 static void set_route_options(struct traefik *t, struct router *r, bool https,
@@ -213,10 +227,13 @@ static void set_route_options(struct traefik *t, struct router *r, bool https,
     struct err err;
     *o = r->effect.options;
     route->http = r->effect.http;
-    if (!problem && r->effect.regex) problem = add_redirect(t->m, &r->effect, https, route);
+    if (!problem && has_simple_redirect(t->m, r, route)) simplify_redirect(t->m, https, route);
+    o->redirects_only = r->no_service && o->n_redirect_rules;
+    route_options_close_for_older(o);
     if (!problem && route_options_check(o, &err) < 0) problem = err.text;
     if (problem && t->requested) traefik_fails(t, r->labels, "router %.60s: %s", r->name, problem);
-    if (!problem && r->no_service && !o->redirect) problem = "its service is noop@internal";
+    if (!problem && r->no_service && !o->redirect && !o->redirects_only)
+        problem = "its service is noop@internal";
     if (problem) {
         orlop__route_options__init(o);
         o->closed =
@@ -281,7 +298,7 @@ static void read_router(struct traefik *t, const char *name, const struct cf_nod
     read_backend(t, &r);
     read_priority(t, &r, rule->s);
     /* Orlop redirects to HTTPS by default, and the host may belong to another service. */
-    if (r.no_service && !r.effect.problem && !r.effect.regex &&
+    if (r.no_service && !r.effect.problem && !r.effect.options.n_redirect_rules &&
         r.effect.http != ORLOP__ROUTE__HTTP__SERVE)
         return;
     for (size_t i = 0; i < matches.n && !t->error; i++) {

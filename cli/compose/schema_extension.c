@@ -60,6 +60,34 @@ static const struct cf_key redirect_keys[] = {
 };
 static const struct cf_table redirect_table = {KEYS(redirect_keys), .closed = true};
 
+static const struct cf_key redirect_rule_keys[] = {
+    {"match", TEXT, .flags = CF_NEED, DOES, .why = "a regular expression for the whole URL"},
+    {"to", TEXT, .flags = CF_NEED | CF_KEEP, DOES,
+     .why = "replaces each match; `$${1}` is the first group"},
+    {"permanent", FLAG, DOES, .why = "301 or 308 instead of 302 or 307"},
+};
+static const struct cf_table redirect_rule_table = {KEYS(redirect_rule_keys), .closed = true};
+static const struct cf_key i_redirect_rule = {"", OBJECT(redirect_rule_table)};
+
+static const struct cf_key rewrite_rule_keys[] = {
+    {"match", TEXT, .flags = CF_NEED, DOES, .why = "a regular expression for the path"},
+    {"to", TEXT, .flags = CF_NEED | CF_KEEP, DOES,
+     .why = "replaces each match; `$${1}` is the first group"},
+};
+static const struct cf_table rewrite_rule_table = {KEYS(rewrite_rule_keys), .closed = true};
+static const struct cf_key i_rewrite_rule = {"", OBJECT(rewrite_rule_table)};
+
+static const struct cf_key cors_keys[] = {
+    {"origins", TEXTS, DOES, .why = "allowed origins, such as `https://example.org`, or `*`"},
+    {"origin_regex", TEXTS, DOES, .why = "regular expressions that match a whole origin"},
+    {"methods", TEXTS, DOES, .why = "allowed methods besides GET, HEAD and POST"},
+    {"headers", TEXTS, DOES, .why = "allowed request headers"},
+    {"expose_headers", TEXTS, DOES, .why = "response headers that scripts can read"},
+    {"credentials", FLAG, DOES, .why = "allows requests with cookies"},
+    {"max_age", DURATION, DOES, .why = "how long browsers cache a preflight response (default 0s)"},
+};
+static const struct cf_table cors_table = {KEYS(cors_keys), .closed = true};
+
 static const struct cf_key basic_auth_keys[] = {
     {"secret", TEXT, DOES, .why = "secret with an htpasswd file"},
     {"users", TEXTS, DOES, .why = "`NAME:HASH` entries"},
@@ -92,11 +120,14 @@ static const struct cf_key route_keys[] = {
     {"maintenance_allow", TEXTS, DOES, .why = "client addresses and ranges that bypass that page"},
     {"rate_limit", OBJECT(rate_limit_table), .flags = CF_KEEP, DOES,
      .why = "limit per client address"},
+    {"cors", OBJECT(cors_table), .flags = CF_KEEP, DOES, .why = "allows cross-origin requests"},
+    {"redirect_regex", OBJECTS(i_redirect_rule), DOES, .why = "redirects the URLs that match"},
     {"redirect", OBJECT(redirect_table), .flags = CF_KEEP, DOES, .why = "redirects every request"},
     {"basic_auth", OBJECT(basic_auth_table), .flags = CF_KEEP, DOES, .why = "requires a password"},
     {"forward_auth", OBJECT(forward_auth_table), .flags = CF_KEEP, DOES,
      .why = "another service authorizes each request"},
     {"strip_prefix", FLAG, DOES, .why = "removes `path` from the request's path"},
+    {"rewrite_regex", OBJECTS(i_rewrite_rule), DOES, .why = "rewrites the paths that match"},
     {"add_prefix", TEXT, DOES, .why = "prepended to the request's path"},
     {"request_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},
     {"response_headers", OPTIONS, DOES, .why = "headers to set; an empty value removes one"},

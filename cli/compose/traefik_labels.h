@@ -33,9 +33,7 @@ const char *traefik_name(struct compose_project *c, const char *reference);
 struct traefik_effect {
     const char *problem; /* what cannot be translated, or NULL */
     Orlop__RouteOptions options;
-    Orlop__Route__Http http;         /* SERVE, or the redirect to HTTPS */
-    const char *regex, *replacement; /* of a redirectregex, or NULL */
-    bool permanent;
+    Orlop__Route__Http http; /* SERVE, or the redirect to HTTPS */
 };
 
 /* Translates the middlewares that the comma-separated LIST names. LIST may be NULL. */

@@ -2,6 +2,7 @@
 /* Traefik chooses a router for each entry point, by priority. Orlop has one route for both schemes, and chooses the most
  * specific one. So each host and path gets the settings of the routers that Traefik would choose for it. */
 #include "proto/validate/route.h"
+#include "proto/validate/route_options.h"
 #include "traefik_labels.h"
 
 /* Whether A matches every request that B matches. */
@@ -18,7 +19,7 @@ static bool route_covers(const Orlop__Route *a, const Orlop__Route *b) {
 
 static bool restricts_access(const Orlop__Route *r) {
     const Orlop__RouteOptions *o = r->options;
-    return o && (*o->closed || o->n_allow || o->basic_auth || o->forward_auth);
+    return o && (route_options_closed(o) || o->n_allow || o->basic_auth || o->forward_auth);
 }
 
 /* The default priority is the rule's length, by which a general rule with many hosts hides a specific one by accident.

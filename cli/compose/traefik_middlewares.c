@@ -43,9 +43,14 @@ static void take_list(struct middleware *w, const char *option, char ***list, si
         CF_M_ADD(w->m, *list, *n, cf_m_text(w->m, item));
 }
 
+static bool changes_path(const Orlop__RouteOptions *o) {
+    return o->n_strip_prefixes || o->n_strip_regexes || o->n_rewrite_rules || *o->add_prefix;
+}
+
 /* --- the types: each returns NULL, or what is wrong with the middleware ---------------------- */
 
 #define SECOND_OF_TYPE "is the router's second of its type"
+#define BEFORE_PATH_CHANGES "must come before middlewares that change the path"
 
 static const char *translate_allowlist(struct middleware *w) {
     if (w->options->n_allow) return SECOND_OF_TYPE;
@@ -69,7 +74,7 @@ static const char *translate_forward_auth(struct middleware *w) {
     Orlop__RouteOptions *o = w->options;
     if (o->forward_auth) return SECOND_OF_TYPE;
     /* The proxy authenticates first, so the server would decide on another request than in Traefik. */
-    if (o->n_strip_prefixes || *o->add_prefix || o->n_request_headers)
+    if (changes_path(o) || o->n_request_headers)
         return "must come before middlewares that change the request";
     if (!(o->forward_auth = cf_m_forward_auth(w->m, take_text(w, "address", ""))))
         return "needs an address of the form http://SERVICE:PORT/PATH";
@@ -106,22 +111,42 @@ static const char *translate_redirect_scheme(struct middleware *w) {
 }
 
 static const char *translate_redirect_regex(struct middleware *w) {
-    struct traefik_effect *e = w->t->effect;
-    if (e->regex) return SECOND_OF_TYPE;
-    if (w->options->n_strip_prefixes || *w->options->add_prefix)
-        return "must come before middlewares that change the path";
-    e->regex = take_text(w, "regex", "");
-    e->replacement = take_text(w, "replacement", "");
-    e->permanent = take_flag(w, "permanent");
+    if (changes_path(w->options)) return BEFORE_PATH_CHANGES;
+    Orlop__RouteRegexRule *rule =
+        cf_m_regex_rule(w->m, take_text(w, "regex", ""), take_text(w, "replacement", ""),
+                        take_flag(w, "permanent"));
+    CF_M_ADD(w->m, w->options->redirect_rules, w->options->n_redirect_rules, rule);
     return NULL;
 }
 
 static const char *translate_strip_prefix(struct middleware *w) {
     if (w->options->n_strip_prefixes) return SECOND_OF_TYPE;
-    if (*w->options->add_prefix) return "must come before addprefix";
+    if (changes_path(w->options)) return BEFORE_PATH_CHANGES;
     take_list(w, "prefixes", &w->options->strip_prefixes, &w->options->n_strip_prefixes);
     (void) take_label(w, "forceslash"); /* a request's path cannot be empty */
     return NULL;
+}
+
+static const char *translate_strip_prefix_regex(struct middleware *w) {
+    if (changes_path(w->options)) return BEFORE_PATH_CHANGES;
+    take_list(w, "regex", &w->options->strip_regexes, &w->options->n_strip_regexes);
+    return NULL;
+}
+
+static const char *add_rewrite(struct middleware *w, const char *regex, const char *replacement) {
+    if (*w->options->add_prefix) return "must come before addprefix";
+    Orlop__RouteRegexRule *rule = cf_m_regex_rule(w->m, regex, replacement, false);
+    CF_M_ADD(w->m, w->options->rewrite_rules, w->options->n_rewrite_rules, rule);
+    return NULL;
+}
+
+static const char *translate_replace_path(struct middleware *w) {
+    const char *path = take_text(w, "path", "");
+    return strchr(path, '$') ? "has a $ in its path; write %24" : add_rewrite(w, "^.*", path);
+}
+
+static const char *translate_replace_path_regex(struct middleware *w) {
+    return add_rewrite(w, take_text(w, "regex", ""), take_text(w, "replacement", ""));
 }
 
 static const char *translate_add_prefix(struct middleware *w) {
@@ -170,6 +195,23 @@ static void take_hsts(struct middleware *w) {
                    cf_printf(w->m->c, "max-age=%s%s%s", seconds, subdomains, preload));
 }
 
+static const char *take_cors(struct middleware *w) {
+    Orlop__RouteCors *c = cf_m_alloc(w->m, sizeof *c);
+    orlop__route_cors__init(c);
+    take_list(w, "accesscontrolalloworiginlist", &c->origins, &c->n_origins);
+    take_list(w, "accesscontrolalloworiginlistregex", &c->origin_regexes, &c->n_origin_regexes);
+    take_list(w, "accesscontrolallowmethods", &c->methods, &c->n_methods);
+    take_list(w, "accesscontrolallowheaders", &c->headers, &c->n_headers);
+    take_list(w, "accesscontrolexposeheaders", &c->expose_headers, &c->n_expose_headers);
+    c->credentials = take_flag(w, "accesscontrolallowcredentials");
+    if (str_to_u32(take_text(w, "accesscontrolmaxage", "0"), UINT32_MAX, &c->max_age_s) < 0)
+        return "has an invalid accesscontrolmaxage";
+    if (!take_flag(w, "addvaryheader") && !orlop__route_cors__get_packed_size(c)) return NULL;
+    if (w->options->cors) return "is the router's second with CORS options";
+    w->options->cors = c;
+    return NULL;
+}
+
 static const char *translate_headers(struct middleware *w) {
     static const struct {
         const char *option, *header, *if_true; /* IF_TRUE is NULL if the label has the value */
@@ -193,7 +235,7 @@ static const char *translate_headers(struct middleware *w) {
         if (!label || !*label->s || (if_true && traefik_is_false(label))) continue;
         set_header(w, false, security[i].header, if_true ? if_true : label->s);
     }
-    return NULL;
+    return take_cors(w);
 }
 
 static void translate_list(struct translation *t, const char *list);
@@ -228,8 +270,11 @@ static const struct {
     {"ratelimit", translate_rate_limit},
     {"redirectregex", translate_redirect_regex},
     {"redirectscheme", translate_redirect_scheme},
+    {"replacepath", translate_replace_path},
+    {"replacepathregex", translate_replace_path_regex},
     {"retry", ignore_middleware},
     {"stripprefix", translate_strip_prefix},
+    {"stripprefixregex", translate_strip_prefix_regex},
 };
 
 static const char *translate_one(struct translation *t, const struct cf_node *labels) {

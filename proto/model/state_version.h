@@ -38,6 +38,7 @@ enum {
 
     /* Not released yet. */
     RULES_BLOCKED_LINKS = 9,    /* placement and rollouts know which nodes are unreachable */
+    RULES_ROUTE_REGEX = 9,      /* CORS and regular expressions in Route.options */
     RULES_TASK_DATA = 9,        /* anonymous volumes and suspended micro-VMs pin their replica */
     RULES_DATA_RECORDS = 9,     /* data outlives its app in the inventory and in backups */
     RULES_RESTORE_MISSING = 9,  /* missing host paths are restored; no undo of a cluster restore */

@@ -6,6 +6,7 @@
 
 #include "check_service.h"
 #include "proto/model/check_bounds.h"
+#include "proto/model/state_version.h"
 #include "route_options.h"
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
@@ -102,7 +103,7 @@ bool route_is_extended(const Orlop__Route *r) {
            *r->host == '*';
 }
 
-int route_downgrade(Orlop__Service *s, struct err *err) {
+static int downgrade_to_v7(Orlop__Service *s, struct err *err) {
     static char too_old[] = "some schedulers do not support route options and wildcard hosts: "
                             "upgrade them all first";
     for (size_t i = 0; i < s->n_routes; i++) {
@@ -119,6 +120,25 @@ int route_downgrade(Orlop__Service *s, struct err *err) {
         r->default_port = r->self_signed = false;
     }
     return 0;
+}
+
+static int downgrade_to_v8(Orlop__Service *s, struct err *err) {
+    for (size_t i = 0; i < s->n_routes; i++) {
+        Orlop__RouteOptions *o = s->routes[i]->options;
+        if (!route_options_need_v9(o)) continue;
+        route_options_close_for_older(o);
+        char *reason = o->closed;
+        if (!s->routes[i]->of_labels)
+            return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, reason);
+        orlop__route_options__init(o);
+        o->closed = reason;
+    }
+    return 0;
+}
+
+int route_downgrade(Orlop__Service *s, uint32_t state_version, struct err *err) {
+    if (state_version < RULES_ROUTE_OPTIONS) return downgrade_to_v7(s, err);
+    return state_version < RULES_ROUTE_REGEX ? downgrade_to_v8(s, err) : 0;
 }
 
 int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {

@@ -43,8 +43,8 @@ const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]);
 
 /* Whether a proxy older than RULES_ROUTE_OPTIONS would ignore a restriction of R, or could not serve it. */
 bool route_is_extended(const Orlop__Route *r);
-/* Prepares S for a cluster below RULES_ROUTE_OPTIONS. Routes from labels get their former meaning, or are dropped with
- * a reason. -ENOTSUP if another route needs that version. */
-must_use int route_downgrade(Orlop__Service *s, struct err *err);
+/* Prepares S for a cluster with STATE_VERSION. Routes from labels get their former meaning, or are dropped or closed with
+ * a reason. -ENOTSUP if another route needs a later version. */
+must_use int route_downgrade(Orlop__Service *s, uint32_t state_version, struct err *err);
 
 #endif

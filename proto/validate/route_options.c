@@ -8,10 +8,12 @@
 #include "proto/base/cidr.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "route_regex.h"
 
 #define ALPHANUMERIC "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 enum { NAME_LEN_MAX = 128, URL_LEN_MAX = 1024, SALT_LEN_MAX = 16, PERIOD_MAX_MS = 86400 * 1000 };
+enum { CORS_NAMES_MAX = 2 << 10, REGEX_OVERHEAD = 64 };
 
 static bool consists_of(const char *s, const char *allowed, size_t max) {
     size_t n = strspn(s, allowed);
@@ -156,6 +158,84 @@ static int check_forward_auth(const Orlop__RouteForwardAuth *a, struct err *err)
     return e;
 }
 
+/* --- regular expressions and CORS ------------------------------------------------------------ */
+
+/* The proxy receives the compiled expression, so that is added to *SIZE. */
+static int check_regex(const char *regex, const char *replacement, size_t *size, struct err *err) {
+    struct route_regex compiled;
+    int e = route_regex_compile(regex, replacement, &compiled, err);
+    if (e < 0) return e;
+    *size += strlen(compiled.program) + REGEX_OVERHEAD;
+    if (*size <= ROUTE_OPTIONS_MAX) return 0;
+    return err_say(err, -EINVAL,
+                   "the route's options and compiled regular expressions exceed %d KiB",
+                   ROUTE_OPTIONS_MAX >> 10);
+}
+
+static int check_regexes(char *const *regexes, size_t n, size_t *size, struct err *err) {
+    int e = check_count(n, "regular expressions", err);
+    for (size_t i = 0; !e && i < n; i++) e = check_regex(regexes[i], "", size, err);
+    return e;
+}
+
+static int check_regex_rules(Orlop__RouteRegexRule *const *rules, size_t n, size_t *size,
+                             struct err *err) {
+    int e = check_count(n, "regular expressions", err);
+    for (size_t i = 0; !e && i < n; i++)
+        e = check_regex(rules[i]->regex, rules[i]->replacement, size, err);
+    return e;
+}
+
+static int check_cors_names(char *const *names, size_t n, struct err *err) {
+    size_t bytes = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (!is_name(names[i]) && !str_eq(names[i], "*"))
+            return err_say(err, -EINVAL, "invalid method or header name \"%.80s\"", names[i]);
+        bytes += strlen(names[i]);
+    }
+    if (bytes > CORS_NAMES_MAX)
+        return err_say(err, -EINVAL, "a list of CORS methods or headers exceeds %d KiB",
+                       CORS_NAMES_MAX >> 10);
+    return check_count(n, "CORS methods or headers", err);
+}
+
+static int check_cors(const Orlop__RouteCors *c, size_t *size, struct err *err) {
+    int e = check_count(c->n_origins, "origins", err);
+    for (size_t i = 0; !e && i < c->n_origins; i++)
+        if (!is_url_text(c->origins[i]))
+            e = err_say(err, -EINVAL, "invalid origin \"%.80s\"", c->origins[i]);
+    if (!e) e = check_regexes(c->origin_regexes, c->n_origin_regexes, size, err);
+    if (!e) e = check_cors_names(c->methods, c->n_methods, err);
+    if (!e) e = check_cors_names(c->headers, c->n_headers, err);
+    return e ? e : check_cors_names(c->expose_headers, c->n_expose_headers, err);
+}
+
+bool route_options_need_v9(const Orlop__RouteOptions *o) {
+    return o && (o->cors || o->n_redirect_rules || o->redirects_only || o->n_strip_regexes ||
+                 o->n_rewrite_rules);
+}
+
+const char *route_options_closed(const Orlop__RouteOptions *o) {
+    return o && *o->closed && !route_options_need_v9(o) ? o->closed : NULL;
+}
+
+void route_options_close_for_older(Orlop__RouteOptions *o) {
+    static char reason[] = "CORS and regular expressions need Orlop 0.5.0 on all schedulers: "
+                           "upgrade them, and deploy again";
+    if (route_options_need_v9(o)) o->closed = reason;
+}
+
+static int check_v9_options(const Orlop__RouteOptions *o, size_t size, struct err *err) {
+    if (!*o->closed)
+        return err_say(
+            err, -EINVAL,
+            "a route with CORS or regular expressions must set `closed` for older releases");
+    int e = o->cors ? check_cors(o->cors, &size, err) : 0;
+    if (!e) e = check_regex_rules(o->redirect_rules, o->n_redirect_rules, &size, err);
+    if (!e) e = check_regexes(o->strip_regexes, o->n_strip_regexes, &size, err);
+    return e ? e : check_regex_rules(o->rewrite_rules, o->n_rewrite_rules, &size, err);
+}
+
 /* --- other options --------------------------------------------------------------------------- */
 
 static int check_rate_limit(const Orlop__RouteRateLimit *l, struct err *err) {
@@ -200,7 +280,8 @@ static int check_sticky(const Orlop__RouteSticky *s, struct err *err) {
 }
 
 int route_options_check(const Orlop__RouteOptions *o, struct err *err) {
-    if (protobuf_c_message_get_packed_size(&o->base) > ROUTE_OPTIONS_MAX)
+    size_t size = protobuf_c_message_get_packed_size(&o->base);
+    if (size > ROUTE_OPTIONS_MAX)
         return err_say(err, -EINVAL, "the route's options and maintenance page exceed %d KiB",
                        ROUTE_OPTIONS_MAX >> 10);
     int e = route_check_ranges(o->allow, o->n_allow, err);
@@ -211,5 +292,6 @@ int route_options_check(const Orlop__RouteOptions *o, struct err *err) {
     if (!e && o->basic_auth) e = check_basic_auth(o->basic_auth, err);
     if (!e && o->forward_auth) e = check_forward_auth(o->forward_auth, err);
     if (!e && o->sticky) e = check_sticky(o->sticky, err);
+    if (!e && route_options_need_v9(o)) e = check_v9_options(o, size, err);
     return e ? e : check_rewrites(o, err);
 }

@@ -19,7 +19,7 @@ local function returns(value)
 end
 local socket = {settimeout = returns(), connect = returns(true), send = returns(true), close = returns(), receive = function() return response end}
 local proxy = {tcp = returns(socket), register_action = function(name, _, action) actions[name] = action end}
-assert(loadfile(arg[1], "t", setmetatable({core = proxy}, {__index = _G})))()
+assert(loadfile(arg[1], "t", setmetatable({core = proxy, Map = {new = returns()}, dofile = returns()}, {__index = _G})))()
 
 local function check_header(_, name, value)
     assert(not name:find("[%c :]") and not value:find("[\0\r\n]"))

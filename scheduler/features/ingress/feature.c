@@ -2,6 +2,7 @@
 /* The ingress feature: HTTP routes to services, and their certificates. */
 
 #include "certificates.h"
+#include "proto/validate/route_options.h"
 #include "route_status.h"
 #include "scheduler/api/why.h"
 #include "scheduler/features/descriptors.h"
@@ -62,7 +63,7 @@ static void explain_routes(struct why *w, const struct service *svc) {
 static bool is_misconfigured(const struct state *s, const Orlop__Route *r,
                              const Orlop__RouteInfo *m) {
     const Orlop__Routing *settings = ingress_settings(s)->routing;
-    if (!settings->n_nodes || (r->options && *r->options->closed)) return true;
+    if (!settings->n_nodes || route_options_closed(r->options)) return true;
     return str_eq(m->certificate, "none") && !r->self_signed &&
            (!*settings->acme_server || !acme_settings_can_order(settings, r->host));
 }
@@ -155,7 +156,7 @@ const struct feature ingress_feature = {
     .app_problems = derive_problems,
     .cluster_problems = check_proxies,
     .why_service = explain_routes,
-    .view_version = ingress_view_ver,
+    .view_version = view_proxy_version,
     .view_node = view_proxy,
     .view_service = view_routes,
 };

@@ -10,6 +10,7 @@
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/state_version.h"
+#include "proto/validate/route_options.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -116,7 +117,8 @@ static char *options_trouble(struct describe *d, const struct service *svc, cons
     const Orlop__Routing *settings = ingress_settings(d->s)->routing;
     const Orlop__RouteOptions *o = r->options;
     struct err why;
-    if (o && *o->closed) return describe_printf(d, "closed, requests get 503: %.500s", o->closed);
+    const char *closed = route_options_closed(o);
+    if (closed) return describe_printf(d, "closed, requests get 503: %.500s", closed);
     if (routes_users(svc->app->spec, r, &(ProtobufCBinaryData){0}, &why) < 0)
         return describe_printf(d, "closed, requests get 503: %s", why.text);
     if (o && o->forward_auth && !forward_auth_resolves(svc, r))
@@ -132,6 +134,11 @@ static char *options_trouble(struct describe *d, const struct service *svc, cons
                                    "node %s does not serve it: upgrade Orlop there for route "
                                    "options and wildcard hosts",
                                    n->name);
+        if (n && n->inventory->rules < RULES_ROUTE_REGEX && route_options_need_v9(o))
+            return describe_printf(
+                d,
+                "node %s responds with 503: upgrade Orlop there for CORS and regular expressions",
+                n->name);
     }
     return NULL;
 }
@@ -148,6 +155,8 @@ static Orlop__Route *without_options(struct describe *d, const Orlop__Route *r) 
 static char *describe_target(struct describe *d, const char *url, const Orlop__Route *r) {
     if (r->options && r->options->maintenance)
         return describe_printf(d, "%s is in maintenance", url);
+    if (r->options && r->options->redirects_only)
+        return describe_printf(d, "%s only redirects", url);
     if (r->options && r->options->redirect)
         return describe_printf(d, "%s redirects to %s", url, r->options->redirect->to);
     return describe_printf(d, "%s routes to port %u", url, r->port);

@@ -16,7 +16,8 @@ struct route_lines {
 
 /* False if the proxy responds by itself. */
 static inline bool route_needs_containers(const Orlop__Route *r) {
-    return !r->options || (!r->options->redirect && !r->options->maintenance);
+    return !r->options ||
+           (!r->options->redirect && !r->options->redirects_only && !r->options->maintenance);
 }
 
 /* Joins two messages, either of which may be NULL. */

@@ -8,12 +8,23 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 
+uint64_t view_proxy_version(const struct state *s) {
+    const Orlop__Routing *r = ingress_settings(s)->routing;
+    uint64_t version = ingress_view_ver(s);
+    for (size_t i = 0; i < r->n_nodes; i++) {
+        const struct node *n = state_node(s, r->nodes[i]);
+        if (n && n->mod > version) version = n->mod;
+    }
+    return version;
+}
+
 int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     const Orlop__StoredRouting *m = ingress_settings(node->state);
     if (!ingress_is_proxy(node->state, node->name)) return 0;
     Orlop__ViewProxy *ret = out->proxy = arena_alloc(a, sizeof *ret);
     if (!ret) return -ENOMEM;
     orlop__view_proxy__init(ret);
+    ret->draining = node->mode == ORLOP__NODE_MODE__NODE_DRAINING;
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
     ret->trusted_proxies = m->routing->trusted_proxies;

@@ -11,5 +11,7 @@ must_use int view_routes(const struct service *svc, const struct node *node, str
                          Orlop__ViewService *out);
 /* Adds the proxy settings to OUT if NODE runs a proxy. -ENOMEM. */
 must_use int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out);
+/* The log index of the last change to the settings or to a proxy node, such as a drain. */
+uint64_t view_proxy_version(const struct state *s);
 
 #endif

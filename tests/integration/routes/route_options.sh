@@ -65,6 +65,12 @@ services:
         - {<<: *http, path: /sticky, sticky: true}
         - {<<: *http, path: /tls, port: 443, protocol: https}
         - {<<: *http, path: /works, maintenance: true, maintenance_page: "<p>100%[src]\n\nsoon${PADDING}", maintenance_allow: 127.0.0.9}
+        - {<<: *http, path: /re, rewrite_regex: [{match: "^/re/(.*)", to: "/$${1}"}, {match: "~", to: ""}]}
+        - {<<: *http, path: /staff, allow: [127.0.0.8/30, "2001:db8::/33"], rewrite_regex: [{match: ^/staff, to: ""}]}
+        - {<<: *http, path: /go, redirect_regex: [{match: "^.*?/go/(.*)", to: "/$${1}#%[src]';", permanent: true}]}
+        - {<<: *http, path: /slow, rewrite_regex: [{match: "(?:x?){900}y", to: /}]}
+        - {<<: *http, path: /nested, rewrite_regex: [{match: "(a+)+$$", to: "$$0$$0$$0$$0$$0$$0$$0$$0$$0"}]}
+        - {<<: *http, path: /cors, cors: {origin_regex: 'https://\w+\.test', methods: [PUT], max_age: 1m}, basic_auth: {secret: users}}
         - <<: *http
           path: /headers
           request_headers: {X-User: "%[src] $${HOME} \"'; # \\"}
@@ -139,6 +145,32 @@ for code in 200 200 429; do status "rate limit" $code $site/limited; done
 expect_match "Retry-After" "^[0-9]{5}$" "$(header retry-after $site/limited)"
 status "another client" 200 $site/limited --interface 127.0.0.9
 for _ in 1 2 3; do await "the bucket refills" 200 $site/fast; done
+
+echo "== regular expressions and CORS"
+body "rewrite" "^/ab\?c~ " "$site/re/a~b?c~"
+for path in admin ad~min/x /admin ./admin %61dmin 'admin;x' office sso works; do status "a rewrite to $path" 403 "$site/re/$path"; done
+for path in x/.~./admin x/%2~e%2e/admin .~.; do
+    expect "a rewrite to $path" "400 from " "$(outcome "$site/re/$path") from $(header server "$site/re/$path")"
+done
+status "the same restriction" 200 $site/staff/office --interface 127.0.0.8
+status "another restriction" 403 $site/staff/admin --interface 127.0.0.8
+expect "a literal redirect on the same host" "/other.test%0d%0a#%[src]';" "$(header location "$site/go//other.test%0d%0a")"
+body "no exponential backtracking" "^/nested/a+b " "$site/nested/$(letters 100)b"
+status "a long result" 414 "$site/nested/$(letters 1000)"
+body "an expensive expression" "exceeded their CPU limit" "$site/slow/$(letters 30000)"
+status "another route's limit is separate" 200 "$site/re/$(letters 4000)"
+preflight=(-X OPTIONS -H "Access-Control-Request-Method: PUT" -H "Origin: https://a.test")
+expect "preflight" "200 https://a.test PUT 60 Origin" "$(get $site/cors "${preflight[@]}" \
+    -w '%{http_code} %header{access-control-allow-origin} %header{access-control-allow-methods} %header{access-control-max-age} %header{vary}')"
+status "only OPTIONS is a preflight" 401 $site/cors "${preflight[@]:2}"
+expect_empty "a longer origin" header access-control-allow-origin $site/cors -H "Origin: https://a.test.other.test"
+
+echo "== the health URL"
+health=/.well-known/orlop/health
+for host in 127.0.0.1 "[::1]" "" unknown.test; do body "host '$host'" "^ok$" -0 "$site$health" -H "Host:${host:+ $host}"; done
+expect_empty "an invalid host reaches no app" header server "$site$health" -H "Host: site.test/api"
+body "an app keeps the path" "^$health for=" "$site$health"
+status "other paths" 404 "http://127.0.0.1$health/x"
 
 echo "== basic authentication"
 expect "challenge" 'Basic realm="Staff"' "$(header www-authenticate $site/admin)"

@@ -6,13 +6,16 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <stdio.h>
 
 #include "agent/ingress/config.h"
 #include "agent/ingress/diff.h"
+#include "agent/ingress/health.h"
 #include "agent/ingress/options.h"
 #include "proto/base/mem.h"
 #include "proto/validate/route_options.h"
+#include "proto/validate/route_regex.h"
 
 #define READY "0x1 ?ready yes\n"
 #define SERVER(backend, name, admin) "4 " backend " 1 " name " 10.80.0.2 2 " admin " 1 1\n"
@@ -294,6 +297,68 @@ static void test_mutated_htpasswd_files_yield_only_valid_users(void **state) {
         }
 }
 
+/* integration/routes/traefik_labels.sh compares the results of valid expressions with Go's. */
+static void test_invalid_regexes_are_explained(void **state) {
+    static const char *const cases[][3] = {
+        {"", "", "empty"},
+        {"(a", "", "missing )"},
+        {"a)", "", "unexpected )"},
+        {"[a-", "", "missing ]"},
+        {"a\\", "", "ends with"},
+        {"[b-a]", "", "range"},
+        {"a**", "", "nothing to repeat"},
+        {"(a)\\1", "", "backreference"},
+        {"(?<=a)", "", "lookbehind"},
+        {"a\nb", "", "percent-encode"},
+        {"a{99999999999}", "", "repeat count"},
+        {"((a{999}){999}){999}", "", "too complex"},
+        {"()()()()()()()()()()()()()()()()", "", "more than 15"},
+        {"(a)", "$2", "no such group"},
+        {"(a)", "$1x", "no such group"},
+        {"a", "\r\nb", "percent-encode"},
+    };
+    struct route_regex compiled;
+    struct err err;
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        assert_int_equal(route_regex_compile(cases[i][0], cases[i][1], &compiled, &err), -EINVAL);
+        if (!strstr(err.text, cases[i][2])) fail_msg("%s", err.text);
+    }
+}
+
+static void test_older_releases_refuse_or_close_a_route_with_cors(void **state) {
+    Orlop__RouteCors cors = ORLOP__ROUTE_CORS__INIT;
+    Orlop__RouteOptions o = ORLOP__ROUTE_OPTIONS__INIT;
+    Orlop__Route route = {.options = &o}, *routes[] = {&route};
+    Orlop__Service service = {.name = "web", .routes = routes, .n_routes = 1};
+    (void) state;
+    o.cors = &cors;
+    assert_int_equal(route_options_check(&o, NULL), -EINVAL);
+    route_options_close_for_older(&o);
+    assert_int_equal(route_options_check(&o, NULL), 0);
+    assert_int_equal(route_downgrade(&service, 9, NULL), 0);
+    assert_null(route_options_closed(&o));
+    assert_string_not_equal(o.closed, ""); /* what 0.4.0 reads */
+
+    assert_int_equal(route_downgrade(&service, 8, NULL), -ENOTSUP);
+    route.of_labels = true;
+    assert_int_equal(route_downgrade(&service, 8, NULL), 0);
+    assert_non_null(route_options_closed(&o));
+}
+
+static void test_a_failed_peer_does_not_fail_every_health_url(void **state) {
+    struct route_health h = {
+        .services = 2, .cut_off_services = 1, .nodes = 2, .unreachable_nodes = 1};
+    (void) state;
+    assert_string_equal(route_health_state(&h), "ok");
+    h.nodes = 3;
+    assert_string_equal(route_health_state(&h), "ok");
+    h.unreachable_nodes = 2;
+    assert_string_equal(route_health_state(&h), "isolated");
+    h.cut_off_services = 0;
+    assert_string_equal(route_health_state(&h), "ok");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_servers_come_before_the_map_and_ready_comes_last),
@@ -309,6 +374,9 @@ int main(void) {
         cmocka_unit_test(test_only_the_current_challenge_is_answered),
         cmocka_unit_test(test_auth_service_needs_the_tenant_a_network_and_the_port),
         cmocka_unit_test(test_mutated_htpasswd_files_yield_only_valid_users),
+        cmocka_unit_test(test_invalid_regexes_are_explained),
+        cmocka_unit_test(test_older_releases_refuse_or_close_a_route_with_cors),
+        cmocka_unit_test(test_a_failed_peer_does_not_fail_every_health_url),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,6 +14,7 @@
 #include "cli/compose/traefik_labels.h"
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
+#include "proto/validate/route_options.h"
 
 #define LABELS(list) "labels: [traefik.enable=true," list "]"
 #define ROUTER(text) "'traefik.http.routers." text "',"
@@ -73,7 +74,11 @@ static const struct {
     {LABELS(USES("compress=true") MIDDLEWARE("m." ALLOW)), CLOSED("two types")},
     {LABELS(USES("chain.middlewares=m,m")), CLOSED("cycle")},
     {LABELS(USES("chain.middlewares=n,n") MIDDLEWARE("n." ALLOW)), CLOSED("second of its type")},
-    {LABELS(USES("redirectregex.regex=^https://a.test/admin")), CLOSED("redirectregex")},
+    {LABELS(USES("redirectregex.regex=^https://a.test/admin")), "both://a.test>80;"},
+    {LABELS(USES("redirectregex.regex=a(?!b)")), CLOSED("lookahead")},
+    {LABELS(USES("chain.middlewares=n,o") MIDDLEWARE("n.replacepath.path=/x")
+                MIDDLEWARE("o.forwardauth.address=http://a")),
+     CLOSED("must come before")},
     {LABELS(USES(ALLOW)) "\n  b: {image: x, " LABELS(MIDDLEWARE("m.compress=true")) "}",
      CLOSED("defined differently")},
 
@@ -97,7 +102,8 @@ static void print_routes(const Orlop__Service *s, struct buf *out) {
         const char *secure = r->http == ORLOP__ROUTE__HTTP__SERVE ? "both" : "https";
         buf_printf(out, "%s://%s%s>%u", r->plain ? "http" : secure, r->host, r->path, r->port);
         if (r->options && r->options->n_allow) buf_puts(out, " restricted");
-        if (r->options && *r->options->closed) buf_printf(out, " closed: %s", r->options->closed);
+        if (r->options && route_options_closed(r->options))
+            buf_printf(out, " closed: %s", r->options->closed);
         buf_putc(out, ';');
     }
 }

@@ -102,8 +102,8 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
         d->unread_labels = nothing;
     }
     int e = 0;
-    for (size_t i = 0; !e && s->rules < RULES_ROUTE_OPTIONS && i < app->n_services; i++)
-        e = route_downgrade(app->services[i], why);
+    for (size_t i = 0; !e && i < app->n_services; i++)
+        e = route_downgrade(app->services[i], s->rules, why);
     return e;
 }
 

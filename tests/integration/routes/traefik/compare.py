@@ -2,7 +2,9 @@
 `handshake HOST...` fails unless Orlop has a certificate for each host."""
 import http.client
 import json
+import os
 import pathlib
+import random
 import socket
 import ssl
 import sys
@@ -19,8 +21,33 @@ TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
 
+def random_regex(rng, depth):
+    def piece():
+        if rng.random() < 0.1:
+            return rng.choice(["^", "$", r"\b", r"\B", "(?i)"])
+        if depth and rng.random() < 0.35:
+            atom = rng.choice(["(", "(?:", "(?:", "(?i:"]) + random_regex(rng, depth - 1) + ")"
+        else:
+            atom = rng.choice(["a", "a", "b", "A", "-", ".", r"\d", r"\W", "[a-b]", "[^a]", r"[\d-]", "[[:upper:]]"])
+        return atom + rng.choice(["", "", "", "", "*", "+", "?", "*?", "+?", "??", "{2}", "{0,2}", "{1,2}?", "{2,}"])
+
+    return "|".join("".join(piece() for _ in range(rng.randint(1, 3))) for _ in range(rng.choice([1, 1, 2])))
+
+
+def regex_case(name):
+    """Rewrites by random expressions, which compare Orlop's matcher with Go's. The name is the seed."""
+    rng, lines = random.Random(name), []
+    for router in (f"{name}-{i}" for i in range(30)):
+        lines += [f"routers.{router}.rule=Host(`{router}.test`)", f"routers.{router}.entrypoints=web",
+                  f"routers.{router}.middlewares={router}",
+                  f"middlewares.{router}.replacepathregex.regex=({random_regex(rng, 1)})({random_regex(rng, 1)})",
+                  f"middlewares.{router}.replacepathregex.replacement=/=$1~$2="]
+        lines += [f"200 GET http://{router}.test/" + "".join(rng.choices("aabbAB1-", k=length)) for length in (0, 3, 6, 9, 12)]
+    return lines
+
+
 def read_cases():
-    cases = {}
+    cases = {f"regex{i}": regex_case(f"regex{i}") for i in range(int(os.environ.get("ORLOP_TEST_REGEX_SETS", 1)))}
     for line in (HERE / "cases").read_text().splitlines():
         if line.startswith("["):
             name = line.strip("[]")
@@ -66,7 +93,7 @@ def observe(ports, method, url, headers):
     for name, value in ((name.lower(), value) for name, value in response.getheaders()):
         if name == "set-cookie":  # its value identifies the replica
             seen |= {"cookie " + part.lower() for part in [value.split("=")[0], *value.split("; ")[1:]]}
-        elif name in ("location", "www-authenticate") or (served and name not in FRAMING):
+        elif name in ("location", "www-authenticate") or name.startswith("access-control-") or (served and name not in FRAMING):
             seen.add(f"{name}: {value}")
     connection.close()
     return response.status, seen

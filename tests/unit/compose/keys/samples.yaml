@@ -112,6 +112,9 @@ services:
         basic_auth: {users: ["a:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M="], realm: r, user_header: X-User}
         forward_auth: {url: "http://released:80/check", copy_headers: [X-Group]}
         strip_prefix: true
+        cors: {origins: ["https://b.test"], origin_regex: [c], methods: [PUT], headers: [X-C], expose_headers: [X-D], credentials: true, max_age: 1m}
+        redirect_regex: [{match: a, to: b, permanent: true}]
+        rewrite_regex: [{match: c, to: d}]
         add_prefix: /y
         request_headers: {X-A: a}
         response_headers: {X-B: b}
