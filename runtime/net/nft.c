@@ -157,6 +157,8 @@ void nft_load_modules(void) {
                                        "veth",
                                        "bridge",
                                        "nft_reject_inet",
+                                       "tun",
+                                       "fuse",
                                        NULL};
     static const char program[] = "/sbin/modprobe";
     char *const env[] = {NULL};

@@ -26,7 +26,8 @@ const char *nft_last_output(const struct nft *nft);
 void nft_stop_helper(struct nft *nft);
 
 /* Loads the nf_tables modules, if /sbin/modprobe exists. A missing module is reported by the first rule that
- * needs it. */
+ * needs it. Also loads tun and fuse: if kmod was installed after the boot, their device files do not exist
+ * yet, so opening them cannot load the modules. */
 void nft_load_modules(void);
 
 #endif

@@ -126,6 +126,8 @@ static void check_modules(const struct checker *l) {
         {"nf_conntrack", "services have no addresses, and ports are not published", true},
         {"vxlan", "containers on different nodes cannot reach each other", false},
         {"wireguard", "container traffic between nodes is not encrypted", false},
+        {"tun", "builds and micro-VMs have no network", false},
+        {"fuse", "backups fail", false},
     };
     auto_free char *built_in = need(mem_printf("/lib/modules/%s/modules.builtin", l->m->release));
     auto_free char *loadable = need(mem_printf("/lib/modules/%s/modules.dep", l->m->release));

@@ -27,7 +27,8 @@ static const struct file {
      "kernel/fs/overlayfs/overlay.ko:\nkernel/drivers/net/veth.ko:\nkernel/net/netfilter/"
      "nf_tables.ko:\n"
      "kernel/net/netfilter/nf_nat.ko.xz:\nkernel/drivers/net/wireguard/wireguard.ko:\n"},
-    {"/proc/modules", "vxlan 1 0 - Live 0\nnf_conntrack 1 0 - Live 0\n"},
+    {"/proc/modules",
+     "vxlan 1 0 - Live 0\nnf_conntrack 1 0 - Live 0\ntun 1 0 - Live 0\nfuse 1 0 - Live 0\n"},
     {"/proc/self/mountinfo", "1 0 0:1 / /sys/fs/cgroup rw - cgroup2 none rw\n"},
     {"/proc/cgroups",
      "#subsys_name\thierarchy\tnum_cgroups\tenabled\ncpu\t0\t5\t1\nmemory\t0\t5\t1\n"
@@ -140,6 +141,10 @@ static void test_ill(void **state) {
          "lacks modules: this kernel has no nf_conntrack: services have no addresses, and ports "
          "are not "
          "published [apt-get install linux-image-$(dpkg --print-architecture)]\n"
+         "note modules: this kernel has no tun: builds and micro-VMs have no network "
+         "[apt-get install linux-image-$(dpkg --print-architecture)]\n"
+         "note modules: this kernel has no fuse: backups fail "
+         "[apt-get install linux-image-$(dpkg --print-architecture)]\n"
          "lacks cgroups: the memory controller is disabled [add cgroup_enable=memory to the "
          "kernel's "
          "command line]\n"
