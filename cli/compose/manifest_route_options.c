@@ -85,21 +85,37 @@ static void load_regex_rules(struct cf_manifest *m, const struct cf_node *list,
     }
 }
 
+/* False where a quantifier or an alternative might let REGEX match other text. */
+static bool needs_leading_slash(const char *regex) {
+    return str_starts(regex, "^/") && !strspn(regex + strlen("^/"), "?*{") && !strchr(regex, '|');
+}
+
+/* The proxy compares origins exactly. Returns how to correct one that browsers never send, or NULL. */
+static const char *origin_problem(const char *origin) {
+    const char *host = strstr(origin, "://");
+    if (!host) return "use SCHEME://HOST[:PORT]";
+    if (strchr(host, '*')) return "use `origin_regex` instead of a wildcard";
+    if (strchr(host + strlen("://"), '/')) return "remove the path or trailing slash";
+    if (strncasecmp(origin, "http", strlen("http")) != 0) return NULL;
+    if (strpbrk(origin, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) return "use lower case, as browsers do";
+    if (str_ends(host, str_starts(origin, "https:") ? ":443" : ":80"))
+        return "omit the default port, as browsers do";
+    return NULL;
+}
+
 /* Rejects the settings that no browser would accept. */
 static void check_origins(struct cf_manifest *m, const struct cf_node *n,
                           const Orlop__RouteCors *c) {
     if (!c->n_origins && !c->n_origin_regexes)
         cf_issue(m->c, n, "value", "`cors` needs `origins` or `origin_regex`");
     for (size_t i = 0; i < c->n_origins; i++) {
-        const char *origin = c->origins[i], *host = strstr(origin, "://");
+        const char *origin = c->origins[i], *problem = origin_problem(origin);
         bool any = str_eq(origin, "*");
         if (any && c->credentials)
             cf_issue(m->c, n, "value",
                      "browsers reject `credentials` with the origin *: list the origins");
-        if (!any && (!host || strpbrk(host + strlen("://"), "/*")))
-            cf_issue(m->c, n, "value",
-                     "invalid origin \"%.80s\": use SCHEME://HOST[:PORT], or `origin_regex`",
-                     origin);
+        if (!any && problem)
+            cf_issue(m->c, n, "value", "invalid origin \"%.80s\": %s", origin, problem);
     }
 }
 
@@ -181,6 +197,11 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     o->rate_limit = load_rate_limit(m, cf_get(n, "rate_limit"));
     o->cors = load_cors(m, cf_get(n, "cors"));
     load_regex_rules(m, cf_get(n, "redirect_regex"), &o->redirect_rules, &o->n_redirect_rules);
+    for (size_t i = 0; i < o->n_redirect_rules; i++)
+        if (needs_leading_slash(o->redirect_rules[i]->regex))
+            cf_issue(m->c, cf_get(n, "redirect_regex"), "value",
+                     "a redirect matches the whole URL: start `match` with ^https?://[^/]+/ "
+                     "instead of ^/");
     o->redirect = load_redirect(m, cf_get(n, "redirect"));
     if (o->redirect && *o->redirect->to && redirects_to_itself(r, o->redirect->to))
         cf_issue(m->c, cf_get(n, "redirect"), "value", "the route redirects to itself");

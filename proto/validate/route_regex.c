@@ -272,11 +272,14 @@ static char parse_reference(struct compiler *c) {
     c->at = name + n + braces;
     int group = strspn(name, DIGITS) == n ? parse_count(&name) : find_group(c, name, n);
     if (group < 0 || group > c->groups)
-        reject(c, "the expression has no such group; write ${1}x instead of $1x");
+        reject(c,
+               "the expression has no such group; in a Compose file, write $${1}x instead of $$1x");
     return (char) (group + 1);
 }
 
 static void parse_replacement(struct compiler *c, char *out) {
+    if (strchr(c->at, '\\'))
+        reject(c, "it contains a backslash; in a Compose file, the first group is $${1}");
     if (c->at[strspn(c->at, WORD "-.~:/?#[]@!$&'()*+,;=%{}")])
         reject(c, "percent-encode the characters that a URL cannot contain");
     while (!c->problem && *c->at) *out++ = skip_text(c, "$") ? parse_reference(c) : *c->at++;
