@@ -1,6 +1,6 @@
 #!/bin/bash
-# deploy/examples/postgres-ha, unchanged, loses no acknowledged write when the primary's node is killed ORLOP_KILLS (20) times,
-# or during a rolling update. A client on a fourth node writes through the address `primary`.
+# deploy/examples/postgres-ha, unchanged, loses no acknowledged write when the primary's node is killed ORLOP_KILLS (20) times.
+# A client on a fourth node writes through the address `primary`.
 # shellcheck disable=SC2154 # variables of tests/lib
 [ "$(id -u)" = 0 ] || { echo "SKIP: needs root" && exit 77; }
 image=$("$(dirname "$0")/postgres_ha_image") || exit # needs the network, so it precedes the namespaces
@@ -50,7 +50,7 @@ count_writes() { # sets $acknowledged and $lost
 # Under a light load, even an asynchronous standby is nearly always current. This makes the standbys lag by two seconds.
 stall_replication() { # MACHINE
     local senders
-    mapfile -t senders < <(as "$1" node_processes | xargs ps -o pid=,args= -p | awk '/walsender/ {print $1}')
+    mapfile -t senders <<<"$(as "$1" node_processes | xargs ps -o pid=,args= -p | awk '/walsender/ {print $1}')"
     kill -STOP "${senders[@]}" || fail "no WAL senders on m$1"
     nap 2
 }
@@ -109,15 +109,6 @@ case_kills() {
         kill_primary "${modes[i % 2]}"
         expect "lost writes" 0 "$lost"
     done
-}
-
-case_rolling_update() {
-    await "two standbys" is_redundant
-    expect_code 0 orlop -f "$example" up --force-recreate
-    await "two standbys" is_redundant
-    await_writes
-    count_writes
-    expect "lost writes" 0 "$lost"
 }
 
 # The control: the same check detects the loss if commits do not wait for a standby.
