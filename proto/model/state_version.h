@@ -52,6 +52,7 @@ enum {
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
     RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
     RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */
+    RULES_STANDBY = 9,          /* x-orlop.standby and failover */
     RULES_NEWEST = 9,
 };
 
