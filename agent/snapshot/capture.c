@@ -21,7 +21,7 @@
 #include "proto/base/timer.h"
 #include "proto/model/tenant.h"
 
-enum { CAPTURE_LOOK_MS = 1, CAPTURE_NOTES_MAX = 16 };
+enum { CAPTURE_LOOK_MS = 1, CAPTURE_RETRY_MS = 20, CAPTURE_NOTES_MAX = 16 };
 
 enum capture_step {
     CAPTURE_WARMS,
@@ -66,6 +66,7 @@ struct capture {
     enum capture_step step;
     bool working, may_go_on;
     struct quiesce **stills; /* one per requested task; NULL: not active */
+    size_t n_stills;         /* 0 if the files were idle */
     size_t awaited;          /* how many of them are pending */
     int64_t frozen_ns;
     struct timer timer;
@@ -79,6 +80,7 @@ struct capture {
     atomic_bool cancel;
     struct snap_sources files;
     struct snapstore_capture *taking; /* the capture of `files` */
+    bool idle;                        /* it was settled without a freeze */
     struct memory_sources memories;
     uint64_t room_bytes; /* store space for files and memory */
     struct err err;
@@ -115,16 +117,24 @@ static int take_memories(struct capture *c) {
     return r;
 }
 
+static int warm_files(struct capture *c) {
+    int r = snapstore_warm(c->taking, &c->err);
+    if (r < 0 || c->job != CAPTURE_WARMS || !c->request->skip_unchanged || c->memories.n) return r;
+    r = snapstore_settle_if_idle(c->taking, &c->err);
+    c->idle = r == 1;
+    return r < 0 ? r : 0;
+}
+
 static void run_capture_job(void *ctx) {
     struct capture *c = ctx;
     struct snap_sources *s = &c->files;
     int r =
         c->job == CAPTURE_WARMS ? snap_sources_open_binds(s, &c->part->core->paths, &c->err) : 0;
-    if (r < 0 || !s->n) return;
+    if (r < 0 || !s->n || (c->idle && c->job < CAPTURE_SEALS)) return;
     if (c->job == CAPTURE_WARMS) r = begin_store_capture(c, s->v, s->n, &c->taking);
     if (r == 0 && !c->request->at_rest &&
         (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
-        r = snapstore_warm(c->taking, &c->err);
+        r = warm_files(c);
     if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
     if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, s->trees, &c->err);
     if (r == 0 && c->job == CAPTURE_SEALS && c->memories.n) r = take_memories(c);
@@ -165,7 +175,7 @@ static void fail_capture(struct capture *c, const struct err *err) {
     c->step = CAPTURE_OVER;
     c->cancel = true;
     timer_stop(&c->timer);
-    for (size_t i = 0; i < c->request->n_tasks; i++)
+    for (size_t i = 0; i < c->n_stills; i++)
         if (c->stills[i]) quiesce_end(steal_ptr(&c->stills[i]), NULL, NULL);
     quiesce_forget(c->part, c);
     if (c->stream) bus_fail(c->stream, err->code, "%s", err->text);
@@ -221,7 +231,7 @@ static void on_quiesce_ready(void *ctx, const struct err *err) {
 /* Fails if a container has started or stopped since the capture began. */
 static int keep_memories(struct capture *c, struct err *err) {
     const Orlop__CaptureRequest *q = c->request;
-    for (size_t i = 0; i < q->n_places; i++) {
+    for (size_t i = 0; !c->idle && i < q->n_places; i++) {
         size_t k = 0;
         if (q->places[i]->place->kind != ORLOP__SNAP_PLACE__KIND__MEMORY) continue;
         while (k < q->n_tasks && !str_eq(q->tasks[k]->task, q->places[i]->task)) k++;
@@ -233,12 +243,31 @@ static int keep_memories(struct capture *c, struct err *err) {
     return 0;
 }
 
-static void run_before_hooks(struct capture *c) {
+/* A container is in one capture at a time. Standby copies are frequent and are retried, so other captures wait for
+ * them instead of failing. */
+static bool waits_for_standby_copy(const struct capture *c) {
+    if (c->request->skip_unchanged) return false;
+    list_each (it, &c->part->captures) {
+        const struct capture *other = list_entry(it, struct capture, link);
+        if (other->request->skip_unchanged && str_eq(other->request->app, c->request->app) &&
+            (other->stills[0] || other->awaited))
+            return true;
+    }
+    return false;
+}
+
+static void run_before_hooks(void *ctx) {
+    struct capture *c = ctx;
     struct err err = {0};
     c->step = CAPTURE_HOOKS;
-    c->awaited = c->request->n_tasks;
+    if (c->idle) c->n_stills = 0;
+    if (c->n_stills && waits_for_standby_copy(c)) {
+        timer_start(&c->timer, c->part->core->loop, CAPTURE_RETRY_MS, run_before_hooks, c);
+        return;
+    }
+    c->awaited = c->n_stills;
     timer_start(&c->timer, c->part->core->loop, CAPTURE_READY_MS, on_capture_timeout, c);
-    for (size_t i = 0; i < c->request->n_tasks; i++) {
+    for (size_t i = 0; i < c->n_stills; i++) {
         if (quiesce_begin(c->part, c->request->tasks[i], on_quiesce_ready, c, &c->stills[i],
                           &err) == 0)
             continue;
@@ -254,7 +283,7 @@ static void run_before_hooks(struct capture *c) {
 static void save_all(struct capture *c) {
     struct err err = {0};
     c->step = CAPTURE_SAVES;
-    for (size_t i = 0; i < c->request->n_tasks; i++) {
+    for (size_t i = 0; i < c->n_stills; i++) {
         int r = quiesce_save(c->stills[i], &err);
         c->awaited += r == 1;
         if (r >= 0) continue;
@@ -270,7 +299,7 @@ static void freeze_all(void *ctx) {
     struct capture *c = ctx;
     struct err err = {0};
     bool all = true, only_guests = true; /* only_guests: all pending tasks are VMs */
-    for (size_t i = 0; i < c->request->n_tasks; i++) {
+    for (size_t i = 0; i < c->n_stills; i++) {
         int r = quiesce_freeze(c->stills[i], &err);
         all = all && r == 1;
         only_guests = only_guests && (r == 1 || quiesce_asks_guest(c->stills[i]));
@@ -313,14 +342,14 @@ static void on_quiesce_ended(void *ctx, const struct err *err) {
 static void thaw_all(struct capture *c) {
     struct err err = {0};
     if (c->step != CAPTURE_SETTLED || !c->may_go_on) return;
-    for (size_t i = 0; i < c->request->n_tasks; i++) {
+    for (size_t i = 0; i < c->n_stills; i++) {
         if (quiesce_check(c->stills[i], &err) == 0) continue;
         fail_with(c, err.code, err.text);
         return;
     }
     timer_stop(&c->timer);
-    c->awaited = c->request->n_tasks;
-    for (size_t i = 0; i < c->request->n_tasks; i++)
+    c->awaited = c->n_stills;
+    for (size_t i = 0; i < c->n_stills; i++)
         quiesce_end(steal_ptr(&c->stills[i]), on_quiesce_ended, c);
     if (c->awaited) c->sealed.still_us = (uint32_t) ((clock_mono_ns() - c->frozen_ns) / 1000);
     queue_capture_job(c, CAPTURE_SEALS);
@@ -362,7 +391,7 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
                c->step >= CAPTURE_SAVES && c->step <= CAPTURE_SETTLED) {
         c->may_go_on = true;
         timer_start(&c->timer, c->part->core->loop, CAPTURE_FROZEN_MS, on_capture_timeout, c);
-        if (!c->request->n_tasks) timer_stop(&c->timer); /* nothing is frozen */
+        if (!c->n_stills) timer_stop(&c->timer); /* nothing is frozen */
         thaw_all(c);
     } else {
         fail_with(c, -EPROTO, "the leader sent a snapshot step out of order");
@@ -405,7 +434,8 @@ static int open_places(struct capture *c, struct err *err) {
     orlop__capture_news__init(&c->sealed);
     c->sealed.step = ORLOP__CAPTURE_NEWS__STEP__SEALED;
     c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
-    c->stills = capture_array(c, c->request->n_tasks, sizeof *c->stills);
+    c->n_stills = c->request->n_tasks;
+    c->stills = capture_array(c, c->n_stills, sizeof *c->stills);
     c->places = capture_array(c, n, sizeof *c->places);
     c->memories.v = capture_array(c, n, sizeof *c->memories.v);
     c->memories.trees = capture_array(c, n, sizeof *c->memories.trees);

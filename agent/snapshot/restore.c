@@ -300,6 +300,13 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
 
 /* ---- swap ---- */
 
+/* A standby's staging directory is reused, so it may hold another tree than the leader has recorded. */
+static bool has_other_tree(const struct restore_dir *f, int dir) {
+    auto_free char *staged = NULL;
+    return *f->what->tree && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0 &&
+           !str_eq(staged, f->what->tree);
+}
+
 static int link_from_present(const struct restore_dir *f, int dir, const char *name) {
     char from[SNAPDIR_PATH_MAX + 8], to[16];
     snprintf(from, sizeof from, "%s/%s", f->present, name);
@@ -355,6 +362,7 @@ static int swap_container(const struct restore_dir *f, int dir) {
 int restore_dir_swap(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open_fill(f);
     int r = dir < 0 ? dir : sync_directory(dir, "..");
+    if (r == 0 && has_other_tree(f, dir)) r = -ENODATA;
     if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
     if (r == -ENODATA) return err_say(err, r, "the files staged for the restore no longer exist");
     return r < 0 ? err_set(err, r, "cannot swap in the restored files in %s", f->dir) : 0;

@@ -21,7 +21,7 @@ struct restore_dir {
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,
                                struct err *err);
-/* -ENODATA: it is not staged. */
+/* -ENODATA: the requested tree is not staged. */
 must_use int restore_dir_swap(const struct restore_dir *f, struct err *err);
 must_use int restore_dir_undo(const struct restore_dir *f, struct err *err);
 

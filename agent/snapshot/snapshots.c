@@ -12,6 +12,7 @@
 #include "agent/snapshot/quiesce.h"
 #include "agent/snapshot/swap.h"
 #include "agent/snapshot/transfer.h"
+#include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -31,6 +32,16 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     return 0;
 }
 
+/* The leader measures the age of standby copies with this clock, which no election or time change affects. */
+static void report_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                         size_t len) {
+    Orlop__NodeClock m = ORLOP__NODE_CLOCK__INIT;
+    (void) body, (void) len;
+    m.boot_id = (char *) (uintptr_t) astore_info(p->core->store)->boot_id;
+    m.boottime_ms = (uint64_t) clock_boot_ms();
+    bus_respond_pb(s, &m.base);
+}
+
 /* Accepts requests only from the current leader. A deposed one would garbage-collect snapshots that
  * were created after it lost contact. */
 bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
@@ -39,6 +50,7 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
         method == ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE ? capture_open
         : method == ORLOP__SNAPSHOT_METHOD__NODE_SWAP  ? swap_open
         : method == ORLOP__SNAPSHOT_METHOD__NODE_SWEEP ? snap_gc_open
+        : method == ORLOP__SNAPSHOT_METHOD__NODE_CLOCK ? report_clock
                                                        : NULL;
     if (!handler) return false;
     if (p->core->stop != CORE_RUNS)

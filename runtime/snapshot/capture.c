@@ -167,6 +167,38 @@ int snapstore_settle(struct snapstore_capture *c, struct err *err) {
     return run_pass(c, CAPTURE_SETTLE, err);
 }
 
+static bool has_active_source(const struct snapstore_capture *c) {
+    for (size_t i = 0; i < c->n_sources; i++)
+        if (c->sources[i].active) return true;
+    return false;
+}
+
+/* Names and attributes are included, because a directory can change after its ctime was read. */
+static uint64_t hash_last_pass(const struct snapstore_capture *c) {
+    uint64_t hash = 0;
+    for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++)
+        for (uint32_t k = 0; k < s->n_found; k++) {
+            const struct found *f = &s->found[k];
+            const struct inode *i = f->inode;
+            const uint64_t parts[] = {hash, f->depth, str_hash(f->name, strlen(f->name)),
+                                      str_hash((const char *) &i->stamp, sizeof i->stamp),
+                                      i->extra ? str_hash(i->extra, i->head.xattrs_len) : 0};
+            hash = str_hash((const char *) parts, sizeof parts);
+        }
+    return hash;
+}
+
+/* If two passes see the same ctimes, and any change would have updated one, they show the instant between them. */
+int snapstore_settle_if_idle(struct snapstore_capture *c, struct err *err) {
+    ensure(c->step == CAPTURE_WARM);
+    if (has_active_source(c)) return 0;
+    const uint64_t before = hash_last_pass(c);
+    int r = run_pass(c, CAPTURE_WARM, err);
+    if (r < 0 || has_active_source(c) || hash_last_pass(c) != before) return r;
+    c->step = CAPTURE_SETTLE;
+    return 1;
+}
+
 /* ---- seal ---- */
 
 static bool is_first_name(const struct source *s, uint32_t entry) {

@@ -52,6 +52,7 @@ struct source {
     char *only;          /* see snapstore_source.only */
     bool honest_times;   /* an mmap write to a clean page updates the timestamps */
     bool reference_idle; /* the next pass does not copy idle files */
+    bool active;         /* this pass saw an entry that can change without a new ctime */
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
     struct found *found;

@@ -50,6 +50,7 @@ struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
 static void forget_names(struct source *s) {
     while (s->n_found) mem_free(s->found[--s->n_found].name);
     s->bytes = s->listed_bytes = s->names_bytes = s->uncached_bytes = s->busy_bytes = 0;
+    s->active = false;
 }
 
 void scan_forget(struct source *s) {
@@ -202,8 +203,9 @@ static int capture_inode(struct scan *w, struct inode *i, int fd, const struct s
     i->head = head_of(st);
     i->stamp.ctime_s = st->st_ctim.tv_sec;
     i->stamp.ctime_ns = st->st_ctim.tv_nsec;
-    i->stamp.trusted = c->step == CAPTURE_WARM && w->source->honest_times &&
-                       !S_ISDIR(st->st_mode) && is_quiet(w, st);
+    const bool idle = w->source->honest_times && is_quiet(w, st);
+    if (!idle) w->source->active = true;
+    i->stamp.trusted = c->step == CAPTURE_WARM && idle && !S_ISDIR(st->st_mode);
     int r = read_extra(w, i, fd);
     if (r < 0) return fail_at(w, r, name);
     w->source->extra_bytes += i->head.xattrs_len + i->head.data_len;
@@ -211,6 +213,7 @@ static int capture_inode(struct scan *w, struct inode *i, int fd, const struct s
     auto_fd int file = os_reopen_to_read(fd);
     if (file >= 0) return content_take(c, w->source, i, file, w->err);
     i->stamp.trusted = false;
+    w->source->active = true;
     return file == -EWOULDBLOCK && c->step == CAPTURE_WARM ? 0
                                                            : fail_at(w, file, name); /* leased */
 }

@@ -88,6 +88,9 @@ uint64_t snapstore_estimate(const struct snapstore_capture *c);
 must_use int snapstore_warm(struct snapstore_capture *c, struct err *err);
 /* Captures the final state. Writers must be frozen until it returns; the directories are not needed afterwards. */
 must_use int snapstore_settle(struct snapstore_capture *c, struct err *err);
+/* Tries to settle without a freeze, after snapstore_warm. Returns 1 if the directories were idle and the capture is
+ * settled, or 0 if the caller must freeze and call snapstore_settle. */
+must_use int snapstore_settle_if_idle(struct snapstore_capture *c, struct err *err);
 /* Commits the capture durably. RET receives N trees, in source order. */
 must_use int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret,
                             struct err *err);

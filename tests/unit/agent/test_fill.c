@@ -190,6 +190,7 @@ static void test_staged_again_it_is_the_newer_tree(void **state) {
     assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
     put("source", "f", "second");
     capture_source();
+    assert_int_equal(restore_dir_swap(&fill, NULL), -ENODATA);
     assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
     assert_int_equal(restore_dir_swap(&fill, NULL), 0);
     assert_string_equal(text_of("volumes/v/_data/f"), "second");

@@ -240,6 +240,36 @@ static void a_write_through_a_dirty_mapping_is_seen(void **state) {
     ok(munmap((void *) map, 2 * MIB));
 }
 
+static void only_idle_files_settle_without_a_freeze(void **state) {
+    enum { MAPPED_WRITE, WRITE, RENAME, REMOVE, NO_CHANGE, RECENT_CHANGE, CASES };
+    struct statfs fs;
+    (void) state;
+    ok(statfs(".", &fs));
+    const bool reliable_ctime = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
+                                fs.f_type == BTRFS_SUPER_MAGIC;
+    folders_write("data/file", 0, 2 * MIB);
+    folders_write("data/a", 0, 10);
+    auto_fd int fd = open("data/file", O_RDWR | O_CLOEXEC);
+    volatile char *map = mmap(NULL, 2 * MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    for (int change = 0; change < CASES; change++) {
+        if (change == RECENT_CHANGE) store.quiet_ms = 3600000;
+        map[MIB]++;
+        let_time_pass();
+        struct snapstore_capture *c = warmed();
+        if (change == MAPPED_WRITE) map[MIB]++;
+        if (change == WRITE) folders_write("data/a", 0, 10);
+        if (change == RENAME) ok(rename("data/a", "data/b"));
+        if (change == REMOVE) ok(unlink("data/b"));
+        let_time_pass();
+        int settled = snapstore_settle_if_idle(c, &err);
+        assert_int_equal(settled, reliable_ctime && change == NO_CHANGE);
+        if (!settled) ok(snapstore_settle(c, &err));
+        const struct snapstore_tree t = sealed(c);
+        restores_as_data(&store, &t.id);
+    }
+    ok(munmap((void *) map, 2 * MIB));
+}
+
 static uint64_t bytes_read(void) {
     auto_free char *text = NULL;
     size_t len;
@@ -710,6 +740,7 @@ int main(int argc, char **argv) {
         TEST(large_files_that_are_being_written),
         TEST(changes_during_warm),
         TEST(a_write_through_a_dirty_mapping_is_seen),
+        TEST(only_idle_files_settle_without_a_freeze),
         TEST(it_costs_what_has_changed),
         TEST(holes_cost_nothing),
         TEST(several_folders_and_one_name),
