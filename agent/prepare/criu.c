@@ -27,6 +27,7 @@ static const char *unsupported_setting(const Orlop__TaskSpec *task) {
     if (*s->ipc_mode || *s->ipc_of) return "`ipc`";
     if (str_eq(s->network_mode, "host") || *s->network_of) return "a shared network namespace";
     if (s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) return "`on_partition: stop`";
+    if (s->lease_extra_ms) return "`standby.max_loss`";
     for (size_t i = 0; i < s->n_mounts; i++)
         if (docker_socket_is(s, s->mounts[i])) return "a docker.sock";
     for (size_t i = 0; i < s->n_mounts; i++) {

@@ -282,6 +282,7 @@ static int add_workload(struct microvm *vm, struct err *err) {
     w->cgroup = nothing;
     w->log = NULL;
     w->lease = false;
+    w->lease_extra_ms = 0;
     w->stdin_open |= of && of->attached && of->input; /* the client attaches later */
     vm->start.spec = w;
     return 0;

@@ -153,6 +153,7 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     s.cgroup = outer->cgroup;
     s.log = outer->log;
     s.lease = outer->lease;
+    s.lease_extra_ms = outer->lease_extra_ms;
     s.relayed = outer->relayed; /* a compromised QEMU could open the jail's terminals */
     settings_copy_to_monitor(outer, &s);
     s.keep_fds = vm->keep;

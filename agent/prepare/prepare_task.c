@@ -253,7 +253,8 @@ static int confine(struct prepare *p, struct err *err) {
     spec->relayed = p->in->owner.set;
     spec->guard_proc = spec->relayed && !p->vm;
     spec->host_pid = str_eq(s->pid_mode, "host");
-    spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
+    spec->lease = s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP || s->lease_extra_ms;
+    spec->lease_extra_ms = s->lease_extra_ms;
     spec->host_ipc = str_eq(s->ipc_mode, "host");
     spec->host_cgroup = s->host_cgroup;
     spec->system_paths_unconfined = s->system_paths_unconfined;

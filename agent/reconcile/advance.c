@@ -77,16 +77,23 @@ static bool has_turn(struct rec *r, struct task *t) {
     return true;
 }
 
+/* The Compose key that makes T depend on the lease. */
+static const char *lease_key(const struct task *t) {
+    return t->st->spec->spec->start_needs_lease ? "standby" : "on_partition: stop";
+}
+
 static bool held_back(struct rec *r, struct task *t) {
     if (t->st->want != ORLOP__WANT__WANT_RUN) return true;
     if (t->st->spec->assigned_idx > r->view_idx) {
         say_waiting(r, t, "setting up the network");
         return true;
     }
-    if (rec__is_fenced(r, t)) {
-        say_waiting(r, t,
-                    "waiting for a scheduler: with `on_partition: stop` another node may be "
-                    "running this replica");
+    if (rec__awaits_lease(r, t)) {
+        char text[ERR_TEXT_MAX];
+        snprintf(text, sizeof text,
+                 "waiting for a scheduler: with `%s` another node may be running this replica",
+                 lease_key(t));
+        say_waiting(r, t, text);
         return true;
     }
     const uint8_t *preparing = rec__preparing(r, t);
@@ -148,7 +155,7 @@ static bool advance_waiting(struct rec *r, struct task *t) {
 
 /* While it was prepared: another machine may run it by now. */
 static bool lost_lease(struct rec *r, struct task *t) {
-    if (!rec__is_fenced(r, t)) return false;
+    if (!rec__awaits_lease(r, t)) return false;
     rec__discard(r, t);
     rec__move(r, t, TASK_WAITING, "fenced");
     return true;
@@ -287,10 +294,10 @@ static bool advance_running(struct rec *r, struct task *t) {
         t->run.signalled = true;
         rec__act(r, REC_SIGNAL, t, 9);
     }
-    if (!r->halting && rec__is_fenced(r, t)) {
+    if (!r->halting && r->now_ms >= rec__fence_ms(r, t)) {
         t->run.fenced = t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* as above: what it ends with is no verdict */
-        rec__set_reason(t, "stopping: lost contact with the schedulers (`on_partition: stop`)");
+        rec__set_reason(t, "stopping: lost contact with the schedulers (`%s`)", lease_key(t));
         rec__move(r, t, TASK_STOPPING, "fenced");
         return true;
     }

@@ -53,7 +53,10 @@ struct rec__verdict {
 /* Evaluates T's restart policy after a run of RAN_MS. */
 struct rec__verdict rec__policy(const struct task *t, int64_t ran_ms, uint32_t *ret_failures);
 /* True if T must not run because another node may be running it. */
-bool rec__is_fenced(const struct rec *r, const struct task *t);
+/* Whether T must not start now, because another node may be running it. */
+bool rec__awaits_lease(const struct rec *r, const struct task *t);
+/* When a running T must stop unless the lease is renewed; INT64_MAX: no such time. */
+int64_t rec__fence_ms(const struct rec *r, const struct task *t);
 bool rec__never_again(const struct task *t); /* restart: no */
 /* True if another replica accepts new connections while T drains. */
 bool rec__drain_helps(struct rec *r, const struct task *t);

@@ -19,8 +19,19 @@ static Orlop__RestartPolicy__Condition condition_of(const struct task *t) {
     return s && s->restart ? s->restart->condition : ORLOP__RESTART_POLICY__CONDITION__NO;
 }
 
-bool rec__is_fenced(const struct rec *r, const struct task *t) {
-    return !r->leased && t->st->spec->spec->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
+static bool runs_under_lease(const Orlop__Service *s) {
+    return s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP || s->lease_extra_ms;
+}
+
+bool rec__awaits_lease(const struct rec *r, const struct task *t) {
+    const Orlop__Service *s = t->st->spec->spec;
+    return !r->leased && (runs_under_lease(s) || s->start_needs_lease);
+}
+
+int64_t rec__fence_ms(const struct rec *r, const struct task *t) {
+    const Orlop__Service *s = service_of(t);
+    return r->leased || !s || !runs_under_lease(s) ? INT64_MAX
+                                                   : r->lease_end_ms + s->lease_extra_ms;
 }
 
 bool rec__never_again(const struct task *t) {

@@ -379,7 +379,10 @@ static void on_event(struct rec *r, const struct rec_event *ev) {
     if (ev->kind == REC_EV_VIEW) r->view_idx = ev->idx;
     if (ev->kind == REC_EV_LISTED) r->keeper_up = true;
     if (ev->kind == REC_EV_KEEPER_LOST) r->keeper_up = false;
-    if (ev->kind == REC_EV_LEASE) r->leased = ev->idx == 1;
+    if (ev->kind == REC_EV_LEASE) {
+        r->leased = ev->idx == 1;
+        r->lease_end_ms = r->now_ms - ev->expired_ms;
+    }
     if (ev->kind == REC_EV_HALT && !r->halting) r->hurry_ms = r->now_ms + REC_HALT_MS;
     if (ev->kind == REC_EV_HALT) r->halting = true;
     void *t;
@@ -420,7 +423,8 @@ static int64_t ahead(int64_t at_ms, int64_t now_ms) {
     return at_ms > now_ms ? at_ms : INT64_MAX;
 }
 
-static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
+static int64_t task_wake_ms(const struct rec *r, const struct task *t) {
+    const int64_t now_ms = r->now_ms;
     const struct attempt *a = &t->run;
     int64_t w = t->deadline_ms;
     if (t->state == TASK_DRAINING) w = earlier(w, a->drain_check_ms);
@@ -430,6 +434,7 @@ static int64_t task_wake_ms(const struct task *t, int64_t now_ms) {
     if (t->state == TASK_WAITING) w = earlier(w, ahead(a->turn_ms, now_ms));
     if (t->state == TASK_WAITING) w = earlier(w, ahead(a->deps_deadline_ms, now_ms));
     if (t->state == TASK_RUNNING) w = earlier(w, ahead(a->describe_after_ms, now_ms));
+    if (t->state == TASK_RUNNING) w = earlier(w, ahead(rec__fence_ms(r, t), now_ms));
     return w;
 }
 
@@ -437,12 +442,12 @@ int64_t rec_next_ms(const struct rec *r) {
     int64_t next = ahead(r->hurry_ms, r->now_ms);
     void *value;
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
-        next = earlier(next, task_wake_ms(value, r->now_ms));
+        next = earlier(next, task_wake_ms(r, value));
     return next;
 }
 
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx) {
-    *r = (struct rec){.in = *in, .trace = trace, .trace_ctx = ctx};
+    *r = (struct rec){.in = *in, .lease_end_ms = INT64_MIN, .trace = trace, .trace_ctx = ctx};
 }
 
 void rec_fini(struct rec *r) {

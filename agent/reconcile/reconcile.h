@@ -97,8 +97,9 @@ struct rec_event {
     uint64_t boot;
     uint32_t attempt;
     uint64_t idx;
-    bool retry, moves; /* moves: progress is being made, so do not time out */
-    int error;         /* negative errno */
+    int64_t expired_ms; /* LEASE: for how long it has been invalid */
+    bool retry, moves;  /* moves: progress is being made, so do not time out */
+    int error;          /* negative errno */
     const char *phase, *text;
     Orlop__Health health;
     Orlop__TaskState state; /* COMMITTED */
@@ -157,11 +158,12 @@ typedef void (*rec_trace_cb)(void *ctx, const struct task *t, const char *from, 
 struct rec {
     struct map tasks; /* struct task */
     struct rec_input in;
-    bool keeper_up;    /* its list was received on this connection */
-    bool halting;      /* the node is shutting down */
-    bool knows_takers; /* has_taker is up to date */
-    bool leased;       /* the lease for `on_partition: stop` is valid */
-    uint64_t view_idx; /* version of the applied network configuration */
+    bool keeper_up;       /* its list was received on this connection */
+    bool halting;         /* the node is shutting down */
+    bool knows_takers;    /* has_taker is up to date */
+    bool leased;          /* the node's lease is valid */
+    int64_t lease_end_ms; /* if not, when it ended; INT64_MIN: there was none */
+    uint64_t view_idx;    /* version of the applied network configuration */
     int64_t now_ms;
     int64_t hurry_ms; /* REC_HALT_MS after the halt began */
     uint32_t

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
@@ -13,6 +14,7 @@ struct alease {
     struct lease *page;
     struct timer timer; /* fires shortly before expiry */
     bool held;
+    int64_t reported_until_ms; /* the deadline in the last event */
 };
 
 static void check_expiry(void *ctx) {
@@ -23,10 +25,16 @@ static void check_expiry(void *ctx) {
         timer_start(&l->timer, l->core->loop, left - LEASE_WARN_MS, check_expiry, l);
     else
         timer_stop(&l->timer);
-    if (held == l->held) return;
+    /* Extensions count from the deadline, so the reconciler also needs one that has passed: that of the previous
+     * agent, or of a late heartbeat response. */
+    int64_t until = atomic_load(&l->page->until_ms);
+    if (held == l->held && (held || until == l->reported_until_ms)) return;
+    if (held != l->held) log_info("lease", "held=%d", held);
     l->held = held;
-    log_info("lease", "held=%d", held);
-    core_event(l->core, &(struct rec_event){.kind = REC_EV_LEASE, .idx = held});
+    l->reported_until_ms = until;
+    struct rec_event ev = {.kind = REC_EV_LEASE, .idx = held};
+    if (!held) ev.expired_ms = clock_boot_ms() - (until - LEASE_WARN_MS);
+    core_event(l->core, &ev);
 }
 
 void alease_renew(struct alease *l, int64_t sent_ms, bool needed) {

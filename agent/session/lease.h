@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The node's lease for services with `on_partition: stop`. Event loop only.
+/* The node's lease for services with `on_partition: stop` or a standby. Event loop only.
  * The scheduler reschedules them after AGENTS_LEASE_MS without a heartbeat, so the lease expires earlier: LEASE_MS
  * after the last acknowledged heartbeat was sent. The reconciler stops them LEASE_WARN_MS before expiry. At expiry
- * the keeper and kernel kill them, even without the agent (runtime/keeper/lease.h). */
+ * the keeper and kernel kill them, even without the agent (runtime/keeper/lease.h). Service.lease_extra_ms delays both. */
 #ifndef ORLOP_AGENT_SESSION_LEASE_H
 #define ORLOP_AGENT_SESSION_LEASE_H
 

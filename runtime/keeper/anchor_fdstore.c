@@ -31,6 +31,7 @@ struct held {
     uint64_t start_ticks;
     bool reaped; /* and no record written by us */
     bool leased;
+    uint32_t lease_extra_ms;
     struct loop_garbage garbage;
 };
 
@@ -124,13 +125,15 @@ static void give(struct anchor *a, const char *name) {
 
 /* ---- the lease ---- */
 
-static void lease(struct anchor *a, const char *name) {
+static void lease(struct anchor *a, const char *name, uint32_t extra_ms) {
     struct err err = {0};
     char path[PATHS_FULL_MAX];
     struct held *h = map_get(&a->held, name);
     if (!a->lease && lease_open(paths_run(&a->paths, "lease", path), &a->lease, &err) < 0)
         log_error("lease.open", "err=\"%s\" next=\"rely on the lease watchdog\"", err.text);
-    if (h && a->lease) h->leased = a->leased = true;
+    if (!h || !a->lease) return;
+    h->leased = a->leased = true;
+    h->lease_extra_ms = extra_ms;
 }
 
 /* Also done by the keeper; for when that one stands still. */
@@ -138,20 +141,23 @@ void anchor__lease_turn(struct anchor *a) {
     void *value;
     size_t n = 0;
     if (!a->leased) return;
-    bool over = lease_left_ms(a->lease) == 0;
+    int64_t next_ms = LEASE_AGAIN_MS;
     for (size_t i = 0; map_next(&a->held, &i, NULL, &value);) {
         const struct held *h = value;
         if (!h->leased || h->reaped) continue;
         n++;
-        if (over) (void) sys_pidfd_send_signal(h->fd, SIGKILL); /* ESRCH: it has ended */
+        int64_t left = lease_left_extended_ms(a->lease, h->lease_extra_ms);
+        if (left == 0) (void) sys_pidfd_send_signal(h->fd, SIGKILL); /* ESRCH: it has ended */
+        if (left > 0 && left < next_ms) next_ms = left;
     }
     a->leased = n > 0;
+    a->lease_check_ms = a->now_ms + next_ms;
 }
 
 int64_t anchor__lease_deadline_ms(const struct anchor *a) {
     int64_t left = a->leased ? lease_left_ms(a->lease) : INT64_MAX;
     if (left == INT64_MAX) return left;
-    return a->now_ms + (left > 0 ? left : LEASE_AGAIN_MS);
+    return left > 0 ? a->now_ms + left : a->lease_check_ms;
 }
 
 /* ---- a keeper of another version ---- */
@@ -188,7 +194,7 @@ static void on_record(struct anchor *a, struct fdstore_record *r, int *fd) {
         drop(a, r->name);
         break;
     case FDSTORE_LEASE:
-        lease(a, r->name);
+        lease(a, r->name, r->lease_extra_ms);
         break;
     case FDSTORE_ASK:
         give(a, r->name);

@@ -52,9 +52,10 @@ struct anchor {
     struct role roles[ROLE__COUNT];
     struct loop_source keeper; /* hold.sock */
     struct outq to_keeper;
-    struct lease *lease; /* opened lazily */
-    bool leased;         /* a held container depends on the lease */
-    struct map held;     /* FIFO's name -> struct held */
+    struct lease *lease;    /* opened lazily */
+    bool leased;            /* a held container depends on the lease */
+    int64_t lease_check_ms; /* the next check, once the lease has expired */
+    struct map held;        /* FIFO's name -> struct held */
     int64_t next_connect_ms;
     int64_t next_trim_ms;
     int64_t now_ms;

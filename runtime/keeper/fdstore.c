@@ -143,7 +143,9 @@ void keeper__hold_process(struct keeper *k, struct attempt *a, int pidfd) {
     char name[FIFO_NAME_MAX];
     strncpy(r.name, process_name(a, name), sizeof r.name - 1);
     if (pidfd >= 0) send_record(k, &r, pidfd);
-    if (pidfd >= 0 && a->start.flags & RECORD_START_LEASE) tell(k, FDSTORE_LEASE, name, -1);
+    r.op = FDSTORE_LEASE;
+    r.lease_extra_ms = record_lease_extra_ms(&a->start);
+    if (pidfd >= 0 && a->start.flags & RECORD_START_LEASE) send_record(k, &r, -1);
 }
 
 void keeper__hold_drop_process(struct keeper *k, struct attempt *a) {

@@ -42,7 +42,10 @@ enum { FDSTORE_NAME_MAX = 124, FDSTORE_MAGIC = 0x3248524f /* "ORH2" */ };
 struct fdstore_record {
     uint32_t magic;
     uint32_t op;
-    uint64_t start_ticks; /* identifies a pidfd's process, which may already be reaped */
+    union {
+        uint64_t start_ticks; /* HOLD: identifies a pidfd's process, which may already be reaped */
+        uint32_t lease_extra_ms; /* LEASE */
+    };
     int32_t pid;
     char name[FDSTORE_NAME_MAX];
 };

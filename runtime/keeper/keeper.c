@@ -140,7 +140,8 @@ int keeper_main(const struct keeper_config *cfg) {
     k->heap = (char *) cfg->argv; /* the oldest there. libc's own, for every child, is below */
     k->argv = cfg->argv;
     k->anchor_argv = cfg->anchor_argv;
-    k->upgrade = k->fuse.conn = k->fuse.first = -1;
+    k->upgrade = -1;
+    list_init(&k->lease_watchdogs);
     int r = paths_init(&k->paths, cfg->state, cfg->run, &err);
     if (r == 0) r = process_take_lock(&k->paths, "keeper.lock", &k->lock, &err);
     if (r == 0) r = set_up(k, &err);

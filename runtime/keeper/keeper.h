@@ -167,12 +167,6 @@ struct hold { /* connection to the descriptor store (fdstore.h) */
     struct loop_source names_late; /* timeout for an agent to claim them */
 };
 
-/* The lease watchdog (lease_watchdog.c). */
-struct lease_watchdog {
-    int conn;  /* socket that keeps the watchdog alive; -1: none */
-    int first; /* pidfd of the init of the PID namespace that dies with it */
-};
-
 struct keeper {
     struct paths paths;
     char **argv;        /* how to start a keeper */
@@ -197,7 +191,7 @@ struct keeper {
     struct lease *lease;    /* opened lazily */
     bool leased;            /* leased containers may be running */
     int64_t leased_look_ms; /* next check for leased containers */
-    struct lease_watchdog fuse;
+    struct list lease_watchdogs;
     struct budget budget;
     uint64_t nofile_soft, nofile_hard; /* original limits, for containers */
     int64_t now_ms;                    /* CLOCK_MONOTONIC, once a turn */
@@ -348,9 +342,10 @@ void keeper__hold_turn(struct keeper *k); /* no anchor: start one */
 /* recover.c */
 must_use int keeper__recover(struct keeper *k, struct err *err);
 
-/* lease_watchdog.c. keeper__lease_watchdog ensures that the watchdog runs and sets k->fuse. -EBUSY: the lease has
- * expired. */
-must_use int keeper__lease_watchdog(struct keeper *k, struct err *err);
+/* lease_watchdog.c. keeper__lease_watchdog ensures that the watchdog for EXTRA_MS runs. RET_INIT is a borrowed pidfd
+ * of the init of its PID namespace. -EBUSY: the lease has expired. */
+must_use int keeper__lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init,
+                                    struct err *err);
 void keeper__lease_recover(struct keeper *k);
 void keeper__lease_turn(struct keeper *k);
 int64_t keeper__lease_deadline_ms(const struct keeper *k); /* INT64_MAX = none */

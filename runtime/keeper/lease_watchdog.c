@@ -3,6 +3,7 @@
  * It arms a kernel timer, renewed each second, that sends it SIGKILL. Its child dies with it, and is the init of a
  * PID namespace that encloses those containers. The keeper and anchor themselves kill containers that share another
  * PID namespace. A watchdog abandoned by its keeper exits once the namespace is empty.
+ * Containers with the same lease extension share one watchdog.
  * It is a fork of the keeper without the heap, so it may make only plain system calls. */
 #include <errno.h>
 #include <linux/sched.h>
@@ -19,9 +20,18 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
 enum { RENEW_MS = 1000, START_MS = 2000 };
+
+struct lease_watchdog {
+    struct list link;
+    uint32_t extra_ms;
+    int conn;  /* socket that keeps the watchdog alive */
+    int first; /* pidfd of the init of the PID namespace that dies with it */
+    bool used; /* marked by check_leased */
+};
 
 /* ---- the watchdog process ---- */
 
@@ -33,8 +43,8 @@ _Noreturn static void run_namespace_init(int fuse) {
     _exit(0);
 }
 
-static void arm_timer(int timer, const struct lease *l) {
-    int64_t until = atomic_load(&l->until_ms);
+static void arm_timer(int timer, const struct lease *l, uint32_t extra_ms) {
+    int64_t until = lease_until_extended_ms(l, extra_ms);
     struct itimerspec at = {0}; /* LEASE_NONE disarms the timer */
     if (until != LEASE_NONE) {
         at.it_value.tv_sec = until / 1000;
@@ -59,14 +69,14 @@ static pid_t clone_namespace_init(int pair[2]) {
     run_namespace_init(pair[1]);
 }
 
-_Noreturn static void run_watchdog(const struct lease *l, int keeper) {
+_Noreturn static void run_watchdog(const struct lease *l, uint32_t extra_ms, int keeper) {
     struct sigevent kill_us = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
     int timer, pair[2];
     char byte = 0;
     (void) prctl(PR_SET_NAME, "orlop-fuse");
     (void) setsid();
     if (syscall(SYS_timer_create, CLOCK_BOOTTIME, &kill_us, &timer) < 0) _exit(1);
-    arm_timer(timer, l);
+    arm_timer(timer, l, extra_ms);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0) _exit(1);
     pid_t first = clone_namespace_init(pair);
     if (first < 0 || read(pair[0], &byte, 1) != 1) _exit(1);
@@ -75,7 +85,7 @@ _Noreturn static void run_watchdog(const struct lease *l, int keeper) {
     struct pollfd fds[] = {{.fd = pair[0], .events = POLLIN}, {.fd = keeper, .events = POLLIN}};
     for (bool left = false;;) {
         (void) poll(fds, left ? 1 : 2, RENEW_MS);
-        arm_timer(timer, l);
+        arm_timer(timer, l, extra_ms);
         if (fds[0].revents) _exit(0); /* the namespace's init has exited */
         left = left || fds[1].revents;
         if (left) (void) !write(pair[0], &byte, 1);
@@ -84,92 +94,129 @@ _Noreturn static void run_watchdog(const struct lease *l, int keeper) {
 
 /* ---- the keeper's side ---- */
 
-static void release_watchdog(struct keeper *k) {
-    fd_close(&k->fuse.conn);
-    fd_close(&k->fuse.first);
+static void release_watchdog(struct lease_watchdog *w) {
+    list_del(&w->link);
+    fd_close(&w->conn);
+    fd_close(&w->first);
+    mem_free(w);
 }
 
-static int start_watchdog(struct keeper *k, struct err *err) {
+static int start_watchdog(struct keeper *k, struct lease_watchdog *w, struct err *err) {
     int pair[2];
     pid_t first;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot create the lease watchdog's socket");
-    k->fuse.conn = pair[0];
-    const struct lease *l = k->lease; /* K is not mapped in the child */
+    w->conn = pair[0];
+    const struct lease *l = k->lease; /* K and W are not mapped in the child */
+    const uint32_t extra_ms = w->extra_ms;
     keeper__hide_memory(k, true);
     /* CLONE_PARENT: a keeper that is re-executed or restarted need not reap the watchdog. */
     struct clone_args args = {.flags = CLONE_PARENT};
     lease_set_inherit(k->lease, true);
     pid_t pid = sys_clone3(&args, sizeof args);
-    if (pid == 0) run_watchdog(l, pair[1]);
+    if (pid == 0) run_watchdog(l, extra_ms, pair[1]);
     lease_set_inherit(k->lease, false);
     fd_close(&pair[1]);
     int r = pid < 0 ? pid : 0;
-    struct pollfd answer = {.fd = k->fuse.conn, .events = POLLIN};
-    if (r == 0 && (poll(&answer, 1, START_MS) != 1 ||
-                   read(k->fuse.conn, &first, sizeof first) != sizeof first))
+    struct pollfd answer = {.fd = w->conn, .events = POLLIN};
+    if (r == 0 &&
+        (poll(&answer, 1, START_MS) != 1 || read(w->conn, &first, sizeof first) != sizeof first))
         r = -ECHILD;
-    if (r == 0) r = k->fuse.first = sys_pidfd_open(first, 0);
-    if (r >= 0) return 0;
-    release_watchdog(k);
-    return err_set(err, r, "cannot start the lease watchdog");
+    if (r == 0) r = sys_pidfd_open(first, 0);
+    if (r < 0) return err_set(err, r, "cannot start the lease watchdog");
+    w->first = r;
+    return 0;
 }
 
-static bool watchdog_is_alive(const struct keeper *k) {
-    struct pollfd p = {.fd = k->fuse.first, .events = POLLIN};
-    return k->fuse.first > 0 && poll(&p, 1, 0) == 0;
+static bool watchdog_is_alive(const struct lease_watchdog *w) {
+    struct pollfd p = {.fd = w->first, .events = POLLIN};
+    return poll(&p, 1, 0) == 0;
 }
 
-int keeper__lease_watchdog(struct keeper *k, struct err *err) {
+static struct lease_watchdog *find_watchdog(const struct keeper *k, uint32_t extra_ms) {
+    list_each (it, &k->lease_watchdogs) {
+        struct lease_watchdog *w = list_entry(it, struct lease_watchdog, link);
+        if (w->extra_ms == extra_ms) return w;
+    }
+    return NULL;
+}
+
+int keeper__lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init, struct err *err) {
     char path[PATHS_FULL_MAX];
     int r = k->lease ? 0 : lease_open(paths_run(&k->paths, "lease", path), &k->lease, err);
     if (r < 0) return r;
     k->leased = true;
-    if (lease_left_ms(k->lease) == 0)
+    if (lease_left_extended_ms(k->lease, extra_ms) == 0)
         return err_say(err, -EBUSY, "the node's lease has expired: the replica may run elsewhere");
-    if (watchdog_is_alive(k)) return 0;
-    release_watchdog(k);
-    return start_watchdog(k, err);
+    struct lease_watchdog *w = find_watchdog(k, extra_ms);
+    if (w && !watchdog_is_alive(w)) release_watchdog(steal_ptr(&w));
+    if (!w) {
+        w = mem_alloc(sizeof *w);
+        if (!w) return err_set(err, -ENOMEM, "cannot start the lease watchdog");
+        *w = (struct lease_watchdog){.extra_ms = extra_ms, .conn = -1, .first = -1};
+        list_add_tail(&k->lease_watchdogs, &w->link);
+        r = start_watchdog(k, w, err);
+    }
+    if (r < 0)
+        release_watchdog(w);
+    else
+        *ret_init = w->first;
+    return r;
 }
 
 static bool is_leased(const struct attempt *a) {
     return a->state != ATTEMPT_ENDED && a->start.flags & RECORD_START_LEASE;
 }
 
-/* Counts the running containers that depend on the lease, and kills them if KILL is set. */
-static size_t each_leased(struct keeper *k, bool kill) {
-    size_t n = 0;
-    struct attempt_cursor cursor = {0};
-    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));) {
-        if (!is_leased(a)) continue;
-        n++;
-        if (kill) keeper__kill(a);
-    }
-    return n;
-}
-
 void keeper__lease_recover(struct keeper *k) {
     struct err err = {0};
     char path[PATHS_FULL_MAX];
-    k->leased = each_leased(k, false) > 0;
+    struct attempt_cursor cursor = {0};
+    for (const struct attempt *a; !k->leased && (a = keeper__attempt_next(k, &cursor));)
+        k->leased = is_leased(a);
     if (k->leased && lease_open(paths_run(&k->paths, "lease", path), &k->lease, &err) < 0)
         log_error("lease.open", "err=\"%s\" next=\"rely on the lease watchdog\"", err.text);
+}
+
+/* Kills the containers whose lease has expired, marks the watchdogs in use, and sets the time of the next check. */
+static void check_leased(struct keeper *k) {
+    struct attempt_cursor cursor = {0};
+    int64_t next_ms = RENEW_MS;
+    size_t killed = 0;
+    k->leased = false;
+    for (struct attempt *a; (a = keeper__attempt_next(k, &cursor));) {
+        if (!is_leased(a)) continue;
+        uint32_t extra_ms = record_lease_extra_ms(&a->start);
+        int64_t left = lease_left_extended_ms(k->lease, extra_ms);
+        struct lease_watchdog *w = find_watchdog(k, extra_ms);
+        if (w) w->used = true;
+        k->leased = true;
+        if (left == 0) {
+            keeper__kill(a);
+            killed++;
+        } else if (left < next_ms) {
+            next_ms = left;
+        }
+    }
+    k->leased_look_ms = k->now_ms + next_ms;
+    if (killed) log_warn("lease.over", "sandboxes=%zu next=\"killed\"", killed);
 }
 
 int64_t keeper__lease_deadline_ms(const struct keeper *k) {
     int64_t left = k->leased && k->lease ? lease_left_ms(k->lease) : INT64_MAX;
     if (left == INT64_MAX) return left;
-    return k->now_ms + (left > 0 ? left : RENEW_MS); /* expired: poll until all have exited */
+    return left > 0 ? k->now_ms + left : k->leased_look_ms;
 }
 
 void keeper__lease_turn(struct keeper *k) {
     if (!k->leased || !k->lease) return;
-    bool expired = lease_left_ms(k->lease) == 0;
-    if (!expired && k->now_ms < k->leased_look_ms) return;
-    k->leased_look_ms = k->now_ms + RENEW_MS;
-    size_t n = each_leased(k, expired);
-    if (expired && n) log_warn("lease.over", "sandboxes=%zu next=\"killed\"", n);
-    if (n) return;
-    k->leased = false;
-    release_watchdog(k);
+    if (lease_left_ms(k->lease) > 0 && k->now_ms < k->leased_look_ms) return;
+    check_leased(k);
+    list_each_safe (it, &k->lease_watchdogs) {
+        struct lease_watchdog *w = list_entry(it, struct lease_watchdog, link);
+        if (w->used)
+            w->used = false;
+        else
+            release_watchdog(w);
+    }
 }

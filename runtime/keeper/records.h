@@ -44,6 +44,12 @@ enum record_start_flag {
     RECORD_START_RELAY_LOST = 64, /* the same attempt's second record: it is killed for that */
 };
 
+/* The upper bits of the flags hold the lease extension, because all releases must agree on the record's size. */
+enum {
+    RECORD_LEASE_EXTRA_SHIFT = 10,
+    RECORD_LEASE_EXTRA_MAX_MS = UINT32_MAX >> RECORD_LEASE_EXTRA_SHIFT
+};
+
 struct record_start {
     struct record_head head;
     uint64_t boot_hash;
@@ -58,6 +64,10 @@ struct record_start {
     int32_t pid;
     uint32_t flags;
 };
+
+static inline uint32_t record_lease_extra_ms(const struct record_start *r) {
+    return r->flags >> RECORD_LEASE_EXTRA_SHIFT;
+}
 
 struct record_exit {
     struct record_head head;

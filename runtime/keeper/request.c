@@ -179,6 +179,7 @@ static int check_start(const struct check *c, const Orlop__SandboxSpec *s) {
     if (r == 0) r = check_devices(c, s);
     if (r == 0) r = check_hooks(c, s);
     if (r == 0) r = check_memory(c, s);
+    if (r == 0 && s->lease_extra_ms > RECORD_LEASE_EXTRA_MAX_MS) r = bad(c, "lease_extra_ms");
     if (r == 0) r = check_links(c, s);
     if (r == 0) r = check_limits(c, s);
     if (r == 0) r = check_keep_fds(c, s->keep_fds, s->n_keep_fds);

@@ -242,7 +242,7 @@ static void fill_record(const Orlop__SandboxSpec *s, struct record_start *ret) {
     strncpy(ret->task, s->task, sizeof ret->task - 1);
     strncpy(ret->cgroup, s->cgroup, sizeof ret->cgroup - 1);
     if (s->tty) ret->flags |= RECORD_START_TTY;
-    if (s->lease) ret->flags |= RECORD_START_LEASE;
+    if (s->lease) ret->flags |= RECORD_START_LEASE | s->lease_extra_ms << RECORD_LEASE_EXTRA_SHIFT;
     if (s->relayed) ret->flags |= RECORD_START_RELAYED;
     if (s->memory) ret->flags |= RECORD_START_RESUMES;
     if (!s->log) return;
@@ -275,7 +275,9 @@ static int spawn(struct keeper *k, struct attempt *a, Orlop__SandboxSpec *spec, 
     r = find_joined(k, spec->join_network, &joins.network, err);
     if (r == 0) r = find_joined(k, spec->join_pid, &joins.pid, err);
     if (r == 0) r = find_joined(k, spec->join_ipc, &joins.ipc, err);
-    if (r == 0 && spec->lease) r = keeper__lease_watchdog(k, err);
+    int lease_init = 0;
+    if (r == 0 && spec->lease)
+        r = keeper__lease_watchdog(k, spec->lease_extra_ms, &lease_init, err);
     if (r < 0) return r;
     struct relay relay = RELAY_NONE;
     bool own_pids = !spec->host_pid && !*spec->join_pid;
@@ -287,7 +289,7 @@ static int spawn(struct keeper *k, struct attempt *a, Orlop__SandboxSpec *spec, 
                                   .last_word_fd = k->records.unstarted,
                                   .last_word = &last_word,
                                   .last_word_len = sizeof last_word,
-                                  .within = spec->lease && own_pids ? k->fuse.first : 0};
+                                  .within = own_pids ? lease_init : 0};
     struct container_process p;
     keeper__hide_memory(k, true);
     r = prepare_relay(spec, fds, &relay, err);

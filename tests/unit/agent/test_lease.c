@@ -145,6 +145,58 @@ static void test_killed_keeper_leaves_the_lease_as_it_is(void **state) {
     assert_true(node_until(&n, has_ended, &other));
 }
 
+static int start_extended(const char *id, const char *service, uint32_t extra_ms, bool host_pid) {
+    Orlop__TaskSpec *t = node_task(&n, id, service, "sleep 1000");
+    t->spec->start_needs_lease = true;
+    t->spec->lease_extra_ms = extra_ms;
+    if (host_pid) t->spec->pid_mode = (char *) (uintptr_t) "host";
+    node_want(&n, t);
+    node_wait_state(&n, id, STATE(RUNNING));
+    return process_of(id);
+}
+
+/* With the agent stopped, each of the watchdog, the anchor and the keeper must enforce an extension alone. */
+static void expect_extension_enforced(bool host_pid, bool stop_anchor, bool stop_keeper) {
+    auto_fd int lasting = start_extended("1.6.0", "lasting", 3600000, host_pid);
+    auto_fd int brief = start_extended("1.7.0", "brief", 500, host_pid);
+    const pid_t stopped[] = {n.agent, stop_anchor ? n.anchor : n.agent,
+                             stop_keeper ? node_keeper(&n) : n.agent};
+    for (size_t i = 0; i < array_len(stopped); i++) assert_int_equal(kill(stopped[i], SIGSTOP), 0);
+    bool ended = node_until(&n, has_ended, &brief);
+    for (size_t i = 0; i < array_len(stopped); i++) assert_int_equal(kill(stopped[i], SIGCONT), 0);
+    assert_true(ended);
+    assert_false(has_ended(&n, &lasting));
+}
+
+static void test_watchdog_enforces_each_extension(void **state) {
+    (void) state;
+    expect_extension_enforced(false, true, true);
+}
+
+static void test_anchor_enforces_each_extension(void **state) {
+    (void) state;
+    expect_extension_enforced(true, false, true);
+}
+
+static void test_keeper_enforces_each_extension(void **state) {
+    (void) state;
+    expect_extension_enforced(true, true, false);
+}
+
+static void test_extension_survives_restarts_without_a_lease(void **state) {
+    (void) state;
+    auto_fd int lasting = start_extended("1.6.0", "lasting", 3600000, false);
+    auto_fd int brief = start_extended("1.7.0", "brief", 1, false);
+    n.mute = true;
+    assert_true(node_until(&n, has_ended, &brief));
+    node_kill_keeper(&n);
+    assert_int_equal(node_end_agent(&n, SIGKILL), -SIGKILL);
+    node_start_agent(&n);
+    want("1.8.0", "web", false);
+    assert_false(has_ended(&n, &lasting));
+    assert_string_equal(node_status_of(&n, "1.6.0")->reason, "");
+}
+
 static bool maps_lease(pid_t pid) {
     char path[32];
     auto_free char *maps = NULL;
@@ -179,6 +231,10 @@ int main(void) {
         T(test_ends_while_all_of_us_stand_still),
         T(test_anchor_ends_it_while_the_keeper_stands_still),
         T(test_killed_keeper_leaves_the_lease_as_it_is),
+        T(test_watchdog_enforces_each_extension),
+        T(test_anchor_enforces_each_extension),
+        T(test_keeper_enforces_each_extension),
+        T(test_extension_survives_restarts_without_a_lease),
         T(test_no_sandbox_has_the_lease_in_its_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

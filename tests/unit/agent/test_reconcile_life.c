@@ -277,6 +277,41 @@ static void test_a_lost_lease_is_no_completion(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__FAILED);
 }
 
+static void test_a_standby_without_max_loss_needs_the_lease_only_to_start(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    lease(1);
+    world_run(&w, &(struct world_task){
+                      .id = "1.1.0", .service = "db", .restart = ALWAYS, .standby = true});
+    lease(0);
+    world_tick(&w, 3600000);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_RUNNING);
+    world_exited(&w, "1.1.0", 1, EXIT_0);
+    world_simple(&w, REC_EV_CLEANED, "1.1.0");
+    world_tick(&w, REC_BACKOFF_MAX_MS);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_WAITING);
+    lease(1);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_PREPARING);
+}
+
+static void test_an_extension_counts_from_the_end_of_the_lease(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    lease(1);
+    world_run(&w, &(struct world_task){
+                      .id = "1.1.0", .service = "db", .standby = true, .lease_extra_ms = 9000});
+    lease(0);
+    world_tick(&w, 8000);
+    lease(1);
+    world_tick(&w, 8000);
+    world_event(&w, (struct rec_event){.kind = REC_EV_LEASE, .expired_ms = 2000});
+    assert_int_equal(rec_next_ms(&w.rec), w.rec.now_ms + 7000);
+    world_tick(&w, 6999);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_RUNNING);
+    world_tick(&w, 1);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_STOPPING);
+}
+
 /* SIGKILL would be a power cut for its file systems. */
 static void test_a_guest_writes_its_files_before_it_is_killed(void **state) {
     (void) state;
@@ -330,6 +365,8 @@ int main(void) {
         T(test_what_must_not_run_twice_runs_under_a_lease),
         T(test_a_lease_that_ends_while_it_is_prepared),
         T(test_a_lost_lease_is_no_completion),
+        T(test_a_standby_without_max_loss_needs_the_lease_only_to_start),
+        T(test_an_extension_counts_from_the_end_of_the_lease),
         T(test_a_stopped_dependency_keeps_nobody_waiting),
         T(test_a_guest_writes_its_files_before_it_is_killed),
         T(test_an_end_that_is_explained_has_that_reason),

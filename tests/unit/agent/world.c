@@ -168,6 +168,8 @@ void world_want(struct world *w, const struct world_task *t) {
     service.mounts = mounts;
     while (service.n_mounts < t->borrows) mounts[service.n_mounts++] = &mount;
     if (t->fenced) service.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
+    service.start_needs_lease = t->standby;
+    service.lease_extra_ms = t->lease_extra_ms;
     if (t->microvm) service.isolation = text("microvm");
     service.pre_stop = hooks;
     service.n_pre_stop = t->pre_stop;

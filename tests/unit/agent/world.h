@@ -43,6 +43,8 @@ struct world_task {
     const char *root;
     uint32_t port; /* published */
     bool fenced;   /* on_partition: stop */
+    bool standby;
+    uint32_t lease_extra_ms;
     bool microvm;
     bool pre_stop;            /* it has such a hook */
     Orlop__TaskOrders orders; /* without its base: set by world_want */
