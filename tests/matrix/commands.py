@@ -19,6 +19,7 @@ class Command:
     refused: str = ""  # it must always fail, with this in its message
     cause: str = ""  # a cause that its message may name instead of the condition
     alone: bool = False  # it affects other apps, so it runs after their cells
+    standby: bool = False  # db has one
 
 
 def shows(line, text):
@@ -95,6 +96,8 @@ COMMANDS = {
                                  NODE | DISK | CAPACITY, SNAPSHOT, discards=True),
     "clone": Command("clone {app} copy", shows("-p copy exec -T db ls /www/data", "rows\n"), NODE | DISK | CAPACITY | ROLLOUT, undo="down -v -p copy"),
     "move": Command("move db {client}", shows("ps db --format {{{{.Node}}}}", "{client}"), VOLUME | DISK),
+    "failover": Command("failover db", lambda c: c.app.read() and f"to {c.app.must('ps db --format {{.Node}}').strip()}: no writes" in c.output,
+                        NODE | DISK | DRAIN, cause="standby", standby=True),
     "volume-rm": Command("volume rm {app}_data", lacks("volume ls", "{app}_data"), VOLUME | ROLLOUT, ("down",), stops="web db", discards=True),
     "image-tag": Command("image tag busybox tagged", shows("image ls", "tagged"), DISK),
     "image-rm": Command("image rm obsolete", lacks("image ls", "obsolete"), setup=("image tag busybox obsolete",)),

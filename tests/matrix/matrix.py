@@ -32,6 +32,8 @@ class Cell:
         return text.format(app=self.app.name, **self.nodes)
 
     def prepare(self):
+        if self.command.standby:
+            (self.app.directory / "compose.override.yaml").write_text("services: {db: {x-orlop: {standby: 5s}}}")
         self.app.must("up")
         eventually(self.app.write, "db does not respond")
         self.first_rows = set(self.app.rows)
@@ -42,6 +44,9 @@ class Cell:
         self.last_row = str(self.app.writes)
         self.replicas_before = self.app.replicas()
         self.certificates_before = self.app.must("ca ls")
+
+    def await_standby(self):
+        eventually(lambda: re.search(f"{self.app.name}/db .* ready ", self.app.orlop("status")[1]), "db gets no standby")
 
     def fail_rollout(self):
         code, output = self.app.orlop("RELEASE=bad up web")
@@ -138,6 +143,7 @@ def prepare(directory, condition, victim, home, client, address, *names):
     each(cells, Cell.prepare, 4)
     for node in "m1", "m2", "m3":  # from now on only its volume keeps db at home
         cells[0].app.must(f"node label {node} db=yes")
+    each([c for c in cells if c.command.standby], Cell.await_standby)
     return cells
 
 

@@ -23,6 +23,7 @@ FEATURES = {
     "web-needs-db": 0.5,
     "replicas": 0.6,  # web starts with three replicas instead of one
     "static-ipv6": 0.15,  # db has an ipv6_address, which web uses
+    "standby": 0.3,  # db has a standby, which rules out its ipv6_address
 }
 
 
@@ -65,7 +66,9 @@ def compose(features: frozenset[str], release: Release) -> str:
     services = {name: server(name, "store", release.store_version(), volumes=[MOUNTS[name]]) for name in stores(features)}
     network: dict[str, Any] = {"name": f"{NAME}_{release.network}", "enable_ipv6": release.network % 2 == 1}
     db = "db"
-    if "static-ipv6" in features:
+    if "standby" in features:
+        services["db"]["x-orlop"] = {"standby": "3s"}
+    elif "static-ipv6" in features:
         prefix = f"fd00:{release.network + 1}::"
         db = prefix + "10"
         network |= {"enable_ipv6": True, "ipam": {"config": [{"subnet": prefix + "/64"}]}}

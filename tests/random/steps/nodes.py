@@ -1,4 +1,5 @@
 """Steps that maintain the nodes and the cluster."""
+import app
 from steps.kind import ANY_NODE, step
 from world import World
 
@@ -6,8 +7,9 @@ from world import World
 @step("node drain", needs="!cordoned", sets="cordoned", weight=2, share=0.4, overlap="any", node=ANY_NODE)
 async def drain(world: World, node: str) -> None:
     world.span("drained", "activate")
-    # A container with an anonymous volume may be moved, and cannot run twice meanwhile.
-    await world.orlop(f"node drain {world.while_staged('--timeout 10')} m{world.node(node)}", downtime={"queue"})
+    # A container with an anonymous volume or a standby may be moved, and cannot run twice meanwhile.
+    downtime = {"queue", *(app.targets_of("db", world.features) if "standby" in world.features else ())}
+    await world.orlop(f"node drain {world.while_staged('--timeout 10')} m{world.node(node)}", downtime=downtime)
 
 
 @step("node cordon", needs="!cordoned", sets="cordoned", share=0.15, overlap="any", node=ANY_NODE)

@@ -1,0 +1,38 @@
+"""Steps that start db from its standby copy."""
+import re
+import time
+from datetime import datetime
+
+import app
+from checkpoint import Complaints, eventually
+from history import Reset
+from steps import failures
+from steps.kind import step
+from world import World
+
+
+async def await_status(world: World, pattern: str) -> bool:
+    async def check() -> Complaints:
+        output = (await world.machines.orlop(world.witness(), "status")).output
+        return {} if re.search(pattern, output) else {("stays-unhealthy", "standby"): f"status never shows /{pattern}/"}
+    return await eventually(world, check)
+
+
+@step("failover", needs="standby", weight=2, share=0.8, overlap="any")
+async def failover(world: World) -> None:
+    """Without --force, the command either loses nothing or fails."""
+    await world.orlop("failover db", downtime=app.targets_of("db", world.features))
+
+
+@step("failover", needs="standby !failure !stopped !staged", sets="failure killed", weight=2, share=0.8, overlap="never")
+async def lose_primary(world: World) -> None:
+    """Only the rows of the reported interval may be lost."""
+    if not await await_status(world, rf"{app.NAME}/db .* ready "):
+        return
+    victim = world.node("db")
+    await failures.kill_node(world, "db", "1")
+    await await_status(world, rf"node\.down +m{victim}")
+    command = await world.orlop("failover --force --yes db", downtime=app.targets_of("db", world.features))
+    if since := re.search(r"writes since (\S+) may be lost", command.output):
+        age = time.time() - datetime.fromisoformat(since[1]).timestamp()
+        world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
