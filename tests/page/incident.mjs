@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds the release that caused errors, reads its logs five deployments later, and rolls back to a named revision.
-// Also covers job runs, route metrics and a canary. Run by tests/integration/api/dashboard_incident.sh.
+// Also covers job runs, route metrics, a canary and a standby. Run by tests/integration/api/dashboard_incident.sh.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
@@ -133,6 +133,16 @@ async function jobRuns() {
   await see(page.getByRole("region", { name: "Needs attention" }), "shop / report");
 }
 
+async function standbyWithoutSecondNode() {
+  const db = { image: "nginx", volumes: ["data:/data"], "x-orlop": { standby: "1m" } };
+  orlop("up -p store -f", JSON.stringify({ services: { db }, volumes: { data: {} } }));
+  await go(page, "apps/store");
+  const region = page.getByRole("region", { name: "Standby copies" });
+  await see(region, /^missing$/);
+  await see(region, /^unknown$/);
+  await examine(page, "standby");
+}
+
 try {
   for (let version = 1; version <= LAST; version++) {
     deploy(version);
@@ -145,6 +155,7 @@ try {
   await rollBack();
   await canary();
   await jobRuns();
+  await standbyWithoutSecondNode();
   assert.deepEqual(complaints, []);
 } catch (error) {
   console.log("the page shows:", await page.locator("body").innerText(), "\nthe console:", complaints);

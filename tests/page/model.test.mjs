@@ -6,7 +6,7 @@ import { bytes, naturally, number } from "./src/model/format";
 import { logSearch, rollbackTarget } from "./src/model/history";
 import { LINES_MAX, withLines } from "./src/model/lines";
 import { composeFiles, ofFolder, withFiles } from "./src/model/project";
-import { ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/status";
+import { lagOf, ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/status";
 
 const given = (files) =>
   Object.entries(files).map(([path, text]) => ({ path, size: text.length, text: async () => text }));
@@ -99,4 +99,9 @@ test("a log search has valid times, whatever the address contains", () => {
   );
   assert.deepEqual([since_unix_ns, until_unix_ns, revision], [1, 9e18, 0]);
   assert.equal(logSearch({ period: "1" }, 3_600_005).since_unix_ns, 5e6);
+});
+
+test("the lag of a standby is rounded up, and an unknown lag is not 0", () => {
+  assert.equal(lagOf({ lag_known: true, lag_ms: 61_001 }), "62 s");
+  assert.equal(lagOf({ lag_known: false, lag_ms: 0 }), "unknown");
 });

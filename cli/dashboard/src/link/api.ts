@@ -17,6 +17,7 @@ interface Methods {
   "app-life": [M.AppLifeRequest, M.AppLifeAnswer];
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
+  "app-status": [M.AppStatusRequest, M.AppStatusAnswer];
   "backup-status": [M.Empty, M.BackupStatus];
   "data-list": [M.DataListRequest, M.DataList];
   "canary-decide": [M.CanaryDecideRequest, M.WriteAnswer];

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pure functions that derive an object's status label, colour and remedies.
-import type { AppSummary, Problem } from "../link/messages";
+import type { AppSummary, Problem, StandbyStatus } from "../link/messages";
 import type { Container, Node, Service } from "./cluster";
+import { span } from "./format";
 
 export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
 export interface Status {
@@ -84,4 +85,12 @@ export function remedies(s: Service, app: AppSummary, containers: Container[]): 
   if (!s.failed || s.blocked) return [];
   const first = containers.some((c) => c.state === "pending") ? "scale" : "restart";
   return app.revision > 1 ? [first, "rollback"] : [first];
+}
+
+export const ofStandby = ({ state }: StandbyStatus) =>
+  is(state === "ready" ? "good" : state === "copying" ? "busy" : "warn", state);
+
+export function lagOf({ lag_known, lag_ms }: StandbyStatus) {
+  if (!lag_known) return "unknown";
+  return lag_ms < 600_000 ? `${Math.ceil(lag_ms / 1000)} s` : span(lag_ms);
 }

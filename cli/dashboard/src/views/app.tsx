@@ -12,6 +12,7 @@ import { Charts } from "../parts/charts";
 import { Logs } from "../parts/logs";
 import { rollback } from "../parts/rollback";
 import { Routes } from "../parts/routes";
+import { Standbys } from "../parts/standbys";
 import { Tiles } from "../parts/tiles";
 import { WhyService } from "../parts/why";
 import { ContainerList } from "./containers";
@@ -112,6 +113,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
             ))}
           </div>
           {services.some((s) => !s.settled) && <Canaries app={name} news={news} />}
+          {services.some((s) => s.standby) && <Standbys app={name} news={news} />}
           <Routes app={name} news={news} />
           <section aria-labelledby="usage">
             <h2 id="usage">Resource usage</h2>
