@@ -15,9 +15,12 @@ int client_require_state_version(struct client *c, uint32_t version, const char 
 }
 
 int client_check_app_supported(struct client *c, const Orlop__App *app) {
-    _Static_assert(RULES_EGRESS >= RULES_CANARY && RULES_CANARY >= RULES_MACVLAN &&
-                       RULES_MACVLAN >= RULES_IPV6,
+    _Static_assert(RULES_STANDBY >= RULES_EGRESS && RULES_EGRESS >= RULES_CANARY &&
+                       RULES_CANARY >= RULES_MACVLAN && RULES_MACVLAN >= RULES_IPV6,
                    "only the first match is checked, so the newest feature must come first");
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i]->standby)
+            return client_require_state_version(c, RULES_STANDBY, "`x-orlop.standby`");
     for (size_t i = 0; i < app->n_services; i++)
         if (*app->services[i]->egress)
             return client_require_state_version(c, RULES_EGRESS, "`x-orlop.egress`");

@@ -4,6 +4,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/core/duration.h"
 #include "cli/output/render.h"
 #include "problems.pb-c.h"
 
@@ -44,6 +45,25 @@ static void print_summary(const Orlop__ClusterStatus *st) {
         puts("\nThe cluster has no leader, so problems of nodes and apps may be out of date.");
 }
 
+static void print_standbys(const Orlop__ClusterStatus *st) {
+    static const char *const head[] = {"SERVICE", "PRIMARY", "STANDBY", "STATE", "LAG", "FAILOVER"};
+    struct table_out t;
+    if (!st->n_standbys) return;
+    putchar('\n');
+    table_begin(&t, head, array_len(head));
+    for (size_t i = 0; i < st->n_standbys; i++) {
+        const Orlop__StandbyStatus *s = st->standbys[i];
+        char lag[DURATION_TEXT_MAX];
+        table_cell(&t, "%s/%s%s%s", s->app, s->service, *s->tenant ? " of tenant " : "", s->tenant);
+        table_cell(&t, "%s", *s->primary ? s->primary : "-");
+        table_cell(&t, "%s", *s->node ? s->node : "-");
+        table_cell(&t, "%s", s->state);
+        table_cell(&t, "%s", s->lag_known ? duration_exact(s->lag_ms, lag) : "unknown");
+        table_cell(&t, "%s", s->automatic ? "automatic" : s->copy_unix_ms ? "manual" : "-");
+    }
+    table_print(&t);
+}
+
 static void print_problem(const Orlop__Problem *m) {
     char age[RENDER_AGE_MAX];
     printf("\n%s  %s  ", render_printable(m->severity), render_printable(m->code));
@@ -63,6 +83,7 @@ static int print_status(const Orlop__ClusterStatus *st, bool json) {
         if (r) return r;
     } else {
         print_summary(st);
+        print_standbys(st);
         for (size_t i = 0; i < st->n_problems; i++) print_problem(st->problems[i]);
         if (total > st->n_problems) printf("\n%zu more are not shown.\n", total - st->n_problems);
     }

@@ -9,6 +9,7 @@
 #include "cli/client/wait.h"
 #include "cli/output/render.h"
 #include "node_data.h"
+#include "node_failovers.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "subcommand.h"
@@ -34,7 +35,8 @@ static const struct usage drain_usage = {
     .line = "node drain [OPTIONS] NODE...",
     .summary = "Move all containers off a node and wait until it is empty. Each container stops\n"
                "once its replacement is ready. One with data on the node stays until you run\n"
-               "'orlop move'. 'orlop node activate' undoes the drain.",
+               "'orlop move', unless it has a standby: then it fails over without loss.\n"
+               "'orlop node activate' undoes the drain.",
     .min = 1,
     .max = -1};
 static const struct usage demote_usage = {
@@ -132,9 +134,11 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
 
 static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     struct drain *d = ctx;
-    int r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
+    struct node_failovers failovers = {0};
+    int r = d->detach ? 0 : node_failovers_list(c, name, a, &failovers);
+    if (!r) r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
     bool has_data = false;
-    if (!r) r = node_data_report(c, name, true, &has_data);
+    if (!r && !failovers.n) r = node_data_report(c, name, true, &has_data);
     if (r || d->detach) return r;
     d->progress_ms = clock_mono_ms();
     uint32_t limit_s = d->timeout_s == NO_TIMEOUT ? DRAIN_S : d->timeout_s;
@@ -163,6 +167,8 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     if (r == -EAGAIN)
         return cli_fail(EXIT_FAILED, "%s is not empty after %u s; the drain continues", name,
                         limit_s);
+    if (!r) r = node_failovers_wait(c, &failovers, d->timeout_s == NO_TIMEOUT ? 0 : d->timeout_s);
+    if (!r && failovers.n) r = node_data_report(c, name, true, &has_data);
     if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
 }

@@ -19,6 +19,7 @@ const struct cli_command cli_commands[] = {
     {"restore", "restore an app or the cluster from a snapshot or backup", cmd_restore},
     {"clone", "run a copy of an app, with its data", cmd_clone},
     {"move", "move a service to another node, with its volumes", cmd_move},
+    {"failover", "start a service from its standby copy on another node", cmd_failover},
     {"route", "manage HTTP routes and the reverse proxy", cmd_route},
     {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},
     {"migrate", "migrate an app and its data from Docker Compose or Swarm", cmd_migrate},

@@ -6,6 +6,7 @@
 
 #include "manifest.h"
 #include "network_options.h"
+#include "proto/model/standby.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 
@@ -228,6 +229,21 @@ static void on_partition(struct cf_manifest *m, Orlop__Service *s, const struct 
     }
 }
 
+/* check_app validates the policy, because that depends on the other services. */
+static void standby(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+    const struct cf_node *x = cf_get(service, "x-orlop"), *n = cf_get(x, "standby");
+    if (!n) return;
+    Orlop__StandbyPolicy *p = s->standby = cf_m_alloc(m, sizeof *p);
+    orlop__standby_policy__init(p);
+    p->every_ms = n->kind == CF_MAP ? cf_m_ms(m, n, "every") : cf_m_ms(m, x, "standby");
+    p->after_ms = cf_get(n, "after") ? cf_m_ms(m, n, "after") : STANDBY_AFTER_DEFAULT_MS;
+    p->max_loss_ms = cf_m_ms(m, n, "max_loss");
+    const struct cf_node *max_loss = cf_get(n, "max_loss");
+    if (max_loss && cf_int(max_loss) == 0)
+        cf_issue(m->c, max_loss, "range",
+                 "max_loss cannot be 0: a standby lacks the writes since its last copy");
+}
+
 /* Docker Compose mounts the file itself, so a script needs no `mode` there. */
 static void keep_executable(struct cf_manifest *m, const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_configs; i++)
@@ -310,6 +326,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     cf_m_mounts(m, s, n);
     keep_executable(m, s);
     on_partition(m, s, n);
+    standby(m, s, n);
     cf_m_policies(m, s, n);
     cf_m_deploy(m, s, n);
     cf_m_periodic(m, s, n);

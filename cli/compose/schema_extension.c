@@ -25,6 +25,21 @@ static const struct cf_key canary_keys[] = {
 };
 static const struct cf_table canary_table = {KEYS(canary_keys), .closed = true};
 
+static const struct cf_key standby_keys[] = {
+    {"every", DURATION, .flags = CF_NEED, DOES, .why = "time between copies"},
+    {"max_loss", DURATION, DOES,
+     .why = "enables automatic failover, if it loses at most this period of writes"},
+    {"after", DURATION, DOES, .why = "how long a node must be down to be replaced (default `3m`)"},
+};
+static const struct cf_table standby_table = {KEYS(standby_keys), .closed = true};
+
+static struct cf_node *canon_standby(struct compose_project *c, const struct cf_node *n,
+                                     const struct cf_key *k) {
+    return n->kind == CF_MAP ? cf_canon_object(c, n, k) : cf_canon_duration(c, n, k);
+}
+static const struct cf_type t_standby = {K(CF_STR) | K(CF_MAP), CF_MERGE_REPLACE, canon_standby,
+                                         true};
+
 static const struct cf_key snapshot_keys[] = {
     {"before", .type = &t_command, .item = &i_text, DOES,
      .why = "command run in each container first; if it fails, the snapshot fails"},
@@ -158,6 +173,8 @@ static const struct cf_key orlop_keys[] = {
     {"canary", OBJECT(canary_table), .flags = CF_KEEP, DOES,
      .why = "tries each new revision on a share of the route's requests"},
     {"snapshot", OBJECT(snapshot_table), DOES, .why = "hooks and a schedule for `orlop snapshot`"},
+    {"standby", .type = &t_standby, .table = &standby_table, DOES,
+     .why = "keeps a copy of the volumes on a second node: an interval, or the long syntax"},
     {"backup", BOOL, .flags = CF_KEEP, DOES,
      .why = "`false` excludes the service's data from cluster backups"},
     {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},

@@ -155,3 +155,14 @@ const char *duration_stamp(int64_t unix_ns, char buf[static DURATION_STAMP_MAX])
     snprintf(buf + n, DURATION_STAMP_MAX - n, ".%09lldZ", (long long) (unix_ns % SECOND));
     return buf;
 }
+
+const char *duration_exact(uint64_t ms, char buf[static DURATION_TEXT_MAX]) {
+    unsigned long long s = ms / 1000 + (ms % 1000 != 0);
+    if (s < 60)
+        snprintf(buf, DURATION_TEXT_MAX, "%llus", s);
+    else if (s < 3600)
+        snprintf(buf, DURATION_TEXT_MAX, "%llum%llus", s / 60, s % 60);
+    else
+        snprintf(buf, DURATION_TEXT_MAX, "%lluh%llum%llus", s / 3600, s / 60 % 60, s % 60);
+    return buf;
+}

@@ -19,6 +19,8 @@ must_use int duration_parse_time(const char *s, int64_t now_ns, int64_t *ret_ns)
 /* "5 seconds", "3 minutes", "2 hours", "4 days" */
 enum { DURATION_TEXT_MAX = 32 };
 const char *duration_text(int64_t ms, char buf[static DURATION_TEXT_MAX]);
+/* "5s", "1m30s", "2h0m5s". Rounds up, so an upper bound remains one. */
+const char *duration_exact(uint64_t ms, char buf[static DURATION_TEXT_MAX]);
 
 /* RFC 3339 in UTC with nanoseconds. */
 enum { DURATION_STAMP_MAX = 40 };

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cli/core/duration.h"
 #include "cli/output/render.h"
 #include "deploy.h"
 #include "proto/base/clock.h"
@@ -93,7 +94,7 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
                                                                      : m->n_services,
                                                   .timeout_s = w->wait.timeout_at_ms ? left_s : 0,
                                                   .starts = true});
-    if (r == EXIT_DEPLOYMENT && !m->back && m->kind != ORLOP__SWAP__KIND__CLONE)
+    if (r == EXIT_DEPLOYMENT && !m->back && !m->failover && m->kind != ORLOP__SWAP__KIND__CLONE)
         fprintf(stderr,
                 "%s: its previous files are kept until it runs; 'orlop restore %s --undo' "
                 "brings them back and discards all writes since\n",
@@ -117,6 +118,28 @@ static void report_memory_resume(const struct swap_watch *w, struct arena *a) {
         print_swap_message(w, now->memories[i]);
 }
 
+static void report_failover(const Orlop__Swap *m) {
+    const Orlop__Failover *f = m->failover;
+    char from[DURATION_STAMP_MAX], to[DURATION_STAMP_MAX];
+    duration_stamp(f->copy_unix_ms * 1000000, from);
+    duration_stamp((f->copy_unix_ms + (int64_t) f->loss_ms + 999) * 1000000, to);
+    auto_free char *loss =
+        need(m->kind == ORLOP__SWAP__KIND__MOVE ? mem_strdup("no writes were lost")
+             : f->loss_known ? mem_printf("writes from %.19sZ to %.19sZ may be lost", from, to)
+                             : mem_printf("writes since %.19sZ may be lost", from));
+    render_message("failover of %s from %s to %s: %s", f->service, f->from, f->to, loss);
+}
+
+int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {
+    Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
+    void *response;
+    q.app = app;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
+                        &orlop__swap_status_answer__descriptor, a, &response);
+    if (!r) *ret = ((const Orlop__SwapStatusAnswer *) response)->swap;
+    return r;
+}
+
 int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     struct swap_watch w = {.client = c, .app = app, .wait = wait_start(timeout_s, clock_mono_ms())};
     const Orlop__Swap *m = NULL;
@@ -127,11 +150,13 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)
         r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
-                     m->kind == ORLOP__SWAP__KIND__CLONE  ? "was not created"
-                     : m->kind == ORLOP__SWAP__KIND__MOVE ? "was not moved"
-                                                          : "keeps its previous files",
+                     m->failover                           ? "did not fail over"
+                     : m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
+                     : m->kind == ORLOP__SWAP__KIND__MOVE  ? "was not moved"
+                                                           : "keeps its previous files",
                      m->text);
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
+    if (!r && !failed && m->failover) report_failover(m);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))
         report_memory_resume(&w, &a);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Waits until a snapshot rollback, clone or move has replaced an app's data and the app is running. */
+/* Waits until a snapshot rollback, clone, move or failover has replaced an app's data and the app is running. */
 #ifndef ORLOP_CLI_OPERATIONS_UP_SWAP_FOLLOW_H
 #define ORLOP_CLI_OPERATIONS_UP_SWAP_FOLLOW_H
 
 #include "cli/client/client.h"
+#include "snapshot.pb-c.h"
 
+/* The app's current or latest operation, in A; NULL if there is none. Returns an exit code. */
+must_use int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret);
 /* UNDOES: the user requested an undo. TIMEOUT_S 0: no limit. Exit codes as for deploy_follow. */
 must_use int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s);
 

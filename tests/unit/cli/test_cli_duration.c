@@ -92,6 +92,9 @@ static void test_texts(void **state) {
     assert_string_equal(duration_text(1000, buf), "1 second");
     assert_string_equal(duration_text(-5, buf), "0 seconds");
     assert_string_equal(duration_text(119000, buf), "119 seconds");
+    assert_string_equal(duration_exact(1, buf), "1s");
+    assert_string_equal(duration_exact(59001, buf), "1m0s");
+    assert_string_equal(duration_exact(7265000, buf), "2h1m5s");
     assert_string_equal(duration_text(180000, buf), "3 minutes");
     assert_string_equal(duration_text(3 * 3600000, buf), "3 hours");
     assert_string_equal(duration_text(INT64_C(4) * 86400000, buf), "4 days");

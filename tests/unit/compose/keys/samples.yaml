@@ -126,6 +126,10 @@ services:
   idle: {image: x, isolation: microvm, x-orlop: {suspend_after: 5m}}
 ---
 services:
+  db: {image: x, volumes: ["vol:/v"], x-orlop: {standby: {every: 1m, max_loss: 10m, after: 2m}}}
+volumes: {vol: }
+---
+services:
   a: {image: x, restart: always, networks: {n: {ipv4_address: 10.89.0.5}, out: }, healthcheck: {disable: true}}
   b: {image: y, configs: [c, e], secrets: [f], volumes: ["vol:/v"]}
 networks: {n: {ipam: {config: [{subnet: 10.89.0.0/24}]}, internal: true}, out: {external: {name: elsewhere}}}

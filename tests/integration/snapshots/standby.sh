@@ -1,0 +1,121 @@
+#!/bin/bash
+# Standby copies and manual failover: without loss while the node is up, with loss after a power cut, and for a tenant.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+# shellcheck source=tests/lib/standby.sh
+. "$test_root/tests/lib/standby.sh"
+cluster_new 3 1
+expect_code 0 o image import "$images/busybox.tar" busybox
+
+case_up_explains_refusals() {
+    write_shop 1m "scale: 2"
+    expect_output 3 'standby.*replica' o up
+    write_shop '{every: 1m, max_loss: 2m}'
+    expect_output 3 max_loss o up
+    write_shop '{every: 1m, max_loss: 0s}'
+    expect_output 3 'max_loss cannot be 0' o up
+    write_shop '{every: 1m, max_loss: 10m}'
+    expect_output 3 '(three|3) schedulers' o up
+}
+
+case_missing_standby_is_a_problem() {
+    write_shop 1h
+    expect_code 0 o node cordon m3
+    expect_output 0 'db: warning: no usable standby' o up
+    eventually '^standby.missing$' problems
+    expect_output 1 standby o failover db
+    expect_code 0 o node activate m3
+    eventually '^shop/db +m2 +m3 +ready +[0-9ms]+ +manual' o status
+}
+
+case_lag_is_a_metric() {
+    token=$(o token create --api 2>hint) && url=$(grep -o 'http://[^/]*' hint) || fail "no API: $(<hint)"
+    get() { on 1 curl -sS --noproxy '*' -H "Authorization: Bearer $token" "$url/$1"; }
+    expect_output 0 '^orlop_standby_lag_seconds\{.*service="db".*\} [0-9]' get metrics
+    expect_match metrics '^orlop_standby_ready\{.*service="db".*\} 1' "$out"
+    expect "the plan over HTTP" true "$(get 'api/v1/service-failover-plan?app=shop&service=db' | jq .lossless)"
+}
+
+# With an interval of an hour, only the first copy is made.
+case_failover_from_a_running_node_loses_nothing() {
+    write_shop 1h
+    expect_code 0 o up
+    await_standby
+    put planned
+    expect_output 0 "copy of db on m$second is [0-9ms]+ old" o failover --dry-run db
+    expect_db "$primary" planned
+    expect_output 0 'no writes were lost' o failover db
+    expect_db "$second" planned
+    expect_output 0 "from m$primary to m$second: no writes were lost" failovers
+}
+
+case_drain_loses_nothing() {
+    await_standby
+    put drained
+    expect_output 0 "^m$primary is empty$" o node drain "m$primary"
+    expect "db's node" "m$second" "$(db_node)"
+    expect_db "$second" drained
+    expect_code 0 o node activate "m$primary"
+}
+
+case_writes_of_a_dead_node_come_back_as_a_snapshot() {
+    await_standby
+    put missing
+    starts=$(o exec -T db cat /data/starts)
+    machine_kill "$primary"
+    await_down "$primary"
+    expect_output 1 'use --force' o failover --yes db
+    expect_output 2 'use --yes' o failover --force db
+    expect_output 0 'writes since .*Z may be lost' o failover --force --yes db
+    expect_db "$second" drained
+
+    machine_boot "$primary"
+    await_salvage
+    expect_code 0 o clone shop lost --snapshot "$salvage"
+    expect "the missing write" "missing missing" "$(o -p lost exec -T db cat /data/word /wal/word | xargs)"
+    expect "starts from the old copy, before the clone's" "$starts" "$(o -p lost exec -T db sed '$d' /data/starts)"
+    expect_code 0 o -p lost down -v
+    await_standby
+    expect_db "$primary" drained
+    eventually '^Problems: +none' o status
+}
+
+case_down_removes_the_copies() {
+    expect_code 0 o down -v
+    expect_empty "standbys" standby .
+    count_files() { find "$test_dir"/?/state -name word | wc -l; }
+    eventually '^0$' count_files
+}
+
+case_tenant() {
+    export ORLOP_CONFIG_DIR=$test_dir/config
+    for tenant in acme other; do
+        expect_code 0 o tenant create $tenant --isolation any
+        expect_code 0 o context create $tenant --host "$(address 1)" --token "$(o token create --tenant $tenant 2>/dev/null)"
+    done
+    admin() { on 1 orlop --context default "$@"; }
+    o() { on 1 orlop --context acme "$@" </dev/null; }
+    write_shop 1s
+    expect_code 0 o up
+    await_standby
+    expect_absent "another tenant's status" shop on 1 orlop --context other status
+    expect_code 7 o failover db
+    eventually '^shop/db of tenant acme ' admin status
+    put drained
+    expect_code 0 admin node drain "m$primary"
+    expect_db "$second" drained
+    expect_code 0 admin node activate "m$primary"
+
+    put copied
+    await_copy
+    machine_kill "$primary"
+    eventually "^m$primary .* down " admin node ls
+    expect_code 0 admin --tenant acme failover --force --yes db
+    expect_db "$second" copied
+    put writable
+    machine_boot "$primary"
+    await_salvage
+    await_copy
+}
+
+run_cases "$@"

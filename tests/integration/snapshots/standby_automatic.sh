@@ -1,0 +1,100 @@
+#!/bin/bash
+# When a failover is automatic, and when it must not be: a reboot, an upgrade, a stale copy, a full disk.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+# shellcheck source=tests/lib/disk.sh
+. "$test_root/tests/lib/disk.sh"
+# shellcheck source=tests/lib/standby.sh
+. "$test_root/tests/lib/standby.sh"
+# db runs on workers, so that a full disk does not cost the quorum.
+for m in 4 5; do disk_mount "$test_dir/$m/state"; done
+test_cleanup() { umount "$test_dir"/[45]/state; }
+cluster_new 5
+expect_code 0 o image import "$images/busybox.tar" busybox
+expect_code 0 o node cordon m2 m3
+
+deploy() {
+    write_shop "$1"
+    expect_code 0 o up
+    put "$2"
+    await_copy
+}
+count_failovers() { failovers | wc -l; }
+# As an upgrade does: all of Orlop's processes are replaced, and the containers keep running.
+daemons() { for role in anchor keeper proxy scheduler agent; do as "$1" holder $role; done; }
+has_no_daemons() { [ -z "$(daemons "$1")" ]; }
+replace_daemons() {
+    local old
+    mapfile -t old < <(daemons "$1")
+    kill -STOP "${old[@]}" # a keeper that sees its anchor die would start another
+    kill -KILL "${old[@]}"
+    wait_until 30 has_no_daemons "$1" || fail "the daemons of m$1 do not end"
+    [ "$1" != "$primary" ] || await_down "$1" # outlasts the node's ordinary lease
+    machine_boot "$1"
+    wait_until 60 cluster_is 5 3 || fail "m$1 does not return: $(o node ls)"
+}
+
+case_rolling_upgrade_does_not_stop_it() {
+    deploy '{every: 2s, max_loss: 1h, after: 10m}' upgraded
+    starts=$(o exec -T db cat /data/starts)
+    for m in 1 2 3 4 5; do replace_daemons $m; done
+    expect_db "$primary" upgraded
+    await_copy
+    expect "db's starts" "$starts" "$(o exec -T db cat /data/starts)"
+    expect failovers 0 "$(count_failovers)"
+}
+
+case_short_reboot_causes_no_failover() {
+    deploy '{every: 2s, max_loss: 1h, after: 10m}' rebooted
+    machine_kill "$primary"
+    await_down "$primary"
+    machine_boot "$primary"
+    expect_db "$primary" rebooted
+    expect failovers 0 "$(count_failovers)"
+}
+
+case_partition_stops_the_old_container_first() {
+    deploy '{every: 2s, max_loss: 1h, after: 15s}' partitioned
+    eventually '^true$' standby .automatic
+    machine_cut "$primary"
+    eventually "from m$primary to m$second: writes from .*Z to .*Z may be lost" failovers
+    expect "containers on the old node" "" "$(as "$primary" node_processes)"
+    expect_db "$second" partitioned
+    machine_heal "$primary"
+    await_salvage
+    await_copy
+}
+
+case_command_waits_for_the_lease_and_fails_over_once() {
+    deploy '{every: 2s, max_loss: 1h, after: 15s}' waited
+    before=$(count_failovers)
+    machine_kill "$primary"
+    await_down "$primary"
+    expect_output 0 'may be lost' o failover --yes db
+    expect_db "$second" waited
+    machine_boot "$primary"
+    await_copy
+    expect failovers $((before + 1)) "$(count_failovers)"
+}
+
+case_full_disk_leaves_a_stale_copy_for_manual_failover() {
+    deploy '{every: 2s, max_loss: 20s, after: 15s}' previous
+    before=$(count_failovers)
+    disk_leave "$test_dir/$second/state" 20000
+    expect_code 0 o exec -T db sh -c 'head -c 30000000 /dev/urandom >/data/bulk'
+    put newer
+    eventually '^standby.late$' problems
+    eventually '^true$' standby '.lag_ms > 10000 and (.automatic | not)'
+    machine_kill "$primary"
+    rm "$test_dir/$second/state/filler"
+    eventually '^failover.blocked$' problems
+    # By now an automatic failover would have begun.
+    eventually '^true$' standby ".lag_ms > $(standby .lag_ms) + 17000"
+    expect failovers "$before" "$(count_failovers)"
+    expect_output 0 'may be lost' o failover --yes db
+    expect_db "$second" previous
+    machine_boot "$primary"
+    await_copy
+}
+
+run_cases "$@"
