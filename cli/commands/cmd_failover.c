@@ -55,6 +55,9 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
     if (plan->lossless)
         render_message("%s is up: the remaining changes are copied first, and nothing is lost.",
                        plan->from);
+    else if (!*plan->from)
+        render_message(
+            "Its node was removed or has lost its disk: the writes since that copy are lost.");
     else
         render_message("%s is down: the writes since that copy will be lost. If it returns, its "
                        "data is saved as a snapshot.",
@@ -99,7 +102,7 @@ static int confirm_failover(const struct failover *f, bool yes) {
         return cli_fail(EXIT_FAILED,
                         "%s may still be running on %s: make sure that the machine is off, then "
                         "use --force",
-                        f->request.service, f->plan->from);
+                        f->request.service, *f->plan->from ? f->plan->from : "the removed node");
     return f->plan->lossless || yes ? 0 : prompt_confirm(NULL, NULL, 0);
 }
 

@@ -127,7 +127,8 @@ static void report_failover(const Orlop__Swap *m) {
         need(m->kind == ORLOP__SWAP__KIND__MOVE ? mem_strdup("no writes were lost")
              : f->loss_known ? mem_printf("writes from %.19sZ to %.19sZ may be lost", from, to)
                              : mem_printf("writes since %.19sZ may be lost", from));
-    render_message("failover of %s from %s to %s: %s", f->service, f->from, f->to, loss);
+    render_message("failover of %s from %s to %s: %s", f->service,
+                   *f->from ? f->from : "a lost disk", f->to, loss);
 }
 
 int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {

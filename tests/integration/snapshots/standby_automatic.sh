@@ -66,7 +66,7 @@ case_partition_stops_the_old_container_first() {
 }
 
 case_command_waits_for_the_lease_and_fails_over_once() {
-    deploy '{every: 2s, max_loss: 1h, after: 15s}' waited
+    deploy '{every: 2s, max_loss: 1h, after: 30s}' waited
     before=$(count_failovers)
     machine_kill "$primary"
     await_down "$primary"
