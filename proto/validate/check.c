@@ -13,6 +13,7 @@
 #include "proto/model/device_kinds.h"
 #include "proto/model/ipv6.h"
 #include "proto/model/macvlan.h"
+#include "proto/model/standby.h"
 #include "proto/model/template.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
@@ -320,6 +321,8 @@ static int check(const Orlop__App *a, enum origin from, size_t *ret_service, str
     if (!r) r = check_logins(a->logins, a->n_logins, err);
     if (!r) r = check_services(a, kept, ret_service, err);
     if (!r) r = check_circles(a, err);
+    for (size_t i = 0; !r && from != STORED && i < a->n_services; i++)
+        if ((r = standby_check(a, a->services[i], err)) < 0) *ret_service = i;
     if (!r && protobuf_c_message_get_packed_size(&a->base) > most)
         r = err_say(err, -EINVAL, "the app is larger than %d bytes", CHECK_APP_BYTES);
     return r;

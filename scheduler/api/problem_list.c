@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
+#include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/state/rules.h"
 
@@ -168,7 +169,11 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     if (!*q->tenant) problems_refresh_cluster(s, s->ready);
     if (s->ready) (void) refresh_apps(s, q->tenant, 0); /* the background scan covers the rest */
     fill_counts(s, q->tenant, &m);
-    if (fill_problems(s, q->tenant, &m) < 0)
+    SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
+    int r = fill_problems(s, q->tenant, &m);
+    feature_each (f, cluster_status)
+        r = r || !s->ready ? r : f->cluster_status(s, q->tenant, &a, &m);
+    if (r < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_respond_pb(stream, &m.base);

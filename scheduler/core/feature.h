@@ -53,9 +53,12 @@ struct feature {
     int (*app_problems)(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts);
     void (*cluster_problems)(struct sched *s, const struct problem_sink *to); /* on the leader */
+    /* On the leader: adds to OUT what TENANT ("": an administrator) may see. 0 or -ENOMEM. */
+    int (*cluster_status)(const struct sched *s, const char *tenant, struct arena *a,
+                          Orlop__ClusterStatus *out);
     /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
     char *(*app_blocker)(struct describe *d, const char *app);
-    /* Appends to TEXT a way to move T, which its data ties to a draining node. */
+    /* Appends to TEXT a way to move T, which its data ties to a draining node, or clears TEXT if the feature moves T. */
     void (*drain_hint)(const struct task *t, struct err *text);
 
     /* `orlop why`. WHY_TASK returns true if its lines replace the standard explanation. */

@@ -93,6 +93,14 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_VERIFY_FAILED] =
         {"snapshot.verify_failed", PROBLEM_WARNING,
          "fix the cause, then run `orlop snapshot verify -p APP` or `orlop backup verify APP`"},
+    [PROBLEM_STANDBY_MISSING] = {"standby.missing", PROBLEM_WARNING,
+                                 "fix the cause, or add a node that can run the service"},
+    [PROBLEM_STANDBY_LATE] = {"standby.late", PROBLEM_WARNING,
+                              "check the disks of both nodes and the network between them"},
+    [PROBLEM_STANDBY_NO_ROOM] = {"standby.no_room", PROBLEM_WARNING,
+                                 "free capacity on the standby node, or add a node"},
+    [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,
+                                  "fix the cause, or run `orlop failover -p APP SERVICE`"},
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
 };

@@ -258,6 +258,12 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
     };
 }
 
+int64_t agents_silent_ms(const struct agents *a, const char *node) {
+    const struct agent *g = map_get(&a->by_node, node);
+    const int64_t now = clock_mono_ms();
+    return g && now > g->heard_ms ? now - g->heard_ms : 0;
+}
+
 uint64_t agents_image_bytes(const struct agents *a, const char *tenant) {
     uint64_t most = 0;
     void *value;

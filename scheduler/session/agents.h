@@ -38,6 +38,8 @@ void agents_push(struct agents *a, bool plans);
 /* Every node that is not down has applied this; UINT64_MAX: no node is up. */
 uint64_t agents_acked_idx(const struct agents *a);
 struct agents_info agents_info_of(const struct agents *a, const char *node);
+/* The time since NODE could last have obtained a lease, from this leader or an earlier one. */
+int64_t agents_silent_ms(const struct agents *a, const char *node);
 /* The largest disk usage of TENANT's images on any connected node. */
 uint64_t agents_image_bytes(const struct agents *a, const char *tenant);
 /* These two return NULL if the node has not reported. */

@@ -24,6 +24,13 @@ bool data_records_has_volume(const struct state *s, const char *volume, const ch
     return map_get(&s->data_records, data_key(&e, key)) || map_get(&s->data_diverged, key);
 }
 
+const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
+                                                     const char *node) {
+    char key[DATA_KEY_MAX];
+    const Orlop__DataEntry e = volume_entry(volume, node);
+    return map_get(&s->data_diverged, data_key(&e, key));
+}
+
 const struct node *data_records_bind_node(const struct state *s, const char *app,
                                           const char *path) {
     const Orlop__DataEntry *e;
@@ -206,9 +213,11 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
 static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f,
                            Orlop__DataEntry e) {
     if (e.diverged || e.per_node || f->was_lost || !fill_replaces(f, &e)) return 0;
-    if (e.kind == DATA_KIND(VOLUME)) e.node = f->awaited;
+    if (e.kind == DATA_KIND(VOLUME)) e.node = w->failover ? w->failover->from : f->awaited;
     const struct node *n = state_node(s, e.node);
     if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
+    if (w->kind == ORLOP__SWAP__KIND__MOVE && n->up) return 0; /* it has removed its copy */
+    e.salvage = w->failover != NULL;
     e.diverged = true;
     e.lost = false;
     e.swap = w->id;
@@ -285,7 +294,7 @@ int data_records_swapped(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);
-    if (w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return 0;
+    if (w->back || (w->kind != ORLOP__SWAP__KIND__ROLLBACK && !w->failover)) return 0;
     for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
         r = record_restored(s, w, w->fills[i]);
     if (!r) r = data_list(s, (struct data_filter){.app = w->app}, &list);

@@ -14,6 +14,8 @@
 #define DATA_MIXED_AGE_NOTE "recent changes to some data: the backup is incomplete"
 
 bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
+const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
+                                                     const char *node); /* or NULL */
 /* The node on which the removed APP has a host path at or below PATH, or NULL. */
 const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
 /* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */

@@ -49,6 +49,10 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
         return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s %s", def->def->name,
                        n->name,
                        has->rules < RULES_IPV6 ? "runs an older release" : "has IPv6 disabled");
+    if (def->def->start_needs_lease && !has->standby)
+        return err_say(why, -ENOSPC,
+                       "%s has a standby, which node %s does not support: upgrade the node",
+                       def->def->name, n->name);
     /* rule_allows explains a node without any micro-VMs. */
     if (node_support_needs_kvm(n->state, def) && *has->microvms && !str_eq(has->microvms, "kvm"))
         return err_say(why, -ENOSPC,

@@ -181,6 +181,7 @@ int spec_hash_service(const struct spec *p, struct spec_service *out) {
     bare.autoscale = NULL;
     bare.canary = NULL;
     bare.snapshot = NULL;
+    bare.standby = NULL;
     bare.n_routes = 0;
     bare.unread_labels = NULL;
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
@@ -364,6 +365,7 @@ int spec_seal(struct spec *p) {
         s->for_managers = docker_socket_needs_manager(p->app, s->def);
         p->has_jobs |= s->def->schedule != NULL;
         p->takes_snapshots |= s->def->snapshot != NULL;
+        p->has_standby |= s->def->standby != NULL;
         p->has_routes |= s->def->n_routes > 0;
         p->scales |= s->def->autoscale != NULL;
         s->view_bytes = size_of_view(p, s->def);

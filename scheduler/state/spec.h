@@ -77,7 +77,7 @@ struct spec {
     size_t n_templates;
     bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
-    bool has_routes;
+    bool has_routes, has_standby;
     bool staged;            /* it has kept parts of the previous release: staged.h */
     struct spec *requested; /* owned; the same without those parts, until the release is decided */
     enum spec_cause cause;

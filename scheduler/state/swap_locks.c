@@ -26,6 +26,7 @@ bool snaps_swap_is_of(const Orlop__Swap *w, const char *service) {
 }
 
 const char *snaps_swap_word(const Orlop__Swap *w) {
+    if (w->failover) return "failover";
     return w->kind == ORLOP__SWAP__KIND__CLONE  ? "clone"
            : w->kind == ORLOP__SWAP__KIND__MOVE ? "move"
                                                 : "rollback";

@@ -64,8 +64,11 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
         snprintf(remedy, sizeof remedy,
                  "copy what you need from that path, then run `orlop data rm --node %s '%s'`",
                  e->node, name);
-    const struct finding f = {
-        .kind = PROBLEM_DATA_DIVERGED, .node = e->node, .service = svc, .remedy = remedy};
+    const struct finding f = {.kind = PROBLEM_DATA_DIVERGED,
+                              .node = e->node,
+                              .service = svc,
+                              .delay_ms = e->salvage ? PROBLEM_STARTUP_MS : 0,
+                              .remedy = remedy};
     problem_report(to, f,
                    "node %s has a diverged copy of %s %s, which was restored elsewhere while that "
                    "node was down",

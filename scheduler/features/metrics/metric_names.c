@@ -130,6 +130,13 @@ static const struct exposition_column of_requests[] = {
      .at = M_RESPONSE_BYTES},
     {0}};
 
+static const struct exposition_column of_standbys[] = {
+    {"orlop_standby_ready", "gauge", "1 if the service has a recent standby copy that can start.",
+     .at = 0},
+    {"orlop_standby_lag_seconds", "gauge", "The age of the standby copy; absent if it is unknown.",
+     .at = 1, .millionths = true},
+    {0}};
+
 static const struct exposition_column of_snapshots[] = {
     {"orlop_snapshot_last_success_timestamp_seconds", "gauge",
      "When the last scheduled snapshot was taken; 0 if there is none.", .at = 0},
@@ -238,6 +245,7 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},
     [METRICS_OF_REQUESTS] = {.columns = of_requests, .n_values = M__REQUESTS},
     [METRICS_OF_SNAPSHOTS] = {.columns = of_snapshots, .n_values = 1},
+    [METRICS_OF_STANDBYS] = {.columns = of_standbys, .n_values = 2},
     [METRICS_OF_COPIES] = {.columns = of_copies, .n_values = 1},
     [METRICS_OF_VERIFICATIONS] = {.columns = of_verifications, .n_values = 1},
     [METRICS_OF_TASKS] = {.columns = of_tasks, .n_values = M__TASK},

@@ -165,6 +165,12 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
     list_each (it, &svc->tasks) v[state_column(list_entry(it, struct task, service_link))]++;
     add_routes(g, d, svc);
+    const Orlop__StandbyStatus *standby = st->standby;
+    if (!standby) return;
+    v = ADD_ROW(g, METRICS_OF_STANDBYS, "tenant", standby->tenant, "app", standby->app, "service",
+                svc->name);
+    if (v) v[0] = str_eq(standby->state, "ready");
+    if (v && standby->lag_known) v[1] = (int64_t) standby->lag_ms * 1000;
 }
 
 static void add_snapshot_time(void *ctx, const struct service *svc, const char *target,

@@ -28,9 +28,7 @@ static uint64_t id_of_request(const Orlop__RequestId *id) {
                                 : 0;
 }
 
-/* Random and nonzero. The client must not choose it, because nodes identify a swap's files by this
- * ID alone. */
-static uint64_t new_swap_id(void) {
+uint64_t snapshots_new_swap_id(void) {
     uint64_t id;
     ensure(getrandom(&id, sizeof id, 0) == sizeof id); /* no short reads at this size */
     return id | 1;
@@ -75,7 +73,7 @@ void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const Prot
     api__write(s, stream, ORLOP__ENTRY__WHAT_SNAP_REMOVE, req, r->request);
 }
 
-static bool is_answered(const struct state *s, const Orlop__RequestId *id) {
+bool snapshots_is_answered(const struct state *s, const Orlop__RequestId *id) {
     const struct client *c = id && id->client.len == 16 ? state_client(s, id->client.data) : NULL;
     return c && c->number == id->number;
 }
@@ -155,11 +153,11 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     begin.accept = r->accept;
     if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
         err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
-    } else if (*r->snapshot && !is_answered(&s->state, r->request)) {
+    } else if (*r->snapshot && !snapshots_is_answered(&s->state, r->request)) {
         const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
         if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0 &&
             admit_swap(s, begin.swap, &why) == 0)
-            begin.swap->id = new_swap_id();
+            begin.swap->id = snapshots_new_swap_id();
     }
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);
@@ -186,7 +184,7 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     bare.app = app;
     begin.request = id;
-    if (is_answered(&s->state, id))
+    if (snapshots_is_answered(&s->state, id))
         begin.swap = &bare;
     else if (r->descriptor == &orlop__app_clone_request__descriptor)
         e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
@@ -196,7 +194,7 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
     } else if (begin.swap) {
-        begin.swap->id = new_swap_id();
+        begin.swap->id = snapshots_new_swap_id();
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
     } else {
         bus_respond_pb(stream, &nothing_done.base);

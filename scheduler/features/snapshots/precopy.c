@@ -153,7 +153,8 @@ static void begin_round(struct precopy *m) {
     m->said = (struct err){0};
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
         r = choose_source(m, m->swap->fills[i], &why);
-    if (!r && nodes_can_stream(m))
+    /* A stream would resend the files that the standby has already. */
+    if (!r && !m->swap->failover && nodes_can_stream(m))
         r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
                                 on_round_captured, m, &m->taking, &why);
     else if (!r)

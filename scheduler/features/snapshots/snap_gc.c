@@ -82,6 +82,11 @@ int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct
     return 0;
 }
 
+bool snap_gc_is_delayed(struct snapshots *x, const char *node, const char *app) {
+    struct node_sweep *w = map_get(&x->sweeps, node);
+    return w && store_sweep_of(w, app)->left_out;
+}
+
 void snap_gc_hold(struct snapshots *x, const char *node, const char *app) {
     struct node_sweep *w = sweep_of(x, node);
     w->holds++;
@@ -132,6 +137,19 @@ static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *
     return r;
 }
 
+/* The primary keeps the trees too, as the base of the next difference. */
+static int add_roots_of_standby(struct roots *o, const Orlop__Standby *m, const char *node) {
+    const Orlop__StandbyCopy *const copies[] = {m->ready, m->spare};
+    int r = 0;
+    if (!str_eq(m->node, node) && !str_eq(m->primary, node)) return 0;
+    for (size_t i = 0; i < array_len(copies); i++) {
+        o->request.swaps[o->request.n_swaps++] = copies[i]->swap;
+        for (size_t k = 0; !r && k < copies[i]->n_parts; k++)
+            r = add_root(o, m->app, copies[i]->parts[k]->tree);
+    }
+    return r;
+}
+
 /* Former disks of NODE count too: the trees may have survived a reset of the agent's store. */
 static bool may_be_stored_on(const Orlop__SnapPart *p, const char *node) {
     size_t len = strlen(node);
@@ -144,10 +162,13 @@ static bool may_be_stored_on(const Orlop__SnapPart *p, const char *node) {
 static int find_roots(struct roots *o, const struct state *s, const char *node) {
     const Orlop__Snap *m;
     const Orlop__Swap *w;
-    o->request.swaps =
-        arena_alloc(&o->arena, (snaps_count(s, "").all.swaps + 1) * sizeof *o->request.swaps);
+    const Orlop__Standby *standby;
+    const size_t n_swaps = snaps_count(s, "").all.swaps + 2 * snaps_count_standbys(s);
+    o->request.swaps = arena_alloc(&o->arena, (n_swaps + 1) * sizeof *o->request.swaps);
     int r = o->request.swaps ? 0 : -ENOMEM;
     for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) r = add_roots_of_swap(o, w, node);
+    for (size_t i = 0; !r && (standby = snaps_next_standby(s, &i));)
+        r = add_roots_of_standby(o, standby, node);
     for (size_t i = 0; !r && (m = snaps_next(s, &i));)
         for (size_t k = 0; !r && k < m->n_parts; k++)
             if (may_be_stored_on(m->parts[k], node)) r = add_root(o, m->app, m->parts[k]->tree);

@@ -16,6 +16,8 @@ must_use int snap_gc_admit(struct snapshots *x, const char *node, const char *ap
 /* Suspend and resume collection for APP's tenant while NODE has unreferenced trees. LITTER: they are now garbage. */
 void snap_gc_hold(struct snapshots *x, const char *node, const char *app);
 void snap_gc_release(struct snapshots *x, const char *node, const char *app, bool litter);
+/* Whether a hold made the last collection on NODE skip the tenant of APP. */
+bool snap_gc_is_delayed(struct snapshots *x, const char *node, const char *app);
 
 void snap_gc_tick(struct snapshots *x); /* on the leader */
 void snap_gc_fini(struct snapshots *x); /* after the bus has closed */

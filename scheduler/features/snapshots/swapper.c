@@ -99,7 +99,8 @@ static int send_swap_request(struct swap_node *n, const Orlop__Swap *w, const ch
     q.step = w->phase != ORLOP__SWAP__PHASE__SWAPPING ? ORLOP__NODE_SWAP_REQUEST__STEP__STAGE
              : w->back                                ? ORLOP__NODE_SWAP_REQUEST__STEP__BACK
                                                       : ORLOP__NODE_SWAP_REQUEST__STEP__SWAP;
-    q.only_new = w->phase != ORLOP__SWAP__PHASE__SWAPPING && w->kind != ORLOP__SWAP__KIND__ROLLBACK;
+    q.only_new = w->phase != ORLOP__SWAP__PHASE__SWAPPING &&
+                 (w->kind != ORLOP__SWAP__KIND__ROLLBACK || w->failover);
     q.of_clone = w->kind == ORLOP__SWAP__KIND__CLONE;
     q.id = w->id;
     q.app = w->app;
@@ -142,6 +143,10 @@ static void poll_node(struct swap_phase *p, struct swap_node *n, const Orlop__Sw
     const struct node *node = state_node(&s->state, name);
     struct bus_conn *conn = agents_conn(s->agents, name);
     bool may_fail = !w->back && !p->failed.code;
+    /* The standby has the final data, and the containers have exited. */
+    if (w->failover && !w->back && w->phase == ORLOP__SWAP__PHASE__SWAPPING &&
+        str_eq(name, w->failover->from) && !(node && node->up))
+        return;
     if (may_fail && (!node || (!node->up && w->phase != ORLOP__SWAP__PHASE__SWAPPING)))
         err_say(&p->failed, -EHOSTDOWN, "node %s is %s", name, node ? "down" : "removed");
     else if (may_fail && n->said.code && !snapshots_is_transient(n->said.code))

@@ -7,6 +7,7 @@
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/standby.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/apply.h"
@@ -50,6 +51,20 @@ static void keep_own_ports(Orlop__App *app, const char *service) {
         if (!str_eq(app->services[i]->name, service)) app->services[i]->n_ports = 0;
 }
 
+/* A one-off that mounts the volumes of a standby group must stop with that group. */
+static void inherit_lease(const struct app *a, const Orlop__App *app, Orlop__Service *oneoff) {
+    struct standby_group g;
+    void *svc;
+    oneoff->standby = NULL;
+    standby_set_lease(oneoff, NULL);
+    for (size_t i = 0; a->spec->has_standby && map_next(&a->services, &i, NULL, &svc);) {
+        const struct spec_service *owner = rule_wanted(svc);
+        if (owner && owner->def->standby && standby_group(owner->app, owner->def, &g) &&
+            standby_group_is_mounted(&g, app, oneoff))
+            standby_set_lease(oneoff, owner->def->standby);
+    }
+}
+
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppRunRequest *r,
                      const Orlop__Service *def, struct spec **ret, struct err *why) {
     struct arena arena;
@@ -63,6 +78,9 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     arena_fini(&arena);
     if (!e) keep_own_ports(p->app, def->name);
     if (!e) e = state_policy.complete_spec(s, p);
+    for (size_t i = 0; !e && s->rules >= RULES_STANDBY && i < p->app->n_services; i++)
+        if (str_eq(p->app->services[i]->name, def->name))
+            inherit_lease(a, p->app, p->app->services[i]);
     if (!e) e = check_name_and_networks(s, a, p, def, why);
     if (!e && !s->admitted) e = state_policy.check_oneoff(s, a, p, def->name, why);
     if (!e) e = apply__choose_ports(s, p, NULL, why);

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
 #include "snaps_quota.h"
+#include "standbys.h"
 
 void apply__emit_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
     const struct tenant_id owner = tenant_of(app);
@@ -62,6 +63,7 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     Orlop__Snap m = *e->snap;
     m.manifest = digest;
     r = snaps__set(s, &m);
+    if (!r && *e->salvaged_node) r = standbys__salvaged(s, &m, e->salvaged_node);
     if (!r) apply__emit_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
     return r;
 }

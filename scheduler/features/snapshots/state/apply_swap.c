@@ -28,6 +28,7 @@
 #include "scheduler/state/tables.h"
 #include "scheduler/state/update.h"
 #include "snaps_quota.h"
+#include "standbys.h"
 #include "swaps.h"
 
 enum { SWAP_REMEMBERED_MS = 600000, SWAP_ANSWER_BYTES = 4096 };
@@ -193,8 +194,8 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct app *a = state_app(s, w->app);
     if (!a || a->removing || !w->n_services) return;
-    r.only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->only : w->services;
-    r.n_only = w->kind == ORLOP__SWAP__KIND__MOVE ? w->n_only : w->n_services;
+    r.only = swaps_relocates(w) ? w->only : w->services;
+    r.n_only = swaps_relocates(w) ? w->n_only : w->n_services;
     for (size_t i = 0; *w->manifest && i < w->n_services; i++) {
         struct service *svc = map_get(&a->services, w->services[i]);
         if (svc && update_is_advancing(svc)) update_end(svc);
@@ -204,7 +205,7 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
 }
 
 static int finish_swapping(struct state *s, Orlop__Swap next) {
-    char before[SNAPS_DIGEST_MAX];
+    char before[SNAPS_DIGEST_MAX], event[FAILOVER_TEXT_MAX];
     struct err why = {0};
     int r = 0;
     if (!next.back && *next.manifest) r = apply_swap_revision(s, &next, before, &why);
@@ -223,7 +224,9 @@ static int finish_swapping(struct state *s, Orlop__Swap next) {
         if (r < 0) return r;
     }
     if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
-    if (data__swapped(s, &next) < 0) return -ENOMEM;
+    if (next.failover && !next.back)
+        apply__emit_app(s, CHANGE_SWAP, next.app, standbys_describe(next.failover, event));
+    if (data__swapped(s, &next) < 0 || standbys__swapped(s, &next) < 0) return -ENOMEM;
     start_services(s, &next);
     return enter_phase(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
@@ -238,14 +241,17 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
             why, -ESTALE,
             "the rollback, clone or move entered another phase after this step was planned");
     Orlop__Swap next = *w;
+    struct err returned;
     if (*e->failed) return abort_swap(s, next, e->failed);
     if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return finish_swapping(s, next);
+    if (standbys_check_still_down(s, w, &returned) < 0) return abort_swap(s, next, returned.text);
     if (e->n_fills && w->phase <= ORLOP__SWAP__PHASE__STOPPING && !w->back) {
         next.fills = e->fills;
         next.n_fills = e->n_fills;
     }
     int r = snaps_check_swap(&next, why);
     if (!r) r = swaps_may_advance(s, w, s->now_ms, why);
+    if (!r && w->phase == ORLOP__SWAP__PHASE__STOPPING) r = standbys__stop_old_tasks(s, w);
     if (r < 0) return r;
     bool is_back = w->back && w->phase == ORLOP__SWAP__PHASE__STARTING;
     return enter_phase(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
@@ -267,6 +273,9 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
 
 /* Ending W deletes the files that it has set aside, and the anonymous volumes that no container has taken yet. */
 static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next) {
+    /* The service's node has died before the last failover was proven. The standby is newer than those files. */
+    if (w->failover && standbys_is_promotion(next) && !w->back)
+        return str_eq(w->failover->service, next->failover->service);
     if ((!*w->keep_as && !*next->keep_as) || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK)
         return false;
     const bool saved = keep_find(s, w) != NULL;
@@ -316,9 +325,8 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     const Orlop__Swap *w = snaps_swap(s, r->swap->app);
     const struct app *a = leftovers_visible_app(s, r->swap->app);
     if (r->undo && w && swaps_is_irreversible(s, w))
-        return err_say(why, -EINVAL,
-                       "app %s has its data from a cluster restore, which cannot be undone",
-                       tenant_bare(w->app));
+        return err_say(why, -EINVAL, "app %s has its data from a %s, which cannot be undone",
+                       tenant_bare(w->app), w->failover ? "failover" : "cluster restore");
     if (r->undo || r->accept) return may_end(w, r, why);
     int e = snaps_check_swap(r->swap, why);
     if (!e && (r->manifest || (!a && !data_only_swap(s, r->swap))))
@@ -328,6 +336,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
         e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
     if (!e && w) e = may_follow(s, w, r->swap, why);
+    if (!e) e = standbys_check_failover(s, r->swap, why);
     if (!e) e = check_volumes(s, r->swap, why);
     if (!e && !r->swap->verification) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_quota_check_swap(s, r, why);
@@ -378,6 +387,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.aside_bytes = snaps_quota_aside(s, &next);
     data_records_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
     e = data_only_keep_definition(s, &next);
+    if (!e) e = standbys__swap_begun(s, &next);
     return e < 0 ? e : enter_phase(s, next, ORLOP__SWAP__PHASE__STAGING);
 }
 

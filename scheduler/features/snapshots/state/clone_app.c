@@ -12,6 +12,7 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
+#include "proto/model/standby.h"
 #include "scheduler/state/locality.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
@@ -249,6 +250,9 @@ static void rename_service(struct renaming *c, Orlop__Service *d) {
             note_change(c, "%s gets new addresses", d->name);
         n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
     }
+    if (d->standby) note_change(c, "%s does not inherit its standby", d->name);
+    d->standby = NULL;
+    standby_set_lease(d, NULL);
     if (d->snapshot && (*d->snapshot->schedule || d->snapshot->n_copies || *d->snapshot->verify)) {
         const Orlop__SnapshotPolicy was = *d->snapshot;
         orlop__snapshot_policy__init(d->snapshot);

@@ -34,7 +34,7 @@ static bool opts_out(const struct choice *c, const char *service) {
 }
 
 static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
-    if (opts_out(c, service)) return false;
+    if (c->flags & SELECT_VOLUMES || opts_out(c, service)) return false;
     return !c->snap.n_services ||
            (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
 }
@@ -267,6 +267,7 @@ static int add_accepted_service(struct choice *c, const struct app *a,
 static bool must_freeze(const struct choice *c, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     if (c->unfrozen || !t->node || !t->node->up || !t->holds) return false;
+    if (c->flags & SELECT_VOLUMES && !map_get(&c->nodes, t->node->name)) return false;
     if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
     for (size_t i = 0; i < def->n_mounts; i++)
         if (*def->mounts[i]->of_service && is_chosen(c, def->mounts[i]->of_service, 1)) return true;
@@ -287,8 +288,9 @@ static void note_running_migration(struct choice *c, const struct task *t) {
 
 /* Hooks can change without replacing a task, so they come from the saved revision. */
 static int add_frozen_task(struct choice *c, const struct task *t) {
-    const struct spec_service *def =
-        t->service->oneoff ? NULL : spec_find(c->spec, t->service->name);
+    const struct spec_service *def = t->service->oneoff || c->flags & SELECT_VOLUMES
+                                         ? NULL
+                                         : spec_find(c->spec, t->service->name);
     Orlop__CaptureRequest *q = request_for_node(c, t->node);
     Orlop__CaptureTask *m = pb_list_new(&c->arena, &orlop__capture_task__descriptor);
     if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
@@ -399,6 +401,19 @@ int selection_make(struct choice *c, const struct app *a, char *const *services,
 
 int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why) {
     return selection_make_with(c, a, NULL, 0, 0, SELECT_BINDS | SELECT_BACKUP, why);
+}
+
+int selection_make_volumes(struct choice *c, const struct app *a, const struct node *n,
+                           const char *const *volumes, size_t n_volumes, bool freeze,
+                           struct err *why) {
+    void *svc;
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_VOLUMES, .unfrozen = !freeze};
+    arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
+    c->snap.app = arena_strdup(&c->arena, a->name);
+    int r = check_app_is_quiet(a->state, a->name, why);
+    for (size_t i = 0; !r && i < n_volumes; i++) r = add_volume_place(c, n, volumes[i], why);
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
+    return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
 }
 
 static int check_app_is_down(const struct state *s, const char *app, struct err *why) {

@@ -19,6 +19,7 @@ enum {
     SELECT_BINDS = 2,  /* also the writable bind mounts below the project directory */
     SELECT_BACKUP =
         4, /* also read-only project files; no container files or `backup: false` services */
+    SELECT_VOLUMES = 8, /* set by selection_make_volumes */
 };
 
 struct choice {
@@ -45,6 +46,10 @@ must_use int selection_make_with(struct choice *c, const struct app *a, char *co
                                  size_t n, uint32_t slot, unsigned flags, struct err *why);
 /* Selects the volumes and bind mounts of A. The notes list only data that is not covered. */
 must_use int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why);
+/* Selects only VOLUMES on N, without hooks or a `spec`. FREEZE: the tasks of A that mount them there. */
+must_use int selection_make_volumes(struct choice *c, const struct app *a, const struct node *n,
+                                    const char *const *volumes, size_t n_volumes, bool freeze,
+                                    struct err *why);
 /* Starts an empty selection for the backup of APP, which is not deployed (data_only.h). */
 must_use int selection_make_data_only(struct choice *c, const struct state *s, const char *app,
                                       struct err *why);

@@ -9,13 +9,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
+#include "proto/model/standby.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 
 /* A row's bytes are its packed size; a manifest's include snaps_bytes_of_items(). */
 struct snaps {
-    struct map manifests, snaps, verifications; /* rows.h */
-    struct map stale;                           /* nodes that need garbage collection */
+    struct map manifests, snaps, verifications, standbys; /* rows.h */
+    struct map stale;                                     /* nodes that need garbage collection */
 };
 
 static const struct snaps no_snaps;
@@ -44,6 +45,25 @@ const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
 
 const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app) {
     return map_get(&tables_of(s)->verifications, app);
+}
+
+const char *snaps_standby_key(const char *app, const char *service,
+                              char buf[static STANDBY_KEY_MAX]) {
+    snprintf(buf, STANDBY_KEY_MAX, "%s %s", app, service);
+    return buf;
+}
+
+const Orlop__Standby *snaps_standby(const struct state *s, const char *app, const char *service) {
+    char key[STANDBY_KEY_MAX];
+    return map_get(&tables_of(s)->standbys, snaps_standby_key(app, service, key));
+}
+
+const Orlop__Standby *snaps_next_standby(const struct state *s, size_t *pos) {
+    return rows_next(&tables_of(s)->standbys, pos);
+}
+
+size_t snaps_count_standbys(const struct state *s) {
+    return map_len(&tables_of(s)->standbys);
 }
 
 static void count_use(struct snaps_uses *u, const char *of, const char *app,
@@ -161,6 +181,21 @@ int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
              check_is_name(f->node, CHECK_NAME_MAX);
     }
     return ok ? 0 : err_say(why, -EINVAL, "invalid rollback, clone or move record");
+}
+
+static bool is_valid_copy(const Orlop__StandbyCopy *c, const char *app) {
+    bool ok = c && c->swap && c->n_parts <= STANDBY_VOLUMES_MAX;
+    for (size_t i = 0; ok && i < c->n_parts; i++)
+        ok = is_valid_place(c->parts[i]->place, app) && *c->parts[i]->place->volume &&
+             snaps_is_tree(c->parts[i]->tree);
+    return ok;
+}
+
+int snaps_check_standby(const Orlop__Standby *m, struct err *why) {
+    bool ok = m && is_app_name(m->app) && check_is_name(m->service, CHECK_NAME_MAX) &&
+              !str_eq(m->node, m->primary) && is_valid_copy(m->ready, m->app) &&
+              is_valid_copy(m->spare, m->app) && m->ready->swap != m->spare->swap;
+    return ok ? 0 : err_say(why, -EINVAL, "invalid standby record");
 }
 
 /* --- changes --------------------------------------------------------------------------------- */
@@ -309,6 +344,25 @@ void snaps__delete_verification(struct state *s, const char *app) {
     if (s->snaps) row_free(map_del(&s->snaps->verifications, app));
 }
 
+int snaps__set_standby(struct state *s, const Orlop__Standby *m) {
+    char key[STANDBY_KEY_MAX];
+    void *old;
+    int r = make_tables(s);
+    if (!r)
+        r = put_row(&s->snaps->standbys, snaps_standby_key(m->app, m->service, key), &m->base, 0,
+                    &old);
+    if (!r) row_free(old);
+    return r;
+}
+
+int snaps__delete_standby(struct state *s, const Orlop__Standby *m) {
+    char key[STANDBY_KEY_MAX];
+    int r = snaps__stale(s, m->node);
+    if (!r) r = snaps__stale(s, m->primary);
+    row_free(map_del(&s->snaps->standbys, snaps_standby_key(m->app, m->service, key)));
+    return r;
+}
+
 /* --- saving and loading ----------------------------------------------------------------------- */
 
 int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
@@ -323,7 +377,9 @@ int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     m->swaps = rows_list(a, &s->swaps, &m->n_swaps);
     m->manifests = arena_alloc(a, (map_len(&s->snaps->manifests) + 1) * sizeof *m->manifests);
     m->verifications = rows_list(a, &s->snaps->verifications, &m->n_verifications);
-    if (!m->snaps || !m->swaps || !m->manifests || !m->verifications) return -ENOMEM;
+    m->standbys = rows_list(a, &s->snaps->standbys, &m->n_standbys);
+    if (!m->snaps || !m->swaps || !m->manifests || !m->verifications || !m->standbys)
+        return -ENOMEM;
     for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
         Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = arena_alloc(a, sizeof *one);
         if (!one) return -ENOMEM;
@@ -362,6 +418,10 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
     }
     for (size_t i = 0; !r && i < m->n_verifications; i++)
         r = snaps__set_verification(s, m->verifications[i]);
+    for (size_t i = 0; !r && i < m->n_standbys; i++) {
+        r = snaps_check_standby(m->standbys[i], why);
+        if (!r) r = snaps__set_standby(s, m->standbys[i]);
+    }
     return r;
 }
 
@@ -383,5 +443,6 @@ void snaps_fini(struct state *s) {
     map_fini(&s->locked_volumes);
     map_fini(&t->stale);
     rows_fini(&t->verifications, row_free);
+    rows_fini(&t->standbys, row_free);
     mem_free(t);
 }

@@ -19,6 +19,8 @@ enum {
     SNAPS_NAME_MAX = 160,
     SNAPS_DIGEST_MAX = 65,
     SWAPS_MAX = 256,
+    STANDBYS_MAX = 1000,
+    STANDBY_KEY_MAX = 2 * TENANT_FULL_MAX,
 };
 
 /* NAME: "<tenant>@<name>", as APP is "<tenant>@<app>". NULL: there is none. */
@@ -30,6 +32,14 @@ const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
 
 /* The latest test restore of APP, or NULL. */
 const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app);
+
+/* The records of standby copies: standbys.h. */
+const char *snaps_standby_key(const char *app, const char *service,
+                              char buf[static STANDBY_KEY_MAX]);
+const Orlop__Standby *snaps_standby(const struct state *s, const char *app, const char *service);
+const Orlop__Standby *snaps_next_standby(const struct state *s, size_t *pos);
+size_t snaps_count_standbys(const struct state *s);
+must_use int snaps_check_standby(const Orlop__Standby *m, struct err *why);
 
 /* Usage by the tenant of OF, by all tenants, and in total. */
 struct snaps_use {
@@ -73,6 +83,8 @@ must_use int snaps__set_swap(struct state *s, const Orlop__Swap *m); /* and the 
 void snaps__delete_swap(struct state *s, const char *app);
 must_use int snaps__set_verification(struct state *s, const Orlop__SnapVerification *m);
 void snaps__delete_verification(struct state *s, const char *app);
+must_use int snaps__set_standby(struct state *s, const Orlop__Standby *m);
+must_use int snaps__delete_standby(struct state *s, const Orlop__Standby *m);
 must_use int snaps__stale(struct state *s, const char *node);
 /* Stores APP without `external` data. A row must refer to it before any other row is set or deleted. */
 must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,

@@ -29,7 +29,8 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
 /* Every other rollback applies a revision, or names the services of its --path. */
 bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w) {
     return s->rules >= RULES_RESTORE_MISSING && w->kind == ORLOP__SWAP__KIND__ROLLBACK &&
-           w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && !*w->manifest && !w->n_only;
+           w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && !*w->manifest &&
+           (!w->n_only || w->failover);
 }
 
 static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct map *filled) {
@@ -118,7 +119,7 @@ static int check_restarted(const Orlop__Swap *w, const struct service *svc, int6
 }
 
 static bool is_started_by(const Orlop__Swap *w, const char *service) {
-    if (w->kind != ORLOP__SWAP__KIND__MOVE) return snaps_swap_is_of(w, service);
+    if (!swaps_relocates(w)) return snaps_swap_is_of(w, service);
     for (size_t i = 0; i < w->n_only; i++)
         if (str_eq(w->only[i], service)) return true;
     return false;

@@ -17,7 +17,11 @@ void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slo
                    const struct map *volumes);
 /* No container of SLOT has started on the files that W has prepared, and one still may. */
 bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot);
-/* W has put the data of a cluster restore in place. An undo would leave the app without any. */
+/* W is a move or a failover, which starts only the services in `only`. */
+static inline bool swaps_relocates(const Orlop__Swap *w) {
+    return w->kind == ORLOP__SWAP__KIND__MOVE || w->failover;
+}
+/* W has put the data of a cluster restore or a standby in place. An undo would leave the app without any. */
 bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w);
 
 #endif

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "standbys.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "scheduler/state/apply/apply_internal.h"
+#include "scheduler/state/data_records.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/volname.h"
+
+enum standby_source standbys_source(const struct state *s, const Orlop__Standby *m) {
+    const struct node *n = state_node(s, m->primary);
+    for (size_t i = 0; i < m->ready->n_parts; i++) {
+        const char *volume = m->ready->parts[i]->place->volume, *home = locality_node(s, volume);
+        if (!n && (!home || locality_is_lost(s, volume))) return SOURCE_LOST;
+        if (n && (!home || !str_eq(home, n->name))) return SOURCE_REPLACED;
+    }
+    return !n ? SOURCE_REPLACED : n->up ? SOURCE_UP : SOURCE_DOWN;
+}
+
+bool standbys_is_last_copy(const struct state *s, const Orlop__Standby *m) {
+    const enum standby_source source = standbys_source(s, m);
+    return m->ready->n_parts && (source == SOURCE_DOWN || source == SOURCE_LOST);
+}
+
+const Orlop__SnapPart *standbys_part(const Orlop__StandbyCopy *c, const char *volume) {
+    for (size_t i = 0; i < c->n_parts; i++)
+        if (str_eq(c->parts[i]->place->volume, volume)) return c->parts[i];
+    return NULL;
+}
+
+bool standbys_is_mounted(const Orlop__StandbyCopy *c, const struct task *t) {
+    for (size_t i = 0; i < c->n_parts; i++)
+        if (volname_of_task(t, c->parts[i]->place->volume)) return true;
+    return false;
+}
+
+static bool affects(const Orlop__Swap *w, const Orlop__Standby *m) {
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (standbys_part(m->ready, w->fills[i]->place->volume)) return true;
+    /* The volumes of a first copy are not recorded yet. */
+    return !m->ready->n_parts && str_eq(w->app, m->app) && snaps_swap_is_of(w, m->service);
+}
+
+bool standbys_is_swapping(const struct state *s, const Orlop__Standby *m) {
+    const Orlop__Swap *w = snaps_swap(s, m->app);
+    return w && w->phase < ORLOP__SWAP__PHASE__STARTING && affects(w, m);
+}
+
+/* --- failover -------------------------------------------------------------------------------- */
+
+static const Orlop__Standby *record_of(const struct state *s, const Orlop__Swap *w) {
+    return w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
+}
+
+int standbys_check_still_down(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    if (!standbys_is_promotion(w) || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return 0;
+    const Orlop__Standby *m = record_of(s, w);
+    const struct node *n = state_node(s, w->failover->from);
+    if (n && (n->up || n->returning_idx || n->mod != w->failover->from_mod))
+        return err_say(why, -EAGAIN, "node %s has reconnected", n->name);
+    if (m && m->mod == w->failover->standby_mod && standbys_is_last_copy(s, m)) return 0;
+    return err_say(why, -EAGAIN, "the standby copy or its volumes have changed");
+}
+
+int standbys_check_failover(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    const Orlop__Standby *m = record_of(s, w);
+    if (w->failover && (!m || m->mod != w->failover->standby_mod))
+        return err_say(why, -EAGAIN, "the standby copy has changed; retry");
+    return standbys_check_still_down(s, w, why);
+}
+
+enum { UTC_TEXT_MAX = 32 };
+
+static const char *format_utc(int64_t unix_ms, char buf[static UTC_TEXT_MAX]) {
+    struct tm tm = {0};
+    gmtime_r(&(time_t){unix_ms / 1000}, &tm);
+    strftime(buf, UTC_TEXT_MAX, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    return buf;
+}
+
+const char *standbys_describe(const Orlop__Failover *f, char buf[static FAILOVER_TEXT_MAX]) {
+    char from[UTC_TEXT_MAX], to[UTC_TEXT_MAX], loss[128] = "no writes were lost";
+    format_utc(f->copy_unix_ms, from);
+    if (!f->loss_known)
+        snprintf(loss, sizeof loss, "writes since %s may be lost", from);
+    else if (f->loss_ms)
+        snprintf(loss, sizeof loss, "writes from %s to %s may be lost", from,
+                 format_utc(f->copy_unix_ms + (int64_t) f->loss_ms + 999, to));
+    snprintf(buf, FAILOVER_TEXT_MAX, "failover of %.64s from %.64s to %.64s: %s", f->service,
+             *f->from ? f->from : "a lost disk", f->to, loss);
+    return buf;
+}
+
+/* A staging directory cannot be reused once a swap has renamed its files. The copy whose ID W has used gets another,
+ * and is staged again from its trees. */
+static int retire_swap_id(struct state *s, const Orlop__Standby *m, const Orlop__Swap *w) {
+    Orlop__Standby next = *m;
+    Orlop__StandbyCopy **used = standbys_is_promotion(w) ? &next.ready : &next.spare, copy = **used;
+    copy.swap = (copy.swap * UINT64_C(0x9e3779b97f4a7c15) + s->applied_idx) | 1;
+    *used = &copy;
+    next.mod = s->applied_idx;
+    return snaps__set_standby(s, &next);
+}
+
+int standbys__swap_begun(struct state *s, const Orlop__Swap *w) {
+    const Orlop__Standby *m = record_of(s, w);
+    return m && !standbys_is_promotion(w) ? retire_swap_id(s, m, w) : 0;
+}
+
+/* A swap does not wait for tasks on a node that is down, so the planner may not have stopped them yet. From now on, that
+ * node must learn of the stop before it gets a lease. */
+int standbys__stop_old_tasks(struct state *s, const Orlop__Swap *w) {
+    const Orlop__Standby *m = standbys_is_promotion(w) ? record_of(s, w) : NULL;
+    const struct app *a = state_app(s, w->app);
+    void *svc;
+    for (size_t i = 0; m && a && map_next(&a->services, &i, NULL, &svc);)
+        list_each (it, &((struct service *) svc)->tasks) {
+            struct task *t = list_entry(it, struct task, service_link);
+            if (!t->node || rule_final(t) || t->want == ORLOP__WANT__WANT_STOP) continue;
+            if (standbys_is_mounted(m->ready, t) && apply__stop_task(s, t) < 0) return -ENOMEM;
+        }
+    return 0;
+}
+
+/* A copy from before a restore or a move must not be promoted. An undo leaves the copy of the original data. */
+int standbys__swapped(struct state *s, const Orlop__Swap *w) {
+    const Orlop__Standby *m = record_of(s, w);
+    int r = 0;
+    if (m && w->back && standbys_is_promotion(w)) return retire_swap_id(s, m, w);
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
+        if (affects(w, m) && !(w->back && standbys_is_last_copy(s, m)))
+            r = snaps__delete_standby(s, m);
+    return r;
+}
+
+int standbys__salvaged(struct state *s, const Orlop__Snap *m, const char *node) {
+    int r = 0;
+    for (size_t i = 0; !r && i < m->n_parts; i++) {
+        const Orlop__DataEntry *e =
+            data_records_diverged_volume(s, m->parts[i]->place->volume, node);
+        if (!e || e->swap != m->id) continue;
+        Orlop__DataEntry saved = *e;
+        saved.saved_as = m->name;
+        r = data_records_put(s, &saved);
+    }
+    return r;
+}

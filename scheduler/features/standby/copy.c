@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "copy.h"
+
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "scheduler/features/snapshots/api.h"
+#include "scheduler/features/snapshots/snap_capture.h"
+#include "scheduler/features/snapshots/snap_gc.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/tree_transfer.h"
+
+enum { CLOCK_TIMEOUT_MS = 10000, CLOCK_RESPONSE_BYTES = 4096 };
+
+struct copy_op {
+    struct operation op;
+    struct standby_tracker *tracker;
+    Orlop__Standby *row; /* as this operation last saw it */
+    int64_t requested_ms;
+    Orlop__StandbyCopy copy;
+    struct choice choice;
+    struct snap_capture *capture;
+    struct tree_transfer *transfer;
+    bool holds_gc, unchanged;
+};
+
+static struct copy_op *copy_of(struct operation *op) {
+    return container_of(op, struct copy_op, op);
+}
+
+/* After any other change of the record, the spare directory may be in use. */
+static int look_up(struct copy_op *c, struct standby *ret) {
+    const struct state *s = &c->op.sched->state;
+    if (standby_of(state_service(s, c->tracker->app, c->tracker->service), ret) && ret->row &&
+        str_eq(ret->row->node, c->tracker->node) && (!c->row || ret->row->mod == c->row->mod) &&
+        !standbys_is_swapping(s, ret->row))
+        return 0;
+    err_say(&c->op.err, -EAGAIN, "the service changed during the copy");
+    return -EAGAIN;
+}
+
+static int propose_record(struct copy_op *c, Orlop__Standby row, op_step *next) {
+    Orlop__EntryStandby e = ORLOP__ENTRY_STANDBY__INIT;
+    e.row = &row;
+    e.expected_mod = c->row->mod;
+    return op_propose(&c->op, ORLOP__ENTRY__WHAT_STANDBY, &e, next);
+}
+
+static void on_copy_step(void *ctx, const struct err *err) {
+    copy_of(ctx)->capture = NULL;
+    copy_of(ctx)->transfer = NULL;
+    op_resume(ctx, err);
+}
+
+static int call_standby(struct copy_op *c, uint32_t method, const ProtobufCMessage *q,
+                        const struct node_call_ops *ops) {
+    int r = node_call_start(c->op.sched, c->tracker->node, method, q, ops, &c->op, &c->op.call);
+    return r < 0 ? err_say(&c->op.err, -EAGAIN, "node %s is not connected", c->tracker->node) : 0;
+}
+
+/* --- the steps, last first ------------------------------------------------------------------- */
+
+static int copy_logged(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    const Orlop__Standby *now = snaps_standby(&op->sched->state, c->row->app, c->row->service);
+    if (!now || now->mod == c->row->mod)
+        return err_say(&op->err, -EAGAIN, "the copy could not be recorded");
+    c->tracker->pause_us = c->choice.snap.still_us;
+    return OP_DONE;
+}
+
+static int log_copy(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    Orlop__Standby next = *c->row;
+    if (!c->unchanged) next.spare = next.ready;
+    next.ready = &c->copy;
+    return propose_record(c, next, copy_logged);
+}
+
+/* For unchanged volumes this confirms that the ready directory still exists. */
+static int stage_copy(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
+    Orlop__Swap w = ORLOP__SWAP__INIT;
+    struct standby b;
+    if (look_up(c, &b) < 0) return -EAGAIN;
+    standby_add_fills(&op->arena, &b, &c->copy, &w);
+    if (op->arena.exhausted) return -ENOMEM;
+    q.step = ORLOP__NODE_SWAP_REQUEST__STEP__STAGE;
+    q.id = c->copy.swap;
+    q.app = c->row->app;
+    q.fills = w.fills;
+    q.n_fills = w.n_fills;
+    q.only_new = true;
+    int r = call_standby(c, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &op_call_ops);
+    return r < 0 ? r : op_await(op, log_copy);
+}
+
+static int transfer_copy(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    const Orlop__Snap *m = &c->choice.snap;
+    struct tree_transfer_item trees[STANDBY_VOLUMES_MAX];
+    const struct tree_transfer_request q = {c->row->app, c->row->node, trees,
+                                            m->n_parts,  on_copy_step, op};
+    if (m->n_parts != c->choice.n_places)
+        return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
+                             : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
+                                       c->row->primary);
+    c->copy.parts = m->parts;
+    c->copy.n_parts = m->n_parts;
+    /* After a failure, the standby may lack even the trees of the ready copy. */
+    c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
+    for (size_t i = 0; i < m->n_parts; i++) {
+        const Orlop__SnapPart *p = m->parts[i],
+                              *old = standbys_part(c->row->ready, p->place->volume);
+        c->unchanged &= old && str_eq(old->tree, p->tree);
+        trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
+    }
+    c->copy.swap = c->unchanged ? c->row->ready->swap : c->row->spare->swap;
+    int r = c->unchanged ? 1 : tree_transfer_begin(op->sched, &q, &c->transfer, &op->err);
+    return r < 0 ? r : r ? stage_copy(op) : op_await(op, stage_copy);
+}
+
+static int capture_volumes(struct copy_op *c, const struct standby *b) {
+    struct snapshots *x = snapshots_of(c->op.sched);
+    struct err *why = &c->op.err;
+    int r = selection_make_volumes(&c->choice, b->owner->app, b->primary, b->volumes, b->n_volumes,
+                                   true, why);
+    if (!r) r = snap_gc_admit(x, c->row->primary, c->row->app, why);
+    if (!r) r = snap_gc_admit(x, c->row->node, c->row->app, why);
+    if (r < 0) return r;
+    Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
+    q->skip_unchanged = true;
+    snap_gc_hold(x, c->row->primary, c->row->app);
+    snap_gc_hold(x, c->row->node, c->row->app);
+    c->holds_gc = true;
+    r = snap_capture_begin(c->op.sched, &c->choice, UINT64_MAX, on_copy_step, &c->op, &c->capture,
+                           why);
+    return r < 0 ? r : op_await(&c->op, transfer_copy);
+}
+
+static uint64_t layout_of(const struct standby *b) {
+    uint64_t hash = 0;
+    for (size_t i = 0; i < b->n_volumes; i++)
+        hash = hash * 31 + str_hash(b->volumes[i], strlen(b->volumes[i])) +
+               standby_volume_limit(b, b->volumes[i]);
+    return hash;
+}
+
+/* A staging directory keeps its volumes and their size limits, so other ones need new directories. */
+static int check_layout(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    const bool was_proposed = c->row != NULL;
+    char layout[17];
+    struct standby b;
+    c->row = NULL;
+    if (look_up(c, &b) < 0 || standby_check_source(&b, &op->err) < 0) return -EAGAIN;
+    if (!c->copy.clock)
+        return err_say(&op->err, -EBADMSG, "node %s sent an invalid time", b.row->node);
+    if (!(c->row = arena_copy(&op->arena, &b.row->base))) return -ENOMEM;
+    snprintf(layout, sizeof layout, "%016llx", (unsigned long long) layout_of(&b));
+    if (str_eq(layout, c->row->layout)) return capture_volumes(c, &b);
+    if (was_proposed) return err_say(&op->err, -EAGAIN, "the volumes changed during the copy");
+    Orlop__Standby next = *c->row;
+    next.layout = layout;
+    next.ready->swap = snapshots_new_swap_id();
+    next.spare->swap = snapshots_new_swap_id();
+    return propose_record(c, next, check_layout);
+}
+
+static void on_clock(void *ctx, struct node_call *call, const void *message) {
+    struct copy_op *c = copy_of(ctx);
+    struct standby_clock *last = &c->tracker->clock;
+    const Orlop__NodeClock *m = message;
+    (void) call;
+    if (!m || !*m->boot_id || strlen(m->boot_id) >= sizeof last->boot_id || m->boottime_ms >> 48)
+        return;
+    *last = (struct standby_clock){.boottime_ms = (int64_t) m->boottime_ms,
+                                   .requested_ms = c->requested_ms};
+    snprintf(last->boot_id, sizeof last->boot_id, "%s", m->boot_id);
+    c->copy.clock = arena_copy(&c->op.arena, &m->base);
+}
+
+static void on_clock_done(void *ctx, const struct node_call *call, const struct err *err) {
+    (void) call;
+    op_resume(ctx, err);
+}
+
+static int read_clock(struct operation *op) {
+    static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
+    static const struct node_call_ops ops = {.type = &orlop__node_clock__descriptor,
+                                             .decode_bytes = CLOCK_RESPONSE_BYTES,
+                                             .response = on_clock,
+                                             .done = on_clock_done};
+    struct copy_op *c = copy_of(op);
+    c->requested_ms = standby_now_ms();
+    c->copy.unix_ms = clock_unix_ms();
+    int r = call_standby(c, ORLOP__SNAPSHOT_METHOD__NODE_CLOCK, &empty.base, &ops);
+    if (r < 0) return r;
+    node_call_set_timeout(op->sched, op->call, CLOCK_TIMEOUT_MS);
+    return op_await(op, check_layout);
+}
+
+static void finish_copy(struct operation *op) {
+    struct copy_op *c = copy_of(op);
+    struct standby_tracker *t = c->tracker;
+    if (c->capture) snap_capture_cancel(c->capture);
+    tree_transfer_cancel(c->transfer);
+    if (c->holds_gc) {
+        snap_gc_release(snapshots_of(op->sched), c->row->primary, t->app, !c->unchanged);
+        snap_gc_release(snapshots_of(op->sched), c->row->node, t->app, !c->unchanged);
+    }
+    selection_fini(&c->choice);
+    str_make_printable(op->err.text, "");
+    if (op->err.code && !str_eq(op->err.text, t->failure.text))
+        log_warn("standby.copy", "app=%s service=%s error=\"%s\"", t->app, t->service,
+                 op->err.text);
+    t->failure = op->err.code ? op->err : (struct err){0};
+    t->op = NULL;
+}
+
+void standby_copy_start(struct sched *s, struct standby_tracker *t) {
+    static const struct op_kind kind = {.size = sizeof(struct copy_op),
+                                        .arena_bytes = PB_LIST_BUDGET_BYTES,
+                                        .action_hours = STANDBY_TIMEOUT_HOURS,
+                                        .finish = finish_copy};
+    struct copy_op *c = op_new(s, &kind, NULL);
+    c->tracker = t;
+    orlop__standby_copy__init(&c->copy);
+    snprintf(c->op.activity, sizeof c->op.activity, "copying to node %s", t->node);
+    t->op = &c->op;
+    t->attempt_ms = clock_mono_ms();
+    op_run(&c->op, read_clock);
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The standby feature, and `orlop failover`. See README.md. */
+#include "driver.h"
+#include "health.h"
+#include "proto/base/mem.h"
+#include "scheduler/api/write.h"
+#include "scheduler/features/snapshots/api.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+
+struct requested_failover {
+    struct standby standby;
+    Orlop__FailoverPlan plan;
+    Orlop__SwapBeginRequest begin;
+};
+
+static int plan_request(struct sched *s, struct arena *a, const Orlop__FailoverRequest *q,
+                        struct requested_failover *ret, struct err *why) {
+    const struct service *svc = state_service(&s->state, q->app, q->service);
+    orlop__failover_plan__init(&ret->plan);
+    orlop__swap_begin_request__init(&ret->begin);
+    if (!state_app(&s->state, q->app))
+        return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
+    if (!svc)
+        return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
+                       q->service);
+    if (!standby_of(svc, &ret->standby))
+        return err_say(why, -EINVAL, "%s has no standby: add x-orlop.standby to it", svc->name);
+    const struct standby_facts facts = standby_facts_of(s, &ret->standby);
+    int r = failover_plan(a, &ret->standby, &facts, &ret->plan, &ret->begin, why);
+    return r < 0 ? err_wrap(why, r, "%s cannot fail over", svc->name) : 0;
+}
+
+static void handle_failover_plan(struct sched *s, struct bus_stream *stream,
+                                 const ProtobufCMessage *req) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    struct requested_failover f;
+    struct err why = {0};
+    int r = plan_request(s, &a, (const void *) req, &f, &why);
+    if (!r && !(f.plan.standby = standby_status(s, &f.standby, &a)))
+        r = err_set(&why, -ENOMEM, "failover");
+    if (r < 0)
+        bus_fail(stream, r, "%s", why.text);
+    else
+        bus_respond_pb(stream, &f.plan.base);
+}
+
+static int admit_failover(struct sched *s, const Orlop__FailoverRequest *q,
+                          const struct requested_failover *f, struct err *why) {
+    if (!f->plan.lossless && !q->accept_loss)
+        return err_say(why, -EHOSTDOWN,
+                       "the volumes of %s are unavailable, so a failover loses the writes since "
+                       "the last copy; confirm that with --yes",
+                       q->service);
+    if (f->plan.needs_force && !q->force)
+        return err_say(why, -EBUSY,
+                       "%s may still be running on its old node: make sure that the machine is "
+                       "off, then add --force",
+                       q->service);
+    if (f->plan.wait_ms && !q->force)
+        return err_say(why, -EAGAIN, "the lease of node %s ends in %llu s", f->plan.from,
+                       (unsigned long long) (f->plan.wait_ms + 999) / 1000);
+    return standby_suspend_copies(s, &f->standby)
+               ? 0
+               : err_say(why, -EAGAIN, "a standby copy is being recorded; retry");
+}
+
+static void handle_failover(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    const Orlop__FailoverRequest *q = (const void *) req;
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    struct requested_failover f = {.begin = ORLOP__SWAP_BEGIN_REQUEST__INIT};
+    Orlop__Swap bare = ORLOP__SWAP__INIT;
+    struct err why = {0};
+    int r = 0;
+    bare.app = q->app;
+    if (snapshots_is_answered(&s->state, q->request))
+        f.begin.swap = &bare;
+    else if ((r = plan_request(s, &a, q, &f, &why)) == 0)
+        r = admit_failover(s, q, &f, &why);
+    f.begin.request = q->request;
+    if (r < 0)
+        bus_fail(stream, r, "%s", why.text);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &f.begin.base, q->request);
+}
+
+static void free_standby_data(struct sched *s) {
+    struct standby_leader *x = standby_leader(s);
+    void *t;
+    for (size_t i = 0; map_next(&x->trackers, &i, NULL, &t);) mem_free(t);
+    map_fini(&x->trackers);
+    map_fini(&x->salvages);
+}
+
+static const struct method_binding standby_methods[] = {
+    {ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, .handler = handle_failover},
+    {ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, .handler = handle_failover_plan},
+    {0},
+};
+
+const struct feature standby_feature = {
+    .methods = standby_methods,
+    .data_size = sizeof(struct standby_leader),
+    .fini = free_standby_data,
+    .tick = standby_tick,
+    .service_status = standby_service_status,
+    .cluster_status = standby_cluster_status,
+    .app_problems = standby_problems,
+    .drain_hint = standby_drain_hint,
+};

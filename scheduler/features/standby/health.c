@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "health.h"
+
+#include "scheduler/api/describe.h"
+#include "scheduler/features/snapshots/leader.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/problems/derive.h"
+
+enum {
+    LATE_MARGIN_MS = 10000,
+    SETTLE_MS = 5000, /* a new leader has to ask the standby node first */
+};
+
+enum health { READY, COPYING, LATE, MISSING, NO_ROOM };
+
+static enum health assess_first_copy(const struct standby *b, const struct err *failure,
+                                     struct err *why) {
+    int r = standby_check_source(b, why);
+    if ((r < 0 && r != -EAGAIN) || (!b->row && !standby_choose_node(b, why))) return MISSING;
+    if (!r)
+        err_say(why, -EAGAIN, "%s",
+                failure->code ? failure->text : "the first copy is not complete yet");
+    return failure->code && !snapshots_is_transient(failure->code) ? MISSING : COPYING;
+}
+
+static enum health assess(const struct sched *s, const struct standby *b,
+                          const struct standby_facts *facts, struct err *why) {
+    const struct standby_tracker *t = standby_tracker_find(s, b);
+    struct err failure = t ? t->failure : (struct err){0};
+    int r = b->row ? standby_check_node(b, b->node, why) : 0;
+    if (r < 0) return r == -ENOSPC ? NO_ROOM : MISSING;
+    if (!standby_has_copy(b)) return assess_first_copy(b, &failure, why);
+    if (standby_check_complete(b, why) < 0) return MISSING;
+    *why = facts->images;
+    if (why->code) return why->code == -EINPROGRESS ? COPYING : MISSING;
+    const bool too_lossy =
+        b->policy->max_loss_ms && failover_check_automatic(b, facts, why) == -ETIME;
+    if (facts->age_known && !too_lossy &&
+        (uint64_t) facts->age_ms <= 2 * b->policy->every_ms + LATE_MARGIN_MS)
+        return READY;
+    const bool has_cause = standby_check_source(b, &failure) < 0 || failure.code;
+    err_say(why, -ETIME, "%s%s%s",
+            !facts->age_known ? "the age of the copy is unknown"
+            : too_lossy       ? "the copy is too old for `max_loss`"
+                              : "the next copy is overdue",
+            has_cause ? ": " : "", failure.text);
+    return LATE;
+}
+
+Orlop__StandbyStatus *standby_status(const struct sched *s, const struct standby *b,
+                                     struct arena *a) {
+    static const char *const names[] = {[READY] = "ready",
+                                        [COPYING] = "copying",
+                                        [LATE] = "late",
+                                        [MISSING] = "missing",
+                                        [NO_ROOM] = "no room"};
+    const struct standby_tracker *t = standby_tracker_find(s, b);
+    const struct standby_facts facts = standby_facts_of(s, b);
+    struct err why = {0};
+    const enum health health = assess(s, b, &facts, &why);
+    Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
+    if (!m) return NULL;
+    str_make_printable(why.text, "");
+    m->app = b->owner->app->spec->app->name;
+    m->tenant = b->owner->app->spec->app->tenant;
+    m->service = b->owner->name;
+    m->state = arena_strdup(a, names[health]);
+    m->reason = arena_strdup(a, why.text);
+    m->automatic =
+        (health == READY || health == LATE) && failover_check_automatic(b, &facts, NULL) == 0;
+    if (b->primary) m->primary = b->primary->name;
+    if (b->row) m->node = b->row->node;
+    if (t) m->pause_us = t->pause_us;
+    if (b->row && standby_has_copy(b)) {
+        m->lag_known = facts.age_known;
+        m->lag_ms = (uint64_t) facts.age_ms;
+        m->copy_unix_ms = b->row->ready->unix_ms;
+    }
+    return a->exhausted ? NULL : m;
+}
+
+int standby_service_status(struct describe *d, const struct service *svc,
+                           Orlop__ServiceStatus *out) {
+    if (!svc->app->spec->has_standby || !d->sched) return 0;
+    struct standby b;
+    return !standby_of(svc, &b) || (out->standby = standby_status(d->sched, &b, &d->arena))
+               ? 0
+               : -ENOMEM;
+}
+
+int standby_cluster_status(const struct sched *s, const char *tenant, struct arena *a,
+                           Orlop__ClusterStatus *out) {
+    struct standby b;
+    void *value;
+    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);) {
+        const struct app *app = value;
+        if (*tenant && !str_eq(tenant, app->owner.name)) continue;
+        for (size_t k = 0; out->n_standbys < STANDBYS_MAX && standby_next(app, &k, &b);)
+            PB_LIST_ADD(a, out, standbys, standby_status(s, &b, a));
+    }
+    return a->exhausted ? -ENOMEM : 0;
+}
+
+/* --- problems -------------------------------------------------------------------------------- */
+
+static void report_standby(const struct problem_sink *to, const struct sched *s,
+                           const struct standby *b) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    const struct standby_facts facts = standby_facts_of(s, b);
+    struct finding f = {
+        .kind = PROBLEM_FAILOVER_BLOCKED, .service = b->owner, .delay_ms = SETTLE_MS};
+    struct err why = {0}, blocked = {0};
+    const enum health health = assess(s, b, &facts, &why);
+    const bool is_due = failover_plan_due(&a, b, &facts, &unused, &blocked) < 0;
+    if (is_due || (health == READY && why.code))
+        problem_report(to, f, "it cannot fail over automatically: %s",
+                       is_due ? blocked.text : why.text);
+    if (health == READY) return;
+    f.kind = health == LATE      ? PROBLEM_STANDBY_LATE
+             : health == NO_ROOM ? PROBLEM_STANDBY_NO_ROOM
+                                 : PROBLEM_STANDBY_MISSING;
+    if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;
+    problem_report(to, f, "its standby %s: %s",
+                   health == LATE      ? "is late"
+                   : health == NO_ROOM ? "has no room to run"
+                                       : "is missing",
+                   why.text);
+}
+
+int standby_problems(const struct problem_sink *to, const struct app *a,
+                     const struct app_facts *facts) {
+    struct standby b;
+    for (size_t i = 0; facts->sched && standby_next(a, &i, &b);)
+        if (b.primary || b.row) report_standby(to, facts->sched, &b);
+    return 0;
+}
+
+/* Whether the leader is moving B off its draining node, or is about to. */
+static bool will_leave(const struct standby *b) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    const Orlop__Swap *w = snaps_swap(b->state, b->owner->app->name);
+    struct err why = {0};
+    if (w && w->failover && w->phase < ORLOP__SWAP__PHASE__STARTING) return true;
+    if (w && w->failover && w->phase == ORLOP__SWAP__PHASE__FAILED) return false;
+    return failover_plan_due(&a, b, &(struct standby_facts){0}, &unused, &why) > 0;
+}
+
+void standby_drain_hint(const struct task *t, struct err *text) {
+    struct standby b;
+    for (size_t i = 0; !t->service->oneoff && standby_next(t->service->app, &i, &b);)
+        if (standby_group_is_mounted(&b.group, t->spec->app, t->def->def) && will_leave(&b))
+            *text = (struct err){0};
+}

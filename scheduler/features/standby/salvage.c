@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "salvage.h"
+
+#include <stdio.h>
+
+#include "proto/base/log.h"
+#include "scheduler/features/snapshots/create.h"
+#include "scheduler/features/snapshots/snap_capture.h"
+#include "scheduler/features/snapshots/snap_gc.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/data_records.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/rows.h"
+
+enum { SALVAGES_AT_ONCE = 64, SALVAGE_KEY_MAX = 17 };
+
+/* Saves the volumes of one failover, or deletes one that is saved. */
+struct salvage_op {
+    struct operation op;
+    char key[SALVAGE_KEY_MAX];
+    Orlop__DataEntry *record;
+    struct choice choice;
+    Orlop__EntrySnapAdd entry;
+    struct snap_capture *capture;
+    bool holds_gc;
+};
+
+static struct salvage_op *salvage_of(struct operation *op) {
+    return container_of(op, struct salvage_op, op);
+}
+
+/* The node of E, if it is up and nothing there uses the volume. */
+static const struct node *idle_node(const struct state *s, const Orlop__DataEntry *e) {
+    const struct node *n = state_node(s, e->node);
+    const char *home = locality_node(s, e->name);
+    if (!n || !n->up || !home || str_eq(home, n->name)) return NULL;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->holds && volname_of_task(t, e->name)) return NULL;
+    }
+    return n;
+}
+
+static bool is_saved(const struct state *s, const Orlop__DataEntry *e) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m = snaps_find(s, tenant_beside(e->app, e->saved_as, key));
+    return m && m->id == e->swap;
+}
+
+static void release_capture(struct salvage_op *o) {
+    if (o->capture) snap_capture_cancel(o->capture);
+    if (o->holds_gc)
+        snap_gc_release(snapshots_of(o->op.sched), o->record->node, o->record->app, true);
+    o->capture = NULL;
+    o->holds_gc = false;
+}
+
+static int end_salvage(struct operation *op) {
+    (void) op;
+    return OP_DONE;
+}
+
+static int back_off(struct operation *op) {
+    struct salvage_op *o = salvage_of(op);
+    release_capture(o);
+    log_warn("standby.salvage", "volume=%s node=%s error=\"%s\"", o->record->name, o->record->node,
+             op->err.text);
+    return op_delay(op,
+                    snapshots_is_transient(op->err.code) ? STANDBY_RETRY_MS : STANDBY_BACKOFF_MS,
+                    end_salvage);
+}
+
+/* --- deleting -------------------------------------------------------------------------------- */
+
+static int forget_record(struct operation *op) {
+    const Orlop__DataEntry *record = salvage_of(op)->record;
+    Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
+    char key[LOCALITY_COPY_MAX];
+    locality_copy_key(record->name, record->node, key);
+    e.volume = key;
+    return op_propose(op, ORLOP__ENTRY__WHAT_VOLUME, &e, end_salvage);
+}
+
+static void on_volume_deleted(void *ctx, const struct node_call *call, const struct err *err) {
+    (void) call;
+    op_resume(ctx, err->code == -ENOENT ? &(struct err){0} : err);
+}
+
+static int delete_volume(struct operation *op) {
+    static const struct node_call_ops ops = {.done = on_volume_deleted};
+    const Orlop__DataEntry *e = salvage_of(op)->record;
+    Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
+    q.name = e->name;
+    if (swaps_check_volume(&op->sched->state, e->name, NULL) < 0) return OP_DONE;
+    if (node_call_start(op->sched, e->node, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &ops, op,
+                        &op->call) < 0)
+        return err_say(&op->err, -EAGAIN, "the node is not connected");
+    return op_await(op, forget_record);
+}
+
+/* --- saving ---------------------------------------------------------------------------------- */
+
+static int log_salvage(struct operation *op) {
+    struct salvage_op *o = salvage_of(op);
+    if (o->choice.snap.n_left_out)
+        return err_say(&op->err, -ENODATA, "cannot save %s", o->choice.snap.left_out[0]);
+    /* The node died during a lossless failover, after it had removed the volumes. */
+    if (!o->choice.snap.n_parts) return forget_record(op);
+    int r = create_check(&op->sched->state, &o->entry, NULL, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &o->entry, end_salvage);
+}
+
+static void on_salvage_captured(void *ctx, const struct err *err) {
+    salvage_of(ctx)->capture = NULL;
+    op_resume(ctx, err);
+}
+
+static int describe_snapshot(struct salvage_op *o, const struct app *a) {
+    struct choice *c = &o->choice;
+    if (!(c->spec = accepted_release(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
+    orlop__entry_snap_add__init(&o->entry);
+    o->entry.snap = &c->snap;
+    o->entry.manifest = c->spec->app;
+    o->entry.salvaged_node = o->record->node;
+    c->snap.id = o->record->swap;
+    c->snap.replaced = true;
+    c->snap.revision = c->spec->revision;
+    c->snap.moment_unix_ms = sched_now_ms(o->op.sched);
+    c->snap.name = create_name(&c->arena, a->state, a->name, "failover", o->record->since_unix_ms);
+    for (size_t i = 0; i < c->spec->app->n_services; i++)
+        if (swaps_mounts(c->spec, c->spec->app->services[i], 1, &c->volumes))
+            PB_LIST_ADD(&c->arena, &c->snap, services, c->spec->app->services[i]->name);
+    if (c->arena.exhausted) return err_set(&o->op.err, -ENOMEM, "snapshot");
+    return c->snap.n_services ? 0 : err_say(&o->op.err, -ENOENT, "no service uses the volume");
+}
+
+static int save_volumes(struct operation *op) {
+    struct salvage_op *o = salvage_of(op);
+    const struct state *s = &op->sched->state;
+    const struct app *a = data_deployed_app(s, o->record->app);
+    const struct node *n = NULL;
+    const Orlop__DataEntry *e;
+    const char *volumes[STANDBY_VOLUMES_MAX];
+    size_t n_volumes = 0;
+    uint64_t room_bytes = 0;
+    for (size_t i = 0; n_volumes < array_len(volumes) && (e = rows_next(&s->data_diverged, &i));) {
+        if (!e->salvage || e->swap != o->record->swap || is_saved(s, e)) continue;
+        if (!(n = idle_node(s, e))) return OP_DONE;
+        volumes[n_volumes++] = e->name;
+    }
+    if (!a || !n) return OP_DONE;
+    int r = selection_make_volumes(&o->choice, a, n, volumes, n_volumes, false, &op->err);
+    if (!r) r = describe_snapshot(o, a);
+    if (!r) r = create_check(s, &o->entry, &room_bytes, &op->err);
+    if (r < 0) return r;
+    Orlop__CaptureRequest *q = map_get(&o->choice.nodes, n->name);
+    q->at_rest = true;
+    snap_gc_hold(snapshots_of(op->sched), n->name, a->name);
+    o->holds_gc = true;
+    r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_salvage_captured, op, &o->capture,
+                           &op->err);
+    return r < 0 ? r : op_await(op, log_salvage);
+}
+
+static void finish_salvage(struct operation *op) {
+    struct salvage_op *o = salvage_of(op);
+    release_capture(o);
+    selection_fini(&o->choice);
+    map_del(&standby_leader(op->sched)->salvages, o->key);
+}
+
+void salvage_tick(struct sched *s) {
+    static const struct op_kind kind = {.size = sizeof(struct salvage_op),
+                                        .arena_bytes = PB_LIST_BUDGET_BYTES,
+                                        .action_hours = STANDBY_TIMEOUT_HOURS,
+                                        .finish = finish_salvage};
+    struct map *running = &standby_leader(s)->salvages;
+    char key[SALVAGE_KEY_MAX];
+    const Orlop__DataEntry *e;
+    for (size_t i = 0;
+         map_len(running) < SALVAGES_AT_ONCE && (e = rows_next(&s->state.data_diverged, &i));) {
+        if (!e->salvage || !idle_node(&s->state, e)) continue;
+        snprintf(key, sizeof key, "%016llx", (unsigned long long) e->swap);
+        if (map_get(running, key)) continue;
+        struct salvage_op *o = op_new(s, &kind, NULL);
+        if (map_set(running, key, o) < 0) sched_die("out of memory");
+        memcpy(o->key, key, sizeof key);
+        o->record = arena_copy(&o->op.arena, &e->base);
+        o->op.on_error = back_off;
+        op_run(&o->op, is_saved(&s->state, e) ? delete_volume : save_volumes);
+    }
+}

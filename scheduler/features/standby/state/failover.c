@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "failover.h"
+
+#include <errno.h>
+
+#include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/features/snapshots/state/move.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/rules.h"
+
+static bool may_still_run(const struct task *t) {
+    return !rule_final(t) || (t->holds && t->status.state == ORLOP__TASK_STATE__ORPHANED);
+}
+
+/* The tasks decide, because the node may not have received the newest policy. */
+int64_t failover_fence_ms(const struct standby *b, struct err *why) {
+    char name[STATE_NAME_MAX];
+    int64_t fence_ms = (int64_t) b->policy->after_ms;
+    if (!b->policy->max_loss_ms || !b->primary || !b->primary->leased ||
+        !b->primary->inventory->standby) {
+        err_say(why, -EPERM, "no lease would stop it on an unreachable node");
+        return -1;
+    }
+    list_each (it, &b->primary->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const Orlop__Service *def = t->def->def;
+        if (!may_still_run(t) || !standby_group_is_mounted(&b->group, t->spec->app, def)) continue;
+        if (!def->lease_extra_ms) {
+            err_say(why, -EPERM, "%s uses its volumes, and was started without `max_loss`",
+                    state_task_name(t, name));
+            return -1;
+        }
+        if (standby_fence_ms(def->lease_extra_ms) > fence_ms)
+            fence_ms = standby_fence_ms(def->lease_extra_ms);
+    }
+    return fence_ms;
+}
+
+uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms) {
+    const int64_t until_silence_ms = facts->age_ms - facts->silent_ms;
+    /* 1% covers clock drift, which the fence includes already. */
+    return (uint64_t) (fence_ms + (until_silence_ms > 0 ? until_silence_ms * 101 / 100 : 0));
+}
+
+int failover_check_automatic(const struct standby *b, const struct standby_facts *facts,
+                             struct err *why) {
+    if (!b->policy->max_loss_ms) return err_say(why, -EPERM, "it has no `max_loss`");
+    if (b->state->n_members < FAILOVER_SCHEDULERS_MIN)
+        return err_say(why, -EPERM, "the cluster has fewer than three schedulers");
+    if (b->row && standbys_source(b->state, b->row) == SOURCE_LOST)
+        return err_say(why, -EPERM,
+                       "its node has lost its disk, and the time of the last write is unknown");
+    const int64_t fence_ms = failover_fence_ms(b, why);
+    if (fence_ms < 0 || standby_check_complete(b, why) < 0) return -EPERM;
+    if (!facts->age_known) return err_say(why, -EPERM, "the age of the copy is unknown");
+    const uint64_t loss_ms = failover_loss_ms(facts, fence_ms);
+    if (loss_ms <= b->policy->max_loss_ms) return 0;
+    return err_say(why, -ETIME, "up to %llu s of writes would be lost, which exceeds `max_loss`",
+                   (unsigned long long) (loss_ms + 999) / 1000);
+}
+
+/* --- plans ----------------------------------------------------------------------------------- */
+
+/* The move stages into the spare directory, so the ready copy survives if the primary dies meanwhile. */
+static int plan_handover(struct arena *a, const struct standby *b, Orlop__SwapBeginRequest *ret,
+                         struct err *why) {
+    Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
+    q.app = b->row->app;
+    q.service = b->row->service;
+    q.node = b->row->node;
+    int r = move_plan(a, b->state, &q, ret, why);
+    if (!r) ret->swap->id = b->row->spare->swap;
+    return r;
+}
+
+static int plan_promotion(struct arena *a, const struct standby *b,
+                          const struct standby_facts *facts, Orlop__SwapBeginRequest *ret,
+                          struct err *why) {
+    struct err omitted = {0};
+    if (!standby_has_copy(b))
+        return err_say(why, -ENODATA, "node %s has no complete copy of its volumes", b->row->node);
+    if (facts->images.code)
+        return err_say(why, facts->images.code == -EINPROGRESS ? -EAGAIN : -EIO, "%s",
+                       facts->images.text);
+    Orlop__Swap *w = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
+    if (!w) return err_set(why, -ENOMEM, "failover");
+    w->id = b->row->ready->swap;
+    w->app = b->row->app;
+    w->kind = ORLOP__SWAP__KIND__ROLLBACK;
+    int r = standby_check_complete(b, &omitted);
+    if (r == -EINVAL) return err_say(why, r, "%s", omitted.text);
+    if (r < 0) PB_LIST_ADD_WORD(a, w, notes, omitted.text);
+    for (size_t i = 0; i < b->n_members; i++) {
+        const struct service *svc = b->members[i];
+        PB_LIST_ADD(a, w, services, svc->name);
+        if (svc == b->owner || standby_should_run(svc)) PB_LIST_ADD(a, w, only, svc->name);
+    }
+    standby_add_fills(a, b, b->row->ready, w);
+    for (size_t i = 0; !*b->row->primary && !a->exhausted && i < w->n_fills; i++)
+        if (!w->fills[i]->was_lost)
+            return err_say(why, -EEXIST, "volume %s exists again on node %s",
+                           tenant_bare(w->fills[i]->place->volume), w->fills[i]->awaited);
+    return 0;
+}
+
+static void plan_fence(const struct standby *b, const struct standby_facts *facts,
+                       Orlop__FailoverPlan *plan, Orlop__Failover *f) {
+    const int64_t fence_ms = failover_fence_ms(b, NULL);
+    plan->needs_force = fence_ms < 0;
+    plan->wait_ms = fence_ms > facts->silent_ms ? (uint64_t) (fence_ms - facts->silent_ms) : 0;
+    f->from_mod = b->primary->mod;
+    f->forced = plan->needs_force || plan->wait_ms;
+    f->loss_known = !f->forced && facts->age_known;
+    if (f->loss_known) f->loss_ms = failover_loss_ms(facts, fence_ms);
+}
+
+int failover_plan(struct arena *a, const struct standby *b, const struct standby_facts *facts,
+                  Orlop__FailoverPlan *ret_plan, Orlop__SwapBeginRequest *ret, struct err *why) {
+    const enum standby_source source = b->row ? standbys_source(b->state, b->row) : SOURCE_REPLACED;
+    if (source == SOURCE_REPLACED)
+        return err_say(why, -ENODATA, "it has no standby copy; see `orlop status`");
+    int r = swaps_check_none(b->state, b->row->app, why);
+    if (!r) r = standby_check_node(b, b->node, why);
+    if (!r)
+        r = source == SOURCE_UP ? plan_handover(a, b, ret, why)
+                                : plan_promotion(a, b, facts, ret, why);
+    if (r < 0) return r;
+    Orlop__Failover *f = ret->swap->failover = pb_list_new(a, &orlop__failover__descriptor);
+    if (!f || a->exhausted) return err_set(why, -ENOMEM, "failover");
+    f->service = b->row->service;
+    f->standby_mod = b->row->mod;
+    f->from = ret_plan->from = b->row->primary;
+    f->to = b->row->node;
+    f->copy_unix_ms = b->row->ready->unix_ms;
+    f->loss_known = ret_plan->lossless = source == SOURCE_UP;
+    ret_plan->services = ret->swap->services;
+    ret_plan->n_services = ret->swap->n_services;
+    if (source == SOURCE_DOWN) plan_fence(b, facts, ret_plan, f);
+    /* A removed node may still be running, and its tasks are no longer known. */
+    if (source == SOURCE_LOST) f->forced = ret_plan->needs_force = !b->primary;
+    return apply__may_swap(b->state, ret, why);
+}
+
+int failover_plan_due(struct arena *a, const struct standby *b, const struct standby_facts *facts,
+                      Orlop__SwapBeginRequest *ret, struct err *why) {
+    Orlop__FailoverPlan plan = ORLOP__FAILOVER_PLAN__INIT;
+    if (!b->row || !standby_should_run(b->owner) || standbys_is_swapping(b->state, b->row))
+        return 0;
+    const bool down = standbys_is_last_copy(b->state, b->row);
+    if (!down &&
+        !(b->primary && b->primary->up && b->primary->mode == ORLOP__NODE_MODE__NODE_DRAINING))
+        return 0;
+    int r = down ? failover_check_automatic(b, facts, why) : 0;
+    if (!r) r = failover_plan(a, b, facts, &plan, ret, why);
+    if (r < 0 || ret->swap->failover->forced) return r;
+    ret->swap->failover->automatic = down;
+    return 1;
+}

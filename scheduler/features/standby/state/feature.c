@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Registers standbys with the state machine. Their records are stored with the snapshots. */
+#include <stdio.h>
+
+#include "failover.h"
+#include "scheduler/state/locality.h"
+#include "scheduler/state/only_copy.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/volname.h"
+
+/* --- records --------------------------------------------------------------------------------- */
+
+static int check_record(const struct state *s, const Orlop__Standby *m, struct err *why) {
+    const struct node *n = state_node(s, m->node);
+    struct standby b;
+    if (!standby_of(state_service(s, m->app, m->service), &b) || !b.primary ||
+        !str_eq(b.primary->name, m->primary) || standbys_source(s, m) == SOURCE_REPLACED ||
+        standbys_is_swapping(s, m))
+        return err_say(why, -ESTALE, "the service or its volumes have changed");
+    if (!n || m->store.len != sizeof n->store ||
+        memcmp(m->store.data, n->store, sizeof n->store) != 0)
+        return err_say(why, -ESTALE, "the standby node has lost its disk");
+    return b.row ? 0 : standby_check_limit(s, m->app, why);
+}
+
+static int apply_record(struct state *s, const Orlop__EntryStandby *e, struct err *why) {
+    int r = snaps_check_standby(e->row, why);
+    if (r < 0) return r;
+    Orlop__Standby next = *e->row;
+    const Orlop__Standby *old = snaps_standby(s, next.app, next.service);
+    if ((old ? old->mod : 0) != e->expected_mod || (old && standbys_is_swapping(s, old)))
+        return err_say(why, -ESTALE, "the standby has changed meanwhile");
+    const bool discards = old && (e->remove || !next.ready->n_parts);
+    if (discards && standbys_is_last_copy(s, old))
+        return err_say(why, -EBUSY, "the standby has the only reachable copy");
+    if (!e->remove) r = check_record(s, &next, why);
+    if (!r && discards) r = snaps__delete_standby(s, old);
+    next.mod = s->applied_idx;
+    return r < 0 || e->remove ? r : snaps__set_standby(s, &next);
+}
+
+static int apply_standby_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                               struct err *why) {
+    (void) response;
+    return e->what_case == ORLOP__ENTRY__WHAT_STANDBY ? apply_record(s, e->standby, why)
+                                                      : ENTRY_NOT_HANDLED;
+}
+
+/* --- apps ------------------------------------------------------------------------------------ */
+
+static int admit_group(const struct state *s, const struct app *a, const struct standby_group *g,
+                       struct err *why) {
+    char what[LOCALITY_TEXT_MAX];
+    if (g->services[0]->standby->max_loss_ms && s->n_members < FAILOVER_SCHEDULERS_MIN)
+        return err_say(why, -EINVAL,
+                       "`max_loss` needs three schedulers; add some with `orlop node promote`");
+    for (size_t i = 0; i < g->n_services; i++)
+        if (locality_is_bound(g->services[i], what))
+            return err_say(why, -EINVAL, "%s needs %s, which stays on its node",
+                           g->services[i]->name, what);
+    for (size_t i = 0; i < g->n_volumes; i++) {
+        const struct app *other = volname_user(s, g->volumes[i]->name, a);
+        if (other)
+            return err_say(why, -EBUSY, "app %s also uses volume %s", tenant_bare(other->name),
+                           g->volumes[i]->key);
+    }
+    return 0;
+}
+
+static int admit_revision(const struct state *s, const struct app *a, const Orlop__App *app,
+                          struct err *why) {
+    struct standby_group g;
+    const Orlop__Standby *m;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        if (s->rules < RULES_STANDBY &&
+            (def->standby || def->start_needs_lease || def->lease_extra_ms))
+            return err_say(why, -ENOTSUP,
+                           "x-orlop `standby` requires all schedulers to be upgraded");
+        int r = def->standby && standby_group(app, def, &g) ? admit_group(s, a, &g, why) : 0;
+        if (r < 0) return err_wrap(why, r, "%s cannot have a standby", def->name);
+    }
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
+        const struct app *user = state_app(s, m->app);
+        for (size_t k = 0; user && user != a && k < app->n_volumes; k++)
+            if (standbys_part(m->ready, app->volumes[k]->name))
+                return err_say(why, -EBUSY,
+                               "volume %s has a standby in app %s, so no other app can use it",
+                               tenant_bare(app->volumes[k]->name), tenant_bare(m->app));
+    }
+    return 0;
+}
+
+static int prepare_leases(const struct state *s, const struct app *a, struct spec *p,
+                          bool at_admission, struct err *why) {
+    if (s->rules >= RULES_STANDBY) standby_derive(p->app);
+    return at_admission ? admit_revision(s, a, p->app, why) : 0;
+}
+
+static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
+    const Orlop__Standby *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
+        if (str_eq(m->app, app) && (volumes || !standbys_is_last_copy(s, m)))
+            r = snaps__delete_standby(s, m);
+    return r;
+}
+
+/* After `node rm --force`, the service would start with empty volumes, and those would replace the copy. */
+static int check_awaits_failover(const struct task *t, struct err *why) {
+    if (!t->def->def->start_needs_lease) return 0;
+    const struct state *s = t->service->app->state;
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));)
+        if (!*m->primary && standbys_is_mounted(m->ready, t) && standbys_is_last_copy(s, m))
+            return err_say(why, -ENODATA,
+                           "only the standby on node %s has its volumes: run `orlop failover %s`, "
+                           "or give up that data with `orlop down -v`",
+                           m->node, m->service);
+    return 0;
+}
+
+/* --- nodes, backups and tenants -------------------------------------------------------------- */
+
+static int lose_standby_disk(struct state *s, const struct node *n) {
+    static char none[] = "";
+    const Orlop__Standby *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
+        Orlop__Standby orphan = *m;
+        orphan.primary = none;
+        orphan.mod = s->applied_idx;
+        if (str_eq(m->node, n->name))
+            r = snaps__delete_standby(s, m);
+        else if (str_eq(m->primary, n->name))
+            r = snaps__set_standby(s, &orphan);
+    }
+    return r;
+}
+
+/* NODE NULL: on any node. */
+static int list_last_copies(const struct state *s, const char *node, struct strv *list) {
+    char item[ONLY_COPY_ITEM_MAX];
+    const Orlop__Standby *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
+        if ((node && !str_eq(m->node, node)) || !standbys_is_last_copy(s, m)) continue;
+        snprintf(item, sizeof item, "the standby of %s/%s", m->app, m->service);
+        r = strv_add(list, item);
+    }
+    return r;
+}
+
+static int list_standbys_only_on(const struct node *n, struct strv *list) {
+    return list_last_copies(n->state, n->name, list);
+}
+
+static int list_standbys_not_in(const struct state *s, const struct state *backup,
+                                struct strv *list) {
+    (void) backup;
+    return list_last_copies(s, NULL, list);
+}
+
+/* Nodes have overwritten the copies that a backup names. */
+static int drop_restored_standbys(struct state *s, struct replaced_state *old) {
+    const Orlop__Standby *m;
+    int r = 0;
+    (void) old;
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) r = snaps__delete_standby(s, m);
+    return r;
+}
+
+static void drop_tenant_standbys(struct state *s, const char *tenant) {
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));)
+        if (str_eq(tenant_of(m->app).name, tenant))
+            (void) !snaps__delete_standby(s, m); /* a failure only delays garbage collection */
+}
+
+const struct state_feature standby_state = {
+    .apply = apply_standby_entry,
+    .prepare_revision = prepare_leases,
+    .app_removing = drop_app_standbys,
+    .check_task_data = check_awaits_failover,
+    .disk_lost = lose_standby_disk,
+    .list_only_on = list_standbys_only_on,
+    .list_not_in = list_standbys_not_in,
+    .backup_restored = drop_restored_standbys,
+    .tenant_removed = drop_tenant_standbys,
+};

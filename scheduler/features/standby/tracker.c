@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tracker.h"
+
+#include <stdio.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "scheduler/session/agents.h"
+
+static uint64_t leadership_of(const struct sched *s) {
+    return s->started_idx + s->restores;
+}
+
+struct standby_tracker *standby_tracker_find(const struct sched *s, const struct standby *b) {
+    char key[STANDBY_KEY_MAX];
+    if (!b->row || !s->ready) return NULL;
+    struct standby_tracker *t =
+        map_get(&standby_leader(s)->trackers, snaps_standby_key(b->row->app, b->row->service, key));
+    return t && t->leadership == leadership_of(s) && str_eq(t->node, b->row->node) ? t : NULL;
+}
+
+struct standby_tracker *standby_tracker_use(struct sched *s, const struct standby *b) {
+    char key[STANDBY_KEY_MAX];
+    struct map *all = &standby_leader(s)->trackers;
+    struct standby_tracker *t = standby_tracker_find(s, b);
+    if (!t) {
+        if (map_get(all, snaps_standby_key(b->row->app, b->row->service, key))) return NULL;
+        t = mem_zalloc(sizeof *t);
+        if (!t || map_set(all, key, t) < 0) sched_die("out of memory");
+        snprintf(t->app, sizeof t->app, "%s", b->row->app);
+        snprintf(t->service, sizeof t->service, "%s", b->row->service);
+        snprintf(t->node, sizeof t->node, "%s", b->row->node);
+        t->leadership = leadership_of(s);
+        t->fit_ms = clock_mono_ms();
+    }
+    t->in_use = true;
+    return t;
+}
+
+bool standby_tracker_cancel(struct standby_tracker *t) {
+    if (t && t->op) op_cancel(t->op, -ECANCELED, "the copy was interrupted");
+    return !t || !t->op;
+}
+
+void standby_trackers_prune(struct sched *s) {
+    struct map *all = &standby_leader(s)->trackers;
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(all, &i, &key, &value);) {
+        struct standby_tracker *t = value;
+        if (!t->in_use && standby_tracker_cancel(t))
+            mem_free(map_del(all, key));
+        else
+            t->in_use = false;
+    }
+}
+
+/* The copy's reading preceded its capture, and the last one followed its request, so this is an upper bound. */
+static bool find_age(const struct standby_clock *last, const Orlop__NodeClock *copy,
+                     int64_t *ret_ms) {
+    if (!copy || !*last->boot_id || !str_eq(copy->boot_id, last->boot_id) ||
+        copy->boottime_ms > (uint64_t) last->boottime_ms)
+        return false;
+    *ret_ms =
+        last->boottime_ms - (int64_t) copy->boottime_ms + standby_now_ms() - last->requested_ms;
+    return true;
+}
+
+struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b) {
+    const struct standby_tracker *t = standby_tracker_find(s, b);
+    struct standby_facts facts = {
+        .images = {-EINPROGRESS, "the images on the standby node are being checked"}};
+    /* The silence is read first, so that a delay here can only enlarge the loss. */
+    if (b->primary && s->ready) facts.silent_ms = agents_silent_ms(s->agents, b->primary->name);
+    if (!t) return facts;
+    if (t->images_hash) facts.images = t->images;
+    facts.age_known = find_age(&t->clock, b->row->ready->clock, &facts.age_ms);
+    return facts;
+}
