@@ -210,6 +210,13 @@ static void add_autoscale(struct manifest_text *m, Orlop__Service *s, char *text
     a->down_after_ms = 10000;
 }
 
+static void add_standby(struct manifest_text *m, Orlop__Service *s, char *text) {
+    s->standby = make(m, &orlop__standby_policy__descriptor);
+    s->standby->every_ms = number(strsep(&text, ":"));
+    s->standby->max_loss_ms = text ? number(strsep(&text, ":")) : 0;
+    s->standby->after_ms = text ? number(text) : 10000;
+}
+
 static void add_saved_bind(struct manifest_text *m, Orlop__Service *s, const char *path) {
     if (!s->snapshot) s->snapshot = make(m, &orlop__snapshot_policy__descriptor);
     Orlop__SnapshotPolicy *p = s->snapshot;
@@ -241,6 +248,8 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
     } else if (str_eq(key, "mode")) {
         ensure(str_eq(value, "global"));
         s->mode = ORLOP__SERVICE__MODE__GLOBAL;
+    } else if (str_eq(key, "standby")) {
+        add_standby(m, s, value);
     } else if (str_eq(key, "partition")) {
         ensure(str_eq(value, "stop"));
         s->on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;

@@ -39,7 +39,8 @@ static void conn_request(void *ctx, struct bus_conn *c, struct bus_stream *s, ui
     enum { VOLUMES_TOLD_MAX = 64 };
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
     const char *name;
-    (void) ctx, (void) c, (void) body, (void) len;
+    (void) ctx, (void) c;
+    if (sim.standby && sim_standby_request(s, method, body, len)) return;
     if (method != ORLOP__METHOD__VOLUME_LIST) {
         bus_fail(s, -ENOSYS, "no requests here");
         return;

@@ -399,6 +399,7 @@ static void start_stopped(void) {
 void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers, bool jobs) {
     sim_reset(seed);
     sim.jobs = jobs;
+    sim.standby = false;
     sim.chaos = chaos;
     sim.machines = sim.schedulers = schedulers;
     if (chaos && seed % 3 == 0) sim.machines = 2 + seed / 3 % 2;
@@ -454,9 +455,64 @@ static void leader_dies_in_peace(void) {
     comes_to_rest();
 }
 
+/* --- a run with a standby -------------------------------------------------------------------- */
+
+/* A node that is unreachable during this keeps the lease of the previous policy. */
+static void apply_standby(void) {
+    static const char *const policies[] = {"60000:10000", "60000:10000", "25000:10000",
+                                           "90000:30000", "0"};
+    write_line("volume data");
+    write_line("service db mount=data:/data restart=always standby=3000:%s", pick(policies, 5));
+    write_line("service sidecar mount=data:/data restart=always");
+    write_line("apply one");
+}
+
+/* For about as long as a lease, so that the node often returns during the failover. */
+static void isolate_primary(void) {
+    const int64_t us = sim_below(2) ? 9 * SECOND + sim_below(3 * SECOND) : sim_below(50 * SECOND);
+    sim_at(sim_standby_primary());
+    sim_say("machine %u, which has the volume, is cut off", sim.machine + 1);
+    sim_unplug(true, sim_below(2));
+    if (!sim_below(3)) sim_pause(SIM_AGENT, us);
+    sim_after_us(SIM_WORLD, us, plug_in, NULL);
+}
+
+void chaos_run_standby(uint64_t seed, unsigned steps) {
+    struct err why = {0};
+    chaos_begin(seed, false, 3, true);
+    chaos_run_for(10 * SECOND);
+    sim_standby_begin();
+    chaos_run_for(SECOND);
+    apply_standby();
+    chaos_run_for(10 * SECOND);
+    sim.chaos = true;
+    for (unsigned i = 0; i < steps; i++) {
+        const unsigned what = sim_below(8);
+        if (what == 0 && sim_client_idle())
+            apply_standby();
+        else if (what == 1 && sim_client_idle())
+            write_line("mode n%u draining", 1 + sim_standby_primary());
+        else if (what < 4 && sim_client_idle())
+            write_line("mode n%u active", 1 + sim_below(sim.machines));
+        else if (what < 6)
+            isolate_primary();
+        else
+            fault();
+        chaos_run_for(sim_below(3) ? sim_below(20 * SECOND) : sim_below(2 * SECOND));
+    }
+    peace();
+    comes_to_rest();
+    for (unsigned s = 0; check_standby_rest(&why) < 0; s++) {
+        if (s == REST_MAX_S) sim_violated("I41", "%s", why.text);
+        chaos_run_for(SECOND);
+        each_machine(start_stopped);
+    }
+}
+
 /* Every third seed has several machines, every twelfth three schedulers. Those that end in 9 have a job, and
- * either priorities or canary releases. */
+ * either priorities or canary releases. Every hundredth first has a run with a standby. */
 void chaos_run(uint64_t seed, unsigned steps) {
+    if (seed % 100 == 0) chaos_run_standby(seed, steps);
     chaos_begin(seed, true, seed % 12 == 3 ? 3 : 1, seed % 10 == 9);
     apply_app("one");
     for (unsigned i = 0; i < steps; i++) {

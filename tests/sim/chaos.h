@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 void chaos_run(uint64_t seed, unsigned steps);
+void chaos_run_standby(uint64_t seed, unsigned steps);
 
 /* The parts that golden traces use, too. */
 /* New machines, as many as schedulers; everything runs. */

@@ -32,7 +32,7 @@ struct check_task {
     char id[64];
     uint64_t store; /* which of the node's stores it was prepared from */
     bool restart_never, prepared;
-    bool alone;                       /* on_partition: stop */
+    bool alone;                       /* a lease stops it */
     bool moved;                       /* made beside one that was to leave its node */
     bool bad;                         /* its image: ends soon, and not well */
     bool stopped_away;                /* while its node was down: without a drain */
@@ -108,6 +108,9 @@ extern struct state check_truth;
 void check_rollout_assigned(const struct task *t);
 void check_rollout_draining(const struct task *t); /* T served, and its slot is wanted */
 
+/* standby.c */
+void check_failover(const struct change *c);
+
 /* releases.c: only an accepted release runs. */
 void check_release(const struct change *c);
 
@@ -153,6 +156,11 @@ void check_view(const struct net_view *v, uint64_t idx);
 void check_node_stops(void);
 void check_rebooted(void);
 void check_wiped(void);
+
+/* standby.c: S writes to the volume from now on, or no longer. */
+void check_writer_starts(const struct sandbox *s);
+void check_writer_ends(const struct sandbox *s);
+must_use int check_standby_rest(struct err *why);
 
 /* check_agent.c: the agent's own tables. */
 struct check_held {

@@ -153,6 +153,7 @@ void check_exec(const struct sandbox *s) {
     struct check_task *t = check_task(s->task);
     sim_say("exec %s %s attempt %s", s->service, s->task, attempt_key(s->boot, s->attempt, key));
     may_exec(t, map_get(&t->attempts, key));
+    if (sim.standby) check_writer_starts(s);
     view_is_there(t);
     order_is_kept(t);
     not_done_before(t);
@@ -175,6 +176,7 @@ static struct check_attempt *attempt_of(const struct sandbox *s) {
 void check_ended(const struct sandbox *s) {
     char key[32];
     struct check_attempt *a = attempt_of(s);
+    if (sim.standby) check_writer_ends(s);
     a->ended = true;
     a->wait_status = s->wait_status;
     sim_say("end %s %s attempt %s", s->service, s->task, attempt_key(s->boot, s->attempt, key));

@@ -70,7 +70,8 @@ static void created(const struct change *c) {
     snprintf(t->service, sizeof t->service, "%s", svc->name);
     snprintf(t->hash, sizeof t->hash, "%s", c->task->def->hash);
     t->bad = str_starts(c->task->def->def->image, "bad");
-    t->alone = c->task->def->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
+    t->alone = c->task->def->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP ||
+               c->task->def->def->lease_extra_ms;
     const struct task *beside = rule_beside(svc, c->task->slot, c->task);
     t->moved = beside && rule_displaced(beside);
     t->service_id = svc->id;
@@ -224,6 +225,7 @@ static void on_change(void *ctx, const struct change *c) {
     (void) ctx;
     if (sim.verbose || sim.story) tell(c);
     if (sim.release) check_release(c);
+    if (sim.standby) check_failover(c);
     switch (c->kind) {
     case CHANGE_TASK_CREATED:
         created(c);

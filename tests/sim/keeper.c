@@ -304,17 +304,17 @@ static void plan_life(struct sandbox *s) {
 
 enum { LEASE_LOOK_US = 200000, LEASE_KILL_US = 900000 }; /* what a kill takes: less than a second */
 
-static bool lease_is_over(void) {
+static bool lease_is_over(uint32_t extra_ms) {
     struct lease *l;
     ensure(lease_open("", &l, NULL) == 0);
-    return lease_left_ms(l) == 0;
+    return lease_left_extended_ms(l, extra_ms) == 0;
 }
 
 /* Keeper or fuse: one of them always does it. */
 static void watch_lease(void *arg) {
     struct sandbox *s = arg;
     if (s->state != SB_RUNNING) return;
-    if (lease_is_over())
+    if (lease_is_over(s->lease_extra_ms) && !sim_is_naive("no-watchdog"))
         die_later(s, 100, LEASE_KILL_US, SIGKILL);
     else
         sim_after_us(SIM_WORLD, LEASE_LOOK_US, watch_lease, s);
@@ -370,7 +370,7 @@ static void on_start(struct kpeer *p, const Orlop__KeeperRequest *r) {
     } else if (last && (spec->boot < last->boot ||
                         (spec->boot == last->boot && spec->attempt < last->attempt))) {
         answer_failed(p, r->id, ESTALE, "keeper", "a later attempt of the task is known");
-    } else if (spec->lease && lease_is_over()) {
+    } else if (spec->lease && lease_is_over(spec->lease_extra_ms)) {
         answer_failed(p, r->id, EBUSY, "keeper", "no scheduler has been heard");
     } else {
         s = mem_zalloc(sizeof *s);
@@ -380,7 +380,8 @@ static void on_start(struct kpeer *p, const Orlop__KeeperRequest *r) {
                               .started_ns = clock_unix_ns(),
                               .starter = p,
                               .starter_id = r->id,
-                              .lease = spec->lease};
+                              .lease = spec->lease,
+                              .lease_extra_ms = spec->lease_extra_ms};
         snprintf(s->task, sizeof s->task, "%s", spec->task);
         check_describe(s);
         list_add_tail(&HERE->sandboxes, &s->node);

@@ -20,7 +20,8 @@ struct sandbox {
     int32_t pid;
     enum sandbox_state state;
     bool recorded, forgotten, exit_known;
-    bool lease;      /* it must not outlive the machine's */
+    bool lease; /* it must not outlive the machine's */
+    uint32_t lease_extra_ms;
     bool bad;        /* its image: ends soon, and not well */
     bool nobody_saw; /* it ended when neither keeper nor anchor was there */
     int wait_status; /* the truth, known or not */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* sim --seed N | --seeds A-B | --script FILE [--steps N] [-v] [--naive WHAT]: see README.md.
+/* sim --seed N | --seeds A-B | --script FILE [--steps N] [--standby] [-v] [--naive WHAT]: see README.md.
  *
  * Seen to fail without each of these, with the invariant and the first seed: fsync of the agent's store (I10, 1); a full set
  * is not older (I10, 40); an older status is no news (I8, 51); records go only after Committed (I6, 1); no start before its
@@ -41,8 +41,8 @@ static double seconds(void) {
 }
 
 static int usage(void) {
-    fprintf(stderr,
-            "usage: sim --seed N | --seeds A-B | --script FILE [--steps N] [-v] [--naive WHAT]\n");
+    fprintf(stderr, "usage: sim --seed N | --seeds A-B | --script FILE [--steps N] [--standby] "
+                    "[-v] [--naive WHAT]\n");
     return 2;
 }
 
@@ -53,11 +53,11 @@ static int range(char *text, uint64_t *first, uint64_t *last) {
     return r < 0 || !to ? (r < 0 ? r : -1) : str_to_u64(to, UINT64_MAX, last);
 }
 
-static int run(uint64_t first, uint64_t last, unsigned steps) {
+static int run(uint64_t first, uint64_t last, unsigned steps, bool standby) {
     double start = seconds();
     uint64_t events = 0;
     for (uint64_t seed = first; seed <= last; seed++) {
-        chaos_run(seed, steps);
+        (standby ? chaos_run_standby : chaos_run)(seed, steps);
         events += sim.events;
     }
     fprintf(stderr, "%llu seeds from %llu on, %llu events, %.1f s: every check held\n",
@@ -67,10 +67,14 @@ static int run(uint64_t first, uint64_t last, unsigned steps) {
 }
 
 int main(int argc, char **argv) {
-    static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},  {"seeds", required_argument, NULL, 'r'},
-        {"steps", required_argument, NULL, 'n'}, {"script", required_argument, NULL, 'g'},
-        {"naive", required_argument, NULL, 'w'}, {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"seed", required_argument, NULL, 's'},
+                                            {"seeds", required_argument, NULL, 'r'},
+                                            {"steps", required_argument, NULL, 'n'},
+                                            {"script", required_argument, NULL, 'g'},
+                                            {"naive", required_argument, NULL, 'w'},
+                                            {"standby", no_argument, NULL, 'b'},
+                                            {NULL, 0, NULL, 0}};
+    bool standby = false;
     uint64_t first = 1, last = 0;
     uint32_t steps = STEPS;
     const char *script = NULL;
@@ -86,6 +90,8 @@ int main(int argc, char **argv) {
             script = optarg;
         else if (c == 'w')
             sim.naive = optarg;
+        else if (c == 'b')
+            standby = true;
         else if (c == 'v')
             sim.verbose = true;
         else
@@ -96,5 +102,5 @@ int main(int argc, char **argv) {
     signal(SIGSEGV, on_abort);
     if (script) return script_run(script) < 0;
     if (last < first || optind < argc) return usage();
-    return run(first, last, steps);
+    return run(first, last, steps, standby);
 }

@@ -48,7 +48,9 @@ static struct prepared *make(const struct prepare_input *in) {
     p->spec.task = arena_strdup(&p->arena, in->task->task);
     p->spec.boot = in->boot;
     p->spec.attempt = in->attempt;
-    p->spec.lease = in->task->spec->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP;
+    p->spec.lease = in->task->spec->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP ||
+                    in->task->spec->lease_extra_ms;
+    p->spec.lease_extra_ms = in->task->spec->lease_extra_ms;
     p->fds = arena_alloc(&p->arena, 2 * sizeof *p->fds);
     p->fds[0] = NO_FD;
     p->n_fds = 1;

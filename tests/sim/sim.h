@@ -45,6 +45,7 @@ struct sim {
     struct sim_process processes[1 + 2 * SIM_MACHINES]; /* SIM_PROCESS */
     bool jobs;        /* a leader looks at the clock each second: that costs events */
     unsigned release; /* the number of the last release with a canary stage; 0: this run has none */
+    bool standby;     /* this run has a service with a standby */
     bool verbose;
     struct buf *story; /* golden traces: what is said goes here */
     /* What may happen by itself; all off: every delay is one millisecond, nothing fails. */
@@ -151,6 +152,13 @@ void sim_sched_start(void);
 void sim_sched_die(void);
 extern unsigned sim_boots[SIM_MACHINES]; /* what the kernel's boot id is made of */
 #define sim_boot (sim_boots[sim.machine])
+
+/* standby.c */
+struct bus_stream;
+void sim_standby_begin(void); /* needs a leader */
+/* Serves an agent's request about the files of the volume. False: METHOD is no such request. */
+bool sim_standby_request(struct bus_stream *s, uint32_t method, const uint8_t *body, size_t len);
+unsigned sim_standby_primary(void); /* the machine */
 
 /* client.c, reads.c */
 void sim_client_reset(void);

@@ -7,6 +7,7 @@
 #include "proto/model/snapshot_names.h"
 #include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/standbys.h"
 #include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/state/data_inventory.h"
 #include "scheduler/state/locality.h"
@@ -72,13 +73,33 @@ static void print_command(struct why *w, const struct service *svc, const char *
                a->owner.set ? " " : "", tenant_bare(a->name), svc->name, source);
 }
 
+/* A restore would discard the standby, which is usually newer than any snapshot. */
+static bool print_failover(struct why *w, const struct service *svc) {
+    const struct app *a = svc->app;
+    const struct task *t = state_newest(svc, 1);
+    const Orlop__Standby *m;
+    char age[32];
+    for (size_t i = 0; t && (m = snaps_next_standby(w->d.s, &i));) {
+        if (!standbys_is_mounted(m->ready, t) || !standbys_is_last_copy(w->d.s, m)) continue;
+        why_printf(w,
+                   "%s: its standby on node %s is %s old; `orlop %s%s%sfailover -p %s %s` starts "
+                   "it from that copy",
+                   svc->name, m->node, age_text(w, m->ready->unix_ms, age),
+                   a->owner.set ? "--tenant " : "", a->owner.name, a->owner.set ? " " : "",
+                   tenant_bare(a->name), m->service);
+        const struct node *n = state_node(w->d.s, m->node);
+        return n && n->up;
+    }
+    return false;
+}
+
 void recovery_hint(struct why *w, const struct service *svc) {
     const struct spec_service *def = svc->oneoff ? NULL : rule_wanted(svc);
     struct recovery on_node = {0}, in_store = {0};
     const Orlop__Snap *m;
     char age[32];
     size_t parts = 0;
-    if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc)) return;
+    if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc) || print_failover(w, svc)) return;
     for (size_t i = 0; parts < HINT_PARTS_MAX && (m = snaps_next(w->d.s, &i));) {
         if (!str_eq(m->app, svc->app->name) || !snap_covers(m, svc->name) || m->slot) continue;
         if (m->replaced || snap_is_temporary(m->name)) continue;

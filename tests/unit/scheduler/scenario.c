@@ -539,7 +539,7 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
 static void command(struct scenario *sc, char **w, size_t n) {
     const char *c = w[0];
     if (command_of_nodes(sc, w, n)) return;
-    if (scenario__snapshot(sc, w, n)) return;
+    if (scenario__snapshot(sc, w, n) || scenario__standby(sc, w, n)) return;
     if (scenario__periodic(sc, w, n) || scenario__who(sc, w, n) || scenario__owned(sc, w, n))
         return;
     if (str_eq(c, "service") || str_eq(c, "network") || str_eq(c, "volume"))

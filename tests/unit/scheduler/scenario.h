@@ -39,6 +39,9 @@
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots
  *   copy SNAPSHOT NODE
  *   clone SNAPSHOT NEW-APP [NODE]    move APP SVC NODE
+ *   scheduler NODE                  it becomes one, and enforces leases
+ *   standby APP SVC    standbys     a copy is made; the records
+ *   failover APP SVC auto|manual|force SILENT-MS [AGE-MS]
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
  *   rules N                         by which entries are applied from here on: proto/model/state_version.h

@@ -52,6 +52,7 @@ bool scenario__periodic(struct scenario *sc, char **w, size_t n);
 bool scenario__owned(struct scenario *sc, char **w, size_t n);
 bool scenario__who(struct scenario *sc, char **w, size_t n);
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n); /* scenario_snapshot.c */
+bool scenario__standby(struct scenario *sc, char **w, size_t n);  /* scenario_standby.c */
 
 /* scenario_nodes.c: W are the words of a command. */
 void scenario__sync(struct scenario *sc, char **w, size_t n);

@@ -81,6 +81,7 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     }
     inv.memory_bytes = (uint64_t) mib << 20;
     inv.cpu_millis = 4000;
+    inv.standby = true;
     r.node = w[1];
     r.boot = 1;
     r.store = (ProtobufCBinaryData){sizeof id, id};

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Standby copies and failovers, as the leader writes them. */
+#include <stdlib.h>
+
+#include "scenario_int.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/standby/state/failover.h"
+
+static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+
+static void add_scheduler(struct scenario *sc, char *node) {
+    Orlop__Member member = ORLOP__MEMBER__INIT;
+    Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
+    Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
+    up.node = member.node = node;
+    up.leased = true;
+    e.member = &member;
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_MEMBER, &e);
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_UP, &up);
+}
+
+static int record_copy(struct scenario *sc, const struct standby *b, struct err *why) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__StandbyCopy ready = ORLOP__STANDBY_COPY__INIT, spare = ready;
+    Orlop__Standby row = ORLOP__STANDBY__INIT;
+    Orlop__EntryStandby e = ORLOP__ENTRY_STANDBY__INIT;
+    const struct node *n = b->node ? b->node : standby_choose_node(b, why);
+    if (!n || standby_check_source(b, why) < 0) return -1;
+    for (size_t i = 0; i < b->n_volumes; i++) {
+        Orlop__SnapPart *p = pb_list_new(&a, &orlop__snap_part__descriptor);
+        ensure(p && (p->place = pb_list_new(&a, &orlop__snap_place__descriptor)));
+        p->place->kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+        p->place->volume = arena_strdup(&a, b->volumes[i]);
+        p->tree = tree;
+        PB_LIST_ADD(&a, &ready, parts, p);
+    }
+    ready.swap = 1000 * sc->s.applied_idx;
+    ready.unix_ms = sc->now_ms;
+    spare.swap = ready.swap + 1;
+    row.app = b->owner->app->name;
+    row.service = b->owner->name;
+    row.primary = b->primary->name;
+    row.node = n->name;
+    row.store = (ProtobufCBinaryData){sizeof n->store, (uint8_t *) (uintptr_t) n->store};
+    row.ready = &ready;
+    row.spare = &spare;
+    e.row = &row;
+    e.expected_mod = b->row ? b->row->mod : 0;
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_STANDBY, &e);
+    return 0;
+}
+
+static int fail_over(struct scenario *sc, const struct standby *b, char **w, size_t n,
+                     struct err *why) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__FailoverPlan plan = ORLOP__FAILOVER_PLAN__INIT;
+    Orlop__RequestId id;
+    const struct standby_facts facts = {.silent_ms = strtoll(w[4], NULL, 10),
+                                        .age_known = n > 5,
+                                        .age_ms = n > 5 ? strtoll(w[5], NULL, 10) : 0};
+    const bool automatic = str_eq(w[3], "auto");
+    int r = automatic ? failover_plan_due(&a, b, &facts, &begin, why)
+                      : failover_plan(&a, b, &facts, &plan, &begin, why);
+    if (r < 0) return r;
+    if (automatic && !r) return err_say(why, -1, "not due");
+    if (begin.swap->failover->forced && !str_eq(w[3], "force"))
+        return plan.needs_force ? err_say(why, -1, "needs force")
+                                : err_say(why, -1, "%u ms left", (unsigned) plan.wait_ms);
+    for (size_t i = 0; i < begin.swap->n_fills; i++) /* as a move captures it later */
+        if (!begin.swap->fills[i]->was_here && *begin.swap->fills[i]->place->volume)
+            begin.swap->fills[i]->tree = tree;
+    scenario__request_id(sc, &id);
+    begin.request = &id;
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SWAP_BEGIN, arena_copy(&a, &begin.base));
+    return 0;
+}
+
+static void list_standbys(struct scenario *sc) {
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(&sc->s, &i));)
+        buf_printf(sc->out, "  %s %s on %s%s\n", m->app, m->service, m->node,
+                   standbys_is_last_copy(&sc->s, m) ? ", the last copy" : "");
+}
+
+bool scenario__standby(struct scenario *sc, char **w, size_t n) {
+    struct standby b;
+    struct err why = {0};
+    if (str_eq(w[0], "scheduler")) {
+        add_scheduler(sc, w[1]);
+    } else if (str_eq(w[0], "standbys")) {
+        list_standbys(sc);
+    } else if (str_eq(w[0], "standby") || str_eq(w[0], "failover")) {
+        ensure(standby_of(state_service(&sc->s, w[1], w[2]), &b));
+        if ((n > 4 ? fail_over(sc, &b, w, n, &why) : record_copy(sc, &b, &why)) < 0)
+            buf_printf(sc->out, "  refused: %s\n", why.text);
+    } else {
+        return false;
+    }
+    return true;
+}
