@@ -107,11 +107,16 @@ static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
     return r;
 }
 
-/* After `node rm --force`, the service would start with empty volumes, and those would replace the copy. */
 static int check_awaits_failover(const struct task *t, struct err *why) {
     if (!t->def->def->start_needs_lease) return 0;
     const struct state *s = t->service->app->state;
-    const Orlop__Standby *m;
+    const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
+    const Orlop__Standby *m =
+        snaps_swap_holds(w) && w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
+    /* A swap does not hold one-offs, which would start on the old node. */
+    if (m && standbys_is_mounted(m->ready, t))
+        return err_say(why, -ENODATA, "waiting for the failover of %s", m->service);
+    /* After `node rm --force`, the service would start with empty volumes, and those would replace the copy. */
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
         if (!*m->primary && standbys_is_mounted(m->ready, t) && standbys_is_last_copy(s, m))
             return err_say(why, -ENODATA,
