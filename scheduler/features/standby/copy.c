@@ -194,7 +194,7 @@ static int read_clock(struct operation *op) {
                                              .response = on_clock,
                                              .done = on_clock_done};
     struct copy_op *c = copy_of(op);
-    c->requested_ms = standby_now_ms();
+    c->requested_ms = clock_boot_ms();
     c->copy.unix_ms = clock_unix_ms();
     int r = call_standby(c, ORLOP__SNAPSHOT_METHOD__NODE_CLOCK, &empty.base, &ops);
     if (r < 0) return r;

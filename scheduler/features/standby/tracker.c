@@ -5,6 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/session/agents.h"
 
 static uint64_t leadership_of(const struct sched *s) {
@@ -62,7 +63,7 @@ static bool find_age(const struct standby_clock *last, const Orlop__NodeClock *c
         copy->boottime_ms > (uint64_t) last->boottime_ms)
         return false;
     *ret_ms =
-        last->boottime_ms - (int64_t) copy->boottime_ms + standby_now_ms() - last->requested_ms;
+        last->boottime_ms - (int64_t) copy->boottime_ms + clock_boot_ms() - last->requested_ms;
     return true;
 }
 

@@ -3,17 +3,11 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_STANDBY_TRACKER_H
 #define ORLOP_SCHEDULER_FEATURES_STANDBY_TRACKER_H
 
-#include "proto/base/clock.h"
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/descriptors.h"
 #include "state/failover.h"
 
 enum { STANDBY_RETRY_MS = 900, STANDBY_BACKOFF_MS = 30000, STANDBY_TIMEOUT_HOURS = 6 };
-
-/* Ages must include the time for which this machine was suspended. */
-static inline int64_t standby_now_ms(void) {
-    return clock__ns(CLOCK_BOOTTIME) / 1000000;
-}
 
 /* The last reading of the standby node's clock. */
 struct standby_clock {

@@ -53,8 +53,9 @@ static int admit_group(const struct state *s, const struct app *a, const struct 
                        struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     if (g->services[0]->standby->max_loss_ms && s->n_members < FAILOVER_SCHEDULERS_MIN)
-        return err_say(why, -EINVAL,
-                       "`max_loss` needs three schedulers; add some with `orlop node promote`");
+        return err_say(
+            why, -EINVAL,
+            "`max_loss` needs three schedulers; see `orlop token create --role scheduler`");
     for (size_t i = 0; i < g->n_services; i++)
         if (locality_is_bound(g->services[i], what))
             return err_say(why, -EINVAL, "%s needs %s, which stays on its node",
