@@ -7,6 +7,7 @@
 #include "cli/core/duration.h"
 #include "cli/output/render.h"
 #include "problems.pb-c.h"
+#include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
