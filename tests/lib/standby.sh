@@ -1,6 +1,6 @@
 # Sourced after cluster.sh: the app `shop`, whose service `db` has a standby. Commands run on machine 1.
 # shellcheck shell=bash
-mkdir "$test_dir/shop" && cd "$test_dir/shop" || exit 1
+mkdir "${test_dir:?}/shop" && cd "$test_dir/shop" || exit 1
 o() { on 1 orlop "$@" </dev/null; }
 
 # write_shop POLICY [KEYS]: each start of db appends its node to /data/starts.
