@@ -11,6 +11,8 @@
 #include "proto/model/state_version.h"
 #include "snapshot_api.pb-c.h"
 
+enum { LEASE_POLL_MS = 500 };
+
 static const struct usage failover_usage = {
     .dry_run = true,
     .line = "failover [OPTIONS] SERVICE",
@@ -49,6 +51,7 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
                        duration_exact(copy->lag_ms, age));
     else if (copy)
         render_message("The age of the standby copy of %s on %s is unknown.", service, copy->node);
+    if (copy && !plan->lossless && *copy->reason) render_message("Warning: %s.", copy->reason);
     for (size_t i = 0; i < plan->n_services; i++)
         if (!str_eq(plan->services[i], service))
             render_message("%s shares its volumes, and moves too.", plan->services[i]);
@@ -60,12 +63,11 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
             "Its node was removed or has lost its disk: the writes since that copy are lost.");
     else
         render_message("%s is down: the writes since that copy will be lost. If it returns, its "
-                       "data is saved as a snapshot.",
+                       "named volumes are saved as a snapshot.",
                        plan->from);
 }
 
-/* An automatic failover can begin during the prompt, or at the end of the lease. A second one would move the service
- * again. */
+/* An automatic failover can begin during the prompt, or at the end of the lease. The command then waits for it. */
 static bool failover_has_begun(const struct failover *f, struct arena *a) {
     const Orlop__Swap *swap = NULL;
     if (f->plan->lossless || swap_latest(f->client, f->request.app, a, &swap) != 0) return false;
@@ -75,25 +77,40 @@ static bool failover_has_begun(const struct failover *f, struct arena *a) {
     return false;
 }
 
+/* Waits until the old container has certainly stopped. Fails if its node returns, even during the prompt, because
+ * the failover would then stop a service that has recovered. */
+static int await_lease_end(const struct failover *f, struct err *err) {
+    char text[DURATION_TEXT_MAX];
+    for (bool first = true;; first = false) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        void *response;
+        int r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN,
+                           &f->request.base, &orlop__failover_plan__descriptor, &a, &response, err);
+        if (r < 0) return r;
+        const Orlop__FailoverPlan *now = response;
+        if (now->lossless)
+            return err_say(err, -ESTALE, "%s is up again, so nothing was changed", now->from);
+        if (f->request.force || !now->wait_ms) return 0;
+        if (first)
+            render_message("Waiting %s, until %s has certainly stopped on %s.",
+                           duration_exact(now->wait_ms, text), f->request.service, now->from);
+        r = client_wait(f->client, LEASE_POLL_MS);
+        if (r < 0) return err_say(err, r, "interrupted");
+    }
+}
+
 static int begin_failover(const struct failover *f, struct arena *a) {
     Orlop__FailoverRequest q = f->request;
     Orlop__RequestId id;
     struct err err = {0};
-    char text[DURATION_TEXT_MAX];
     void *response;
-    if (failover_has_begun(f, a)) return 0;
-    unsigned wait_ms = q.force ? 0 : (unsigned) f->plan->wait_ms;
-    if (wait_ms)
-        render_message("Waiting %s, until %s has certainly stopped on %s.",
-                       duration_exact(wait_ms, text), q.service, f->plan->from);
     client_request_id(f->client, &id);
     q.request = &id;
     q.accept_loss = !f->plan->lossless;
-    /* The scheduler responds with -EAGAIN until the lease has ended. */
-    unsigned retry_ms = client_set_retry_ms(f->client, wait_ms + CLIENT_RESTART_MS);
-    int r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, &q.base,
+    int r = f->plan->lossless ? 0 : await_lease_end(f, &err);
+    if (!r)
+        r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, &q.base,
                        &orlop__write_answer__descriptor, a, &response, &err);
-    client_set_retry_ms(f->client, retry_ms);
     return r == 0 || failover_has_begun(f, a) ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 

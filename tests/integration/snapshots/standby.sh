@@ -87,6 +87,23 @@ case_down_removes_the_copies() {
     eventually '^0$' count_files
 }
 
+case_plan_warns_of_an_anonymous_volume() {
+    write_shop 1s
+    expect_code 0 o up
+    expect_code 0 o commit --change 'VOLUME /cache' db with-volume
+    sed -i 's/image: busybox/image: with-volume/' compose.yaml
+    expect_code 0 o up
+    await_copy
+    expect_code 0 o exec -T db touch /cache/file
+    eventually 'anonymous volume' standby .reason
+    machine_kill "$primary"
+    await_down "$primary"
+    eventually '^Warning: .*anonymous volume, which is not copied' o failover --dry-run db
+    machine_boot "$primary"
+    eventually "^m$primary .* up " o node ls
+    expect_code 0 o down -v
+}
+
 case_tenant() {
     export ORLOP_CONFIG_DIR=$test_dir/config
     for tenant in acme other; do

@@ -48,7 +48,13 @@ case_short_reboot_causes_no_failover() {
     deploy '{every: 2s, max_loss: 1h, after: 10m}' rebooted
     machine_kill "$primary"
     await_down "$primary"
+    o failover --yes db >waiting 2>&1 &
+    command=$!
+    eventually '^Waiting ' cat waiting
     machine_boot "$primary"
+    wait $command
+    expect "the exit code of a command that waited for the lease" 1 $?
+    expect_match "its output" "m$primary is up again" "$(<waiting)"
     expect_db "$primary" rebooted
     expect failovers 0 "$(count_failovers)"
 }

@@ -5,7 +5,7 @@ from datetime import datetime
 
 import app
 from checkpoint import Complaints, eventually
-from history import Reset
+from history import Reset, Unmet
 from steps import failures
 from steps.kind import step
 from world import World
@@ -26,7 +26,7 @@ async def failover(world: World) -> None:
 
 @step("failover", needs="standby !failure !stopped !staged", sets="failure killed", weight=2, share=0.8, overlap="never")
 async def lose_primary(world: World) -> None:
-    """Only the rows of the reported interval may be lost."""
+    """A ready standby must take over, and only the rows of the reported interval may be lost."""
     if not await await_status(world, rf"{app.NAME}/db .* ready "):
         return
     victim = world.node("db")
@@ -36,3 +36,5 @@ async def lose_primary(world: World) -> None:
     if since := re.search(r"writes since (\S+) may be lost", command.output):
         age = time.time() - datetime.fromisoformat(since[1]).timestamp()
         world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
+    elif "overload" not in world.circumstances():
+        world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "failover", command.output[-300:]))
