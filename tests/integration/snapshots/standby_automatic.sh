@@ -11,10 +11,10 @@ for m in 4 5; do disk_mount "$test_dir/$m/state"; done
 test_cleanup() { umount "$test_dir"/[45]/state; }
 cluster_new 5
 expect_code 0 o image import "$images/busybox.tar" busybox
-expect_code 0 o node cordon m2 m3
 
 deploy() {
     write_shop "$1"
+    sed -i 's/node.hostname != m1/node.role == worker/' compose.yaml
     expect_code 0 o up
     put "$2"
     await_copy
