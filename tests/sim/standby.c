@@ -7,6 +7,7 @@
 
 #include "scheduler/core/sched.h" /* before check.h */
 
+#include "bus.pb-c.h"
 #include "check.h"
 #include "proto/base/clock.h"
 #include "scheduler/features/snapshots/tree_transfer.h"

@@ -9,6 +9,7 @@
 #include "scheduler/features/snapshots/snap_capture.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/features/snapshots/tree_transfer.h"
 
 enum { CLOCK_TIMEOUT_MS = 10000, CLOCK_RESPONSE_BYTES = 4096 };
@@ -107,6 +108,10 @@ static int transfer_copy(struct operation *op) {
         return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
                              : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
                                        c->row->primary);
+    struct standby b;
+    if (look_up(c, &b) < 0) return -EAGAIN;
+    if (snaps_file_bytes(m) > snaps_quota_standby_room(b.state, b.row))
+        return err_say(&op->err, -EDQUOT, "the copy would exceed the tenant's quota for snapshots");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
     /* After a failure, the standby may lack even the trees of the ready copy. */
@@ -135,8 +140,8 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);
     c->holds_gc = true;
-    r = snap_capture_begin(c->op.sched, &c->choice, UINT64_MAX, on_copy_step, &c->op, &c->capture,
-                           why);
+    r = snap_capture_begin(c->op.sched, &c->choice, snaps_quota_standby_room(b->state, b->row),
+                           on_copy_step, &c->op, &c->capture, why);
     return r < 0 ? r : op_await(&c->op, transfer_copy);
 }
 
@@ -217,6 +222,7 @@ static void finish_copy(struct operation *op) {
         log_warn("standby.copy", "app=%s service=%s error=\"%s\"", t->app, t->service,
                  op->err.text);
     t->failure = op->err.code ? op->err : (struct err){0};
+    t->failures = op->err.code ? t->failures + (c->choice.snap.n_parts > 0) : 0;
     t->op = NULL;
 }
 

@@ -7,20 +7,24 @@
 #include "copy.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/disk_space.h"
 #include "salvage.h"
 #include "scheduler/features/images/image_prefetch.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 
 enum {
     COPIES_AT_ONCE = 64,
     HALF_TICK_MS = 500,
+    HEARTBEAT_FRESH_MS = 1500,
     SUSPEND_MS = 3000,
     DRAIN_RETRY_MS = 300000,
-    /* Overlapping copies could delay garbage collection for ever, so they pause for it this long in each period. */
+    /* Overlapping copies could delay garbage collection for ever, so they pause for it this long in each period,
+     * and entirely on a nearly full disk. */
     GC_PAUSE_MS = 5000,
     GC_PERIOD_MS = 60000,
 };
@@ -34,6 +38,8 @@ static void propose_node(struct sched *s, const struct standby *b) {
     if (standby_check_source(b, NULL) < 0 ||
         swaps_check_none(b->state, b->owner->app->name, NULL) < 0)
         return;
+    /* A dead node counts as up for a while, and the current copy may then be the last. */
+    if (b->row && agents_silent_ms(s->agents, b->primary->name) > HEARTBEAT_FRESH_MS) return;
     const struct node *n = standby_choose_node(b, NULL);
     if (!n) return;
     ready.swap = snapshots_new_swap_id();
@@ -114,7 +120,7 @@ static void fail_over_if_due(struct sched *s, const struct standby *b, struct st
     if (failover_plan_due(&a, b, &facts, &begin, &why) <= 0) return;
     /* Each attempt of a drain may stop the service, and delays its copies. */
     if (last && last->failover && last->kind == begin.swap->kind &&
-        last->phase == ORLOP__SWAP__PHASE__FAILED &&
+        (last->back || last->phase == ORLOP__SWAP__PHASE__FAILED) &&
         sched_now_ms(s) - last->since_unix_ms <
             (begin.swap->failover->automatic ? SUSPEND_MS : DRAIN_RETRY_MS))
         return;
@@ -130,6 +136,12 @@ static void fail_over_if_due(struct sched *s, const struct standby *b, struct st
 
 /* --- copies ---------------------------------------------------------------------------------- */
 
+static bool waits_for_gc(struct sched *s, const char *node, const char *app) {
+    const struct disk_space disk = agents_info_of(s->agents, node).disk;
+    return snap_gc_is_delayed(snapshots_of(s), node, app) &&
+           (clock_mono_ms() % GC_PERIOD_MS < GC_PAUSE_MS || disk_level(&disk) != DISK_OK);
+}
+
 static bool is_copy_due(struct sched *s, const struct standby *b, const struct standby_tracker *t) {
     const int64_t now = clock_mono_ms();
     int64_t interval_ms = (int64_t) b->policy->every_ms;
@@ -139,11 +151,11 @@ static bool is_copy_due(struct sched *s, const struct standby *b, const struct s
         interval_ms = interval_ms < STANDBY_BACKOFF_MS ? interval_ms : STANDBY_BACKOFF_MS;
     else if (t->failure.code || !standby_has_copy(b))
         interval_ms = STANDBY_RETRY_MS;
+    for (unsigned i = 1; i < t->failures && 2 * interval_ms <= (int64_t) b->policy->every_ms; i++)
+        interval_ms *= 2;
     if (now - t->attempt_ms < interval_ms - HALF_TICK_MS || standby_check_source(b, NULL) < 0)
         return false;
-    return now % GC_PERIOD_MS >= GC_PAUSE_MS ||
-           !(snap_gc_is_delayed(snapshots_of(s), t->node, t->app) ||
-             snap_gc_is_delayed(snapshots_of(s), b->row->primary, t->app));
+    return !waits_for_gc(s, t->node, t->app) && !waits_for_gc(s, b->row->primary, t->app);
 }
 
 static bool has_copy_slot(const struct sched *s, const char *app) {

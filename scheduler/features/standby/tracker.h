@@ -21,6 +21,7 @@ struct standby_tracker {
     struct operation *op;              /* the running copy or clock request, or NULL */
     int64_t attempt_ms, not_before_ms; /* when the last copy began; no operation until then */
     struct err failure;                /* of the last copy */
+    unsigned failures; /* copies that froze the service in vain since the last success */
     uint32_t pause_us;
     struct standby_clock clock;
     uint64_t images_hash; /* of the definitions to which the next applies */

@@ -20,6 +20,9 @@ must_use int apply__snaps_lose_disk(struct state *s, const struct node *n);
 must_use int apply__snaps_find_disk(struct state *s, const struct node *n);
 /* apply_swap.c */
 int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
+/* Checks that the app's swap W allows NEXT to begin. */
+int apply__may_follow_swap(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next,
+                           struct err *why);
 int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why);
 int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err *why);
 /* Updates the swap of APP, which is being removed. VOLUMES: including its volumes. */

@@ -273,6 +273,8 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
 
 /* Ending W deletes the files that it has set aside, and the anonymous volumes that no container has taken yet. */
 static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next) {
+    /* It has set nothing aside, and waits for a node that is down. */
+    if (standbys_is_promotion(w) && w->back) return true;
     /* The service's node has died before the last failover was proven. The standby is newer than those files. */
     if (w->failover && standbys_is_promotion(next) && !w->back)
         return str_eq(w->failover->service, next->failover->service);
@@ -291,8 +293,8 @@ static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orl
     return true;
 }
 
-static int may_follow(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next,
-                      struct err *why) {
+int apply__may_follow_swap(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next,
+                           struct err *why) {
     int r = swaps_check_none(s, w->app, why);
     if (r < 0 || snaps_swap_is_over(w) || swaps_is_irreversible(s, w) ||
         may_supersede(s, w, next) || swaps_may_advance(s, w, INT64_MAX, NULL) == 0)
@@ -335,8 +337,8 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
     if (!e && a && r->swap->kind == ORLOP__SWAP__KIND__CLONE)
         e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
-    if (!e && w) e = may_follow(s, w, r->swap, why);
-    if (!e) e = standbys_check_failover(s, r->swap, why);
+    if (!e && w) e = apply__may_follow_swap(s, w, r->swap, why);
+    if (!e) e = standbys_check_swap(s, r->swap, why);
     if (!e) e = check_volumes(s, r->swap, why);
     if (!e && !r->swap->verification) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_quota_check_swap(s, r, why);

@@ -58,6 +58,25 @@ static int check_owner(const struct state *s, const char *app, const Orlop__Tena
     return *ret || !owner.set ? 0 : err_say(why, -ENOENT, "there is no tenant %s", owner.name);
 }
 
+/* The ready copies of APP's tenant, except that of BUT. */
+static uint64_t standby_bytes(const struct state *s, const char *app, const Orlop__Standby *but) {
+    const Orlop__Standby *m;
+    uint64_t bytes = 0;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));)
+        if (m != but && tenant_same(m->app, app))
+            bytes += snaps_file_bytes(
+                &(Orlop__Snap){.parts = m->ready->parts, .n_parts = m->ready->n_parts});
+    return bytes;
+}
+
+uint64_t snaps_quota_standby_room(const struct state *s, const Orlop__Standby *m) {
+    const Orlop__Tenant *tenant;
+    if (check_owner(s, m->app, &tenant, NULL) < 0) return 0;
+    if (!tenant || !tenant->disk_bytes) return UINT64_MAX;
+    const uint64_t used = snaps_count(s, m->app).own.file_bytes + standby_bytes(s, m->app, m);
+    return used < tenant->disk_bytes ? tenant->disk_bytes - used : 0;
+}
+
 int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
                       struct err *why) {
     const char *app = e->snap->app;
@@ -69,6 +88,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
         return err_say(why, -ENOENT, "its tenant has been removed meanwhile");
     struct snaps_uses u = snaps_count(s, app);
+    u.own.file_bytes += standby_bytes(s, app, NULL);
     size_t going = 0;
     for (size_t i = 0; (old = snaps_next(s, &i));) {
         if (!snaps_quota_outdated(s, e, old)) continue;
@@ -145,7 +165,7 @@ int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest 
                            struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_owner(s, r->swap->app, &tenant, why);
-    if (!e && tenant && tenant->disk_bytes && !r->swap->verification)
+    if (!e && tenant && tenant->disk_bytes && !r->swap->verification && !r->swap->failover)
         e = check_undo_quota(s, tenant, r->swap, why);
     if (e < 0) return e;
     struct snaps_uses u = snaps_count(s, r->swap->app);

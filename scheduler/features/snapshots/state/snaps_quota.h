@@ -16,6 +16,9 @@ must_use int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd 
 must_use int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                                     struct err *why);
 
+/* The allowance for the next copy of the stored record M, which counts like a snapshot; UINT64_MAX: unlimited. */
+uint64_t snaps_quota_standby_room(const struct state *s, const Orlop__Standby *m);
+
 /* Computes Swap.aside_bytes for the new swap W. */
 uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w);
 

@@ -65,10 +65,25 @@ int standbys_check_still_down(const struct state *s, const Orlop__Swap *w, struc
     return err_say(why, -EAGAIN, "the standby copy or its volumes have changed");
 }
 
-int standbys_check_failover(const struct state *s, const Orlop__Swap *w, struct err *why) {
+static int check_keeps_last_copies(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
+        const struct node *n = state_node(s, m->node);
+        if (n && n->up && standbys_is_last_copy(s, m) && affects(w, m))
+            return err_say(why, -EBUSY,
+                           "this would discard the standby of %s, which has its newest data: run "
+                           "`orlop failover %s` first",
+                           m->service, m->service);
+    }
+    return 0;
+}
+
+int standbys_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    if (!w->failover) return check_keeps_last_copies(s, w, why);
     const Orlop__Standby *m = record_of(s, w);
-    if (w->failover && (!m || m->mod != w->failover->standby_mod))
-        return err_say(why, -EAGAIN, "the standby copy has changed; retry");
+    const struct app *a = state_app(s, w->app);
+    if (!m || m->mod != w->failover->standby_mod || !a || a->spec->revision != w->revision)
+        return err_say(why, -EAGAIN, "the app or its standby copy has changed; retry");
     return standbys_check_still_down(s, w, why);
 }
 
@@ -130,6 +145,7 @@ int standbys__swapped(struct state *s, const Orlop__Swap *w) {
     const Orlop__Standby *m = record_of(s, w);
     int r = 0;
     if (m && w->back && standbys_is_promotion(w)) return retire_swap_id(s, m, w);
+    if (m && w->back && str_eq(m->primary, w->failover->from)) return 0;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
         if (affects(w, m) && !(w->back && standbys_is_last_copy(s, m)))
             r = snaps__delete_standby(s, m);

@@ -27,8 +27,8 @@ bool standbys_is_swapping(const struct state *s, const Orlop__Standby *m);
 static inline bool standbys_is_promotion(const Orlop__Swap *w) {
     return w->failover && w->kind == ORLOP__SWAP__KIND__ROLLBACK;
 }
-/* Checks that the new swap W, if it is a failover, was planned for the current state. */
-must_use int standbys_check_failover(const struct state *s, const Orlop__Swap *w, struct err *why);
+/* Checks that the new swap W discards no last copy or, if it is a failover, was planned for the current state. */
+must_use int standbys_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 /* Fails if W is a promotion that can still be aborted, and the old node may have a new lease. */
 must_use int standbys_check_still_down(const struct state *s, const Orlop__Swap *w,
                                        struct err *why);

@@ -6,6 +6,7 @@
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
 
 static bool may_still_run(const struct task *t) {
@@ -42,6 +43,19 @@ uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms) {
     return (uint64_t) (fence_ms + (until_silence_ms > 0 ? until_silence_ms * 101 / 100 : 0));
 }
 
+/* A restore or move whose services have not started keeps its previous data, and blocks other swaps of the app. */
+static int check_last_swap(const struct standby *b, struct err *why) {
+    const Orlop__Swap *last = snaps_swap(b->state, b->owner->app->name);
+    Orlop__Failover f = ORLOP__FAILOVER__INIT;
+    Orlop__Swap next = ORLOP__SWAP__INIT;
+    f.service = b->owner->name;
+    next.kind = ORLOP__SWAP__KIND__ROLLBACK;
+    next.failover = &f;
+    return last && last->phase == ORLOP__SWAP__PHASE__STARTING
+               ? apply__may_follow_swap(b->state, last, &next, why)
+               : 0;
+}
+
 int failover_check_automatic(const struct standby *b, const struct standby_facts *facts,
                              struct err *why) {
     if (!b->policy->max_loss_ms) return err_say(why, -EPERM, "it has no `max_loss`");
@@ -54,7 +68,7 @@ int failover_check_automatic(const struct standby *b, const struct standby_facts
     if (fence_ms < 0 || standby_check_complete(b, why) < 0) return -EPERM;
     if (!facts->age_known) return err_say(why, -EPERM, "the age of the copy is unknown");
     const uint64_t loss_ms = failover_loss_ms(facts, fence_ms);
-    if (loss_ms <= b->policy->max_loss_ms) return 0;
+    if (loss_ms <= b->policy->max_loss_ms) return check_last_swap(b, why);
     return err_say(why, -ETIME, "up to %llu s of writes would be lost, which exceeds `max_loss`",
                    (unsigned long long) (loss_ms + 999) / 1000);
 }
@@ -77,8 +91,16 @@ static int plan_promotion(struct arena *a, const struct standby *b,
                           const struct standby_facts *facts, Orlop__SwapBeginRequest *ret,
                           struct err *why) {
     struct err omitted = {0};
-    if (!standby_has_copy(b))
-        return err_say(why, -ENODATA, "node %s has no complete copy of its volumes", b->row->node);
+    if (!b->row->ready->n_parts) return err_say(why, -ENODATA, "its first copy was not completed");
+    for (size_t i = 0; i < b->group.n_volumes; i++) {
+        const char *volume = b->group.volumes[i]->name;
+        /* After the removal of the primary, it is unknown whether the volume ever existed. */
+        if (!standbys_part(b->row->ready, volume) &&
+            (!b->primary || locality_node(b->state, volume)))
+            return err_say(why, -ENODATA,
+                           "the copy lacks volume %s; deploy the app without that volume first",
+                           tenant_bare(volume));
+    }
     if (facts->images.code)
         return err_say(why, facts->images.code == -EINPROGRESS ? -EAGAIN : -EIO, "%s",
                        facts->images.text);
@@ -127,6 +149,7 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     if (r < 0) return r;
     Orlop__Failover *f = ret->swap->failover = pb_list_new(a, &orlop__failover__descriptor);
     if (!f || a->exhausted) return err_set(why, -ENOMEM, "failover");
+    ret->swap->revision = b->owner->app->spec->revision; /* apply checks it, then clears it */
     f->service = b->row->service;
     f->standby_mod = b->row->mod;
     f->from = ret_plan->from = b->row->primary;

@@ -69,6 +69,19 @@ static int admit_group(const struct state *s, const struct app *a, const struct 
     return 0;
 }
 
+/* Without the policy, nothing could promote the copy or keep a container from starting with empty volumes. */
+static int admit_last_copy_user(const Orlop__App *app, const Orlop__Standby *m, struct err *why) {
+    for (size_t i = 0; str_eq(app->name, tenant_bare(m->app)) && i < app->n_services; i++)
+        if (app->services[i]->standby && str_eq(app->services[i]->name, m->service)) return 0;
+    for (size_t i = 0; i < app->n_volumes; i++)
+        if (standbys_part(m->ready, app->volumes[i]->name))
+            return err_say(why, -EBUSY,
+                           "only the standby of %s in app %s has volume %s: keep its "
+                           "x-orlop.standby until `orlop failover` has run",
+                           m->service, tenant_bare(m->app), tenant_bare(app->volumes[i]->name));
+    return 0;
+}
+
 static int admit_revision(const struct state *s, const struct app *a, const Orlop__App *app,
                           struct err *why) {
     struct standby_group g;
@@ -84,6 +97,7 @@ static int admit_revision(const struct state *s, const struct app *a, const Orlo
     }
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct app *user = state_app(s, m->app);
+        if (standbys_is_last_copy(s, m) && admit_last_copy_user(app, m, why) < 0) return -EBUSY;
         for (size_t k = 0; user && user != a && k < app->n_volumes; k++)
             if (standbys_part(m->ready, app->volumes[k]->name))
                 return err_say(why, -EBUSY,
