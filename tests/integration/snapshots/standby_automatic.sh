@@ -9,6 +9,7 @@
 # db runs on workers, so that a full disk does not cost the quorum.
 for m in 4 5; do disk_mount "$test_dir/$m/state"; done
 test_cleanup() { umount "$test_dir"/[45]/state; }
+machine_stop() { on "$1" orlop dev --stop >/dev/null && on "$1" umount "$test_dir"/[45]/state; }
 cluster_new 5
 expect_code 0 o image import "$images/busybox.tar" busybox
 
