@@ -6,7 +6,7 @@
  * view (I20, 4); the boot number rises (I1, 1); a repeated write is done once (I28, 23); `restart: no` ends by a reboot
  * (I7, 3); stopped is what the keeper has closed (I3, 4); `gone` releases, not STOP (I23, 3); apply counts the drain's budget
  * again (I22, 543); no lease before a returning node has its set (I14, 507). With --naive: go-first (I17, 30), stop-by-list
- * (I17, 2), reap-first (I5, 1), old-socket (I17, 1,185), old-leader (I14 or I29, 507).
+ * (I17, 2), reap-first (I5, 1), old-socket (I17, 1,185), old-leader (I14 or I29, 507), no-watchdog (I39, 2 with --standby).
  * Not in 2,000 seeds, as another rule stands behind each: the agent's interlock, a delta behind a gap (scenarios/N11.txt). */
 #include <getopt.h>
 #include <signal.h>

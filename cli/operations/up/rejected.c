@@ -27,6 +27,8 @@ static bool has_definition(struct client *c, char *app, uint64_t revision, Orlop
     if (!old) return false;
     def.depends_on = old->depends_on;
     def.n_depends_on = old->n_depends_on;
+    def.start_needs_lease = old->start_needs_lease; /* the scheduler derives both */
+    def.lease_extra_ms = old->lease_extra_ms;
     Orlop__Service *services[] = {&def};
     Orlop__App local = ORLOP__APP__INIT;
     local.services = services;

@@ -19,6 +19,7 @@
 #include "scheduler/features/jobs/state/jobs.h"
 #include "scheduler/features/snapshots/snap_health.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/standby/health.h"
 #include "scheduler/features/traffic/api.h"
 #include "scheduler/features/webhooks/notifier.h"
 #include "scheduler/problems/problems.h"
@@ -165,12 +166,16 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
     list_each (it, &svc->tasks) v[state_column(list_entry(it, struct task, service_link))]++;
     add_routes(g, d, svc);
-    const Orlop__StandbyStatus *standby = st->standby;
-    if (!standby) return;
-    v = ADD_ROW(g, METRICS_OF_STANDBYS, "tenant", standby->tenant, "app", standby->app, "service",
-                svc->name);
-    if (v) v[0] = str_eq(standby->state, "ready");
-    if (v && standby->lag_known) v[1] = (int64_t) standby->lag_ms * 1000;
+}
+
+static void add_standby(struct gather *g, const struct standby *b) {
+    const Orlop__StandbyStatus *m = standby_status(g->sched, b, &g->arena);
+    int64_t *v = m ? ADD_ROW(g, METRICS_OF_STANDBYS, "tenant", m->tenant, "app", m->app, "service",
+                             m->service)
+                   : NULL;
+    if (!v) return;
+    v[0] = str_eq(m->state, "ready");
+    v[1] = m->lag_known ? (int64_t) m->lag_ms * 1000 : -1;
 }
 
 static void add_snapshot_time(void *ctx, const struct service *svc, const char *target,
@@ -189,6 +194,8 @@ static void add_snapshots(struct gather *g) {
     for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!is_visible(g, a)) continue;
+        struct standby standby;
+        for (size_t k = 0; standby_next(a, &k, &standby);) add_standby(g, &standby);
         if (snap_health_times(a, add_snapshot_time, g) < 0) g->arena.exhausted = true;
         const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
         if (!last) continue;

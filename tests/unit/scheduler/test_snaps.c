@@ -17,6 +17,7 @@
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/locality.h"
@@ -198,6 +199,35 @@ static void test_a_tenant_has_its_share(void **state) {
     assert_int_equal(drop(f, "", "other@s5"), -ENOENT);
     assert_int_equal(drop(f, "other", "s5"), 0);
     assert_int_equal(add(f, (struct order){"other", .hour = 99}).code, 0);
+}
+
+static void test_standbys_and_snapshots_share_a_quota(void **state) {
+    struct fixture *f = *state;
+    Orlop__Tenant acme = tenancy_tenant("acme");
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    Orlop__SnapPart part = ORLOP__SNAP_PART__INIT, *parts[] = {&part};
+    Orlop__StandbyCopy ready = ORLOP__STANDBY_COPY__INIT, spare = ready;
+    Orlop__Standby m = ORLOP__STANDBY__INIT;
+    acme.disk_bytes = 100 << 20;
+    assert_int_equal(tenancy_set(f, acme, true).code, 0);
+    place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
+    place.volume = "acme@shop_data";
+    part.place = &place;
+    part.tree = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+    part.bytes = 60 << 20;
+    ready.parts = parts;
+    ready.n_parts = ready.swap = 1;
+    spare.swap = 2;
+    m.app = "acme@shop";
+    m.service = "db";
+    m.node = "second";
+    m.ready = &ready;
+    m.spare = &spare;
+    assert_int_equal(snaps__set_standby(&f->state, &m), 0);
+    assert_int_equal(add(f, (struct order){"acme", .bytes = 50 << 20}).code, -EDQUOT);
+    assert_int_equal(add(f, (struct order){"acme", .bytes = 30 << 20}).code, 0);
+    assert_int_equal(snaps_quota_standby_room(&f->state, snaps_standby(&f->state, m.app, "db")),
+                     70 << 20);
 }
 
 /* A few bytes each in the log, and many times that in memory. */
@@ -602,6 +632,7 @@ int main(void) {
         TEST(test_a_volume_comes_back_with_the_largest_size_it_had),
         TEST(test_an_external_volume_comes_back_with_its_limit),
         TEST(test_a_volume_counts_as_large_as_a_rollback_has_made_it),
+        TEST(test_standbys_and_snapshots_share_a_quota),
         TEST(test_a_node_leaves_few_former_disks),
         TEST(test_a_tenant_gets_no_snapshot_of_before_its_time),
         TEST(test_no_memory_is_of_a_node_that_was_removed_meanwhile),
