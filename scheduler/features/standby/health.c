@@ -111,6 +111,13 @@ static void report_standby(const struct problem_sink *to, const struct sched *s,
     struct finding f = {
         .kind = PROBLEM_FAILOVER_BLOCKED, .service = b->owner, .delay_ms = SETTLE_MS};
     struct err why = {0}, blocked = {0};
+    const Orlop__Swap *w = snaps_swap(b->state, b->owner->app->name);
+    if (b->node && !b->node->up && w && w->failover && w->phase == ORLOP__SWAP__PHASE__SWAPPING &&
+        str_eq(w->failover->service, b->owner->name))
+        problem_report(to, f,
+                       "its failover is waiting for node %s: start that node, or give up its data "
+                       "and cancel the failover with `orlop node rm --force %s`",
+                       b->node->name, b->node->name);
     const enum health health = assess(s, b, &facts, &why);
     const bool is_due = failover_plan_due(&a, b, &facts, &unused, &blocked) < 0;
     if (is_due || (health == READY && why.code))
