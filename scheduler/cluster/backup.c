@@ -170,10 +170,10 @@ int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, 
     return 0;
 }
 
-/* Apps that are down leave volumes and snapshots, so a cluster without apps can still lose data. */
+/* Apps that are down leave volumes and snapshots, so a cluster without apps can still lose data. So can a new one,
+ * when the nodes of the backup rejoin it. */
 static int check_data_is_kept(const struct state *s, const ProtobufCBinaryData *data,
                               struct err *why) {
-    if (!s->snaps && !map_len(&s->homes)) return 0;
     auto_free struct state *backup = mem_zalloc(sizeof *backup);
     if (!backup) return err_set(why, -ENOMEM, "restore");
     state_init(backup);
@@ -206,9 +206,12 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
     const Orlop__RestoreRequest *q = (const void *) req;
     size_t apps = map_len(&s->state.apps);
     if (apps && !q->force) {
-        bus_fail(stream, -EEXIST,
-                 "there %s %zu app%s here, which a restore would replace; use --force to proceed",
-                 apps == 1 ? "is" : "are", apps, apps == 1 ? "" : "s");
+        struct err loss = {0};
+        /* Compared with itself, the state lists the data that no backup keeps. */
+        const bool loses_data = only_copy_check_restore(&s->state, &s->state, &loss) == -EBUSY;
+        bus_fail(stream, -EEXIST, "there %s %zu app%s here, which a restore would replace; %s",
+                 apps == 1 ? "is" : "are", apps, apps == 1 ? "" : "s",
+                 loses_data ? loss.text : "use --force to proceed");
         return;
     }
     struct restore *r = mem_zalloc(sizeof *r);

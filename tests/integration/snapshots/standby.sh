@@ -104,6 +104,26 @@ case_plan_warns_of_an_anonymous_volume() {
     expect_code 0 o down -v
 }
 
+case_state_restore_names_the_copies_that_it_deletes() {
+    write_shop 1s
+    expect_code 0 o up
+    await_copy
+    expect_code 0 o backup state state.backup
+    put newest
+    await_copy
+    machine_kill "$primary"
+    await_down "$primary"
+    machine_boot 4
+    for m in 1 4; do
+        expect_output 1 "standby copy of shop/db on node m$second; --force" on $m orlop restore --cluster --from state.backup --yes
+    done
+    machine_kill 4
+    expect_output 0 '^newest$' cat "$test_dir/$second"/state/swaps/*/volume-shop_data/new/word
+    machine_boot "$primary"
+    eventually "^m$primary .* up " o node ls
+    expect_code 0 o down -v
+}
+
 case_tenant() {
     export ORLOP_CONFIG_DIR=$test_dir/config
     for tenant in acme other; do

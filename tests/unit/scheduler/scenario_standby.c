@@ -5,6 +5,8 @@
 #include "scenario_int.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/standby/state/failover.h"
+#include "scheduler/state/only_copy.h"
+#include "scheduler/state/state_codec.h"
 
 static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
@@ -83,6 +85,19 @@ static void list_standbys(struct scenario *sc) {
                    standbys_is_last_copy(&sc->s, m) ? ", the last copy" : "");
 }
 
+/* `may-restore [new]`: whether this cluster, or a new one, accepts the last backup without --force. */
+static void check_state_restore(struct scenario *sc, bool on_new_cluster) {
+    static struct state backup, empty;
+    struct err why = {0};
+    state_init(&backup);
+    state_init(&empty);
+    ensure(state_decode_as_of(&backup, sc->s.applied_idx, sc->backup, sc->backup_len, &why) == 0);
+    if (only_copy_check_restore(on_new_cluster ? &empty : &sc->s, &backup, &why) < 0)
+        buf_printf(sc->out, "  refused: %s\n", why.text);
+    state_fini(&backup);
+    state_fini(&empty);
+}
+
 bool scenario__standby(struct scenario *sc, char **w, size_t n) {
     struct standby b;
     struct err why = {0};
@@ -90,6 +105,8 @@ bool scenario__standby(struct scenario *sc, char **w, size_t n) {
         add_scheduler(sc, w[1]);
     } else if (str_eq(w[0], "standbys")) {
         list_standbys(sc);
+    } else if (str_eq(w[0], "may-restore")) {
+        check_state_restore(sc, n > 1);
     } else if (str_eq(w[0], "standby") || str_eq(w[0], "failover")) {
         ensure(standby_of(state_service(&sc->s, w[1], w[2]), &b));
         if ((n > 4 ? fail_over(sc, &b, w, n, &why) : record_copy(sc, &b, &why)) < 0)

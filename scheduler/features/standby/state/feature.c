@@ -11,16 +11,19 @@
 
 /* --- records --------------------------------------------------------------------------------- */
 
-static int check_record(const struct state *s, const Orlop__Standby *m, struct err *why) {
+static bool has_standby_disk(const struct state *s, const Orlop__Standby *m) {
     const struct node *n = state_node(s, m->node);
+    return n && m->store.len == sizeof n->store &&
+           memcmp(m->store.data, n->store, sizeof n->store) == 0;
+}
+
+static int check_record(const struct state *s, const Orlop__Standby *m, struct err *why) {
     struct standby b;
     if (!standby_of(state_service(s, m->app, m->service), &b) || !b.primary ||
         !str_eq(b.primary->name, m->primary) || standbys_source(s, m) == SOURCE_REPLACED ||
         standbys_is_swapping(s, m))
         return err_say(why, -ESTALE, "the service or its volumes have changed");
-    if (!n || m->store.len != sizeof n->store ||
-        memcmp(m->store.data, n->store, sizeof n->store) != 0)
-        return err_say(why, -ESTALE, "the standby node has lost its disk");
+    if (!has_standby_disk(s, m)) return err_say(why, -ESTALE, "the standby node has lost its disk");
     return b.row ? 0 : standby_check_limit(s, m->app, why);
 }
 
@@ -159,27 +162,37 @@ static int lose_standby_disk(struct state *s, const struct node *n) {
     return r;
 }
 
-/* NODE NULL: on any node. */
-static int list_last_copies(const struct state *s, const char *node, struct strv *list) {
+static int list_standbys_only_on(const struct node *n, struct strv *list) {
+    const struct state *s = n->state;
     char item[ONLY_COPY_ITEM_MAX];
     const Orlop__Standby *m;
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
-        if ((node && !str_eq(m->node, node)) || !standbys_is_last_copy(s, m)) continue;
+        if (!str_eq(m->node, n->name) || !standbys_is_last_copy(s, m)) continue;
         snprintf(item, sizeof item, "the standby of %s/%s", m->app, m->service);
         r = strv_add(list, item);
     }
     return r;
 }
 
-static int list_standbys_only_on(const struct node *n, struct strv *list) {
-    return list_last_copies(n->state, n->name, list);
+static int add_newest_copy(const Orlop__Standby *m, struct strv *list) {
+    char item[ONLY_COPY_ITEM_MAX];
+    snprintf(item, sizeof item, "the newest standby copy of %s/%s on node %s", m->app, m->service,
+             m->node);
+    return strv_add(list, item);
 }
 
+/* A disk that only the backup knows may rejoin after the restore. Its copy may have outlived the primary, even if it
+ * was incomplete at the time of the backup. */
 static int list_standbys_not_in(const struct state *s, const struct state *backup,
                                 struct strv *list) {
-    (void) backup;
-    return list_last_copies(s, NULL, list);
+    const Orlop__Standby *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
+        if (standbys_is_last_copy(s, m)) r = add_newest_copy(m, list);
+    for (size_t i = 0; !r && (m = snaps_next_standby(backup, &i));)
+        if (!has_standby_disk(s, m)) r = add_newest_copy(m, list);
+    return r;
 }
 
 /* Nodes have overwritten the copies that a backup names. */
