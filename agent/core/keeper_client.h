@@ -51,6 +51,7 @@ must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_o
                        struct klink **ret);
 void klink_close(struct klink *k); /* frees K; not from one of its callbacks */
 
+bool klink_extends_leases(const struct klink *k);
 bool klink_knows_groups(const struct klink *k); /* the keeper supports per-tenant cgroups */
 uint64_t klink_losses(const struct klink *k);   /* how often `lost` was called */
 

@@ -211,6 +211,13 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
             err_say(&j->err, -ENONET, "one of the container's networks is unknown to this node");
         j->retry = true;
     }
+    /* An older keeper would kill the container as soon as the node's lease ends. */
+    if (spec->spec->lease_extra_ms && !klink_extends_leases(a->klink)) {
+        j->status = err_say(&j->err, -EAGAIN,
+                            "`standby.max_loss` needs the upgraded container monitor, which starts "
+                            "once the exec and attach sessions on this node have ended");
+        j->retry = true;
+    }
 }
 
 static void prepare_run(void *ctx) {

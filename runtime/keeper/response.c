@@ -108,6 +108,7 @@ static void listing_flush(struct listing *l, bool more) {
     list.entries = l->pointers;
     list.more = more;
     list.knows_groups = true;
+    list.extends_leases = true;
     m.id = l->id;
     m.what_case = ORLOP__KEEPER_MESSAGE__WHAT_LISTED;
     m.listed = &list;

@@ -455,6 +455,7 @@ static void on_list(struct kpeer *p, const Orlop__KeeperRequest *r) {
     }
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__SandboxList l = ORLOP__SANDBOX_LIST__INIT;
+    l.extends_leases = true;
     l.entries = list;
     l.n_entries = n;
     m.id = r->id;
