@@ -99,9 +99,12 @@ await_copies() { wait_until 120 have_copies "$(date +%s%3N)" || fail_with_status
 primary_of() { o status --format json | jq -r ".standbys[] | select(.app == \"$1\") | .primary[1:]"; }
 # await_log MACHINE PATTERN: returns as soon as its agent logs that.
 await_log() {
-    local code=0
-    grep -qE "$2" < <(exec timeout 120 tail -n 0 -F "$1/run/logs/agent.log") || code=1
-    kill $! 2>/dev/null
+    local code=0 log follower
+    exec {log}< <(exec timeout 120 tail -n 0 -F "$1/run/logs/agent.log")
+    follower=$!
+    grep -qE "$2" <&"$log" || code=1
+    kill "$follower" 2>/dev/null
+    exec {log}<&-
     [ $code = 0 ] || fail_with_status "m$1 does not log $2"
 }
 
