@@ -5,6 +5,7 @@
 
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
+#include "proto/validate/route_regex.h"
 
 char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name) {
     if (name && !cf_get(cf_get(m->model, "secrets"), name->s))
@@ -119,6 +120,17 @@ static void check_origins(struct cf_manifest *m, const struct cf_node *n,
     }
 }
 
+/* Without anchors, an expression for example.org would also allow example.org.other.test.
+ * REGEX must be valid alone, because "a)|(b" would escape from the group. */
+static char *anchor_origin_regex(struct cf_manifest *m, const struct cf_node *n,
+                                 const char *regex) {
+    struct route_regex compiled;
+    struct err why = {0};
+    if (route_regex_compile(regex, "", &compiled, &why) < 0)
+        cf_issue(m->c, n, "value", "%s", why.text);
+    return cf_m_text(m, cf_printf(m->c, "^(?:%s)$", regex));
+}
+
 static Orlop__RouteCors *load_cors(struct cf_manifest *m, const struct cf_node *n) {
     if (!n) return NULL;
     Orlop__RouteCors *ret = cf_m_alloc(m, sizeof *ret);
@@ -126,9 +138,8 @@ static Orlop__RouteCors *load_cors(struct cf_manifest *m, const struct cf_node *
     orlop__route_cors__init(ret);
     cf_m_texts(m, cf_get(n, "origins"), &ret->origins, &ret->n_origins);
     cf_m_texts(m, cf_get(n, "origin_regex"), &ret->origin_regexes, &ret->n_origin_regexes);
-    /* Without anchors, an expression for example.org would also allow example.org.other.test. */
     for (size_t i = 0; i < ret->n_origin_regexes; i++)
-        ret->origin_regexes[i] = cf_m_text(m, cf_printf(m->c, "^(?:%s)$", ret->origin_regexes[i]));
+        ret->origin_regexes[i] = anchor_origin_regex(m, n, ret->origin_regexes[i]);
     cf_m_texts(m, cf_get(n, "methods"), &ret->methods, &ret->n_methods);
     cf_m_texts(m, cf_get(n, "headers"), &ret->headers, &ret->n_headers);
     cf_m_texts(m, cf_get(n, "expose_headers"), &ret->expose_headers, &ret->n_expose_headers);

@@ -56,6 +56,7 @@ static const struct {
     {OPTION("cors: {origins: 'https://b.test:443'}"), "4:37: invalid origin "},
     {OPTION("cors: {origins: 'https://B.test'}"), "4:37: invalid origin "},
     {OPTION("cors: {origins: 'http://b.test:443'}"), "https://a.test>80;"},
+    {OPTION("cors: {origin_regex: 'a)|(b'}"), "4:37: invalid "},
     {OPTION("redirect_regex: [{match: ^/a, to: /}]"), "4:37: a redirect matches the whole "},
     {OPTION("rewrite_regex: [{match: (a), to: '\\1'}]"),
      "4:15: invalid replacement \"\\1\": it contains a backslash; "},
