@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 
@@ -47,14 +48,17 @@ int cleanup_task(const struct paths *p, const char *task, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot remove %s", dir) : 0;
 }
 
-/* NAME is a task id, or a sandbox name that begins with one and '-'. */
+/* NAME is a task ID, or starts with a sandbox name. */
 static bool is_known(const struct strv *known, const char *name) {
-    char id[TASK_ID_MAX];
-    size_t n = strcspn(name, "-");
-    if (n >= sizeof id) return false;
-    memcpy(id, name, n);
-    id[n] = 0;
-    return strv_has(known, id);
+    size_t id = strcspn(name, "-");
+    for (size_t i = 0; i < known->n; i++) {
+        const char *last = known->v[i];
+        if (strncmp(last, name, id) != 0 || last[id] != '-') continue;
+        size_t attempt = (size_t) (strrchr(last, '.') + 1 - last);
+        return strncmp(last, name, attempt) != 0 ||
+               strtoul(name + attempt, NULL, 10) <= strtoul(last + attempt, NULL, 10);
+    }
+    return false;
 }
 
 static void note(int r, int *first, struct err *err, const struct err *mine) {

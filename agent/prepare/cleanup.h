@@ -14,8 +14,9 @@ must_use int cleanup_attempt(const struct paths *p, const char *sandbox, const c
 /* Removes TASK's upper layer, anonymous volumes and log. Named volumes stay. */
 must_use int cleanup_task(const struct paths *p, const char *task, struct err *err);
 
-/* Removes cgroups, and directories in STATE/tasks and RUN/private, of tasks not in KNOWN. Continues after errors and
- * returns the first. */
+/* Removes orphaned cgroups, and directories in STATE/tasks and RUN/private. KNOWN has one sandbox name for each task:
+ * that of the last attempt that the caller cleans up, or with attempt 0. A later attempt is an orphan too, because an
+ * attempt is recorded only after its preparation. Continues after errors and returns the first. */
 must_use int cleanup_strays(const struct paths *p, const struct strv *known, struct err *err);
 
 /* Unmounts roots that a killed agent had not yet detached. Call on the event loop before preparing any task. */

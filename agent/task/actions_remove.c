@@ -384,9 +384,12 @@ void actions_sweep(struct agent *a) {
     a->swept = a->sweeping = true;
     struct sweep_job *j = core_must(mem_zalloc(sizeof *j));
     j->agent = a;
-    const char *key;
     void *value;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, &key, &value);)
-        if (strv_add(&j->known, key) < 0) core_fatal("cannot allocate a job", -ENOMEM);
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        char sandbox[TASK_SANDBOX_MAX];
+        task_sandbox_name(t->id, t->boot, t->dirty, sandbox);
+        if (strv_add(&j->known, sandbox) < 0) core_fatal("cannot allocate a job", -ENOMEM);
+    }
     core_queue(&a->core, CORE_TASKS, "", sweep_run, sweep_done, j);
 }

@@ -274,8 +274,10 @@ void check_cleaned(const char *sandbox) {
 }
 
 static void is_known(const struct sandbox *s, void *ctx) {
-    if (!strv_has(ctx, s->task))
-        sim_violated("I17", "task %s lives and is swept away as nobody's", s->task);
+    char name[128];
+    snprintf(name, sizeof name, "%s-%llu.%u", s->task, (unsigned long long) s->boot, s->attempt);
+    if (!strv_has(ctx, name))
+        sim_violated("I17", "running sandbox %s is not known to the sweep", name);
 }
 
 void check_swept(const struct strv *known) {
