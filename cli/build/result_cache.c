@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -16,7 +17,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
-enum { ENTRIES_MAX = 1000, CLOCK_POLL_US = 1000, CLOCK_POLLS = 50 };
+enum { ENTRIES_MAX = 1000, CLOCK_POLL_MS = 1, CLOCK_POLLS = 50 };
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
@@ -128,7 +129,7 @@ static void await_coarse_clock(int64_t ns) {
     for (int i = 0; i < CLOCK_POLLS && clock_gettime(CLOCK_REALTIME_COARSE, &now) == 0 &&
                     (int64_t) now.tv_sec * 1000000000 + now.tv_nsec < ns;
          i++)
-        (void) usleep(CLOCK_POLL_US);
+        (void) poll(NULL, 0, CLOCK_POLL_MS);
 }
 
 int result_cache_open(struct build *b, struct err *err) {
