@@ -61,11 +61,14 @@ case_short_reboot_causes_no_failover() {
 }
 
 case_partition_stops_the_old_container_first() {
+    local pids pid
     deploy '{every: 2s, max_loss: 1h, after: 15s}' partitioned
     eventually '^true$' standby .automatic
+    pids=$(as "$primary" node_processes)
+    expect_match "the container's processes" '^[0-9]+$' "$pids"
     machine_cut "$primary"
     eventually "from m$primary to m$second: writes from .*Z to .*Z may be lost" failovers
-    expect "containers on the old node" "" "$(as "$primary" node_processes)"
+    for pid in $pids; do [ ! -e "/proc/$pid" ] || fail "process $pid still runs on the old node"; done
     expect_db "$second" partitioned
     machine_heal "$primary"
     await_salvage
