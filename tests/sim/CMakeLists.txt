@@ -13,12 +13,14 @@ target_link_options(sim PRIVATE -Wl,--wrap=tree_transfer_begin)
 # Each check looks at the few kinds of entry or change that concern it.
 set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -Wno-switch-enum)
 
-# Two halves, so that two cores share them. The long form: sim --seeds 1-1000000 (README.md).
-foreach(half IN ITEMS 1-5000 5001-10000)
+# Two halves, so that two cores share them. tests/full/list has the long form.
+foreach(half IN ITEMS 1-1500 1501-3000)
   add_test(NAME sim/seeds-${half} COMMAND sim --seeds ${half})
   set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 3600 # on what others leave
     ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1) # huge pages: a tenth of the time
 endforeach()
+add_test(NAME sim/standby COMMAND sim --standby --seeds 1-100)
+set_tests_properties(sim/standby PROPERTIES LABELS sim TIMEOUT 3600)
 add_test(NAME sim/scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts.sh $<TARGET_FILE:sim>)
 set_tests_properties(sim/scenarios PROPERTIES LABELS sim TIMEOUT 1200)
 
