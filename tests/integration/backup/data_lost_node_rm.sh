@@ -14,15 +14,21 @@ volumes: {data: {}}
 YAML
 expect_code 0 o image import "$images/busybox.tar" busybox
 expect_code 0 o up
-machine_kill 2
-eventually 'm2 +down' o node ls
-rm -r 2/state/{agent,tasks,volumes}
-machine_boot 2
-eventually 'data rm --node m2 shop_data' remedies
 
-machine_kill 2
-expect_code 0 o node rm --force m2
-expect_output 0 'm2 .*lost' o data ls
-eventually 'data rm --node m2 shop_data' remedies
-expect_code 0 o data rm --node m2 shop_data
-eventually '^$' remedies
+case_node_loses_its_state() {
+    machine_kill 2
+    eventually 'm2 +down' o node ls
+    rm -r 2/state/{agent,tasks,volumes}
+    machine_boot 2
+    eventually 'data rm --node m2 shop_data' remedies
+}
+
+case_loss_outlives_the_node() {
+    machine_kill 2
+    expect_code 0 o node rm --force m2
+    expect_output 0 'm2 .*lost' o data ls
+    eventually 'data rm --node m2 shop_data' remedies
+    expect_code 0 o data rm --node m2 shop_data
+    eventually '^$' remedies
+}
+run_cases "$@"

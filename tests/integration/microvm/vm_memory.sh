@@ -82,7 +82,7 @@ at=$(orlop logs --no-log-prefix vm | awk '$2 <= last {print $2} {last = $2}')
 [ -n "$at" ] || at=$(orlop logs --no-log-prefix vm | awk '{print $2; exit}')
 { [ "$at" -ge "$before" ] && [ "$at" -le $((after + 1)) ]; } || fail "it was saved between $before and $after, and goes on with $at"
 files_fit one
-expect "what came later" "" "$(vm 'ls /tmp/later /data/later 2>/dev/null' || true)"
+expect_empty "what came later" vm 'find /tmp /data -maxdepth 1 -name later'
 from=$(date +%s) clock=$(vm 'date +%s') to=$(date +%s)
 [ "$clock" -le "$to" ] && [ "$clock" -ge $((from - 4)) ] || fail "its clock says $clock between $from and $to"
 address=$(vm 'hostname -i')

@@ -28,46 +28,54 @@ expect_refused() {
     expect_data
 }
 
-echo "== a change of isolation"
-expect_code 0 orlop tenant create acme --isolation container
-expect_code 0 acme up
-expect_code 0 db 'echo kept >/data/row; chown 70:71 /data/row'
-expect_code 0 orlop tenant update acme --isolation microvm --disk 20g
-expect_refused "cannot mount volume t_data in a micro-VM.*orlop help microvms"
-[ "${ORLOP_VM-}" = long ] || exit 0
+case_change_of_isolation() {
+    expect_code 0 orlop tenant create acme --isolation container
+    expect_code 0 acme up
+    expect_code 0 db 'echo kept >/data/row; chown 70:71 /data/row'
+    expect_code 0 orlop tenant update acme --isolation microvm --disk 20g
+    expect_refused "cannot mount volume t_data in a micro-VM.*orlop help microvms"
+}
 
-echo "== the manual's procedure"
-expect_code 0 acme stop db
-acme cp db:/data - >data.tar || fail "cp"
-set_size 1g
-expect_code 0 run_tar -xf - -C / <data.tar
-expect_code 0 acme up
-expect_data
-expect_gib 1
-expect "inodes of the root and the volume" "65536 65536" "$(db 'stat -f -c %c / /data' | xargs)"
+case_copy_to_a_disk() {
+    expect_code 0 acme stop db
+    acme cp db:/data - >data.tar || fail "cp"
+    set_size 1g
+    expect_code 0 run_tar -xf - -C / <data.tar
+    expect_code 0 acme up
+    expect_data
+    expect_gib 1
+    expect "inodes of the root and the volume" "65536 65536" "$(db 'stat -f -c %c / /data' | xargs)"
+}
 
-echo "== it grows"
-set_size 3g
-expect_code 0 acme up
-expect_data
-expect_gib 3
-expect "inodes" 196608 "$(db 'stat -f -c %c /data')"
+case_grow() {
+    set_size 3g
+    expect_code 0 acme up
+    expect_data
+    expect_gib 3
+    expect "inodes" 196608 "$(db 'stat -f -c %c /data')"
+}
 
-echo "== it does not shrink, and a rollback keeps its size"
-set_size 2g
-expect_refused "disk of 3072 MiB, which cannot shrink"
-expect_code 0 acme app rollback t
-expect_data
-expect_gib 3
+# The disk does not shrink, and a rollback keeps its size.
+case_no_shrinking() {
+    set_size 2g
+    expect_refused "disk of 3072 MiB, which cannot shrink"
+    expect_code 0 acme app rollback t
+    expect_data
+    expect_gib 3
+}
 
-echo "== the manual's procedure for a smaller disk; its 1 KiB blocks grow too"
-expect_code 0 acme stop db
-run_tar -cf - -C / data >data.tar </dev/null || fail "tar"
-set_size 16m small
-expect_code 0 run_tar -xf - -C / <data.tar
-set_size 2g small
-expect_code 0 acme up
-expect_data
-expect_gib 2
-expect_code 0 acme down
-for volume in disk small; do expect_code 0 e2fsck -fn "$ORLOP_STATE_DIR/volumes/acme@$volume/disk"; done
+# The manual's procedure for a smaller disk; its 1 KiB blocks grow too.
+case_copy_to_a_smaller_disk() {
+    expect_code 0 acme stop db
+    run_tar -cf - -C / data >data.tar </dev/null || fail "tar"
+    set_size 16m small
+    expect_code 0 run_tar -xf - -C / <data.tar
+    set_size 2g small
+    expect_code 0 acme up
+    expect_data
+    expect_gib 2
+    expect_code 0 acme down
+    for volume in disk small; do expect_code 0 e2fsck -fn "$ORLOP_STATE_DIR/volumes/acme@$volume/disk"; done
+}
+[ $# != 0 ] || [ "${ORLOP_VM-}" = long ] || set -- change_of_isolation
+run_cases "$@"

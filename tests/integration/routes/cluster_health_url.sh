@@ -27,39 +27,47 @@ eventually "^ok 200$" health 1
 eventually "^ok 200$" health 2
 expect_code 0 on 1 orlop node activate m1
 
-echo "== a drain fails the URL before it ends, and the node still serves"
-expect_code 0 on 1 orlop node drain m2
-expect "the drained node" "draining 503" "$(health 2)"
-expect "the other node" "ok 200" "$(health 1)"
-eventually 200 app 2
-expect_code 0 on 1 orlop node activate m2
-eventually "^ok 200$" health 2
+# A drain fails the URL before it ends, and the node still serves.
+case_drain() {
+    expect_code 0 on 1 orlop node drain m2
+    expect "the drained node" "draining 503" "$(health 2)"
+    expect "the other node" "ok 200" "$(health 1)"
+    eventually 200 app 2
+    expect_code 0 on 1 orlop node activate m2
+    eventually "^ok 200$" health 2
+}
 
-echo "== a node that cannot reach the containers"
-drop iifname m2 oifname m1
-eventually "^isolated 503$" health 2
-expect "the node with the container" "ok 200" "$(health 1)"
-repair
-eventually "^ok 200$" health 2
+case_isolated_node() {
+    drop iifname m2 oifname m1
+    eventually "^isolated 503$" health 2
+    expect "the node with the container" "ok 200" "$(health 1)"
+    repair
+    eventually "^ok 200$" health 2
+}
 
-echo "== the URL needs the agent, but no scheduler"
-paused=("$(as 1 holder scheduler)" "$(as 2 holder agent)")
-kill -STOP "${paused[@]}"
-eventually "^stale 503$" health 2
-expect "without a scheduler" "ok 200, 200" "$(health 1), $(app 1)"
-kill -CONT "${paused[@]}"
-eventually "^ok 200$" health 2
+# The URL needs the agent, but no scheduler.
+case_daemons() {
+    paused=("$(as 1 holder scheduler)" "$(as 2 holder agent)")
+    kill -STOP "${paused[@]}"
+    eventually "^stale 503$" health 2
+    expect "without a scheduler" "ok 200, 200" "$(health 1), $(app 1)"
+    kill -CONT "${paused[@]}"
+    eventually "^ok 200$" health 2
+}
 
-echo "== HAProxy with the configuration version of 0.4.0 is replaced only for a route that needs it"
-proxy_pid() { echo "show info" | nc -NU "$test_dir/2/run/routes/sock" | sed -n 's/^Pid: //p'; }
-proxy=$(proxy_pid)
-sed -i '1s/routes [0-9]*:/routes 3:/' "$test_dir/2/run/routes/haproxy.cfg"
-kill -KILL "$(as 2 holder agent)"
-sed -i 's|route: .*|route: {host: shop.test, tls: false, add_prefix: /missing}}|' compose.yaml
-expect_code 0 on 1 orlop up
-eventually 404 app 2
-expect "the process" "$proxy" "$(proxy_pid)"
-sed -i 's|add_prefix: /missing|redirect_regex: [{match: passwd, to: group}]|' compose.yaml
-expect_code 0 on 1 orlop up
-eventually 302 app 2
-[ "$(proxy_pid)" != "$proxy" ] || fail "the old process still runs"
+# HAProxy with the configuration version of 0.4.0 is replaced only for a route that needs it.
+case_older_configuration() {
+    proxy_pid() { echo "show info" | nc -NU "$test_dir/2/run/routes/sock" | sed -n 's/^Pid: //p'; }
+    proxy=$(proxy_pid)
+    sed -i '1s/routes [0-9]*:/routes 3:/' "$test_dir/2/run/routes/haproxy.cfg"
+    kill -KILL "$(as 2 holder agent)"
+    sed -i 's|route: .*|route: {host: shop.test, tls: false, add_prefix: /missing}}|' compose.yaml
+    expect_code 0 on 1 orlop up
+    eventually 404 app 2
+    expect "the process" "$proxy" "$(proxy_pid)"
+    sed -i 's|add_prefix: /missing|redirect_regex: [{match: passwd, to: group}]|' compose.yaml
+    expect_code 0 on 1 orlop up
+    eventually 302 app 2
+    [ "$(proxy_pid)" != "$proxy" ] || fail "the old process still runs"
+}
+run_cases "$@"
