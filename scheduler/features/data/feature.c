@@ -12,8 +12,32 @@
 /* A restarted agent reports anonymous volumes as changed until it has scanned them. */
 enum { DIVERGED_SCAN_MS = 3000 };
 
+enum { OTHERS_TEXT_MAX = 80 };
+
+static const struct service *service_of_record(const struct state *s, const Orlop__DataEntry *e) {
+    return data_deployed_app(s, e->app) ? state_service(s, e->app, e->service) : NULL;
+}
+
+/* The list of problems keeps one finding for each kind, node and service, so its text must count the others. */
+static const char *describe_others(const struct state *s, const char *node,
+                                   const struct service *svc, bool lost,
+                                   char buf[static OTHERS_TEXT_MAX]) {
+    const Orlop__DataEntry *e;
+    unsigned n = 0;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        n += !e->lost == !lost && str_eq(e->node, node) && service_of_record(s, e) == svc;
+    if (svc && !lost)
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            n += data_has_diverged(t) && str_eq(t->node->name, node);
+        }
+    if (n < 2) return "";
+    snprintf(buf, OTHERS_TEXT_MAX, "; `orlop data ls` lists %u more on that node", n - 1);
+    return buf;
+}
+
 static void report_diverged_task(const struct problem_sink *to, const struct task *t) {
-    char name[STATE_NAME_MAX], remedy[DATA_TEXT_MAX];
+    char name[STATE_NAME_MAX], remedy[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
     snprintf(remedy, sizeof remedy,
              "copy what you need from tasks/%s in the state directory of %s, then run `orlop data "
              "rm %s`",
@@ -24,14 +48,16 @@ static void report_diverged_task(const struct problem_sink *to, const struct tas
                               .delay_ms = DIVERGED_SCAN_MS,
                               .remedy = remedy};
     problem_report(
-        to, f, "node %s has a diverged copy of the %s of %s, which has continued without that data",
+        to, f,
+        "node %s has a diverged copy of the %s of %s, which has continued without that data%s",
         t->node->name, data_in_anonymous(t) ? "anonymous volumes" : "disk",
-        state_task_name(t, name));
+        state_task_name(t, name),
+        describe_others(t->service->app->state, t->node->name, t->service, false, others));
 }
 
-static void report_loss(const struct problem_sink *to, Orlop__DataEntry e,
+static void report_loss(const struct problem_sink *to, const struct state *s, Orlop__DataEntry e,
                         const struct service *svc) {
-    char remedy[DATA_TEXT_MAX], what[DATA_TEXT_MAX];
+    char remedy[DATA_TEXT_MAX], what[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
     const bool is_path = e.kind == DATA_KIND(BIND);
     const char *quote = is_path ? "'" : "";
     if (svc && !is_path) e.name = (char *) (uintptr_t) tenant_bare(e.name);
@@ -41,19 +67,19 @@ static void report_loss(const struct problem_sink *to, Orlop__DataEntry e,
              e.node, quote, e.name, quote);
     const struct finding f = {
         .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
-    problem_report(to, f, "node %s rejoined without its state, and %s lost %s", e.node,
+    problem_report(to, f, "node %s rejoined without its state, and %s lost %s%s", e.node,
                    is_path || e.kind == DATA_KIND(VOLUME) ? "may have" : "has",
-                   data_describe(&e, what));
+                   data_describe(&e, what), describe_others(s, e.node, svc, true, others));
 }
 
 /* While its node is down, that is the problem, and no remedy would work. */
 static void report_diverged_record(const struct problem_sink *to, const struct state *s,
                                    const Orlop__DataEntry *e, const struct service *svc) {
-    char remedy[DATA_TEXT_MAX];
+    char remedy[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
     const struct node *n = state_node(s, e->node);
     const bool is_volume = e->kind == DATA_KIND(VOLUME);
     const char *name = is_volume && svc ? tenant_bare(e->name) : e->name;
-    if (e->lost) report_loss(to, *e, svc);
+    if (e->lost) report_loss(to, s, *e, svc);
     if (e->lost || !n || !n->up) return;
     if (is_volume)
         snprintf(remedy, sizeof remedy,
@@ -71,12 +97,9 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
                               .remedy = remedy};
     problem_report(to, f,
                    "node %s has a diverged copy of %s %s, which was restored elsewhere while that "
-                   "node was down",
-                   e->node, is_volume ? "volume" : "host path", name);
-}
-
-static const struct service *service_of_record(const struct state *s, const Orlop__DataEntry *e) {
-    return data_deployed_app(s, e->app) ? state_service(s, e->app, e->service) : NULL;
+                   "node was down%s",
+                   e->node, is_volume ? "volume" : "host path", name,
+                   describe_others(s, e->node, svc, false, others));
 }
 
 static int report_app_data(const struct problem_sink *to, const struct app *a,

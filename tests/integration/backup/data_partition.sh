@@ -7,6 +7,7 @@
 # shellcheck source=tests/lib/data.sh
 . "$test_root/tests/lib/data.sh"
 data_settings+=([reachable]='volumes: ["./reachable:/data"]' [late]='volumes: [/data]' [stateless]='volumes: [/cache]')
+data_settings[bind]='volumes: ["./files:/data", "./second:/second"]'
 data_cluster volume anonymous bind reachable late stateless
 for service in volume anonymous bind reachable; do write_word $service old; done
 for service in volume anonymous bind late stateless; do expect_code 0 o move --binds $service m2; done
@@ -28,6 +29,7 @@ case_backup_saves_what_is_reachable() {
     expect_output 1 'not saved: shop: changes to volume shop_data on node m2 since' o backup run
     expect "the volume" "node down false 2" "$(entry volume '"\(.state) \(.size_known) \(.backup)"')"
     expect "distinct ages of the bind mounts" 2 "$(entry bind .backup_unix_ms | sort -u | wc -l)"
+    expect "the app's age is that of its oldest data" "$(entry volume .backup_unix_ms)" "$(o backup status --format json | jq '.apps[0].time_unix_ms')"
 }
 
 case_node_rm_names_the_restore() {
@@ -49,6 +51,12 @@ case_diverged_copies_are_kept_and_reported() {
     expect_code 0 o node activate m2
     expect "the files on m2" "old old unreported" "$(words_on_m2)"
     expect_output 1 'would overwrite the diverged copy' o move --binds volume m2
+}
+
+case_problem_counts_further_copies() {
+    expect_match "the problems" 'lists 1 more on that node' "$(diverged .text)"
+    expect_code 0 o data rm --node m2 "$project/second"
+    eventually '^false$' eval "diverged '.text + .remedy' | jq -Rs 'test(\"more on that node|/second\")'"
 }
 
 case_printed_remedies_resolve_the_problems() {

@@ -10,7 +10,7 @@
 const Orlop__BackupState *backups_get(const struct state *s);
 /* This cluster's name in the repository; "": it has none yet. */
 char *backups_cluster_id(const Orlop__BackupState *m);
-/* When APP's newest data in the repository was captured, in Unix ms; 0: there is none. */
+/* When the oldest part of APP's newest backup was captured, in Unix ms; 0: there is none. */
 int64_t backups_app_time(const struct state *s, const char *app);
 /* Whether APP waits for its data after a cluster restore. */
 bool backups_is_restoring(const struct state *s, const char *app);

@@ -112,6 +112,9 @@ static void keep_part(struct contents *c, struct saved_part old) {
     PB_LIST_ADD(c->arena, u, names, old.upload->names[old.index]);
     PB_LIST_ADD(c->arena, u, parts, old.upload->parts[old.index]);
     app->status->bytes += old.upload->parts[old.index]->bytes;
+    if (!old.upload->parts[old.index]->place->project_file &&
+        u->time_unix_ms < app->status->time_unix_ms)
+        app->status->time_unix_ms = u->time_unix_ms;
 }
 
 /* The previous copy of a nested host path is of no use if this backup has the outer one. */
