@@ -14,8 +14,9 @@
 #include "scheduler/state/update.h"
 #include "verdict.h"
 
-/* After a network change, requests may fail until the other services have moved too. */
-enum { MOVE_GRACE_MS = 30000 };
+/* Without old replicas, requests may fail until the canary has warmed up, or until a network change has moved the other
+ * services too. */
+enum { ALONE_GRACE_MS = 30000 };
 
 struct canary_cursor {
     size_t next_app, next_service;
@@ -114,17 +115,26 @@ static bool awaits_new_client(const struct service *svc, const Orlop__CanaryCoun
            verdict_missed_share(counts, canary_config(svc)->percent, reason);
 }
 
+static bool old_revision_serves(const struct service *svc) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_serving(t) && !rule_current(t)) return true;
+    }
+    return false;
+}
+
 static enum verdict decide_from_counts(const struct service *svc, const struct canary_tally *tally,
                                        int64_t now_ms, char reason[static VERDICT_REASON_MAX]) {
     const Orlop__CanaryCounts *counts = &tally->counts;
     const int64_t until_ms = canary_until_ms(svc);
     const bool finished = until_ms && now_ms >= until_ms && !tally->missing;
-    if (!canary_is_active(svc)) {
-        int64_t began_ms = until_ms - (int64_t) canary_config(svc)->duration_ms;
-        bool moved = until_ms && now_ms >= began_ms + MOVE_GRACE_MS;
-        return finished || moved ? verdict_decide_alone(counts, finished, reason) : VERDICT_WAIT;
-    }
+    const int64_t began_ms = until_ms - (int64_t) canary_config(svc)->duration_ms;
+    const bool grace_over = finished || (until_ms && now_ms >= began_ms + ALONE_GRACE_MS);
+    if (!canary_is_active(svc))
+        return grace_over ? verdict_decide_alone(counts, finished, reason) : VERDICT_WAIT;
     enum verdict verdict = verdict_decide(counts, finished, reason);
+    if (verdict != VERDICT_REVERT && grace_over && !old_revision_serves(svc))
+        verdict = verdict_decide_alone(counts, finished, reason);
     if (verdict != VERDICT_PROMOTE) return verdict;
     if (!is_routable(svc)) {
         snprintf(reason, VERDICT_REASON_MAX,
@@ -197,14 +207,6 @@ static int view_canary(const struct service *svc, const struct node *node, struc
 }
 
 /* --- status ---------------------------------------------------------------------------------- */
-
-static bool old_revision_serves(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_serving(t) && !rule_current(t)) return true;
-    }
-    return false;
-}
 
 /* The text does not count down, because `up` prints a line for each change. */
 static char *describe_stage(struct describe *d, const struct service *svc) {

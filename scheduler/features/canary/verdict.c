@@ -40,6 +40,11 @@ static bool is_clearly_worse(const Orlop__CanaryCounts *m) {
     return (1 + relative_tail(a, b, c, d)) * (double) CHANCE_ONE_IN < relative_tail(b, a, d, c);
 }
 
+/* This needs no significance: few requests are no evidence that such a canary works. */
+static bool fails_mostly(const Orlop__CanaryCounts *c) {
+    return c->new_errors > c->new_requests / 2;
+}
+
 enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
                             char reason[static VERDICT_REASON_MAX]) {
     /* The proxy retries on an old replica, so an unreachable canary causes no 5xx. */
@@ -48,12 +53,15 @@ enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
                  "the canary accepted no connection on its route's port");
         return VERDICT_REVERT;
     }
+    if (finished && !c->old_requests) return verdict_decide_alone(c, finished, reason);
     snprintf(reason, VERDICT_REASON_MAX,
              "the canary returned 5xx for %" PRIu64 " of %" PRIu64
              " requests, the old revision for %" PRIu64 " of %" PRIu64,
              c->new_errors, c->new_requests, c->old_errors, c->old_requests);
     if (is_clearly_worse(c)) return VERDICT_REVERT;
-    return finished ? VERDICT_PROMOTE : VERDICT_WAIT;
+    if (!finished) return VERDICT_WAIT;
+    const bool old_fails_too = c->old_errors > c->old_requests / 2;
+    return fails_mostly(c) && !old_fails_too ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
 enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
@@ -63,7 +71,8 @@ enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
              c->new_requests);
     uint64_t allowed = c->new_requests / (finished ? ALONE_FINAL_ONE_IN : ALONE_EARLY_ONE_IN);
     if (c->new_errors >= MIN_ERRORS && c->new_errors > allowed) return VERDICT_REVERT;
-    return finished ? VERDICT_PROMOTE : VERDICT_WAIT;
+    if (!finished) return VERDICT_WAIT;
+    return fails_mostly(c) ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
 bool verdict_missed_share(const Orlop__CanaryCounts *c, uint32_t percent,

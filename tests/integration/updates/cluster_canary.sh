@@ -187,6 +187,7 @@ await_serves "four scaled"
 for replicas in 3 2; do # returns while the canary stage continues
     expect_code 0 on 1 timeout 120 orlop scale web=$replicas
     expect "containers, with the canary" $((replicas + 1)) "$(ask ps -q --status running | wc -l)"
+    expect "the published port" four "$(curl -s -H 'Connection: close' 'http://192.0.2.1:8081/[1-20]' | sort -u)"
 done
 expect_code 0 ask canary promote
 expect_code 0 ask up

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The leader's verdict on a canary whose stage is over, when the counts of a route node are missing. */
+/* The leader's verdict on a canary whose stage is over: with missing counts, and without old replicas to compare with. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,22 +60,33 @@ static void set_route_nodes(void) {
     scenario__apply_one(&sc, ORLOP__ENTRY__WHAT_ROUTE_SET, &q);
 }
 
-#define DEPLOY(image)                                                                              \
-    "$ network default\n$ service web net=default route=a.test canary=50 image=" image             \
-    "\n$ apply a\n$ settle\n$ obey\n$ settle\n"
+#define STEP "$ settle\n$ obey\n$ settle\n$ time +60000\n"
+#define RUN "\n$ apply a\n" STEP STEP STEP
+#define WEB "\n$ service web route=a.test canary=50 "
+#define DEPLOY(image) "$ network default" WEB "net=default image=" image RUN
+
+static const char side_by_side[] = DEPLOY("v1") DEPLOY("v2");
+static const char stop_first[] =
+    "$ network n\n$ volume data" WEB "net=n mount=data:/d image=v1" RUN
+    "$ network n\n$ volume data" WEB "net=n mount=data:/d image=v2" RUN;
+static const char replaced_network[] = "$ network n subnet=10.94.0.0/24" WEB "net=n image=v1" RUN
+                                       "$ network n subnet=10.94.1.0/24" WEB "net=n image=v2" RUN;
+static const char other_network[] = "$ network n\n$ network m" WEB "replicas=2 net=n image=v1" RUN
+                                    "$ network n\n$ network m" WEB "replicas=2 net=m image=v2" RUN;
 
 /* The replicas run on n1. The scenario's time is in 1970, so the stage is over by the leader's clock. */
 static int setup(void **state) {
-    (void) state;
     buf_init(&trace, 1 << 20);
     sc = (struct scenario){.out = &trace, .acks = true, .now_ms = 1000000};
     state_init(&sc.s);
     manifest_text_init(&sc.manifest);
     sc.s.inc = 1;
     sc.s.rules = RULES_NEWEST;
-    scenario__lines(&sc, "$ node n1\n" DEPLOY("v1") DEPLOY("v2") "$ node n2\n$ node n3");
+    scenario__lines(&sc, "$ node n1");
+    scenario__lines(&sc, *state);
+    scenario__lines(&sc, "$ node n2\n$ node n3");
     set_route_nodes();
-    assert_true(canary_is_active(state_service(&sc.s, "a", "web")));
+    assert_true(canary_is_undecided(state_service(&sc.s, "a", "web")));
     return 0;
 }
 
@@ -152,7 +163,39 @@ static void test_a_down_node_may_have_all_the_traffic(void **state) {
     assert_int_equal(verdict(), VERDICT_WAIT);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+static void test_a_canary_that_missed_its_share_is_reverted(void **state) {
+    (void) state;
+    report(&n2, 1000);
+    report(&n3, 0);
+    n2.counts.new_requests = 1;
+    assert_int_equal(verdict(), VERDICT_REVERT);
+}
+
+static void test_a_canary_that_the_proxies_cannot_reach_is_reverted(void **state) {
+    (void) state;
+    report(&n2, 0);
+    report(&n3, 0);
+    assert_int_equal(verdict(), VERDICT_REVERT);
+}
+
+/* While the counts of n3 are missing, only the early limit applies. */
+static void test_fixed_limits_apply_without_old_replicas(void **state) {
+    (void) state;
+    report(&n2, 100);
+    n2.counts.old_requests = 1;
+    n2.counts.new_errors = 100;
+    assert_int_equal(verdict(), VERDICT_REVERT);
+    n2.counts.new_errors = 20;
+    assert_int_equal(verdict(), VERDICT_WAIT);
+    report(&n3, 0);
+    assert_int_equal(verdict(), VERDICT_REVERT);
+    n2.counts.new_errors = 10;
+    assert_int_equal(verdict(), VERDICT_PROMOTE);
+}
+
+#define TEST_WITH(test, script)                                                                    \
+    { #test " " #script, test, setup, teardown, (void *) (uintptr_t) script }
+#define TEST(test) TEST_WITH(test, side_by_side)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
@@ -160,6 +203,10 @@ int main(void) {
         TEST(test_unusable_counts_are_missing),
         TEST(test_partial_counts_can_revert),
         TEST(test_a_down_node_may_have_all_the_traffic),
+        TEST(test_a_canary_that_missed_its_share_is_reverted),
+        TEST_WITH(test_a_canary_that_the_proxies_cannot_reach_is_reverted, other_network),
+        TEST_WITH(test_fixed_limits_apply_without_old_replicas, stop_first),
+        TEST_WITH(test_fixed_limits_apply_without_old_replicas, replaced_network),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,16 +27,28 @@ static enum verdict final_verdict(uint64_t new_errors, uint64_t new_requests, ui
 static void test_thresholds(void **state) {
     (void) state;
     assert_int_equal(final_verdict(0, 0, 0, 0), VERDICT_PROMOTE);
-    assert_int_equal(final_verdict(50, 50, 0, 0), VERDICT_PROMOTE);
-    assert_int_equal(final_verdict(4, 4, 0, 1000), VERDICT_PROMOTE);
+    assert_int_equal(final_verdict(4, 8, 0, 1000), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(5, 25, 0, 225), VERDICT_REVERT);
-    assert_int_equal(final_verdict(7, 7, 0, 8), VERDICT_PROMOTE); /* p = 1 / 6435 */
-    assert_int_equal(final_verdict(8, 8, 0, 8), VERDICT_REVERT);  /* p = 1 / 12870 */
     assert_int_equal(final_verdict(100, 100, 900, 900), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(100, 100, 540, 900), VERDICT_REVERT);
     assert_int_equal(final_verdict(900, 100000, 0, 900000), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(12000, 100000, 90000, 900000), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(1ULL << 50, 1ULL << 52, 1ULL << 50, 1ULL << 60), VERDICT_REVERT);
+}
+
+static void test_mostly_failed_requests_are_never_promoted(void **state) {
+    char reason[VERDICT_REASON_MAX];
+    Orlop__CanaryCounts c = {.new_requests = 7, .new_errors = 7, .old_requests = 8};
+    (void) state;
+    assert_int_equal(verdict_decide(&c, false, reason), VERDICT_WAIT); /* p = 1 / 6435 */
+    assert_int_equal(verdict_decide(&c, true, reason), VERDICT_REVERT);
+    c.new_requests = c.new_errors = 8;
+    assert_int_equal(verdict_decide(&c, false, reason), VERDICT_REVERT); /* p = 1 / 12870 */
+    assert_int_equal(final_verdict(4, 4, 0, 1000), VERDICT_REVERT);
+    assert_int_equal(final_verdict(4, 4, 3, 4), VERDICT_PROMOTE);
+    assert_int_equal(final_verdict(1, 1, 0, 0), VERDICT_REVERT);
+    assert_int_equal(final_verdict(50, 50, 0, 0), VERDICT_REVERT);
+    assert_int_equal(final_verdict(15, 50, 0, 0), VERDICT_REVERT);
 }
 
 static void test_an_unreachable_canary_is_reverted_at_the_end(void **state) {
@@ -107,6 +119,7 @@ static void test_repeated_looks_rarely_err(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_thresholds),
+        cmocka_unit_test(test_mostly_failed_requests_are_never_promoted),
         cmocka_unit_test(test_an_unreachable_canary_is_reverted_at_the_end),
         cmocka_unit_test(test_a_canary_must_get_its_share),
         cmocka_unit_test(test_limits_without_an_old_revision),
