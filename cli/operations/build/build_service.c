@@ -9,6 +9,7 @@
 #include "cli/client/context.h"
 #include "git_context.h"
 #include "local.h"
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "remote.h"
 
@@ -109,14 +110,57 @@ static bool record_build(const struct compose_build *b, struct strv *done) {
     return true;
 }
 
+/* The label has the name, because other tags and derived images have the same labels. NULL: NAME has a '/' or is invalid. */
+static char *shadow_label(const char *name) {
+    auto_free char *full = NULL;
+    if (image_name_parse(name, &full, NULL, NULL) < 0 || strchr(image_name_short(full), '/'))
+        return NULL;
+    return need(mem_printf("orlop.shadows.%s=true", image_name_short(full)));
+}
+
+bool build_shadows_hub(const Orlop__ImageInfo *m, const char *name) {
+    auto_free char *label = shadow_label(name);
+    for (size_t i = 0; label && i < m->n_labels; i++)
+        if (str_eq(m->labels[i], label)) return true;
+    return false;
+}
+
+/* Once the build has taken NAME, nothing else records that the cluster had pulled it. Returns an exit code. */
+static int add_shadow_label(struct client *c, const char *name, struct strv *labels) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    auto_free char *label = shadow_label(name);
+    struct err err = {0};
+    void *response;
+    if (!label) return 0;
+    q.name = need(arena_strdup(&a, name));
+    q.known = true;
+    int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
+                       &response, &err);
+    if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s: %s", name, err.text);
+    const Orlop__ImageInfo *m = response;
+    if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY || build_shadows_hub(m, name))
+        ensure(strv_add(labels, label) == 0);
+    return 0;
+}
+
 static int build_for_app(struct cli *cli, struct client *c, const char *app,
                          const struct compose_build *b, const struct build_options *o) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build labelled = *b;
-    auto_free char *label = need(mem_printf(BUILD_APP_LABEL "%s", app));
+    auto_strv struct strv labels = {0};
+    auto_free char *owner = need(mem_printf(BUILD_APP_LABEL "%s", app));
     bool qualified = strchr(b->image, '/') != NULL;
-    for (char **tag = b->tags; tag && *tag; tag++) qualified |= strchr(*tag, '/') != NULL;
-    if (qualified) labelled.labels = merge_args(b->labels, &(struct strv){.v = &label, .n = 1}, &a);
+    int r = add_shadow_label(c, b->image, &labels);
+    for (char **tag = b->tags; !r && tag && *tag; tag++) {
+        qualified |= strchr(*tag, '/') != NULL;
+        r = add_shadow_label(c, *tag, &labels);
+    }
+    if (r) return r;
+    if (qualified || labels.n) {
+        ensure(strv_add(&labels, owner) == 0);
+        labelled.labels = merge_args(b->labels, &labels, &a);
+    }
     return build_one(cli, c, &labelled, o, false);
 }
 

@@ -10,6 +10,9 @@
 /* Precedes the app's name, in the labels of a built image whose name may also be in a registry. */
 #define BUILD_APP_LABEL "orlop.built-for="
 
+/* Whether the image M was built under NAME while NAME, which has no '/', referred to an image from Docker Hub. */
+bool build_shadows_hub(const Orlop__ImageInfo *m, const char *name);
+
 struct build_options {
     bool quiet;
     bool no_cache, pull;     /* as the Compose keys */

@@ -179,6 +179,7 @@ static bool read_deployed_app(struct pipeline *p) {
     if (p->spec.app) return go_to(p, find_deployed_image);
     orlop__app_spec_request__init(&p->spec);
     p->spec.app = p->app->name;
+    p->spec.as_accepted = true;
     p->method = ORLOP__METHOD__APP_SPEC;
     p->request = &p->spec.base;
     p->response_type = &orlop__app_spec_answer__descriptor;
@@ -189,7 +190,7 @@ static bool read_deployed_app(struct pipeline *p) {
 static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
     for (size_t i = 0; m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && i < m->n_labels; i++)
         if (str_starts(m->labels[i], BUILD_APP_LABEL))
-            return strchr(p->image, '/') &&
+            return (strchr(p->image, '/') || build_shadows_hub(m, p->image)) &&
                    !str_eq(m->labels[i] + strlen(BUILD_APP_LABEL), p->app->name);
     return false;
 }

@@ -7,7 +7,7 @@ registry=localhost:5000
 test_cleanup() { registry_stop_all; }
 export ORLOP_REGISTRIES=$test_dir/registries.json
 unset {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
-echo "{\"insecure-registries\": [\"$registry\"]}" >"$ORLOP_REGISTRIES"
+echo "{\"insecure-registries\": [\"$registry\"], \"registry-mirrors\": [\"http://$registry\"]}" >"$ORLOP_REGISTRIES"
 registry_start registry 5000
 node_start
 import busybox
@@ -44,6 +44,30 @@ case_build_does_not_shadow_the_registry() {
     up_runs released production
     ORLOP_TENANT=shop up_runs released site
     up_runs released new
+}
+
+case_build_does_not_shadow_docker_hub() {
+    publish library/proxy:1 released
+    write_web "image: 'proxy:1'"
+    up_runs released hub-production
+    write_web "image: 'proxy:1', build: {context: ., labels: [build=\$BUILD]}"
+    BUILD=1 expect_code 0 orlop -p hub-staging build
+    BUILD=2 up_runs uncommitted hub-staging --build
+    write_web "image: 'proxy:1'"
+    http_changes_nothing hub-production
+    up_runs released hub-production
+    up_runs released hub-new
+}
+
+case_local_name_is_not_pulled_from_docker_hub() {
+    publish library/tool:1 unrelated
+    for n in 1 2; do
+        write_web "image: 'tool:1', build: {context: ., labels: [build=$n]}"
+        expect_code 0 orlop -p tool-maker build
+        write_web "image: 'tool:1'"
+        up_runs uncommitted tool-user
+        expect_output 0 "^$n\$" orlop image inspect -f '{{.Config.Labels.build}}' "$(orlop inspect -f '{{.Image}}' tool-user-web-1)"
+    done
 }
 
 case_local_image_is_built_once_and_shared() {
