@@ -25,7 +25,6 @@ struct deployment {
     Orlop__RegistryLogin *login;
     const Orlop__ImageInfo *image;
     const Orlop__NetworkListAnswer *networks;
-    const Orlop__AppSpecAnswer *previous;
     const Orlop__AppApplyAnswer *applied;
     const Orlop__WriteAnswer *written;
     char **warnings;
@@ -91,8 +90,9 @@ static void find_image(struct call *c) {
     Orlop__Service *s = d->app->services[0];
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (!docker_read_login(c, s->image, &d->login)) return;
-    if (d->before && str_eq(d->before->def->image, s->image)) {
-        s->image_digest = d->before->def->image_digest;
+    const Orlop__Service *before = d->before ? services_wanted(d->before) : NULL;
+    if (before && str_eq(before->image, s->image)) {
+        s->image_digest = before->image_digest;
         apply_app(c);
         return;
     }
@@ -200,26 +200,21 @@ static void scale(struct call *c) {
 }
 
 static void apply_previous(struct call *c) {
-    struct deployment *d = deployment_of(c);
-    d->app = d->previous->app;
+    const struct services *s = c->data;
+    if (!s->previous) {
+        call_refuse(c, 409, "service %s does not have a previous spec", c->name);
+        return;
+    }
+    deployment_of(c)->app = s->previous->app;
     apply_app(c);
 }
 
 static void roll_back(struct call *c) {
-    struct deployment *d = deployment_of(c);
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (!is_api_created(d->before)) {
-        refuse_compose_service(c, d->before, "use 'orlop app rollback'");
-        return;
-    }
-    if (d->before->of->n_kept < 2) {
-        call_refuse(c, 409, "service %s does not have a previous spec", c->name);
-        return;
-    }
-    q.app = d->before->of->app->name;
-    q.revision = d->before->of->kept[1];
-    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &d->previous);
-    call_then(c, apply_previous);
+    const struct swarm_service *one = deployment_of(c)->before;
+    if (is_api_created(one))
+        services_fetch_previous(c, one, apply_previous);
+    else
+        refuse_compose_service(c, one, "use 'orlop app rollback'");
 }
 
 static void update(struct call *c) {

@@ -11,6 +11,7 @@
 #include "docker.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/model/revision.h"
 
 struct app_asked {
     const Orlop__AppSpecAnswer *spec; /* NULL: it has no services to show */
@@ -44,15 +45,17 @@ static void add_services(struct services *s, const struct app_asked *a, int64_t 
 
 /* After a rollback the failed update is still the app's newest revision, but Swarm's `Spec` must
  * show the earlier one. */
+const Orlop__Service *services_wanted(const struct swarm_service *one) {
+    const Orlop__Service *before =
+        one->back ? revisions_service(one->back->app, one->def->name) : NULL;
+    return before ? before : one->def;
+}
+
 static json_t *wanted_spec(const struct swarm_service *one) {
-    const Orlop__App *app = one->back ? one->back->app : NULL;
-    for (size_t i = 0; app && i < app->n_services; i++) {
-        if (!str_eq(app->services[i]->name, one->def->name)) continue;
-        Orlop__Service before = *app->services[i];
-        before.replicas = one->def->replicas;
-        return swarm_spec(app, &before);
-    }
-    return swarm_spec(one->of->app, one->def);
+    const Orlop__Service *wanted = services_wanted(one);
+    Orlop__Service def = *wanted;
+    def.replicas = one->def->replicas;
+    return swarm_spec(wanted == one->def ? one->of->app : one->back->app, &def);
 }
 
 /* Replaces network names with IDs; service_write.c converts them back. Returns SPEC. */
@@ -140,6 +143,40 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     call_then(c, request_apps);
 }
 
+static bool failed_in(const Orlop__AppSpecAnswer *revision, const char *service) {
+    for (size_t i = 0; i < revision->n_failed; i++)
+        if (str_eq(revision->failed[i], service)) return true;
+    return false;
+}
+
+static void try_older_revision(struct call *c) {
+    struct services *s = c->data;
+    const struct swarm_service *one = s->previous_of;
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    if (s->previous && failed_in(s->previous, one->def->name)) s->previous = NULL;
+    if (s->previous || ++s->previous_index >= one->of->n_kept) {
+        s->then(c);
+        return;
+    }
+    q.app = one->of->app->name;
+    q.revision = one->of->kept[s->previous_index];
+    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &s->previous);
+    call_then(c, try_older_revision);
+}
+
+void services_fetch_previous(struct call *c, const struct swarm_service *one,
+                             void (*then)(struct call *c)) {
+    struct services *s = c->data;
+    const uint64_t good = one->now ? one->now->good_revision : 0;
+    s->previous_of = one;
+    s->then = then;
+    /* A failed update can span several revisions, which have no result yet. */
+    while (good && s->previous_index + 1 < one->of->n_kept &&
+           one->of->kept[s->previous_index + 1] > good)
+        s->previous_index++;
+    try_older_revision(c);
+}
+
 static json_t *spec_of(const struct swarm_service *one) {
     return json_object_get(one->shown, "Spec");
 }
@@ -202,7 +239,7 @@ static void insert_defaults(json_t *spec) {
 }
 
 static void respond_service(struct call *c) {
-    const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->data;
+    const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->previous;
     const struct swarm_service *one = services_find_named(c);
     if (!one) return;
     if (endpoint_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
@@ -214,15 +251,11 @@ static void respond_service(struct call *c) {
 }
 
 static void request_previous_spec(struct call *c) {
-    struct services *s = c->data;
-    const struct swarm_service *one = services_find(s, c->name);
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (one && !one->back && one->of->n_kept > 1) {
-        q.app = one->of->app->name;
-        q.revision = one->of->kept[1];
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &s->data);
-    }
-    call_then(c, respond_service);
+    const struct swarm_service *one = services_find(c->data, c->name);
+    if (one && !one->back)
+        services_fetch_previous(c, one, respond_service);
+    else
+        respond_service(c);
 }
 
 void docker_inspect_service(struct call *c) {

@@ -66,6 +66,7 @@ wait_until 60 back || fail "an update that fails: $(docker service inspect shop_
 expect "what is wanted after it" "[SAYS=one]" "$(docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Env}}' shop_web)"
 quiet timeout 120 docker service scale shop_web=2
 expect "what was scaled" "[SAYS=one] 2/2" "$(docker service inspect -f '{{.Spec.TaskTemplate.ContainerSpec.Env}}' shop_web) $(docker service ls -f name=shop_web --format '{{.Replicas}}')"
+expect "the target of a rollback" "[SAYS=one]" "$(docker service inspect -f '{{.PreviousSpec.TaskTemplate.ContainerSpec.Env}}' shop_web)"
 
 echo other >secret
 expect_code 1 deploy
