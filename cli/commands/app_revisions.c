@@ -37,7 +37,7 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.revision = revision;
-    q.as_accepted = true;
+    q.as_accepted = revision != 0;
     void *answer;
     int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
                         &answer);

@@ -48,6 +48,7 @@ static Orlop__NetworkListAnswer *fetch_networks(struct inspect *x, char *name) {
 static const Orlop__App *fetch_spec(struct inspect *x, char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
+    q.as_accepted = true;
     const Orlop__AppSpecAnswer *a =
         try_request(x, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor);
     return a ? a->app : NULL;

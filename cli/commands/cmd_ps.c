@@ -68,6 +68,7 @@ static void ask_spec(struct client *c, struct ps *ps, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     void *answer;
     q.app = ps->app;
+    q.as_accepted = true;
     if (ps->app && client_try(c, ORLOP__METHOD__APP_SPEC, &q.base,
                               &orlop__app_spec_answer__descriptor, a, &answer, NULL) == 0)
         ps->spec = ((const Orlop__AppSpecAnswer *) answer)->app;

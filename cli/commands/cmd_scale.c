@@ -54,6 +54,7 @@ static const Orlop__App *look_before(struct client *c, char *app, struct arena *
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     void *answer;
     q.app = app;
+    q.as_accepted = true;
     return client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
                       &answer, NULL) == 0
                ? ((const Orlop__AppSpecAnswer *) answer)->app

@@ -16,6 +16,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/canary.h"
@@ -84,7 +85,7 @@ static char *skipped_canary(const struct service *svc, struct arena *a) {
 }
 
 static char *network_downtime(const struct app *app, struct arena *a) {
-    char text[ERR_TEXT_MAX + 200];
+    struct err warning = {0};
     const char *key = NULL;
     void *svc;
     bool canary = false;
@@ -93,11 +94,8 @@ static char *network_downtime(const struct app *app, struct arena *a) {
         canary |= canary_is_undecided(svc) && !canary_is_active(svc);
     }
     if (!key) return NULL;
-    snprintf(text, sizeof text,
-             "network %s is replaced: connections between old and new containers fail until all "
-             "have been updated%s",
-             key, canary ? ", and the canary gets all requests" : "");
-    return arena_strdup(a, text);
+    network_change_describe(key, canary, &warning);
+    return arena_strdup(a, warning.text);
 }
 
 /* What C was answered for the write of APP, with a sentence for each service that is away while it is
@@ -277,7 +275,10 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     if (r->as_accepted) p = app_history_as_accepted(a, p);
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;
     auto_free uint64_t *kept = mem_array(a->n_history + 1, sizeof *kept);
-    if (!kept) {
+    const bool rejected = r->as_accepted && !r->revision && app_history_is_rejected(a);
+    struct spec *accepted = kept && rejected ? accepted_release(a) : NULL;
+    if (accepted) p = accepted;
+    if (!kept || (rejected && !accepted)) {
         no_memory(stream);
         return;
     }
@@ -297,6 +298,7 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     else
         no_memory(stream);
     arena_fini(&arena);
+    spec_unpin(accepted);
 }
 
 void api__app_spec(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -18,7 +18,9 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/added.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/canary.h"
 #include "scheduler/state/net_macvlan.h"
+#include "scheduler/state/network_change.h"
 #include "scheduler/state/order.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
@@ -181,6 +183,32 @@ static int note_settings(struct dry *y, Orlop__DryRunChange *c) {
     return c->text ? 0 : -ENOMEM;
 }
 
+static int append_warning(struct dry *y, Orlop__DryRunChange *c, const struct err *warning) {
+    c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning->text);
+    return c->text ? 0 : -ENOMEM;
+}
+
+/* The first running container that moves to a replaced network gets the warning. */
+static int note_network_downtime(struct dry *y) {
+    Orlop__DryRunChange *first = NULL;
+    const char *first_key = NULL;
+    struct err warning = {0};
+    bool canary = false;
+    for (size_t i = 0; y->apply && i < y->m.n_changes; i++) {
+        Orlop__DryRunChange *c = y->m.changes[i];
+        const struct service *was = service_of(y->before, c->service);
+        const struct service *is = service_of(y->after, c->service);
+        if (c->what != ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED || !was || !is) continue;
+        const char *key = network_change_since(is, accepted_spec_of(was));
+        if (!key || !update_has_served(was, accepted_spec_of(was))) continue;
+        canary |= canary_config(is) && !y->apply->skip_canary;
+        if (!first) first = c, first_key = key;
+    }
+    if (!first) return 0;
+    network_change_describe(first_key, canary, &warning);
+    return append_warning(y, first, &warning);
+}
+
 static int add_service(struct dry *y, const struct state *s, const char *name) {
     const Orlop__Service *was = definition_in(y->before, name), *is = definition_in(y->after, name);
     size_t first = y->m.n_changes;
@@ -189,11 +217,8 @@ static int add_service(struct dry *y, const struct state *s, const char *name) {
     if ((was && was->schedule) || (is && is->schedule)) return add_job(y, was, is);
     struct err warning = {0};
     if (is && first < y->m.n_changes && !y->apply->skip_canary &&
-        added_skips_canary(y->before->spec, y->after->spec, name, &warning)) {
-        Orlop__DryRunChange *c = y->m.changes[first];
-        c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning.text);
-        return c->text ? 0 : -ENOMEM;
-    }
+        added_skips_canary(y->before->spec, y->after->spec, name, &warning))
+        return append_warning(y, y->m.changes[first], &warning);
     if (!was || !is || first == y->m.n_changes || revisions_equal(&was->base, &is->base)) return 0;
     return note_settings(y, y->m.changes[first]);
 }
@@ -245,6 +270,7 @@ static int list_changes(struct dry *y, const struct state *s) {
     for (size_t i = 0; y->before && !r && map_next(&y->before->services, &i, &name, NULL);)
         if (!y->after || y->after->removing || !spec_find(y->after->spec, name))
             r = add_service(y, s, name);
+    if (!r) r = note_network_downtime(y);
     return r ? r : add_victims(y, s);
 }
 

@@ -61,6 +61,15 @@ char **app_history_failures(const struct app *a, const struct spec *p, bool chan
     return names;
 }
 
+bool app_history_is_rejected(const struct app *a) {
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        const struct service *svc = map_get(&a->services, def->def->name);
+        if (svc && accepted_has_candidate(svc) && is_failing(a, def)) return true;
+    }
+    return false;
+}
+
 /* Whether P would deploy a definition that failed, or was replaced before it was accepted. */
 static bool has_unaccepted(const struct app *a, const struct spec *p) {
     for (size_t i = 0; i < p->app->n_services; i++) {

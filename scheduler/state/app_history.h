@@ -24,6 +24,8 @@ bool app_history_has_logs_on(const struct app *a, const struct node *n);
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
 char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
                             struct arena *arena, size_t *ret_n);
+/* Whether an update or a migration of A's newest revision has failed. */
+bool app_history_is_rejected(const struct app *a);
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);

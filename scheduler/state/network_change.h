@@ -8,6 +8,10 @@
 
 /* The key of a network that SVC's unfinished update replaces, or NULL. */
 const char *network_change_of(const struct service *svc);
+/* The key of a network of SVC in revision OLD that the newest revision replaces, or NULL. */
+const char *network_change_since(const struct service *svc, const struct spec *old);
+/* The warning about the downtime. CANARY: a service on that network has a canary stage. */
+void network_change_describe(const char *key, bool canary, struct err *ret);
 /* Whether a failure of SVC's update returns the whole app to its previous networks. */
 bool network_change_reverts(const struct service *svc);
 /* -EBUSY: a restore or a move prevents that for now, so the update must not be declared failed yet. WHY may be NULL. */

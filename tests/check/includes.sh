@@ -32,8 +32,11 @@ fi
 # An app's identity and its summary flags are no part of a service's definition.
 harmless='revision|has_\w+|scales|takes_snapshots|app->(name|tenant|verification|ports_at_run|remove_ended)'
 candidate="(\b(a|app|other|owner)|\))->spec\b(?!->($harmless)\b)|state_newest_spec|update_target\("
-if ! diff <(grep -v '^#' tests/check/candidate-readers | xargs -n1 | sort) \
-    <(grep -rlP --include='*.[ch]' "$candidate" scheduler | cut -d/ -f2- | sort); then
+candidate_readers() {
+    grep -rlP --include='*.[ch]' "$candidate" scheduler | cut -d/ -f2-
+    grep -rl ORLOP__METHOD__APP_SPEC cli | xargs grep -L 'as_accepted = true'
+}
+if ! diff <(grep -v '^#' tests/check/candidate-readers | xargs -n1 | sort) <(candidate_readers | sort); then
     echo "  ^ >: reads a candidate instead of the accepted release; <: no longer does. See tests/check/candidate-readers"
     bad=1
 fi

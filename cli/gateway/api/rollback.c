@@ -25,7 +25,7 @@ static void request_revision(struct call *c, uint64_t revision, const Orlop__App
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = ((struct rollback *) c->data)->params->app;
     q.revision = revision;
-    q.as_accepted = true;
+    q.as_accepted = revision != 0;
     call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, ret);
     call_then(c, next);
 }

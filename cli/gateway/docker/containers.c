@@ -335,6 +335,7 @@ static void request_details(struct call *c) {
     Orlop__TaskInfo *t = l->one->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = t->app;
+    q.as_accepted = true;
     call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
         request_image(c, t->image_digest, &l->image);

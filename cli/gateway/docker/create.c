@@ -228,6 +228,7 @@ static void request_referenced_specs(struct call *c) {
         Orlop__ImageRef image = ORLOP__IMAGE_REF__INIT;
         if (!o->found) continue;
         q.app = o->found->info->app;
+        q.as_accepted = true;
         image.name = o->found->info->image_digest;
         call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &o->image, &o->no_image);
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &o->spec);

@@ -26,13 +26,24 @@ void app_changes_warn(const Orlop__App *before, const Orlop__App *after) {
         warn_if_changed("config", after->configs[i], before->configs, before->n_configs);
 }
 
+static const Orlop__App *fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a) {
+    void *response;
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q->base, &orlop__app_spec_answer__descriptor, a,
+                       &response, NULL);
+    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) response)->app;
+}
+
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
                                     struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *response;
     q.app = app;
     q.revision = revision;
-    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                       &response, NULL);
-    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) response)->app;
+    return fetch(c, &q, a);
+}
+
+const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = app;
+    q.as_accepted = true;
+    return fetch(c, &q, a);
 }

@@ -8,6 +8,8 @@
 /* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
                                     struct arena *a);
+/* The same for the newest revision or, if that was rejected, the accepted release. */
+const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a);
 /* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL. */
 void app_changes_warn(const Orlop__App *before, const Orlop__App *after);
 

@@ -55,13 +55,14 @@ static bool can_send(const Orlop__App *app, const Orlop__Mount *m) {
     return stat(m->source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode));
 }
 
-/* Whether the app's current revision, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
+/* Whether the deployed app, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
 static int is_deployed(struct client *c, char *app, const char *source, bool *ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     struct err err = {0};
     void *response;
     q.app = app;
+    q.as_accepted = true;
     int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
                        &response, &err);
     if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);

@@ -63,6 +63,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     auto_strv struct strv keep = {0}, ranked = {0};
     void *answer;
     spec.app = app->name;
+    spec.as_accepted = true;
     if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor, a,
                    &answer, NULL) < 0)
         return;

@@ -14,6 +14,7 @@
 #include "cli/compose/pre_start.h"
 #include "cli/output/render.h"
 #include "deploy.h"
+#include "no_recreate.h"
 #include "orphans.h"
 #include "proto/base/mem.h"
 #include "proto/model/service_diff.h"
@@ -80,9 +81,16 @@ static bool removes_service(const Orlop__AppApplyRequest *q, const char *name) {
     return q->remove_orphans && !revisions_service(q->app, name);
 }
 
-/* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. */
-static void print_changes(struct client *c, const Orlop__AppApplyRequest *q, uint64_t from,
-                          uint64_t to) {
+static bool deploys_service(const Orlop__AppApplyRequest *q, const char *name) {
+    for (size_t i = 0; i < q->n_only; i++)
+        if (str_eq(q->only[i], name)) return true;
+    return !q->n_only && revisions_service(q->app, name);
+}
+
+/* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. After a rejection,
+ * most containers run ACCEPTED (otherwise NULL), but those of a paused update run revision FROM. */
+static void print_changes(struct client *c, const Orlop__AppApplyRequest *q,
+                          const Orlop__App *accepted, uint64_t from, uint64_t to) {
     char *app = q->app->name;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char list[SERVICE_DIFF_MAX];
@@ -94,7 +102,9 @@ static void print_changes(struct client *c, const Orlop__AppApplyRequest *q, uin
             render_message("  %s: added", name);
         else if (removes_service(q, name))
             render_message("  %s: removed when the release is accepted", name);
-        else if (service_diff(before, after, name, list))
+        else if ((accepted && deploys_service(q, name) &&
+                  service_diff(accepted, after, name, list)) ||
+                 service_diff(before, after, name, list))
             render_message("  %s: %s changed", name, list);
     }
     for (size_t i = 0; after && i < before->n_services; i++)
@@ -114,30 +124,11 @@ static int report_rejection(const struct up *up, const char *text) {
     return cli_fail(EXIT_MANIFEST, "%s:%u:%u: %s", file, line, column, text);
 }
 
-/* --no-recreate: deployed services keep their current definition. */
-static int keep_definitions(struct client *c, const struct up *up, Orlop__App *app,
-                            struct arena *a) {
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *answer;
-    if (!up->no_recreate || !up->before || !up->before->exists || up->before->removing) return 0;
-    q.app = app->name;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                        &answer);
-    if (r) return r;
-    const Orlop__App *old = ((const Orlop__AppSpecAnswer *) answer)->app;
-    for (size_t i = 0; i < app->n_services; i++) {
-        Orlop__Service *s = app->services[i], *was = up_find_service(old, s->name, strlen(s->name));
-        if (!was) continue;
-        was->replicas = s->replicas;
-        was->schedule = s->schedule;
-        was->autoscale = s->autoscale;
-        was->canary = s->canary;
-        was->routes = s->routes;
-        was->n_routes = s->n_routes;
-        was->unread_labels = s->unread_labels;
-        app->services[i] = was;
-    }
-    return 0;
+/* Only the scheduler knows whether the newest revision was rejected. This saves the request for a healthy app. */
+static bool may_be_rejected(const Orlop__AppStatusAnswer *status) {
+    for (size_t i = 0; status && i < status->n_services; i++)
+        if (status->services[i]->failed || status->services[i]->good_revision) return true;
+    return false;
 }
 
 static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, struct arena *a) {
@@ -149,6 +140,9 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
     }
     void *answer;
     struct err err = {0};
+    SCOPED_ARENA(previous, CLIENT_ARENA_MAX);
+    const Orlop__App *accepted =
+        may_be_rejected(up->before) ? app_changes_fetch_accepted(c, app->name, &previous) : NULL;
     int r = client_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
                        a, &answer, &err);
     if (r == -EINVAL) return report_rejection(up, err.text);
@@ -158,7 +152,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
         render_message("orlop: warning: %s", done->warnings[i]);
     print_written(app->name, done);
     if (done->changed && up->before && up->before->exists)
-        print_changes(c, q, up->before->revision, done->revision);
+        print_changes(c, q, accepted, up->before->revision, done->revision);
     up->revision = done->revision;
     return 0;
 }
@@ -168,7 +162,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     int r = fetch_previous_status(c, up, app->name, a, &up->before);
     if (!r) r = route_compat_check(c, app, a);
     if (!r) r = client_check_app_supported(c, app);
-    if (!r) r = keep_definitions(c, up, app, a);
+    if (!r && up->no_recreate) r = no_recreate_keep_deployed(c, up->before, app, a);
     if (r) return r;
     auto_strv struct strv recreate = {0};
     choose_recreated(up, args, app, only, &recreate);

@@ -26,7 +26,7 @@ services:
     command: [sh, -c, "[ $1 != bad ] || exit 1; until [ $1 != slow -o -e /go ]; do sleep 0.1; done; echo $1 >/index.html; exec httpd -f -h /"]
     ports: ["8080:80"]
     networks: ${3-[default]}
-    x-orlop: {route: {host: shop.test, port: 80, certificate: pem, key: pem}}
+    x-orlop: {route: {host: shop.test, port: 80, certificate: pem, key: pem}${canary:+, canary: $canary}}
 networks: {default: $2, added: {}}
 secrets: {pem: {file: shop.pem}}
 YAML
@@ -77,6 +77,17 @@ fails_and_rolls_back "$(subnet 2)"
 release good '{enable_ipv6: true, ipam: {config: [{subnet: 172.30.1.0/24}]}}'
 expect_code 1 ask up
 expect_match "the same subnet with other settings" "run .orlop down." "$out"
+
+echo "== web reaches db during a canary stage, and after its abort"
+canary='{duration: 1h}' release canary "$(subnet 3)"
+expect_output 0 "the canary gets all requests" ask up --dry-run
+expect_output 0 "the canary gets all requests" ask up -d
+await_serves canary
+reaches_others
+expect_output 0 "serving all requests" ask canary ls
+expect_code 0 ask canary abort
+await_serves good
+reaches_others
 
 echo "== the old container serves until the new one listens"
 old=$(ask ps -q web)

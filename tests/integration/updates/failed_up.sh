@@ -50,6 +50,60 @@ case_crashing_release() {
     expect_report crash web "bad setting"
 }
 
+write_site() { # CONFIG VERSION: web exits if its config is "bad"
+    echo "{services: {web: {$base, command: [sh, -c, 'grep -q bad /site && exit 3; sleep 1d'], environment: [V=$2], configs: [site]}},
+      configs: {site: {content: $1}}}" >compose.yaml
+}
+
+case_no_recreate_keeps_the_accepted_release() {
+    write_site good 1
+    expect_code 0 orlop -p keep up
+    local container
+    container=$(orlop -p keep ps -q)
+    write_site edited 2
+    expect_output 0 "nothing changed" orlop -p keep up --no-recreate
+    write_site bad 2
+    expect_code 6 orlop -p keep up
+    write_site corrected 3
+    expect_code 0 orlop -p keep up --no-recreate
+    expect "the container" "$container" "$(orlop -p keep ps -q)"
+    expect_code 0 orlop -p keep down
+}
+
+case_no_recreate_after_a_failed_migration() {
+    release 1 0 "sleep 1d"
+    expect_code 0 orlop -p kept up
+    local containers
+    containers=$(orlop -p kept ps -q web worker)
+    release 2 3 "sleep 1d"
+    expect_code 6 orlop -p kept up
+    expect_code 0 orlop -p kept up --no-recreate
+    expect "the containers" "$containers" "$(orlop -p kept ps -q web worker)"
+    expect_code 0 orlop -p kept down
+}
+
+case_changes_are_listed_against_the_accepted_release() {
+    write_site good 1
+    expect_code 0 orlop -p listed up
+    write_site bad 2
+    expect_code 6 orlop -p listed up
+    expect_output 6 "^  web: environment, config site changed$" orlop -p listed up
+    write_site corrected 2
+    expect_output 0 "^  web: environment, config site changed$" orlop -p listed up -d
+    expect_code 0 orlop -p listed down
+}
+
+case_dry_run_of_a_network_change() {
+    write() { echo "{services: {web: {$base, command: [sleep, $1]}}, networks: {default: {internal: $2}}}" >compose.yaml; }
+    write 1d false
+    expect_code 0 orlop -p moved up
+    write 2d false
+    expect_code 0 orlop -p moved up --dry-run
+    expect "warnings in: $out" 0 "$(count 'is replaced')"
+    write 1d true
+    expect_output 0 "network default is replaced: connections" orlop -p moved up --dry-run
+}
+
 case_dry_run_of_an_unschedulable_service() {
     write() { echo "services: {web: {$base, command: [sleep, 1d], deploy: {placement: {constraints: [$1]}}}, other: {$base}}" >compose.yaml; }
     write "node.labels.zone == moon"
