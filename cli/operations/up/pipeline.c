@@ -144,9 +144,20 @@ static const char *digest_in_service(const Orlop__Service *s, const char *image)
     return "";
 }
 
+/* The app whose Compose file built M, or "". */
+static const char *builder_of(const Orlop__ImageInfo *m) {
+    for (size_t i = 0; i < m->n_labels; i++)
+        if (str_starts(m->labels[i], BUILD_APP_LABEL))
+            return m->labels[i] + strlen(BUILD_APP_LABEL);
+    return "";
+}
+
+/* An image that has lost its tag counts as pulled, so only its label identifies the other app's previous build. */
 static bool on_deployed_image(struct pipeline *p) {
     const Orlop__ImageInfo *m = p->response;
-    if (m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY) return pin(p, m->digest);
+    if (m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY &&
+        !(p->foreign && str_eq(builder_of(m), p->foreign_builder)))
+        return pin(p, m->digest);
     return go_to(p, try_next_source);
 }
 
@@ -188,11 +199,10 @@ static bool read_deployed_app(struct pipeline *p) {
 }
 
 static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
-    for (size_t i = 0; m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && i < m->n_labels; i++)
-        if (str_starts(m->labels[i], BUILD_APP_LABEL))
-            return (strchr(p->image, '/') || build_shadows_hub(m, p->image)) &&
-                   !str_eq(m->labels[i] + strlen(BUILD_APP_LABEL), p->app->name);
-    return false;
+    const char *builder = builder_of(m);
+    return m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && *builder &&
+           !str_eq(builder, p->app->name) &&
+           (strchr(p->image, '/') || build_shadows_hub(m, p->image));
 }
 
 static bool on_resolved(struct pipeline *p) {
@@ -203,6 +213,7 @@ static bool on_resolved(struct pipeline *p) {
     if (m) p->lost_on = m->lost_on;
     if (m && may_pull && is_built_for_another_app(p, m)) {
         p->foreign = m->digest;
+        p->foreign_builder = builder_of(m);
         p->sources |= SOURCE_FALLBACK;
     } else if (m && !m->remote && p->foreign) {
         *p->uses[p->use].digest = m->digest;

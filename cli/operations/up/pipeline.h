@@ -49,8 +49,9 @@ struct pipeline {
     enum pipeline_step step;
     struct image_use *uses;
     size_t n_uses, use, inspected;
-    unsigned sources; /* not tried yet */
-    char *foreign;    /* the digest of another app's build that has the name, or NULL */
+    unsigned sources;            /* not tried yet */
+    char *foreign;               /* the digest of another app's build that has the name, or NULL */
+    const char *foreign_builder; /* the app that built it */
     bool incomplete;
     bool provisional; /* a dry run looks for an image that the deployment would replace */
     Orlop__AppSpecRequest spec;

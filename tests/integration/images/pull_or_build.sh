@@ -81,6 +81,11 @@ case_local_image_is_built_once_and_shared() {
     expect "builds after a failed pull" 0 "$(grep -c ': built$' <<<"$out")"
     write_web "$image"
     up_runs uncommitted user
+    mkdir rebuilt && sed s/uncommitted/rebuilt/ Dockerfile >rebuilt/Dockerfile
+    write_web "$image, build: rebuilt"
+    expect_code 0 orlop -p maker build
+    write_web "$image"
+    up_runs rebuilt user
 }
 
 case_tenant_keeps_its_image_when_the_tag_moves() {
