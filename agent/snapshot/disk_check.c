@@ -13,6 +13,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/siphash.h"
@@ -22,6 +23,7 @@
 #define DISK_RECORDS "disks"
 
 enum { DISK_SAMPLE_FILES = 250, DISK_SAMPLE_DEPTH = 32, DISK_MISSING_PERCENT = 10 };
+enum { DISK_RECORD_MAX_BYTES = 1 << 30 };
 
 /* Stored as it is. The sample has the files with the lowest path hashes, in order, so two copies of a directory yield
  * the same one. */
@@ -31,6 +33,15 @@ struct disk_record {
         uint64_t path_hash;
         int64_t mtime_s;
     } files[DISK_SAMPLE_FILES];
+};
+
+/* In its file, a record is followed by the path hashes of the directories that have files at any depth. */
+struct disk_scan {
+    struct disk_record record;
+    struct buf directories;
+    const char *saved; /* the directories of the last backup */
+    size_t saved_len;
+    char replaced[NAME_MAX + 1]; /* one of those that is now a mount point */
 };
 
 static uint64_t seeded_hash(uint64_t seed, const void *data, size_t len) {
@@ -86,25 +97,38 @@ static void sample_file(struct disk_record *d, int dir, const char *name, uint64
     d->files[i] = (struct sampled_file){path_hash, st.st_mtime};
 }
 
-/* The app is running, so entries can vanish. The capture that follows reports those that cannot be read. */
-static void sample_directory(struct disk_record *d, int parent, const char *name,
+static void check_mount_point(struct disk_scan *scan, const char *name, uint64_t path_hash) {
+    for (size_t i = 0; i + sizeof path_hash <= scan->saved_len; i += sizeof path_hash)
+        if (memcmp(scan->saved + i, &path_hash, sizeof path_hash) == 0)
+            snprintf(scan->replaced, sizeof scan->replaced, "%s", name);
+}
+
+/* Returns whether it has files. The app is running, so entries can vanish. The capture that follows reports those that
+ * cannot be read. */
+static bool sample_directory(struct disk_scan *scan, int parent, const char *name,
                              uint64_t path_hash, int depth) {
     int fd = sys_openat2(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0,
                          RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
-    if (fd < 0) return;
+    bool has_files = false;
+    if (fd == -EXDEV) check_mount_point(scan, name, path_hash);
+    if (fd < 0) return fd == -ENOTDIR;
     DIR *dir = fdopendir(fd);
     if (!dir) {
         fd_close(&fd);
-        return;
+        return false;
     }
     for (const struct dirent *e; (e = readdir(dir));) {
         if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..")) continue;
         const uint64_t hash = seeded_hash(path_hash, e->d_name, strlen(e->d_name));
-        sample_file(d, fd, e->d_name, hash);
+        sample_file(&scan->record, fd, e->d_name, hash);
         if ((e->d_type == DT_DIR || e->d_type == DT_UNKNOWN) && depth < DISK_SAMPLE_DEPTH)
-            sample_directory(d, fd, e->d_name, hash, depth + 1);
+            has_files |= sample_directory(scan, fd, e->d_name, hash, depth + 1);
+        else
+            has_files = true;
     }
     closedir(dir);
+    if (has_files) buf_add(&scan->directories, &path_hash, sizeof path_hash);
+    return has_files;
 }
 
 /* A reinitialized database has the same file names, but none of the modification times. An outdated copy has older
@@ -123,40 +147,80 @@ static bool has_sampled_files(const struct disk_record *now, const struct disk_r
 
 /* ---- records ---- */
 
-static int read_disk_record(const char *path, struct disk_record *ret) {
-    auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -errno : fd_read_full(fd, ret, sizeof *ret);
-    if (n < 0) return (int) n;
-    return n == sizeof *ret && ret->n_files <= DISK_SAMPLE_FILES ? 0 : -EBADMSG;
-}
-
 static bool is_on_state_disk(const struct paths *p, int dir) {
     struct stat state, st;
     return stat(p->state, &state) == 0 && fstat(dir, &st) == 0 && state.st_dev == st.st_dev;
 }
 
-int disk_check_source(const struct paths *p, const char *name,
-                      const struct snapstore_source *source, struct err *err) {
-    char file[32], path[PATHS_FULL_MAX], dir[PATHS_FULL_MAX];
-    struct disk_record before = {0}, now = {0};
-    snprintf(file, sizeof file, DISK_RECORDS "/%016" PRIx64, seeded_hash(0, name, strlen(name)));
-    int r = read_disk_record(paths_state(p, file, path), &before);
-    if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot read %s", path);
-    /* Such a volume is lost together with the node's state, which the scheduler detects. */
-    if (r == -ENOENT && *name != '/' && is_on_state_disk(p, source->folder)) return 0;
-    r = identify_filesystem(source->folder, &now.filesystem);
-    if (r < 0) return err_set(err, r, "cannot identify the file system of %.100s", name);
+static int scan_source(const struct snapstore_source *source, struct disk_scan *scan) {
+    int r = identify_filesystem(source->folder, &scan->record.filesystem);
+    if (r < 0) return r;
     if (source->only)
-        sample_file(&now, source->folder, source->only, 0);
+        sample_file(&scan->record, source->folder, source->only, 0);
     else
-        sample_directory(&now, source->folder, ".", 0, 0);
-    if (now.filesystem != before.filesystem && !has_sampled_files(&now, &before))
+        sample_directory(scan, source->folder, ".", 0, 0);
+    return buf_error(&scan->directories);
+}
+
+/* PATH is the file of the record BEFORE. */
+static int check_scan(struct disk_scan *now, const struct disk_record *before, const char *name,
+                      const char *path, struct err *err) {
+    if (now->record.filesystem != before->filesystem && !has_sampled_files(&now->record, before))
         return err_say(err, -ENODATA,
                        "%.50s is on another disk with other files: restore it, or accept "
                        "this with `rm %s`",
                        name, path);
-    if (memcmp(&now, &before, sizeof now) == 0) return 0;
-    r = fd_mkdirs(AT_FDCWD, paths_state(p, DISK_RECORDS, dir), 0700);
-    if (r == 0) r = fd_replace_file(AT_FDCWD, path, &now, sizeof now, 0600);
+    if (!*now->replaced) return 0;
+    str_make_printable(now->replaced, "");
+    return err_say(
+        err, -ENODATA,
+        "%.40s has a disk mounted on its saved directory %.20s: accept this with `rm %s`", name,
+        now->replaced, path);
+}
+
+/* OLD is the file's content. */
+static int store_scan(const struct paths *p, const char *path, const struct disk_scan *scan,
+                      const char *old, size_t old_len, struct err *err) {
+    char dir[PATHS_FULL_MAX];
+    const size_t len = sizeof scan->record + scan->directories.len;
+    auto_free char *data = mem_alloc(len);
+    if (!data) return err_set(err, -ENOMEM, "cannot write %s", path);
+    memcpy(data, &scan->record, sizeof scan->record);
+    memcpy(data + sizeof scan->record, buf_str(&scan->directories), scan->directories.len);
+    if (old && len == old_len && memcmp(data, old, len) == 0) return 0;
+    int r = fd_mkdirs(AT_FDCWD, paths_state(p, DISK_RECORDS, dir), 0700);
+    if (r == 0) r = fd_replace_file(AT_FDCWD, path, data, len, 0600);
     return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
+}
+
+static int parse_record(const char *data, size_t len, struct disk_record *ret,
+                        struct disk_scan *scan) {
+    if (len < sizeof *ret) return -EBADMSG;
+    memcpy(ret, data, sizeof *ret);
+    scan->saved = data + sizeof *ret;
+    scan->saved_len = len - sizeof *ret;
+    return ret->n_files <= DISK_SAMPLE_FILES ? 0 : -EBADMSG;
+}
+
+int disk_check_source(const struct paths *p, const char *name,
+                      const struct snapstore_source *source, struct err *err) {
+    char file[32], path[PATHS_FULL_MAX];
+    struct disk_record before = {0};
+    struct disk_scan now = {0};
+    auto_free char *old = NULL;
+    size_t old_len = 0;
+    snprintf(file, sizeof file, DISK_RECORDS "/%016" PRIx64, seeded_hash(0, name, strlen(name)));
+    int r =
+        fd_read_file(AT_FDCWD, paths_state(p, file, path), DISK_RECORD_MAX_BYTES, &old, &old_len);
+    if (r == 0) r = parse_record(old, old_len, &before, &now);
+    if (r < 0 && r != -ENOENT) return err_set(err, r, "cannot read %s", path);
+    /* Such a volume is lost together with the node's state, which the scheduler detects. */
+    if (r == -ENOENT && *name != '/' && is_on_state_disk(p, source->folder)) return 0;
+    buf_init(&now.directories, DISK_RECORD_MAX_BYTES - sizeof before);
+    r = scan_source(source, &now);
+    if (r < 0) err_set(err, r, "cannot examine the file system of %.100s", name);
+    if (r == 0) r = check_scan(&now, &before, name, path, err);
+    if (r == 0) r = store_scan(p, path, &now, old, old_len, err);
+    buf_fini(&now.directories);
+    return r;
 }
