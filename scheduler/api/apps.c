@@ -22,6 +22,7 @@
 #include "scheduler/state/canary.h"
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/credentials_extract.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net_macvlan.h"
@@ -84,6 +85,19 @@ static char *skipped_canary(const struct service *svc, struct arena *a) {
     return skips ? arena_strdup(a, warning.text) : NULL;
 }
 
+static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 80];
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if ((!rule_lives(t) && t->newer) || !data_update_replaces_vm_disk(t)) continue;
+        snprintf(text, sizeof text, "the update deletes the disk of micro-VM %s%s",
+                 state_task_name(t, name),
+                 rule_replicas(svc) > 1 ? " and of its other replicas" : "");
+        return arena_strdup(a, text);
+    }
+    return NULL;
+}
+
 static char *network_downtime(const struct app *app, struct arena *a) {
     struct err warning = {0};
     const char *key = NULL;
@@ -109,10 +123,12 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (2 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (3 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
+        if (warnings[n]) n++;
+        warnings[n] = replaced_vm_disk(value, &a);
         if (warnings[n]) n++;
         warnings[n] = skipped_canary(value, &a);
         if (warnings[n]) n++;

@@ -19,6 +19,7 @@
 #include "scheduler/state/added.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/network_change.h"
 #include "scheduler/state/order.h"
@@ -76,6 +77,15 @@ static bool is_deployed(const struct dry *y, const struct service *svc) {
     return !q->n_only;
 }
 
+/* Appends to the text of C if the change deletes the disk of the micro-VM WAS. */
+static void note_vm_disk(struct dry *y, Orlop__DryRunChange *c, const struct task *was,
+                         const struct task *is) {
+    if (!c->text || !was || !data_in_vm_disk(was)) return;
+    if (is && str_eq(task_root(was), task_root(is))) return;
+    c->text = describe_printf(&y->d, "%s%sthe disk of its micro-VM is deleted", c->text,
+                              *c->text ? "; " : "");
+}
+
 static int add_change(struct dry *y, const struct task *was, const struct task *is) {
     const struct task *t = is ? is : was;
     char name[STATE_NAME_MAX];
@@ -101,6 +111,7 @@ static int add_change(struct dry *y, const struct task *was, const struct task *
         c->error = arena_strdup(&y->d.arena, is->service->update.reason);
     if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED)
         c->text = describe_difference(y, was, is);
+    note_vm_disk(y, c, was, is);
     if (!c->name || !c->service || !c->node || !c->text || !c->error) return -ENOMEM;
     y->m.changes[y->m.n_changes++] = c;
     return 0;

@@ -42,6 +42,11 @@ bool data_in_vm_disk(const struct task *t) {
     return passes_root_to(t, rule_wanted(t->service));
 }
 
+bool data_update_replaces_vm_disk(const struct task *t) {
+    return t->def->def->suspend_after_ms && rule_started(t) && keeps_files(t) && !t->superseded &&
+           !passes_root_to(t, rule_wanted(t->service));
+}
+
 bool data_in_task(const struct task *t) {
     return data_in_anonymous(t) || data_in_vm_disk(t);
 }

@@ -18,6 +18,8 @@
 bool data_in_anonymous(const struct task *t);
 /* Whether T has the current or a diverged root disk of a micro-VM with `suspend_after`. */
 bool data_in_vm_disk(const struct task *t);
+/* Whether the newest definition of T's service replaces T, and the root disk of its micro-VM with `suspend_after`. */
+bool data_update_replaces_vm_disk(const struct task *t);
 /* Whether deleting T would delete such data, or a micro-VM's disk. */
 bool data_in_task(const struct task *t);
 /* Whether T has data, and its replica has continued without it. */

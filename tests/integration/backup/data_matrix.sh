@@ -24,6 +24,7 @@ move             moved     moved     moved     intact    moved
 node_rm          moved     moved     moved     intact    moved
 prune            intact    intact    intact    intact    intact
 update           intact    intact    intact    intact    empty
+down_declined    intact    intact    intact    intact    empty
 down             listed    unlisted  listed    listed    unlisted
 node_rm_down     listed    unlisted  listed    listed    unlisted
 prune_down       listed    unlisted  listed    listed    unlisted
@@ -33,6 +34,9 @@ clone_down       cloned    unlisted  cloned    listed    unlisted
 volume_rm_down   unlisted  unlisted  listed    listed    unlisted
 restore_down     intact    empty     intact    intact    empty
 restore_cluster  intact    empty     intact    intact    empty
+renew            intact    empty     intact    intact    empty
+rm               intact    empty     intact    intact    empty
+scale_down       intact    empty     intact    intact    empty
 down_volumes     unlisted  unlisted  unlisted  unlisted  unlisted'
 
 check_listed() { eventually '^true$' entry "$1" '.size_known and .size_bytes > 0'; }
@@ -101,7 +105,25 @@ do_prune() {
     expect_output 5 'no such node: m9' o data ls --node m9
     expect_output 0 'no data of app shpo' o data ls shpo
 }
-do_update() { V=2 expect_code 0 up; }
+do_update() {
+    [[ ${kinds[*]} != *vm-disk* ]] || V=2 expect_output 0 'vm-disk-1 .*the disk of its micro-VM is deleted' up --dry-run
+    V=2 expect_code 0 up
+    [[ ${kinds[*]} != *vm-disk* ]] || expect_match "the warning" 'deletes the disk of micro-VM shop-vm-disk-1' "$out"
+}
+do_down_declined() {
+    [[ ${kinds[*]} == *anonymous* ]] || return 0
+    local service
+    for service in "" anonymous; do
+        expect_code 1 on 1 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 orlop -p shop down ${service:+"$service"} <<'PTY'
+expect anonymous volumes of shop-anonymous-1
+expect Continue?
+send n\n
+eof
+PTY
+    done
+    expect_code 0 o down --dry-run volume
+    [[ $out != *warning* ]] || fail "a warning about another service: $out"
+}
 do_down() {
     o restore shop --accept >/dev/null 2>&1 # the last restore may be over already
     expect_code 0 o down
@@ -157,6 +179,13 @@ do_restore_cluster() {
     expect_code 0 o volume rm shop_data
     expect_code 0 on 1 orlop restore --cluster --force --yes --from 3
     expect_code 0 up
+}
+do_renew() { do_write && expect_code 0 up -V --force-recreate; }
+do_rm() { do_write && expect_code 0 o rm -sf && expect_code 0 up; }
+do_scale_down() {
+    do_write
+    expect_code 0 o scale "${kinds[@]/%/=0}"
+    expect_code 0 o scale "${kinds[@]/%/=1}"
 }
 do_down_volumes() { do_down && expect_code 0 o down -v; }
 

@@ -67,7 +67,7 @@ export const runJob = ({ app, service }: Service): Action => ({
 export const remove = (app: string): Action => ({
   verb: "Remove",
   subject: app,
-  question: "Its containers, logs and revisions are deleted. This cannot be undone.",
+  question: "Its containers, anonymous volumes, logs and revisions are deleted. This cannot be undone.",
   danger: true,
   fields: (
     <label class="check">
