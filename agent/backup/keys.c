@@ -72,15 +72,20 @@ static int ensure_node_key(struct backup_step *s, const char *passphrase,
 }
 
 int backup_step_init(struct backup_step *s) {
-    const char *passphrase = s->request->repository->passphrase;
+    const Orlop__NodeBackupRequest *q = s->request;
+    const char *passphrase = q->repository->passphrase;
     char *id = NULL;
     backup_use_password(s, passphrase);
     int r = read_repository_id(s, &id);
     /* `init` refuses to overwrite a repository. */
     if (r == -ENOMEDIUM && (r = backup_restic(s, RESTIC_ARGS("init"))) == 0)
         r = read_repository_id(s, &id);
-    if (r == 0) r = ensure_node_key(s, passphrase, id);
-    return r < 0 ? r : backup_step_list(s);
+    if (r == 0) r = backup_step_list(s);
+    if (r < 0) return r;
+    /* The leader decides on a takeover, and then repeats the step. */
+    if (q->test_only && backup_check_owner(&s->index, q, q->last_attempt, NULL) < 0)
+        return derive_node_password(s, passphrase, id, &s->response.node_password);
+    return ensure_node_key(s, passphrase, id);
 }
 
 int backup_find_node_key(struct backup_step *s) {

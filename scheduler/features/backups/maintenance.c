@@ -71,13 +71,19 @@ static int pruned(struct operation *op) {
     return OP_DONE;
 }
 
-static int prune_unlocked(struct operation *op) {
+static int expire_now(struct operation *op) {
     const Orlop__BackupState *state = op_active_state(op);
     if (!state) return op->err.code;
-    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, prune_unlocked);
+    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, expire_now);
     backup_of(op)->info.number = state->record->attempt;
     backup_of(op)->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
     return op_call(op, NULL, NODE_STEP(EXPIRE), pruned);
+}
+
+/* EXPIRE checks the owner before it needs a lock. */
+static int unlock_and_retry(struct operation *op) {
+    if (op->err.code != -ENOLCK) return op->err.code;
+    return op_call(op, NULL, NODE_STEP(CHECK), expire_now);
 }
 
 static int start_prune(struct operation *op) {
@@ -89,7 +95,8 @@ static int start_prune(struct operation *op) {
     int r = op_use_repository(op, ((Orlop__BackupListRequest *) backup_of(op)->input)->repository);
     if (r < 0) return r;
     op_progress(op, "deleting expired backups");
-    return op_call(op, NULL, NODE_STEP(CHECK), prune_unlocked);
+    op->on_error = unlock_and_retry;
+    return expire_now(op);
 }
 
 void api__backup_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

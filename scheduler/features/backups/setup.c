@@ -18,7 +18,8 @@ struct backup_setup {
     struct strv nodes;
     size_t n_checked;
     bool adopt_untagged;
-    bool unused; /* the repository has neither an owner nor backups */
+    bool takeover_unchecked; /* INIT must not write to another cluster's repository yet */
+    bool unused;             /* the repository has neither an owner nor backups */
 };
 
 static int settings_stored(struct operation *op) {
@@ -108,6 +109,10 @@ static int adopt_repository(struct operation *op) {
     bool same = old && str_eq(old->settings->repository->node_password, m->node_password);
     int r = q->force ? 0 : check_takeover(op, same ? old : NULL);
     if (r < 0) return r;
+    if (x->takeover_unchecked && !*m->node_key_id) {
+        x->takeover_unchecked = false;
+        return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
+    }
     if (*m->owner && !str_eq(m->owner, b->cluster_id))
         op_progress(
             op,
@@ -148,6 +153,8 @@ static int start_setup(struct operation *op) {
     if (old && passphrase_eq(old->settings->repository->passphrase, m->repository->passphrase))
         m->repository->passphrase = arena_strdup(&op->arena, old->settings->repository->passphrase);
     op_progress(op, "opening the repository");
+    x->takeover_unchecked = !((const Orlop__BackupSetupRequest *) backup_of(op)->input)->force;
+    backup_of(op)->request.test_only = x->takeover_unchecked;
     return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
 }
 
