@@ -17,8 +17,8 @@ static const struct usage ls_usage = {
 static const struct usage rm_usage = {
     .line = "data rm [OPTIONS] NAME...",
     .summary = "Delete a diverged copy of a container's data, or stop tracking a host path that\n"
-               "no app uses; its files stay. Also accepts the loss that 'data.lost' reports.\n"
-               "For named volumes, use 'volume rm'.",
+               "no app uses; its files stay. Also accepts the loss that 'data.lost' reports,\n"
+               "or that backups no longer save some data. To delete a volume, use 'volume rm'.",
     .examples = "orlop data rm --node node2 shop-db-1",
     .min = 1,
     .max = -1};

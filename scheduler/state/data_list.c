@@ -322,6 +322,12 @@ void data_list_fini(struct data_list *list) {
     *list = (struct data_list){0};
 }
 
-bool data_is_shared(const Orlop__DataEntry *e) {
-    return str_eq(e->excluded, shared_volume);
+/* These reasons take precedence over `backup: false` in E. */
+bool data_cannot_be_saved(const struct state *s, const Orlop__DataEntry *e) {
+    if (!str_eq(e->excluded, shared_volume) && !str_eq(e->excluded, stored_elsewhere) &&
+        !str_eq(e->excluded, outside_project))
+        return false;
+    const struct app *a = data_deployed_app(s, e->app);
+    const struct spec_service *def = a ? spec_find(a->spec, e->service) : NULL;
+    return !def || !data_has_backups_off(def->def);
 }

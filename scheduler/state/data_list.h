@@ -44,8 +44,8 @@ const char *data_describe(const Orlop__DataEntry *e, char buf[static DATA_TEXT_M
 /* Whether PART, of the snapshot SNAP, has a copy of E. */
 bool data_is_in_part(const Orlop__DataEntry *e, const Orlop__Snap *snap,
                      const Orlop__SnapPart *part);
-/* Whether backups exclude E only because several apps use it. */
-bool data_is_shared(const Orlop__DataEntry *e);
+/* Whether backups exclude E although no user has asked for that. */
+bool data_cannot_be_saved(const struct state *s, const Orlop__DataEntry *e);
 /* The app NAME, unless it is down or being removed. */
 const struct app *data_deployed_app(const struct state *s, const char *name);
 

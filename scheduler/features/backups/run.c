@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Takes one backup:
  *
- *   log the attempt -> [remove stale locks] -> check the owner -> for each app: capture, upload
+ *   log the attempt -> check the owner -> [remove stale locks] -> for each app: capture, upload
  *     -> collect images -> verify -> upload the catalog -> log the success -> expire -> log the end
  *
  * If an app, node or image fails, the rest is still saved, and the backup is marked incomplete. The
@@ -49,7 +49,7 @@ struct backup_run {
     op_step *after_unlock;
 };
 
-static op_step save_next, capture_app, collect_image, expire_backups;
+static op_step save_next, capture_app, collect_image, expire_backups, open_repository;
 
 static struct backup_run *run_of(struct operation *op) {
     return container_of(op, struct backup_run, op.base);
@@ -175,11 +175,8 @@ static int save_catalog(struct operation *op) {
                                 .previous = x->op.catalog,
                                 .catalog = c,
                                 .found = &x->found};
-    const size_t n_notes = x->found.n_notes;
     contents_complete(&contents);
     if (op->arena.exhausted) return -ENOMEM;
-    for (size_t i = n_notes; i < x->found.n_notes; i++)
-        op_progress(op, "not saved: %s", x->found.notes[i]);
     if (contents.missing.code && !x->failure.code)
         err_say(&x->failure, -EIO, "backup %" PRIu64 " is incomplete: %s", x->info.number,
                 contents.missing.text);
@@ -187,6 +184,8 @@ static int save_catalog(struct operation *op) {
     coverage_list_omitted(&op->arena, &op->sched->state, &x->found, &omitted);
     c->not_covered = omitted.not_covered;
     c->n_not_covered = omitted.n_not_covered;
+    for (size_t i = 0; i < c->n_not_covered; i++)
+        op_progress(op, "not saved: %s", c->not_covered[i]);
     op_progress(op, "uploading the cluster state and images");
     return op_write_catalog(op, c, catalog_saved);
 }
@@ -374,7 +373,7 @@ static char *visit_next_app(struct backup_run *x) {
         if (contents_lack(&x->catalog, x->data.v[i]))
             r = map_set(&apps, contents_app_of(x->data.v[i], buf), x);
     for (size_t i = 0; !r && i < x->data.n; i++)
-        x->needs_previous |= contents_became_shared(s, &x->catalog, x->data.v[i]);
+        x->needs_previous |= contents_why_dropped(s, &x->catalog, &x->found, x->data.v[i]) != NULL;
     char *name = visit_next(x, &apps);
     x->needs_previous |= !name && map_len(&apps);
     x->op.base.arena.exhausted |= r < 0;
@@ -461,18 +460,25 @@ static int save_next(struct operation *op) {
 
 /* --- starting a backup ------------------------------------------------------------------------ */
 
+/* A failed attempt may have left locks. */
+static int repository_opened(struct operation *op) {
+    const struct backup_run *x = run_of(op);
+    return x->record->failures > 1 && !x->after_unlock ? unlock_then(op, save_next) : save_next(op);
+}
+
+/* Only writing the claim needs a lock, so the check of the owner has passed. */
+static int open_failed(struct operation *op) {
+    if (op->err.code != -ENOLCK || run_of(op)->after_unlock) return backup_failed(op);
+    return unlock_then(op, open_repository);
+}
+
 /* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
 static int open_repository(struct operation *op) {
-    op->on_error = backup_failed;
+    op->on_error = open_failed;
     backup_of(op)->info = run_of(op)->info;
     backup_of(op)->request.adopt_untagged = true;
     op_progress(op, "opening the repository");
-    return op_call(op, NULL, NODE_STEP(OPEN), save_next);
-}
-
-static int attempt_logged(struct operation *op) {
-    return run_of(op)->record->failures > 1 ? unlock_then(op, open_repository)
-                                            : open_repository(op);
+    return op_call(op, NULL, NODE_STEP(OPEN), repository_opened);
 }
 
 /* The attempt counts as failed until it has succeeded, so that a crash cannot hide it. */
@@ -493,7 +499,7 @@ static int start_run(struct operation *op) {
     if (!x->record->failures++)
         x->record->error =
             backup_text(&op->arena, "backup %" PRIu64 " was interrupted", x->info.number);
-    return log_record(op, attempt_logged);
+    return log_record(op, open_repository);
 }
 
 static void finish_run(struct operation *op) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "coverage.h"
 #include "proto/model/state_version.h"
@@ -12,6 +13,10 @@
 #include "scheduler/state/data_records.h"
 
 enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
+enum { CONTENTS_REASON_MAX = 40 }; /* leaves room for the remedy in an error */
+
+/* Precedes BackupEntry.key of an entry for which contents_is_dropped is true. */
+#define DROPPED_PREFIX "dropped "
 
 /* --- finding entries in catalogs --- */
 
@@ -46,9 +51,24 @@ bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *
     return e->kind != DATA_KIND(PROJECT_FILE) && !*e->excluded && !find_saved(catalog, e).app;
 }
 
-bool contents_became_shared(const struct state *s, const Orlop__BackupCatalog *catalog,
-                            const Orlop__DataEntry *e) {
-    return data_is_shared(e) && contents_find_entry(s, e) && !find_saved(catalog, e).app;
+/* Why its node has omitted the project file E, or NULL. Deleting one is an ordinary edit of the project. */
+static const char *omission_on_node(const Orlop__BackupRecord *found, const Orlop__DataEntry *e) {
+    char prefix[TENANT_FULL_MAX + ERR_TEXT_MAX];
+    snprintf(prefix, sizeof prefix, "%s: host path %.100s: ", e->app, e->name);
+    for (size_t i = 0; i < found->n_notes; i++) {
+        if (!str_starts(found->notes[i], prefix)) continue;
+        const char *reason = found->notes[i] + strlen(prefix);
+        if (!str_eq(reason, "it does not exist")) return reason;
+    }
+    return NULL;
+}
+
+const char *contents_why_dropped(const struct state *s, const Orlop__BackupCatalog *catalog,
+                                 const Orlop__BackupRecord *found, const Orlop__DataEntry *e) {
+    const char *reason = e->kind == DATA_KIND(PROJECT_FILE) ? omission_on_node(found, e)
+                         : data_cannot_be_saved(s, e)       ? e->excluded
+                                                            : NULL;
+    return reason && contents_find_entry(s, e) && !find_saved(catalog, e).app ? reason : NULL;
 }
 
 const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]) {
@@ -126,17 +146,17 @@ static struct saved_part find_previous(const struct contents *c, const Orlop__Da
     return find_saved(c->catalog, &outer).app ? (struct saved_part){0} : old;
 }
 
-static void keep_or_name(struct contents *c, const Orlop__DataEntry *e) {
+/* DROPPED is from contents_why_dropped. */
+static void keep_or_name(struct contents *c, const Orlop__DataEntry *e, const char *dropped) {
     char what[DATA_TEXT_MAX], time[ZONE_TEXT_MAX], name[TENANT_FULL_MAX];
     const struct saved_part old = find_previous(c, e);
     const char *app = contents_app_of(e, name);
     data_describe(e, what);
     if (old.app) keep_part(c, old);
-    if (old.app && !c->missing.code && data_is_shared(e))
+    if (old.app && !c->missing.code && dropped)
         err_say(&c->missing, -ENODATA,
-                "%.100s is no longer saved, because several apps use it; use it in one app, or "
-                "give its services `x-orlop: {backup: false}`",
-                what);
+                "%.100s is no longer saved (%.*s); fix that, or accept it with `orlop data rm`",
+                what, (int) MIN(strcspn(dropped, ";"), CONTENTS_REASON_MAX), dropped);
     if (old.app && !c->missing.code)
         err_say(&c->missing, -ENODATA, "%.100s is missing on node %s; restore it%s", what, e->node,
                 data_deployed_app(c->state, app) ? ""
@@ -171,28 +191,39 @@ static void keep_failed_app(struct contents *c, const Orlop__BackupApp *app) {
 
 /* --- completing a catalog --- */
 
-/* Names E whichever node it moves to. */
+/* Names E whichever node it moves to, and whether or not it is mounted read-only. */
 static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) {
     static char any[] = "*";
     if (!e.per_node) e.node = any;
+    if (e.kind == DATA_KIND(PROJECT_FILE)) e.kind = DATA_KIND(BIND);
     return data_key(&e, buf);
 }
 
-static void add_entry_record(struct contents *c, const Orlop__DataEntry *e) {
-    char key[DATA_KEY_MAX];
+static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool dropped) {
+    char key[DATA_KEY_MAX], marked[sizeof DROPPED_PREFIX + DATA_KEY_MAX];
     const struct saved_part saved = find_saved(c->catalog, e);
     Orlop__BackupContents *all = c->catalog->contents;
-    if (!saved.app || e->kind == DATA_KIND(PROJECT_FILE)) return;
-    all->truncated = all->n_entries == CONTENTS_ENTRIES_MAX;
-    Orlop__BackupEntry *m =
-        all->truncated ? NULL : pb_list_new(c->arena, &orlop__backup_entry__descriptor);
+    if (!saved.app) return;
+    const bool full = all->n_entries == CONTENTS_ENTRIES_MAX;
+    all->truncated |= full && e->kind != DATA_KIND(PROJECT_FILE);
+    Orlop__BackupEntry *m = full ? NULL : pb_list_new(c->arena, &orlop__backup_entry__descriptor);
     if (!m) return;
-    m->key = arena_strdup(c->arena, entry_key(*e, key));
+    snprintf(marked, sizeof marked, "%s%s", dropped ? DROPPED_PREFIX : "", entry_key(*e, key));
+    m->key = arena_strdup(c->arena, marked);
     m->app = saved.app->status->app;
     m->backup = c->catalog->info->number;
     m->time_unix_ms = saved_time_ms(saved);
     m->data_only = saved.app->snap->data_only;
     PB_LIST_ADD(c->arena, all, entries, m);
+}
+
+/* Project files get the room that the data leaves. */
+static void add_entry_records(struct contents *c, const char *const *dropped) {
+    c->catalog->contents = pb_list_new(c->arena, &orlop__backup_contents__descriptor);
+    for (int project_files = 0; c->catalog->contents && project_files <= 1; project_files++)
+        for (size_t i = 0; i < c->data->n; i++)
+            if ((c->data->v[i]->kind == DATA_KIND(PROJECT_FILE)) == project_files)
+                add_entry_record(c, c->data->v[i], dropped[i]);
 }
 
 static bool has_entry_of(const struct contents *c, const Orlop__BackupApp *app) {
@@ -250,23 +281,28 @@ static void check_losses(struct contents *c) {
 
 void contents_complete(struct contents *c) {
     const bool has_records = c->state->rules >= RULES_DATA_RECORDS;
+    const char **dropped = arena_alloc(c->arena, (c->data->n + 1) * sizeof *dropped);
+    if (!dropped) return;
+    /* First, because the catalog then gets the earlier copies. */
+    for (size_t i = 0; i < c->data->n; i++)
+        dropped[i] = contents_why_dropped(c->state, c->catalog, c->found, c->data->v[i]);
     for (size_t i = 0; i < c->catalog->n_apps; i++) keep_failed_app(c, c->catalog->apps[i]);
     for (size_t i = 0; has_records && i < c->data->n; i++) {
         const Orlop__DataEntry *e = c->data->v[i];
-        if (contents_lack(c->catalog, e) || contents_became_shared(c->state, c->catalog, e))
-            keep_or_name(c, e);
+        if (dropped[i] || contents_lack(c->catalog, e)) keep_or_name(c, e, dropped[i]);
         if (e->kind == DATA_KIND(PROJECT_FILE)) keep_project_file(c, e);
     }
     check_losses(c);
     settle_removed_apps(c);
     summarize_catalog(c);
-    if (has_records)
-        c->catalog->contents = pb_list_new(c->arena, &orlop__backup_contents__descriptor);
-    for (size_t i = 0; c->catalog->contents && i < c->data->n; i++)
-        add_entry_record(c, c->data->v[i]);
+    if (has_records) add_entry_records(c, dropped);
 }
 
 /* --- the last backup --- */
+
+static const char *unmarked_key(const Orlop__BackupEntry *m) {
+    return m->key + (str_starts(m->key, DROPPED_PREFIX) ? strlen(DROPPED_PREFIX) : 0);
+}
 
 const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e) {
     char key[DATA_KEY_MAX];
@@ -274,8 +310,23 @@ const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop
     const Orlop__BackupContents *all = m && !e->diverged ? m->record->contents : NULL;
     entry_key(*e, key);
     for (size_t i = 0; all && i < all->n_entries; i++)
-        if (str_eq(all->entries[i]->key, key)) return all->entries[i];
+        if (str_eq(unmarked_key(all->entries[i]), key)) return all->entries[i];
     return NULL;
+}
+
+bool contents_is_dropped(const struct state *s, const Orlop__DataEntry *e) {
+    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+    return m && str_starts(m->key, DROPPED_PREFIX);
+}
+
+void contents_accept_drop(struct state *s, const Orlop__DataEntry *e) {
+    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+    if (!m) return;
+    Orlop__BackupContents *all = backups_get(s)->record->contents;
+    size_t kept = 0;
+    for (size_t i = 0; i < all->n_entries; i++)
+        if (all->entries[i] != m) all->entries[kept++] = all->entries[i];
+    all->n_entries = kept;
 }
 
 bool contents_are_known(const struct state *s) {

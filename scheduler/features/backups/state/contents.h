@@ -12,9 +12,10 @@ const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FU
 /* Selects the data of APP, deployed or not, except volumes that CATALOG has. Call selection_fini even after a failure. */
 must_use int contents_select(struct choice *c, const struct state *s, const char *app,
                              const Orlop__BackupCatalog *catalog, struct err *why);
-/* Whether the last backup has E, and CATALOG lacks it because another app has begun to use it. */
-bool contents_became_shared(const struct state *s, const Orlop__BackupCatalog *catalog,
-                            const Orlop__DataEntry *e);
+/* If the last backup has E, and CATALOG omits it although it exists: the reason. Otherwise NULL.
+ * FOUND has the notes of the nodes. */
+const char *contents_why_dropped(const struct state *s, const Orlop__BackupCatalog *catalog,
+                                 const Orlop__BackupRecord *found, const Orlop__DataEntry *e);
 /* Whether CATALOG lacks E, although backups do not exclude it. */
 bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e);
 
@@ -33,6 +34,10 @@ void contents_complete(struct contents *c);
 
 /* E in the last backup, or NULL. */
 const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e);
+/* Whether the last backup has kept an earlier copy of E because of contents_why_dropped. */
+bool contents_is_dropped(const struct state *s, const Orlop__DataEntry *e);
+/* For apply: lets the next backup omit such an entry, and be complete. */
+void contents_accept_drop(struct state *s, const Orlop__DataEntry *e);
 /* False: the last backup may have entries that contents_find_entry does not find. */
 bool contents_are_known(const struct state *s);
 /* As state_feature.find_backup. */

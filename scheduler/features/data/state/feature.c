@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/validate/check.h"
+#include "scheduler/features/backups/state/contents.h"
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data_apps.h"
 #include "scheduler/state/data_records.h"
@@ -58,6 +59,21 @@ static int select_removed(const struct state *s, const Orlop__DataRemoveRequest 
     return n ? 0 : err_say(why, refusal.code, "%s", refusal.text);
 }
 
+/* Leaves in LIST the entries that backups no longer save, and for which R accepts that. R then removes nothing. */
+static int select_dropped(const struct state *s, const Orlop__DataRemoveRequest *r,
+                          struct data_list *list, struct err *why) {
+    char owner[TENANT_FULL_MAX];
+    const struct data_filter filter = {
+        .app = tenant_full(r->tenant, "", owner), .node = r->node, .project_files = true};
+    size_t n = 0;
+    if (data_list(s, filter, list) < 0) return err_set(why, -ENOMEM, "cannot list the data");
+    for (size_t i = 0; i < list->n; i++)
+        if (is_requested(list->v[i], r) && contents_is_dropped(s, list->v[i]))
+            list->v[n++] = list->v[i];
+    list->n = n;
+    return 0;
+}
+
 static bool is_same_entry(const Orlop__DataEntry *e, const void *other) {
     return data_compare(&e, &other) == 0;
 }
@@ -76,16 +92,20 @@ static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *
                             struct err *why) {
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_DATA_REMOVE) return ENTRY_NOT_HANDLED;
-    auto_data_list struct data_list list = {0};
-    int r = select_removed(s, e->data_remove, &list, why);
+    auto_data_list struct data_list dropped = {0}, list = {0};
+    int r = select_dropped(s, e->data_remove, &dropped, why);
+    for (size_t i = 0; i < dropped.n; i++) contents_accept_drop(s, dropped.v[i]);
+    if (!r && !dropped.n) r = select_removed(s, e->data_remove, &list, why);
     for (size_t i = 0; !r && i < list.n; i++) r = remove_entry(s, list.v[i]);
     return r;
 }
 
 static int admit_data_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                             struct err *why) {
-    auto_data_list struct data_list list = {0};
-    return what == ORLOP__ENTRY__WHAT_DATA_REMOVE ? select_removed(s, request, &list, why) : 0;
+    if (what != ORLOP__ENTRY__WHAT_DATA_REMOVE) return 0;
+    auto_data_list struct data_list dropped = {0}, list = {0};
+    int r = select_dropped(s, request, &dropped, why);
+    return r < 0 || dropped.n ? r : select_removed(s, request, &list, why);
 }
 
 static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
