@@ -63,10 +63,13 @@ case_retention_keeps_the_previous_owners_backups() {
 
 case_previous_owner_cannot_write() {
     before=$(find repository -type f | sort)
+    restic_hook 'unlock* | key*' "echo \"\$*\" >$test_dir/written"
     expect_output 1 "belongs to cluster m2-" orlop backup run
     expect_output 1 "belongs to cluster m2-" orlop backup prune
     expect_output 1 "belongs to cluster m2-" orlop backup passphrase --passphrase-file - <<<other
     expect_output 1 "belongs to cluster m2-" orlop backup setup
+    [ ! -e written ] || fail "restic has run: $(cat written)"
+    rm hook
     expect "the repository" "$before" "$(find repository -type f | sort)"
     eventually "belongs to cluster m2-" orlop status
 }
@@ -82,6 +85,7 @@ case_take_back_and_adopt() {
     expect_code 0 orlop backup run
     expect "backups" "3 4" "$(backup_numbers)"
     expect_code 0 orlop backup setup --adopt-backups
+    restic_hook 'forget*' 'echo "unable to create lock in backend: repository is already locked by PID 1" >&2; exit 1'
     expect_code 0 orlop backup prune
     expect "backups after the adoption" 4 "$(backup_numbers)"
 }

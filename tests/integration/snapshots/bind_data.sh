@@ -27,11 +27,12 @@ backup_local "$test_dir/repository"
 expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
 wait_until 60 backup_is_idle || fail "the backup does not end"
 
-case_renamed_directory_fails_the_snapshot() {
+case_renamed_directory_fails_snapshots_and_backups() {
     mv shop renamed
     expect_output 1 "shop/data was moved or replaced while db uses it" shop snapshot create --binds
     mkdir -p shop/data
     expect_output 1 "shop/data was moved or replaced" shop snapshot create --binds
+    expect_output 1 "incomplete: shop: .*shop/data was moved or replaced" orlop backup run
     rm -r shop && mv renamed shop
 }
 

@@ -110,6 +110,16 @@ restore_cluster() {
     expect_code 0 orlop backup restore --yes --passphrase-file passphrase "$project/repository"
     compare_state
     compare_data named anonymous bound
+    [ "$version" != 0.4.0 ] || adopt_repository
+}
+# Without the claim of the setup, the repository is as an upgraded cluster finds it: it has no owner.
+adopt_repository() {
+    touch "$test_dir/before-setup"
+    expect_code 0 orlop backup setup --schedule "$never"
+    rm "$(find repository/snapshots -type f -newer "$test_dir/before-setup")" || fail "there is no claim"
+    expect_code 0 orlop backup run
+    expect "backups of other clusters" 0 "$(backup_field foreign_backups)"
+    expect "the owners" "$(backup_field cluster_id)" "$(orlop backup ls --format json | jq -r '.[].owner' | sort -u)"
 }
 case_cluster_backups() { for_releases 0.4.0 restore_cluster; }
 
