@@ -15,9 +15,6 @@
 enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
 enum { CONTENTS_REASON_MAX = 40 }; /* leaves room for the remedy in an error */
 
-/* Precedes BackupEntry.key of an entry for which contents_is_dropped is true. */
-#define DROPPED_PREFIX "dropped "
-
 /* --- finding entries in catalogs --- */
 
 struct saved_part {
@@ -200,7 +197,7 @@ static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) 
 }
 
 static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool dropped) {
-    char key[DATA_KEY_MAX], marked[sizeof DROPPED_PREFIX + DATA_KEY_MAX];
+    char key[DATA_KEY_MAX];
     const struct saved_part saved = find_saved(c->catalog, e);
     Orlop__BackupContents *all = c->catalog->contents;
     if (!saved.app) return;
@@ -208,8 +205,8 @@ static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool
     all->truncated |= full && e->kind != DATA_KIND(PROJECT_FILE);
     Orlop__BackupEntry *m = full ? NULL : pb_list_new(c->arena, &orlop__backup_entry__descriptor);
     if (!m) return;
-    snprintf(marked, sizeof marked, "%s%s", dropped ? DROPPED_PREFIX : "", entry_key(*e, key));
-    m->key = arena_strdup(c->arena, marked);
+    m->key = arena_strdup(c->arena, entry_key(*e, key));
+    m->dropped = dropped;
     m->app = saved.app->status->app;
     m->backup = c->catalog->info->number;
     m->time_unix_ms = saved_time_ms(saved);
@@ -300,23 +297,19 @@ void contents_complete(struct contents *c) {
 
 /* --- the last backup --- */
 
-static const char *unmarked_key(const Orlop__BackupEntry *m) {
-    return m->key + (str_starts(m->key, DROPPED_PREFIX) ? strlen(DROPPED_PREFIX) : 0);
-}
-
 const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e) {
     char key[DATA_KEY_MAX];
     const Orlop__BackupState *m = backups_get(s);
     const Orlop__BackupContents *all = m && !e->diverged ? m->record->contents : NULL;
     entry_key(*e, key);
     for (size_t i = 0; all && i < all->n_entries; i++)
-        if (str_eq(unmarked_key(all->entries[i]), key)) return all->entries[i];
+        if (str_eq(all->entries[i]->key, key)) return all->entries[i];
     return NULL;
 }
 
 bool contents_is_dropped(const struct state *s, const Orlop__DataEntry *e) {
     const Orlop__BackupEntry *m = contents_find_entry(s, e);
-    return m && str_starts(m->key, DROPPED_PREFIX);
+    return m && m->dropped;
 }
 
 void contents_accept_drop(struct state *s, const Orlop__DataEntry *e) {
