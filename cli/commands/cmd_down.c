@@ -251,12 +251,9 @@ static bool warn_of_container_data(struct client *c, char *app, const struct arg
 
 /* Docker keeps anonymous volumes, so users may not expect this loss. A script is only warned, as is a background job,
  * which reading the terminal would stop. */
-static int confirm_data_loss(struct cli *cli, const struct down *d, char *app,
-                             const struct args *args) {
-    auto_client struct client *c = NULL;
-    if (d->volumes) return 0;
-    int r = client_open(cli, &c);
-    if (r || !warn_of_container_data(c, app, args)) return r;
+static int confirm_data_loss(const struct cli *cli, struct client *c, const struct down *d,
+                             char *app, const struct args *args) {
+    if (d->volumes || !warn_of_container_data(c, app, args)) return 0;
     render_message("orlop: to keep that data, run 'orlop snapshot create' first");
     const bool interactive = isatty(STDERR_FILENO) && tcgetpgrp(STDIN_FILENO) == getpgrp();
     return interactive && !cli->dry_run ? prompt_confirm(NULL, NULL, 0) : 0;
@@ -271,9 +268,11 @@ static int remove_services(struct cli *cli, const struct down *d, const char *ti
                            .timeout = timeout,
                            .wait_timeout_s = d->wait_s};
     auto_free char *app = NULL;
+    auto_client struct client *c = NULL;
     const char *given = cli->project.name;
     int r = project_app(cli, true, &app);
-    if (!r) r = confirm_data_loss(cli, d, app, args);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = confirm_data_loss(cli, c, d, app, args);
     cli->project.name = app; /* a file on stdin can be read only once */
     if (!r) r = lifecycle_run(cli, &usage, &l, args);
     cli->project.name = given;
@@ -347,9 +346,9 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
-    if (!r) r = confirm_data_loss(cli, &d, app, &args);
-    if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (!r) r = client_open(cli, &c);
+    if (!r) r = confirm_data_loss(cli, c, &d, app, &args);
+    if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     return remove_all(cli, c, &d, app, &a);
