@@ -218,6 +218,9 @@ void cf_issue(struct compose_project *c, const struct cf_node *at, const char *k
               const char *fmt, ...) printf_like(4, 5);
 void cf_warn(struct compose_project *c, const struct cf_node *at, const char *kind, const char *fmt,
              ...) printf_like(4, 5);
+/* For an ignored setting: a repeated text is merged into its first warning. cf_warn does that for the kind "ignored". */
+void cf_warn_once(struct compose_project *c, const struct cf_node *at, const char *kind,
+                  const char *text);
 void cf_issue_at(struct compose_project *c, uint32_t file, uint32_t line, uint32_t column,
                  const char *kind, const char *text);
 void cf_sort_issues(struct compose_project *c); /* by source position */

@@ -99,6 +99,12 @@ void cf_warn(struct compose_project *c, const struct cf_node *at, const char *ki
     if (!str_eq(kind, "ignored") || !merge_repeat(c, at, text)) add(c, at, true, kind, text);
 }
 
+void cf_warn_once(struct compose_project *c, const struct cf_node *at, const char *kind,
+                  const char *text) {
+    char *shown = printable(c, text);
+    if (!merge_repeat(c, at, shown)) add(c, at, true, kind, shown);
+}
+
 void cf_issue_at(struct compose_project *c, uint32_t file, uint32_t line, uint32_t column,
                  const char *kind, const char *text) {
     struct cf_node at = {.file = file, .line = line, .column = column};

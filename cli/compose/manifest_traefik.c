@@ -49,24 +49,29 @@ printf_like(3, 4) static void traefik_fails(struct traefik *t, const struct cf_n
 
 /* --- which labels are understood ------------------------------------------------------------- */
 
-/* A pattern may end with "*". */
-static bool key_is_among(const char *key, const char *const *patterns) {
+/* Returns the pattern that KEY matches, or NULL. A pattern may end with "*". */
+static const char *find_pattern(const char *key, const char *const *patterns) {
     for (; *patterns; patterns++) {
         size_t n = strcspn(*patterns, "*");
-        if (strncmp(key, *patterns, n) == 0 && ((*patterns)[n] || !key[n])) return true;
+        if (strncmp(key, *patterns, n) == 0 && ((*patterns)[n] || !key[n])) return *patterns;
     }
-    return false;
+    return NULL;
 }
 
-static void check_label_keys(struct traefik *t, const struct cf_node *labels, const char *prefix,
-                             const char *const *known, const char *const *ignored) {
+/* SECTION is "http.routers." or the like, and NAME one of its entries. Both are "" for the other labels. */
+static void check_label_keys(struct traefik *t, const struct cf_node *labels, const char *section,
+                             const char *name, const char *const *known,
+                             const char *const *ignored) {
     for (uint32_t i = 0; labels && i < labels->n; i++) {
         const struct cf_entry *e = &labels->entries[i];
-        if (key_is_among(e->key, ignored))
-            cf_warn(t->m->c, e->value, "traefik", "Orlop's routes ignore traefik.%.80s%.80s",
-                    prefix, e->key);
-        else if (!key_is_among(e->key, known))
-            traefik_fails(t, e->value, "traefik.%.80s%.80s is not supported", prefix, e->key);
+        const char *kind = find_pattern(e->key, ignored);
+        if (kind)
+            cf_warn_once(t->m->c, e->value, "traefik",
+                         cf_printf(t->m->c, "Orlop's routes ignore traefik.%s%s%s", section,
+                                   *section ? "*." : "", kind));
+        else if (!find_pattern(e->key, known))
+            traefik_fails(t, e->value, "traefik.%s%.60s%s%.80s is not supported", section, name,
+                          *section ? "." : "", e->key);
     }
 }
 
@@ -123,25 +128,26 @@ static Orlop__RouteSticky *read_sticky(struct traefik *t, const struct cf_node *
 }
 
 static void read_backend(struct traefik *t, struct router *r) {
-    static const char *const known[] = {"loadbalancer.server.port",
-                                        "loadbalancer.server.scheme",
-                                        "loadbalancer.passhostheader",
-                                        "loadbalancer.sticky",
-                                        "loadbalancer.sticky.cookie",
-                                        "loadbalancer.sticky.cookie.name",
-                                        "loadbalancer.sticky.cookie.secure",
-                                        "loadbalancer.sticky.cookie.httponly",
-                                        "loadbalancer.sticky.cookie.samesite",
-                                        NULL};
+    static const char *const known[] = {
+        "loadbalancer.server.port",
+        "loadbalancer.server.scheme",
+        "loadbalancer.passhostheader",
+        "loadbalancer.responseforwarding.*", /* the proxy does not delay responses */
+        "loadbalancer.sticky",
+        "loadbalancer.sticky.cookie",
+        "loadbalancer.sticky.cookie.name",
+        "loadbalancer.sticky.cookie.secure",
+        "loadbalancer.sticky.cookie.httponly",
+        "loadbalancer.sticky.cookie.samesite",
+        NULL};
     static const char *const ignored[] = {"loadbalancer.healthcheck.*",
-                                          "loadbalancer.responseforwarding.*",
                                           "loadbalancer.serverstransport", NULL};
     const char *name = find_backend(t, r);
     const struct cf_node *labels = cf_get(t->labels.services, name);
     const struct cf_node *port = cf_get(labels, "loadbalancer.server.port");
     const struct cf_node *scheme = cf_get(labels, "loadbalancer.server.scheme");
     Orlop__Route *b = &r->backend;
-    check_label_keys(t, labels, cf_printf(t->m->c, "http.services.%s.", name), known, ignored);
+    check_label_keys(t, labels, "http.services.", name, known, ignored);
     if (traefik_is_false(cf_get(labels, "loadbalancer.passhostheader")))
         traefik_fails(t, labels, "passhostheader=false is not supported");
     b->port = lowest_port(t->s);
@@ -292,7 +298,7 @@ static void read_router(struct traefik *t, const char *name, const struct cf_nod
         traefik_fails(t, rule ? rule : labels, "the rule of router %.60s %s", name, problem);
         return;
     }
-    check_label_keys(t, labels, cf_printf(t->m->c, "http.routers.%s.", name), known, ignored);
+    check_label_keys(t, labels, "http.routers.", name, known, ignored);
     traefik_middlewares(t->m, cf_get_str(labels, "middlewares"), &r.effect);
     read_entry_points(t, &r);
     read_backend(t, &r);
@@ -332,7 +338,7 @@ static void convert_labels(struct traefik *t) {
     static const char *const ignored[] = {"tcp.*", "udp.*", NULL};
     const struct cf_node *routers = t->labels.routers;
     struct err err;
-    check_label_keys(t, t->labels.other, "", known, ignored);
+    check_label_keys(t, t->labels.other, "", "", known, ignored);
     if (!routers->n) traefik_fails(t, NULL, "no label traefik.http.routers.NAME.rule names a host");
     for (uint32_t i = 0; i < routers->n && !t->error; i++)
         read_router(t, routers->entries[i].key, routers->entries[i].value);

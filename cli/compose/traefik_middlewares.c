@@ -247,8 +247,9 @@ static const char *translate_chain(struct middleware *w) {
 
 /* For those that affect neither who has access nor what the service receives. */
 static const char *ignore_middleware(struct middleware *w) {
-    cf_warn(w->m->c, w->unread->entries[0].value, "traefik",
-            "the route is served without Traefik's %s middleware", w->type);
+    cf_warn_once(
+        w->m->c, w->unread->entries[0].value, "traefik",
+        cf_printf(w->m->c, "the route is served without Traefik's %s middleware", w->type));
     w->unread = cf_new(w->m->c, CF_MAP, NULL);
     return NULL;
 }

@@ -41,6 +41,12 @@ static const struct {
     {LABELS(HOST) "\n    ports: ['1:9', '2:8', '3:7/udp']", "both://a.test>8;"},
     {LABELS(HOST "traefik.tcp.routers.t.tls=true"), "both://a.test>80;*ignore traefik.tcp.*"},
     {LABELS(USES("compress=true")), "both://a.test>80;*without Traefik's compress*"},
+    {LABELS(HOST "traefik.tcp.routers.t.tls=true,traefik.tcp.routers.u.rule=x"),
+     "*ignore traefik.tcp.\\* (also used elsewhere)"},
+    {LABELS(USES("compress=true") BELOW ROUTER("s.middlewares=n") MIDDLEWARE("n.compress=true")),
+     "*compress middleware (also used elsewhere)"},
+    {LABELS(HOST "traefik.http.services.s.loadbalancer.responseforwarding.flushinterval=1ms"),
+     "both://a.test>80;"},
 
     {LABELS(HOST) "\n  edge: {image: 'docker.io/library/traefik:v3'}", "none: *own Traefik" OPT_IN},
     {LABELS(HOST) "\n  edge: {image: traefik, profiles: [off]}", "none: *own Traefik" OPT_IN},
