@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "host_programs.h"
 
+#include <ctype.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -51,10 +54,10 @@ static bool find_executable(const struct program_search *s, const char *name,
     return false;
 }
 
-bool host_program_find(const struct program_search *s, const struct host_program *p,
-                       char ret[static PROGRAM_PATH_MAX]) {
+static bool find_any(const struct program_search *s, const char *files,
+                     char ret[static PROGRAM_PATH_MAX]) {
     char file[HOST_PROGRAM_TEXT_MAX];
-    for (const char *at = p->files; *at; at += strspn(at, " ")) {
+    for (const char *at = files; *at; at += strspn(at, " ")) {
         size_t n = strcspn(at, " ");
         (void) snprintf(file, sizeof file, "%.*s", (int) n, at);
         if (*file == '/' ? find_pattern(s->root, file, ret) : find_executable(s, file, ret))
@@ -62,6 +65,11 @@ bool host_program_find(const struct program_search *s, const struct host_program
         at += n;
     }
     return false;
+}
+
+bool host_program_find(const struct program_search *s, const struct host_program *p,
+                       char ret[static PROGRAM_PATH_MAX]) {
+    return find_any(s, p->files, ret);
 }
 
 /* --- versions --- */
@@ -77,6 +85,19 @@ bool version_is_older(const char *version, const char *than) {
     return false;
 }
 
+/* libnftables has no function for its version, but contains it as a string of its own, such as "1.0.6". */
+static void read_library_version(const char *path, char ret[static HOST_PROGRAM_VERSION_MAX]) {
+    enum { LIBRARY_MAX = 4 << 20 };
+    auto_free char *data = NULL;
+    size_t len;
+    if (fd_read_file(AT_FDCWD, path, LIBRARY_MAX, &data, &len) < 0) return;
+    for (const char *s = data; !*ret && s < data + len; s += strlen(s) + 1) {
+        int end = 0;
+        if (isdigit((unsigned char) *s)) (void) sscanf(s, "%*1[0-9].%*2[0-9].%*2[0-9]%n", &end);
+        if (end && !s[end]) (void) snprintf(ret, HOST_PROGRAM_VERSION_MAX, "%.*s", end, s);
+    }
+}
+
 /* The version is the first word that begins like "2.6" or "v2.6". */
 void host_program_version(const struct host_program *p, const char *path,
                           char ret[static HOST_PROGRAM_VERSION_MAX]) {
@@ -84,6 +105,10 @@ void host_program_version(const struct host_program *p, const char *path,
     char output[1024];
     char *argv[] = {(char *) (uintptr_t) path, (char *) (uintptr_t) p->version_argument, NULL};
     *ret = 0;
+    if (!*p->version_argument) {
+        read_library_version(path, ret);
+        return;
+    }
     if (program_run(path, argv, "", TIMEOUT_MS, output, sizeof output) != 0) return;
     for (char *rest = output, *word; !*ret && (word = strsep(&rest, " \n"));) {
         word += *word == 'v';
@@ -95,7 +120,7 @@ void host_program_version(const struct host_program *p, const char *path,
 
 static bool is_needed(const struct program_search *s, const struct host_program *p) {
     char path[PROGRAM_PATH_MAX], version[HOST_PROGRAM_VERSION_MAX];
-    if (*p->only_with) return find_pattern(s->root, p->only_with, path);
+    if (*p->only_with) return find_any(s, p->only_with, path);
     if (!str_eq(p->name, "netavark")) return true;
     /* An older Buildah can use the CNI plugins instead. */
     const struct host_program *buildah = host_program_named("buildah");

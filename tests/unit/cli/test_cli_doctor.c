@@ -265,13 +265,11 @@ static void test_each_old_program_is_named(void **state) {
          "lego version dev linux/amd64", "4.1.3 is too old: DNS challenges need version 4.9"},
         {"criu", "/usr/sbin/criu", "--version", "Version: 3.16.1", "Version: 4.2",
          "3.16.1 is too old: container memory snapshots need version 3.17"},
-        {"nftables", "/usr/sbin/nft", "--version", "nftables v1.0.2 (Lester Gooch)",
-         "nftables v1.0.6 (Lester Gooch #5)", "1.0.2 is too old: clusters need version 1.0.3"},
     };
     struct doctor_host m = machine(*state);
     size_t n = 0;
     for (const struct host_program *p = host_programs; p->name; p++) n += *p->minimum != 0;
-    assert_int_equal(n, array_len(cases));
+    assert_int_equal(n, array_len(cases) + 1); /* and the library of the next test */
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *expected = mem_printf(
             "note packages: %s %s or later [install a newer %s, or upgrade the distribution]\n",
@@ -283,8 +281,25 @@ static void test_each_old_program_is_named(void **state) {
     }
 }
 
+static void test_an_old_libnftables_is_named_without_nft(void **state) {
+    char library[] = "\177ELF\0"
+                     "0.0.0.0\0"
+                     "1.0.2\0"
+                     "watcher";
+    struct doctor_host m = machine(*state);
+    auto_free char *path = mem_printf("%s/usr/lib64/libnftables.so.1", (char *) *state);
+    assert_int_equal(fd_replace_file(AT_FDCWD, path, library, sizeof library, 0600), 0);
+    look(&m, "note packages: nftables 1.0.2 is too old: clusters need version 1.0.3 or later "
+             "[install a newer nftables, or upgrade the distribution]\n");
+    *(char *) memchr(library, '2', sizeof library) = '3';
+    assert_int_equal(fd_replace_file(AT_FDCWD, path, library, sizeof library, 0600), 0);
+    look(&m, "");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_an_old_libnftables_is_named_without_nft, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_only_a_recent_buildah_needs_netavark, setup, teardown),
         cmocka_unit_test_setup_teardown(test_each_missing_program_is_named, setup, teardown),
         cmocka_unit_test_setup_teardown(test_each_old_program_is_named, setup, teardown),
