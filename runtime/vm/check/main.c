@@ -16,6 +16,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
+#include "proto/platform/host_programs.h"
 #include "proto/platform/sys.h"
 #include "runtime/image/archive/erofs.h"
 #include "runtime/vm/files.h"
@@ -54,15 +55,19 @@ static bool check_kvm(struct trial_setup *s) {
                                err.text);
 }
 
+static bool print_missing(const char *program, const char *problem) {
+    const struct program_advice advice =
+        host_program_advice(host_program_named(program), "", package_manager_find(""));
+    return print_finding(lacks, advice.remedy, "%s", problem);
+}
+
 static bool check_tools(void) {
     struct err err = {0};
     struct strv files = {0};
     bool fine = true;
-    if (vm_jail_files(&files, &err) < 0)
-        fine = print_finding(lacks, "apt-get install qemu-system-x86", "%s", err.text);
+    if (vm_jail_files(&files, &err) < 0) fine = print_missing("QEMU", err.text);
     strv_fini(&files);
-    if (access("/sbin/mke2fs", X_OK) < 0)
-        fine = print_finding(lacks, "apt-get install e2fsprogs", "mke2fs is missing");
+    if (access("/sbin/mke2fs", X_OK) < 0) fine = print_missing("mke2fs", "mke2fs is missing");
     if (access("/dev/net/tun", F_OK) < 0)
         fine = print_finding(lacks, "modprobe tun", "/dev/net/tun is missing");
     return fine;
