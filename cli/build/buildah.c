@@ -178,6 +178,9 @@ char *buildah_error(const char *line) {
     if (strstr(s, "copier: get: globs [") && strstr(s, "] matched nothing"))
         return need(
             mem_printf("%s; if the name has brackets, copy its directory without a wildcard", s));
+    if (strstr(s, "looking up UID/GID"))
+        return need(mem_printf(
+            "%s; add the user and group in an earlier step, or give --chown numeric IDs", s));
     if (strstr(s, "could not find \"netavark\""))
         return need(mem_strdup("Buildah needs netavark: install the package netavark"));
     if (!name || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)

@@ -14,18 +14,25 @@
 
 static int translate_all(struct reader *r, struct err *err);
 
-/* Notes the origin of the steps that were written since the last call, and returns their number. */
-static int record_steps(struct reader *r, unsigned line, const char *text) {
-    json_t *stage = json_array_get(r->asks->origins, r->stages.n - 1);
+/* Adds an origin to STAGE, which may be NULL, for each step of the output from offset START on. Returns their number. */
+static int add_origins(const struct reader *r, json_t *stage, size_t start, unsigned line,
+                       const char *text) {
     auto_free char *position = need(
                        mem_printf("%s:%u", r->asks->name ? r->asks->name : "Dockerfile", line)),
                    *first_line = need(mem_strndup(text, strcspn(text, "\n")));
     json_auto_t *origin = need(json_pack("{s:o, s:o}", "position", dockerfile__string(position),
                                          "text", dockerfile__string(first_line)));
     int steps = 0;
-    for (; r->recorded < r->out->text.len; r->recorded++)
-        steps += r->out->text.data[r->recorded] == '\n';
+    for (size_t i = start; i < r->out->text.len; i++) steps += r->out->text.data[i] == '\n';
     for (int i = 0; stage && i < steps; i++) ensure(json_array_append(stage, origin) == 0);
+    return steps;
+}
+
+/* Notes the origin of the steps that were written since the last call, and returns their number. */
+static int record_steps(struct reader *r, unsigned line, const char *text) {
+    json_t *stage = json_array_get(r->asks->origins, json_array_size(r->asks->origins) - 1);
+    const int steps = add_origins(r, stage, r->recorded, line, text);
+    r->recorded = r->out->text.len;
     return steps;
 }
 
@@ -54,6 +61,25 @@ static void end_stage(struct reader *r) {
         record_history(r, "ARG ORLOP_END=1", record_steps(r, r->first_line, "finish the stage"));
     }
     r->stage = NULL;
+}
+
+void dockerfile__move_stage_up(struct reader *r, const struct instruction *in, size_t start) {
+    struct buf *out = &r->out->text;
+    const size_t len = out->len - start;
+    json_auto_t *origins = need(json_array());
+    auto_free char *text = need(mem_printf("%s %s", in->keyword, in->rest)),
+                   *moved = need(mem_strndup(out->data + start, len));
+    (void) add_origins(r, origins, start, r->first_line, text);
+    if (r->asks->origins)
+        ensure(json_array_insert(r->asks->origins, json_array_size(r->asks->origins) - 1,
+                                 origins) == 0);
+    char *stage = out->data + r->stage->start;
+    memmove(stage + len, stage, start - r->stage->start);
+    memcpy(stage, moved, len);
+    r->recorded += len;
+    r->stage->start += len;
+    r->stage->number++;
+    r->n_extra_stages++;
 }
 
 /* The last stage with NAME, or NULL. */
@@ -127,6 +153,7 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
     json_auto_t *document = NULL;
     int e = parent || str_eq(image, "scratch") ? 0 : r->asks->image(r->asks->ctx, image, &document);
     if (e < 0) return e;
+    const size_t start = r->out->text.len;
     /* Buildah would take a bare digest for one of its own image IDs. */
     const bool digest = str_starts(base, "sha256:") && image_name_is_digest(base);
     dockerfile__put(r, "FROM %s%s%s%s\n", digest ? "docker.io/library/" : "",
@@ -136,6 +163,8 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
                     *name ? " AS " : "", name);
     struct stage stage = parent ? stage_from_parent(parent) : stage_from_image(document);
     stage.config = json_object_get(stage.image, "config");
+    stage.start = start;
+    stage.number = r->stages.n + r->n_extra_stages;
     ensure(array_grow(&r->states, &r->states_cap, r->stages.n + 1) == 0);
     r->stage = &r->states[r->stages.n];
     *r->stage = stage;

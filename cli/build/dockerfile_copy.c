@@ -4,15 +4,18 @@
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/images/ignore.h"
 #include "dockerfile_lines.h"
+#include "staged_files.h"
 
 struct copy {
     const struct instruction *in;
-    struct buf options;      /* as Buildah gets them */
-    struct strv words, less; /* expanded sources and target; --exclude */
-    char *from;              /* NULL: the context */
+    struct buf options, checksum; /* as Buildah gets them */
+    struct strv words, less;      /* expanded sources and target; --exclude */
+    char *from;                   /* NULL: the context */
+    char *symbolic_mode;          /* NULL: none */
     bool add, owner, mode, parents, keep_archives, unpack_urls;
 };
 
@@ -45,50 +48,77 @@ static int read_from(const struct reader *r, struct copy *c, const char *name, s
 static int pass_option(const struct reader *r, struct copy *c, const char *name, const char *text,
                        struct err *err) {
     auto_free char *value = dockerfile__option_value(r, text, true);
-    const bool mode = str_eq(name, "--chmod");
-    if (mode && (!value || value[strspn(value, "01234567")]))
-        return dockerfile__error(
-            r, err, "--chmod=%.40s is not supported; give the mode in octal, such as 755", text);
     if (!value || strstr(value, "--"))
         return dockerfile__error(r, err, "%s=%.100s " NO_PLAIN_VALUE, name, text);
     if (!*value) return 0;
-    c->mode |= mode;
+    c->mode |= str_eq(name, "--chmod");
     c->owner |= str_eq(name, "--chown");
-    buf_printf(&c->options, " %s=%s", name, value);
+    buf_printf(str_eq(name, "--checksum") ? &c->checksum : &c->options, " %s=%s", name, value);
+    return 0;
+}
+
+static int read_mode(const struct reader *r, struct copy *c, const char *text, struct err *err) {
+    auto_free char *value = NULL;
+    int e = dockerfile__expand(r, text, &value, err);
+    if (e < 0) return e;
+    if (!value[strspn(value, "01234567")]) return pass_option(r, c, "--chmod", text, err);
+    if (!staged_mode_apply(value, &(mode_t){0}))
+        return dockerfile__error(r, err, "--chmod=%.40s is invalid; give a mode such as 755 or u+x",
+                                 value);
+    mem_free(c->symbolic_mode);
+    c->symbolic_mode = steal_ptr(&value);
+    return 0;
+}
+
+/* As in BuildKit, "./var/" means "var", and an absolute pattern matches nothing. */
+static int read_exclusion(const struct reader *r, struct copy *c, const char *text,
+                          struct err *err) {
+    auto_free char *pattern = NULL;
+    int e = dockerfile__expand(r, text, &pattern, err);
+    if (e < 0) return e;
+    const bool negated = *pattern == '!';
+    auto_free char *cleaned = ignore_clean(pattern + negated);
+    if (*cleaned && pattern[negated] != '/')
+        ensure(strv_take(&c->less, need(mem_printf("%s%s", negated ? "!" : "", cleaned))) == 0);
+    return 0;
+}
+
+/* BuildKit accepts only "true" and "false", in any case. TEXT is NULL for a bare option. */
+static int read_flag(const struct reader *r, struct copy *c, const char *name, const char *text,
+                     struct err *err) {
+    const bool unpack = c->add && str_eq(name, "--unpack"),
+               keep_git = c->add && str_eq(name, "--keep-git-dir"),
+               parents = !c->add && str_eq(name, "--parents");
+    if (!unpack && !keep_git && !parents && !str_eq(name, "--link"))
+        return dockerfile__error(r, err, "%s has no option %.40s", c->in->keyword, name);
+    auto_free char *value = dockerfile__value(r, &(struct variables){0}, text ? text : "true");
+    const bool set = value && strcasecmp(value, "true") == 0;
+    if (!set && (!value || strcasecmp(value, "false") != 0))
+        return dockerfile__error(r, err, "%s must be true or false", name);
+    if (keep_git && set)
+        return dockerfile__error(r, err, "--keep-git-dir is not supported; use RUN git clone");
+    if (parents) c->parents = set;
+    if (unpack) {
+        c->keep_archives = !set;
+        c->unpack_urls = set;
+    }
     return 0;
 }
 
 static int read_option(struct reader *r, struct copy *c, char *option, struct err *err) {
     char *value = option;
     const char *name = strsep(&value, "=");
-    const bool set = !value || str_eq(value, "true");
     if (value && !c->add && str_eq(name, "--from")) return read_from(r, c, value, err);
-    if (value && (str_eq(name, "--chown") || str_eq(name, "--chmod")))
-        return pass_option(r, c, name, value, err);
+    if (value && str_eq(name, "--chown")) return pass_option(r, c, name, value, err);
+    if (value && str_eq(name, "--chmod")) return read_mode(r, c, value, err);
+    if (value && str_eq(name, "--exclude")) return read_exclusion(r, c, value, err);
     if (value && c->add && str_eq(name, "--checksum"))
         return r->asks->buildah >= BUILDAH_CHECKSUMS
                    ? pass_option(r, c, name, value, err)
                    : dockerfile__error(
                          r, err,
                          "--checksum needs Buildah 1.33; check the file with RUN sha256sum -c");
-    if (c->add && str_eq(name, "--keep-git-dir"))
-        return set ? dockerfile__error(r, err, "--keep-git-dir is not supported; use RUN git clone")
-                   : 0;
-    if (value && str_eq(name, "--exclude")) {
-        char *pattern = NULL;
-        int e = dockerfile__expand(r, value, &pattern, err);
-        if (e == 0) ensure(strv_take(&c->less, pattern) == 0);
-        return e;
-    }
-    if (c->add && str_eq(name, "--unpack")) {
-        c->keep_archives = !set;
-        c->unpack_urls = set;
-    } else if (!c->add && str_eq(name, "--parents")) {
-        c->parents = set;
-    } else if (!str_eq(name, "--link")) {
-        return dockerfile__error(r, err, "%s has no option %.40s", c->in->keyword, name);
-    }
-    return 0;
+    return read_flag(r, c, name, value, err);
 }
 
 static int read_words(const struct reader *r, struct copy *c, const char *text, struct err *err) {
@@ -116,6 +146,7 @@ static int read_copy(struct reader *r, const struct instruction *in, struct copy
     int e = 0;
     *c = (struct copy){.in = in, .add = str_eq(in->keyword, "ADD")};
     buf_init(&c->options, LONGEST);
+    buf_init(&c->checksum, LONGEST);
     for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
         e = read_option(r, c, option, err);
         mem_free(option);
@@ -125,6 +156,8 @@ static int read_copy(struct reader *r, const struct instruction *in, struct copy
 
 static void free_copy(struct copy *c) {
     buf_fini(&c->options);
+    buf_fini(&c->checksum);
+    mem_free(c->symbolic_mode);
     strv_fini(&c->words);
     strv_fini(&c->less);
     mem_free(c->from);
@@ -155,8 +188,13 @@ static void put_words(struct reader *r, const char *from, const char *const *wor
 }
 
 static void put_head(struct reader *r, const struct copy *c, const char *from, bool for_root) {
-    dockerfile__put(r, "COPY --from=%s%s%s", from, for_root && !c->owner ? " --chown=0:0" : "",
-                    buf_str(&c->options));
+    uint64_t number;
+    if (!dockerfile__context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
+        dockerfile__put(r, "COPY --from=%zu", r->states[number].number);
+    else
+        dockerfile__put(r, "COPY --from=%s", from);
+    dockerfile__put(r, "%s%s%s", for_root && !c->owner ? " --chown=0:0" : "", buf_str(&c->options),
+                    buf_str(&c->checksum));
 }
 
 /* ---- heredocs ---- */
@@ -178,6 +216,11 @@ static int copy_heredoc(struct reader *r, const struct copy *c, const struct her
 
 static bool is_pattern(const char *s) {
     return strpbrk(s, "*?[\\") != NULL;
+}
+
+static const char *base_name(const char *path) {
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
 }
 
 static void put_copy(struct reader *r, const struct copy *c, const char *from, const char *source,
@@ -310,7 +353,10 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     for (size_t i = 0; i < found.n; i++) odd |= is_pattern(found.v[i]);
     bool renames =
         found.n == 1 && !targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found.v[0]);
-    if (e == 0 && renames && odd && is_pattern(found.v[0]))
+    /* BuildKit copies such a file, although its reference says otherwise. */
+    if (e == 0 && renames && ignore_matches(&c->less, base_name(found.v[0])))
+        e = dockerfile__error(r, err, STAGED_ONLY_FILE);
+    else if (e == 0 && renames && odd && is_pattern(found.v[0]))
         e = copy_renamed(r, c, found.v[0], err);
     else if (e == 0 && odd && !renames && found.n)
         e = copy_found(r, c, &found, err);
@@ -368,10 +414,10 @@ static void put_copy_from(struct reader *r, const struct copy *c, const char *co
 }
 
 static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
-    if (c->less.n || (c->parents && r->asks->buildah < BUILDAH_PARENTS))
+    if (c->parents && r->asks->buildah < BUILDAH_PARENTS)
         return dockerfile__error(r, err,
-                                 "--exclude and --parents are not supported with --from; arrange "
-                                 "the files with RUN in the other stage");
+                                 "--parents with --from needs Buildah 1.40; arrange the files with "
+                                 "RUN in the other stage");
     if (targets_directory(r, c))
         put_copy_from(r, c, (const char *const *) c->words.v, c->words.n);
     else
@@ -380,9 +426,13 @@ static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
     return 0;
 }
 
+static bool is_url(const char *source) {
+    return strstr(source, "://") || str_starts(source, "git@");
+}
+
 /* ADD is the same as COPY, unless a source is a URL or an archive. */
 static int add_source(struct reader *r, const struct copy *c, const char *source, struct err *err) {
-    const bool url = strstr(source, "://") || str_starts(source, "git@");
+    const bool url = is_url(source);
     auto_strv struct strv found = {0};
     bool special = url;
     int e = url || c->keep_archives ? 0 : r->asks->find(r->asks->ctx, source, &found, err);
@@ -396,16 +446,86 @@ static int add_source(struct reader *r, const struct copy *c, const char *source
         r->asks->buildah < BUILDAH_CLONES)
         return dockerfile__error(r, err,
                                  "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
-    dockerfile__put(r, "ADD%s", buf_str(&c->options));
+    dockerfile__put(r, "ADD%s%s", buf_str(&c->options), buf_str(&c->checksum));
     put_words(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
               (const char *[]){source, target_of(c)}, 2);
     return 0;
 }
 
+static int copy_words(struct reader *r, const struct copy *c, struct err *err) {
+    int e = 0;
+    for (size_t i = 0; e == 0 && c->add && i + 1 < c->words.n; i++)
+        e = add_source(r, c, c->words.v[i], err);
+    if (c->add || c->words.n < 2) return e;
+    return c->from ? copy_from(r, c, err) : copy_context(r, c, err);
+}
+
+/* ---- through an extra stage (staged_files.h) ---- */
+
+#define STAGED_FILES "files"
+
+/* Writes the extra stage STAGE, which has SOURCE or the heredoc D at PATH. */
+static int put_extra_stage(struct reader *r, const struct copy *c, const char *stage, char *source,
+                           const struct heredoc *d, char *path, struct err *err) {
+    const size_t start = r->out->text.len;
+    auto_free char *cleaned = ignore_clean(path);
+    struct copy inner = *c; /* borrows from C */
+    inner.words = (struct strv){.v = (char *[]){source, path}, .n = 2};
+    inner.options = (struct buf){0};
+    inner.owner = inner.mode = false;
+    dockerfile__put(r, "FROM scratch AS %s\n", stage);
+    int e = d ? copy_heredoc(r, &inner, d, err) : copy_words(r, &inner, err);
+    /* A view has already applied the exclusions to the context. */
+    if (e == 0)
+        e = dockerfile__edit_staged(r, base_name(cleaned),
+                                    c->from && !d ? &c->less : &(struct strv){0},
+                                    c->symbolic_mode ? c->symbolic_mode : "", err);
+    if (e == 0) dockerfile__move_stage_up(r, c->in, start);
+    return e;
+}
+
+/* Unless the target is known to be a directory, the source keeps its name, and may turn out to be a file. */
+static int copy_staged(struct reader *r, const struct copy *c, char *source,
+                       const struct heredoc *d, struct err *err) {
+    const bool url = c->add && is_url(source),
+               into_directory = c->parents || targets_directory(r, c);
+    auto_free char *bare = need(mem_strndup(source, strcspn(source, url ? "?#" : ""))),
+                   *cleaned = ignore_clean(bare);
+    if (!into_directory && is_pattern(url ? base_name(cleaned) : cleaned))
+        return dockerfile__error(
+            r, err,
+            "with these options, %.100s can only be copied into a directory: end the target with /",
+            source);
+    const char *name = into_directory || !*cleaned ? STAGED_FILES "/" : base_name(cleaned);
+    auto_free char *stage = need(mem_printf("orlop-staged-%u", r->n_extra_stages)),
+                   *path = need(mem_printf("/" STAGED_DIR "/%s", name)),
+                   *target = need(mem_printf("%s%s", target_of(c), c->parents ? "/" : ""));
+    int e = put_extra_stage(r, c, stage, source, d, path, err);
+    if (e < 0) return e;
+    /* If the source is optional and matches nothing, then so does this pattern. */
+    const char *staged = is_pattern(cleaned) && !url ? "/" STAGED_DIR "/" STAGED_FILES "*" : path;
+    const struct copy outer = {.in = c->in, .options = c->options, .from = stage};
+    put_copy_from(r, &outer, (const char *[]){staged, target}, 2);
+    return 0;
+}
+
+static int copy_all(struct reader *r, const struct copy *c, struct err *err) {
+    const bool staged = c->symbolic_mode || (c->from && c->less.n);
+    int e = staged ? 0 : copy_words(r, c, err);
+    for (size_t i = 0; e == 0 && staged && i + 1 < c->words.n; i++)
+        e = copy_staged(r, c, c->words.v[i], NULL, err);
+    for (const struct heredoc *d = c->in->docs; e == 0 && d < c->in->docs + c->in->n_docs; d++)
+        e = c->symbolic_mode ? copy_staged(r, c, d->name, d, err) : copy_heredoc(r, c, d, err);
+    return e;
+}
+
+/* ---- the instruction ---- */
+
 /* A plain COPY into the working directory creates it as WORKDIR does for root, which saves a step. */
 static void prepare_workdir(struct reader *r, struct copy *c) {
     const char *user = json_string_value(json_object_get(r->stage->config, "User"));
-    const bool plain = !c->add && !c->from && !c->options.len && !c->in->n_docs && str_empty(user);
+    const bool plain = !c->add && !c->from && !c->options.len && !c->symbolic_mode &&
+                       !c->in->n_docs && str_empty(user);
     if (r->pending_workdir && plain && (str_eq(target_of(c), ".") || str_eq(target_of(c), "./"))) {
         char **target = &c->words.v[c->words.n - 1];
         mem_free(*target);
@@ -422,11 +542,7 @@ int dockerfile__copy(struct reader *r, const struct instruction *in, struct err 
     const int repair = e == 0 ? dockerfile__record_setgid(r, target_of(&c), err) : 0;
     if (repair < 0) e = repair;
     const size_t start = r->out->text.len;
-    for (size_t i = 0; e == 0 && c.add && i + 1 < c.words.n; i++)
-        e = add_source(r, &c, c.words.v[i], err);
-    if (e == 0 && !c.add && c.words.n > 1)
-        e = c.from ? copy_from(r, &c, err) : copy_context(r, &c, err);
-    for (size_t i = 0; e == 0 && i < in->n_docs; i++) e = copy_heredoc(r, &c, &in->docs[i], err);
+    if (e == 0) e = copy_all(r, &c, err);
     if (r->out->text.len > start) r->pending_workdir = 0;
     if (e == 0 && repair) e = dockerfile__repair_setgid(r, !c.owner, err);
     free_copy(&c);

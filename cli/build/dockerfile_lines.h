@@ -36,6 +36,8 @@ struct stage {
     struct variables all;     /* those and the arguments */
     struct variables trusted; /* the values among them that no base image can influence */
     bool has_cmd;             /* its own, which ENTRYPOINT does not reset */
+    size_t start;  /* the offset of its FROM in the output, while it is the current one */
+    size_t number; /* in the output, which has extra stages (staged_files.h) */
 };
 
 struct reader {
@@ -54,7 +56,7 @@ struct reader {
     bool in_trigger, untrusted; /* the instruction comes from ONBUILD; from that of a base image */
     unsigned pending_workdir;   /* the line of a WORKDIR that has not been created yet, or 0 */
     size_t recorded;            /* the length of the output that the history covers */
-    unsigned n_files, n_ports;
+    unsigned n_files, n_ports, n_extra_stages;
     unsigned first_line, first_column; /* of the current instruction */
 };
 
@@ -100,6 +102,12 @@ char *dockerfile__absolute(const struct reader *r, const char *path);
 /* Write the steps of setgid.h around an instruction that may create PATH. The first returns 1 if the second must follow. */
 must_use int dockerfile__record_setgid(struct reader *r, const char *path, struct err *err);
 must_use int dockerfile__repair_setgid(struct reader *r, bool inherit_group, struct err *err);
+/* Writes the step of staged_files.h. */
+must_use int dockerfile__edit_staged(struct reader *r, const char *name,
+                                     const struct strv *patterns, const char *mode,
+                                     struct err *err);
+/* Moves the output from offset START on, which is an extra stage, before the current stage. */
+void dockerfile__move_stage_up(struct reader *r, const struct instruction *in, size_t start);
 /* VALUE as a word that Buildah takes literally (mem_free). */
 char *dockerfile__quote(const char *value);
 /* TEXT, followed by IN's heredocs (mem_free). */
@@ -137,6 +145,8 @@ char *dockerfile__value(const struct reader *r, const struct variables *v, const
 /* The same for an option value, which must not inject options. FROM_IMAGE: the base image may influence it. */
 char *dockerfile__option_value(const struct reader *r, const char *text, bool from_image);
 void dockerfile__set_platform(struct reader *r);
+/* The value of `--build-arg NAME`; "" if there is none. */
+const char *dockerfile__argument(const struct reader *r, const char *name);
 
 struct pairs {
     struct pair {

@@ -23,6 +23,7 @@ struct mount {
 struct run {
     struct buf binds, others; /* Buildah's options */
     struct strv secrets;      /* "ID,UID,GID,MODE" */
+    const char *cache_namespace;
     bool no_network;
     bool one_lock, locked; /* see put_lock */
 };
@@ -156,7 +157,7 @@ static void put_cache_layer(const struct mount *m, const char *digest, struct ru
     char sum[FILES_HEX];
     auto_free char *id = ignore_clean(m->id ? m->id : m->target),
                    *source = ignore_clean(m->source ? m->source : ""),
-                   *all = need(mem_printf("%s,%s,%s", digest, source, id));
+                   *all = need(mem_printf("%s%s,%s,%s", run->cache_namespace, digest, source, id));
     files_sha256(all, strlen(all), sum);
     put_field(to, " --mount=type=cache,target", STEP_UPPER, m->target);
     buf_printf(to, ",id=%.16s", sum);
@@ -205,7 +206,8 @@ static void put_cache(const struct mount *m, struct run *run) {
                   gid = m->gid ? strtoul(m->gid, NULL, 10) : 0,
                   mode = m->mode ? strtoul(m->mode, NULL, 8) : 0755;
     auto_free char *id = ignore_clean(m->id ? m->id : m->target),
-                   *all = need(mem_printf("/%s,%lu,%lu,%lo", id, uid, gid, mode));
+                   *all = need(
+                       mem_printf("%s/%s,%lu,%lu,%lo", run->cache_namespace, id, uid, gid, mode));
     files_sha256(all, strlen(all), sum);
     if (m->mode) snprintf(mark, sizeof mark, STEP_MODE "%lo", mode);
     put_target(to, " --mount=type=cache,target", mark, m->target);
@@ -281,7 +283,9 @@ static int read_run_option(struct reader *r, const char *option, struct run *run
     if (run->no_network || str_eq(option, "--network=default") ||
         (str_eq(option, "--network=host") && r->asks->host_network))
         return 0;
-    return dockerfile__error(r, err, "%.40s: a step can only use the build's network, or none",
+    return dockerfile__error(r, err,
+                             "%.40s: a step can only use the build's network, or none; set "
+                             "build.network in the Compose file",
                              option);
 }
 
@@ -334,8 +338,12 @@ static void put_shown_command(struct reader *r, const char *text) {
 int dockerfile__run(struct reader *r, const struct instruction *in, struct err *err) {
     const char *s = in->rest, *next;
     char name[FILES_HEX];
-    struct run run = {.one_lock = r->asks->buildah < BUILDAH_RELEASES_LOCKS};
+    struct run run = {.one_lock = r->asks->buildah < BUILDAH_RELEASES_LOCKS,
+                      .cache_namespace = dockerfile__argument(r, "BUILDKIT_CACHE_MOUNT_NS")};
     int e = 0;
+    if (*dockerfile__argument(r, "BUILDKIT_SANDBOX_HOSTNAME"))
+        return dockerfile__error(
+            r, err, "BUILDKIT_SANDBOX_HOSTNAME is not supported; remove that build argument");
     buf_init(&run.binds, LONGEST);
     buf_init(&run.others, LONGEST);
     for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
@@ -360,8 +368,9 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
 /* ---- internal steps ---- */
 
 /* Takes VALUE. The stage's user may not exist yet, which Buildah rejects for a RUN. */
-static int put_internal_step(struct reader *r, const char *action, json_t *value, struct err *err) {
-    const char *user = json_string_value(json_object_get(r->stage->config, "User"));
+static int put_internal_step(struct reader *r, const json_t *config, const char *action,
+                             json_t *value, struct err *err) {
+    const char *user = json_string_value(json_object_get(config, "User"));
     json_auto_t *step = need(json_pack("{s:[], s:{s:o}}", "args", STEP_INTERNAL, action, value));
     auto_free char *text = need(json_dumps(step, JSON_COMPACT)),
                    *quoted = str_empty(user) ? NULL : dockerfile__quote(user);
@@ -377,10 +386,19 @@ static int put_internal_step(struct reader *r, const char *action, json_t *value
 int dockerfile__record_setgid(struct reader *r, const char *path, struct err *err) {
     auto_free char *full = dockerfile__absolute(r, path);
     if (!r->asks->may_inherit_setgid || !r->asks->may_inherit_setgid(r->asks->ctx, full)) return 0;
-    int e = put_internal_step(r, STEP_RECORD_SETGID, dockerfile__string(full), err);
+    int e =
+        put_internal_step(r, r->stage->config, STEP_RECORD_SETGID, dockerfile__string(full), err);
     return e < 0 ? e : 1;
 }
 
 int dockerfile__repair_setgid(struct reader *r, bool inherit_group, struct err *err) {
-    return put_internal_step(r, STEP_REPAIR_SETGID, json_boolean(inherit_group), err);
+    return put_internal_step(r, r->stage->config, STEP_REPAIR_SETGID, json_boolean(inherit_group),
+                             err);
+}
+
+int dockerfile__edit_staged(struct reader *r, const char *name, const struct strv *patterns,
+                            const char *mode, struct err *err) {
+    json_t *how = need(json_pack("{s:o, s:o, s:s}", "name", dockerfile__string(name), "exclude",
+                                 dockerfile__strings(patterns), "mode", mode));
+    return put_internal_step(r, NULL, STEP_EDIT_FILES, how, err);
 }

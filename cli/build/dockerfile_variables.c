@@ -116,6 +116,11 @@ static const char *find_assignment(char *const *list, const char *name) {
     return value;
 }
 
+const char *dockerfile__argument(const struct reader *r, const char *name) {
+    const char *value = find_assignment(r->asks->arguments, name);
+    return value ? value : "";
+}
+
 /* `--build-arg` has precedence over the default, and that over an ARG before the first FROM. */
 int dockerfile__arg(struct reader *r, const struct instruction *in, struct err *err) {
     auto_pairs struct pairs pairs = {0};

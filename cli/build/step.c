@@ -24,6 +24,7 @@
 #include "runtime/confine/devices.h"
 #include "runtime/linux/user.h"
 #include "setgid.h"
+#include "staged_files.h"
 #include "step_seccomp.h"
 #include "step_source.h"
 
@@ -376,11 +377,27 @@ static int narrow_devices(const char *name, struct err *err) {
     return r < 0 ? err_wrap(err, r, "cannot restrict the build step's device access") : 0;
 }
 
-static int run_internal_step(const json_t *action, const char *bundle, int root, struct err *err) {
-    const json_t *repair = json_object_get(action, STEP_REPAIR_SETGID);
+static int edit_files(const json_t *how, int root, struct err *err) {
+    const json_t *exclude = json_object_get(how, "exclude");
+    auto_strv struct strv patterns = {0};
+    for (size_t i = 0; i < json_array_size(exclude); i++)
+        ensure(strv_add(&patterns, json_string_value(json_array_get(exclude, i))) == 0);
+    return staged_files_edit(root, string_field(how, "name"), &patterns, string_field(how, "mode"),
+                             err);
+}
+
+static int perform_action(const json_t *action, int root, struct err *err) {
+    const json_t *edit = json_object_get(action, STEP_EDIT_FILES),
+                 *repair = json_object_get(action, STEP_REPAIR_SETGID);
+    if (edit) return edit_files(edit, root, err);
     int r = repair ? setgid_repair(root, json_is_true(repair))
                    : setgid_record(root, string_field(action, STEP_RECORD_SETGID));
-    if (r < 0) return err_set(err, r, "cannot inherit the group of a setgid directory");
+    return r < 0 ? err_set(err, r, "cannot inherit the group of a setgid directory") : 0;
+}
+
+static int run_internal_step(const json_t *action, const char *bundle, int root, struct err *err) {
+    int r = perform_action(action, root, err);
+    if (r < 0) return r;
     /* The image may have no program to run, but Buildah waits for a process. */
     const pid_t pid = fork();
     if (pid < 0) return err_set(err, -errno, "cannot start a process");

@@ -19,10 +19,11 @@
 #define STEP_UPPER STEP_MOUNT STEP_FROM_NOTHING "/u="
 /* As a target, plus a name: the file in $BUILD_STEPS_DIR with the step's "args", "env" and "no_network". */
 #define STEP_FILE STEP_MOUNT "step/"
-/* In that file: an object with one of the two actions of setgid.h. The wrapper performs it and starts no container. */
+/* In that file: an object with one action of setgid.h or staged_files.h. The wrapper performs it and starts no container. */
 #define STEP_INTERNAL "internal"
 #define STEP_RECORD_SETGID "record_setgid" /* the path */
 #define STEP_REPAIR_SETGID "repair_setgid" /* whether the group is inherited */
+#define STEP_EDIT_FILES "edit_files"       /* {"name", "exclude", "mode"} */
 #define STEP_FLAG "--as-runtime"
 
 /* Entry point of the wrapper. Returns an exit code. */

@@ -8,6 +8,7 @@ import io
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -53,6 +54,14 @@ def make_context():
     (CONTEXT / "setuid").chmod(0o4755)
 
 
+def make_tools():
+    """BusyBox has no setcap, so cases mount the host's with its libraries."""
+    setcap = "/sbin/setcap"
+    Path("tools").mkdir()
+    for path in [setcap, *re.findall(r"/\S+", subprocess.check_output(["ldd", setcap], text=True))]:
+        shutil.copy(path, "tools/loader" if "/ld-" in path else "tools")
+
+
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *_):
         pass
@@ -92,6 +101,12 @@ def record(builder, cases):
     (HERE / "buildkit.txt").write_text("".join(f"=== {name}\n{results[name]}" for name in read_sections("cases.txt")))
 
 
+def describe_failure(output):
+    """The line of an error from Buildah, and Orlop's hint. Buildah's own words depend on its version."""
+    errors = re.findall(r"Dockerfile:(\d+): .*?(; [^;\n]*)?$", output, flags=re.MULTILINE)
+    return [f"fails in line {line}{hint}" for line, hint in errors] or FAILS
+
+
 def check(builder, cases):
     version = re.search(r"\d+\.\d+", subprocess.check_output(["buildah", "--version"], text=True))[0]
     recorded, listed = read_sections("buildkit.txt"), read_sections("differences.txt")
@@ -101,7 +116,7 @@ def check(builder, cases):
         found = [line for line in difflib.ndiff(recorded[name][1].splitlines(), lines) if line[0] in "+-"]
         refusal = re.search(r"Dockerfile:\d+:\d+:.*", output) if found and lines == FAILS else None
         if found and lines == FAILS:
-            found = [refusal[0]] if refusal else [f"fails in line {n}" for n in re.findall(r"Dockerfile:(\d+): ", output)] or FAILS
+            found = [refusal[0]] if refusal else describe_failure(output)
         versions, entry = listed.get(name, ("", ""))
         expected = [line for line in entry.splitlines() if not line.startswith("#")] if not versions or version in versions.split() else []
         counts["wrong" if found != expected else "refused" if refusal else "listed" if found else "same"] += 1
@@ -116,6 +131,7 @@ def check(builder, cases):
 def main(mode, client, pattern=""):
     os.umask(0o022)
     make_context()
+    make_tools()
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 8000), functools.partial(QuietHandler, directory=CONTEXT))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     cases = read_sections("cases.txt")

@@ -1,4 +1,4 @@
-"""Describes a saved image as lines of text: its settings, and each file's type, mode, owner and content."""
+"""Describes a saved image as lines of text: its settings, and each file's type, mode, owner, content and capabilities."""
 import hashlib
 import json
 import posixpath
@@ -13,12 +13,17 @@ def describe_content(data):
     return json.dumps(data.decode()) if len(data) < 400 and data.isascii() else hashlib.sha256(data).hexdigest()[:16]
 
 
+def describe_capabilities(member):
+    value = member.pax_headers.get("SCHILY.xattr.security.capability")
+    return f" capabilities {value.encode(errors='surrogateescape').hex()}" if value else ""
+
+
 def describe_member(layer, member):
     owner = f"{member.uid}:{member.gid}"
     if member.issym():
         return f"link {owner} {member.linkname}"
     if member.isfile() or member.islnk():
-        return f"file {member.mode & 0o7777:o} {owner} {describe_content(layer.extractfile(member).read())}"
+        return f"file {member.mode & 0o7777:o} {owner} {describe_content(layer.extractfile(member).read())}{describe_capabilities(member)}"
     return f"{'directory' if member.isdir() else 'special'} {member.mode & 0o7777:o} {owner}"
 
 

@@ -51,10 +51,23 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
         b->image);
 }
 
+static bool asks_for_git_dir(char *const *args) {
+    static const char name[] = "BUILDKIT_CONTEXT_KEEP_GIT_DIR=";
+    bool keep = false;
+    for (; args && *args; args++)
+        if (str_starts(*args, name)) keep = strspn(*args + strlen(name), "1tT") > 0;
+    return keep;
+}
+
 static int build_from_git(struct cli *cli, struct client *c, struct compose_build *b, bool quiet,
                           bool print_digest) {
     struct git_context git;
     struct err err = {0};
+    if (asks_for_git_dir(b->args))
+        return cli_fail(EXIT_FAILED,
+                        "%s: BUILDKIT_CONTEXT_KEEP_GIT_DIR is not supported; clone the repository, "
+                        "and build that directory",
+                        b->image);
     int r = git_context_fetch(b->context, &git, &err);
     b->context = git.dir;
     r = r < 0 ? cli_fail(EXIT_FAILED, "%s: %s", b->image, err.text)

@@ -136,6 +136,7 @@ for fragment in 'none|cannot fetch none' 'main:outside|has no directory' '--help
     expect_code 1 laptop orlop build -t git "file://$PWD/repo#${fragment%|*}"
     expect_match "$fragment" "${fragment#*|}" "$out"
 done
+expect_output 1 "KEEP_GIT_DIR is not supported" laptop orlop build -t git --build-arg BUILDKIT_CONTEXT_KEEP_GIT_DIR=1 "file://$PWD/repo#v1:sub"
 expect_empty "checkouts" find tmp "$mirrors" -name 'orlop-git-*' -o -name .git
 
 echo "== 10,000 files; a connection that breaks during the upload"

@@ -15,6 +15,7 @@
 
 #include "cli/build/dockerfile.h"
 #include "cli/build/progress.h"
+#include "cli/build/staged_files.h"
 #include "cli/images/files.h"
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
@@ -454,6 +455,30 @@ static void test_a_trigger_has_plain_options_alone(void **state) {
         if (dockerfile_is_safe_trigger(others[i])) fail_msg("%s", others[i]);
 }
 
+static void test_symbolic_modes(void **state) {
+    static const struct {
+        const char *text;
+        mode_t before, after;
+    } valid[] = {{"+x", 0644, 0755},
+                 {"+w", 0444, 0666},
+                 {"u=rwX,go=rX", 0600, 0644},
+                 {"u=rwX,go=rX", 0700, 0755},
+                 {"a+X", S_IFDIR, S_IFDIR | 0111},
+                 {"g=u", 0604, 0664},
+                 {"u+s-w,o+t", 0755, 05555},
+                 {"go=", 02777, 0700}};
+    static const char *const invalid[] = {"",    "u",    "x",    "+q",         "+x,",
+                                          ",+x", "g=uo", "+755", "+x --from=a"};
+    (void) state;
+    for (size_t i = 0; i < array_len(valid); i++) {
+        mode_t mode = valid[i].before;
+        if (!staged_mode_apply(valid[i].text, &mode) || mode != valid[i].after)
+            fail_msg("%s: %o", valid[i].text, mode);
+    }
+    for (size_t i = 0; i < array_len(invalid); i++)
+        if (staged_mode_apply(invalid[i], &(mode_t){0})) fail_msg("%s", invalid[i]);
+}
+
 static void test_an_image_adds_nothing_to_a_mount(void **state) {
     static const char *const all[] = {"RUN --mount=target=$MORE x",
                                       "RUN --mount=target=$BLANK x",
@@ -522,6 +547,7 @@ int main(void) {
         cmocka_unit_test(test_lines_may_end_with_cr_alone),
         cmocka_unit_test(test_ignored_folders_may_have_more),
         cmocka_unit_test(test_a_trigger_has_plain_options_alone),
+        cmocka_unit_test(test_symbolic_modes),
         cmocka_unit_test(test_an_image_adds_nothing_to_a_mount),
         cmocka_unit_test(test_the_file_alone_chooses_a_repository),
         cmocka_unit_test(test_the_file_alone_names_images),
