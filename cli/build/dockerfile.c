@@ -20,11 +20,16 @@ static int add_origins(const struct reader *r, json_t *stage, size_t start, unsi
     auto_free char *position = need(
                        mem_printf("%s:%u", r->asks->name ? r->asks->name : "Dockerfile", line)),
                    *first_line = need(mem_strndup(text, strcspn(text, "\n")));
-    json_auto_t *origin = need(json_pack("{s:o, s:o}", "position", dockerfile__string(position),
-                                         "text", dockerfile__string(first_line)));
     int steps = 0;
-    for (size_t i = start; i < r->out->text.len; i++) steps += r->out->text.data[i] == '\n';
-    for (int i = 0; stage && i < steps; i++) ensure(json_array_append(stage, origin) == 0);
+    for (const char *at = buf_str(&r->out->text) + start, *end; (end = strchr(at, '\n')) != NULL;
+         at = end + 1, steps++) {
+        if (!stage) continue;
+        auto_free char *step = need(mem_strndup(at, (size_t) (end - at)));
+        ensure(json_array_append_new(stage, json_pack("{s:o, s:o, s:o}", "position",
+                                                      dockerfile__string(position), "text",
+                                                      dockerfile__string(first_line), "step",
+                                                      dockerfile__string(step))) == 0);
+    }
     return steps;
 }
 

@@ -65,7 +65,7 @@ struct dockerfile_ops {
         *optional; /* receives the steps to skip if their patterns match nothing; may be NULL */
     /* Receives two strings for each source of COPY and ADD: its context, stage or image, and its pattern; may be NULL. */
     struct strv *sources;
-    /* Receives an array for each stage, with the "position" and "text" of the instruction behind each step; may be NULL. */
+    /* Receives an array for each stage, with each "step" and the "position" and "text" of its instruction; may be NULL. */
     json_t *origins;
     /* Computes a content digest of SOURCE in FROM: "" (the context), an additional context, an image, or a stage of
      * TEXT. TEXT is NULL except for a stage. -ENOENT: SOURCE is not in the context. */

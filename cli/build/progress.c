@@ -7,6 +7,7 @@
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "step.h"
 
 enum { SHORT_ID_LEN = 11 };
 
@@ -50,8 +51,29 @@ static const char *reason_of(const char *error) {
     return at ? at + strlen(end) : error;
 }
 
+/* Buildah may respell the command of a RUN, but the name of its step file is a digest of it. */
+static bool quotes_step(const char *error, const json_t *origin) {
+    const char *step = field(origin, "step"), *file = strstr(step, STEP_FILE);
+    const size_t n = file ? (size_t) (file - step) + strcspn(file, " ") : strlen(step);
+    auto_free char *quoted =
+        need(mem_printf("building at STEP \"%.*s%s", (int) n, step, file ? " " : "\""));
+    return str_starts(error, quoted);
+}
+
+/* Buildah 1.28 does not mark the end of a step, so every stage seems to end with an unfinished one. */
+static const json_t *failed_step(const struct build_progress *p, const char *error) {
+    if (!p->failed || quotes_step(error, p->step)) return p->step;
+    for (size_t i = 0; i < json_array_size(p->origins); i++) {
+        const json_t *stage = json_array_get(p->origins, i);
+        for (size_t k = 0; k < json_array_size(stage); k++)
+            if (quotes_step(error, json_array_get(stage, k))) return json_array_get(stage, k);
+    }
+    return p->step;
+}
+
 char *build_progress_error(const struct build_progress *p, const char *error) {
-    if (!p->step) return need(mem_strdup(error));
-    return need(mem_printf("%s: %.200s: %s", field(p->step, "position"), field(p->step, "text"),
+    const json_t *step = p->step ? failed_step(p, error) : NULL;
+    if (!step) return need(mem_strdup(error));
+    return need(mem_printf("%s: %.200s: %s", field(step, "position"), field(step, "text"),
                            reason_of(error)));
 }
