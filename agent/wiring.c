@@ -112,6 +112,7 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
         list[k++] = to_entry(a, entries[i]);
     }
     log_info("keeper.listed", "sandboxes=%zu", k);
+    asession_set_keeper(a->session, klink_extends_leases(a->klink));
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_LISTED, .list = list, .n_list = k});
     mem_free(list);
     forward_logs(a);

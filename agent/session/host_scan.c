@@ -60,6 +60,12 @@ void asession_rescan(struct asession *s) {
     core_queue(s->core, CORE_QUERIES, "", survey_run, survey_done, s);
 }
 
+void asession_set_keeper(struct asession *s, bool extends_leases) {
+    if (!s || s->closing || s->survey.old_keeper == !extends_leases) return;
+    s->survey.old_keeper = !extends_leases;
+    restart_session(s, "session.keeper", "container monitor");
+}
+
 static uint64_t fingerprint_devices(void) {
     struct cdi_dirs dirs;
     cdi_dirs_init(&dirs);

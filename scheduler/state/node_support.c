@@ -51,7 +51,8 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
                        has->rules < RULES_IPV6 ? "runs an older release" : "has IPv6 disabled");
     if (def->def->start_needs_lease && !has->standby)
         return err_say(why, -ENOSPC,
-                       "%s has a standby, which node %s does not support: upgrade the node",
+                       "%s has a standby, which node %s does not support: upgrade the node, and "
+                       "end the exec and attach sessions from before its upgrade",
                        def->def->name, n->name);
     /* rule_allows explains a node without any micro-VMs. */
     if (node_support_needs_kvm(n->state, def) && *has->microvms && !str_eq(has->microvms, "kvm"))

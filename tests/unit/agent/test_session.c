@@ -35,6 +35,7 @@ struct scheduler {
     unsigned hellos, reports, beats, downs;
     uint64_t reported; /* session number of the last report */
     size_t batches, statuses, first_batch;
+    bool standby;     /* in the last Hello */
     bool quiet_first; /* the first batch has ended with the two behind the LOUD ones */
     char name[16], address[32];
 };
@@ -152,7 +153,10 @@ static void on_up(void *ctx, struct bus_stream *stream, const uint8_t *body, siz
     (void) stream;
     arena_init(&a, 8 << 20);
     const Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
-    if (m && m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) s->hellos++;
+    if (m && m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) {
+        s->hellos++;
+        s->standby = m->hello->inventory->standby;
+    }
     if (m && m->what_case == ORLOP__AGENT_UP__WHAT_HEARTBEAT) s->beats++;
     if (m && m->what_case == ORLOP__AGENT_UP__WHAT_REPORT) {
         s->reports++;
@@ -467,6 +471,16 @@ static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
     uv_sem_destroy(&w.kernel);
 }
 
+static void test_standby_support_follows_the_keeper(void **state) {
+    (void) state;
+    UNTIL(w.s[1].hellos && !w.core.jobs);
+    assert_true(w.s[1].standby);
+    asession_set_keeper(w.session, false);
+    UNTIL(!w.s[1].standby);
+    asession_set_keeper(w.session, true);
+    UNTIL(w.s[1].standby);
+}
+
 /* A tenant's statuses change as often as it likes, and a node that says too much loses its session. */
 static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     static char loud[] = "loud@app", quiet[] = "quiet@app", own[] = "app";
@@ -506,6 +520,7 @@ int main(void) {
         TEST(test_no_lease_before_the_set_is_stored),
         TEST(test_a_late_end_of_a_stream_is_its_own),
         TEST(test_no_heartbeat_waits_for_the_kernels_routes),
+        TEST(test_standby_support_follows_the_keeper),
         TEST(test_members_are_kept_and_followed),
         TEST(test_a_tenant_has_a_share_of_what_the_node_says),
     };

@@ -10,7 +10,7 @@
  *   scale APP SVC=N...    restart APP [SVC...]    remove APP [volumes|leave]
  *                                   leave: its networks that others are joined to stay
  *   create [TENANT]    delete NETWORK    by hand: the networks collected above it; one
- *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME]    down NODE    up NODE    wipe NODE (an agent with a new store)
+ *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME] [standby=no]    down NODE    up NODE    wipe NODE (an agent with a new store)
  *   found VOLUME NODE    give-up VOLUME     the node has shown that it has it; `volume rm` of one that is lost
  *   admit NODE scheduler|node       it gets a certificate of that role, before `node`
  *   demote NODE                     that is one of a plain node from now on

@@ -67,6 +67,7 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     uint32_t mib = 4096;
     char no_kvm[] = "there is no /dev/kvm";
     inv.no_microvms = no_kvm;
+    inv.standby = true;
     for (size_t i = 2; i < n; i++) {
         if (str_starts(w[i], "microvms="))
             inv.microvms = w[i] + strlen("microvms=");
@@ -74,6 +75,8 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
             made_gpus(&inv, (size_t) (w[i][strlen("gpus=")] - '0'));
         else if (str_starts(w[i], "arch="))
             inv.arch = w[i] + strlen("arch=");
+        else if (str_eq(w[i], "standby=no"))
+            inv.standby = false;
         else if (str_starts(w[i], "disk="))
             inv.rules = RULES_NEWEST, inv.limits_disk = str_eq(w[i], "disk=limited");
         else
@@ -81,7 +84,6 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     }
     inv.memory_bytes = (uint64_t) mib << 20;
     inv.cpu_millis = 4000;
-    inv.standby = true;
     r.node = w[1];
     r.boot = 1;
     r.store = (ProtobufCBinaryData){sizeof id, id};
