@@ -16,7 +16,7 @@ struct agent *agents__agent(struct agents *a, const char *node) {
         return NULL;
     }
     snprintf(g->name, sizeof g->name, "%s", node);
-    g->heard_ms = clock_mono_ms();
+    g->heard_ms = g->leased_ms = clock_mono_ms();
     return g;
 }
 
@@ -60,11 +60,12 @@ void agents__renew_all(struct agents *a) {
     void *value;
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
         struct agent *g = value;
-        g->heard_ms = now;
+        g->heard_ms = g->leased_ms = now;
+        g->refused_until_ms = 0;
         g->lag = (struct agents_lag){0}; /* other leaders may have granted leases */
     }
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
         struct agent *g = agents__agent(a, ((const struct node *) value)->name);
-        if (g) g->heard_ms = now;
+        if (g) g->heard_ms = g->leased_ms = now;
     }
 }

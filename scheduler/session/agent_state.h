@@ -14,9 +14,10 @@ enum {
     AGENTS_LEASE_MS = 5000,
     AGENTS_COLD_MS = 30000, /* grace period for nodes to boot after a power failure */
     AGENTS_TICK_MS = 1000,
-    AGENTS_VIEW_LAG_MS = 30000, /* a node this far behind is marked down */
-    AGENTS_HOLD_MS = 30000,     /* delay when many nodes time out: the fault may be ours */
-    AGENTS_RETURN_MS = 30000,   /* for a returning node to stop rescheduled tasks */
+    AGENTS_VIEW_LAG_MS = 30000,  /* a node this far behind is marked down */
+    AGENTS_HOLD_MS = 30000,      /* delay when many nodes time out: the fault may be ours */
+    AGENTS_KEEP_DOWN_MS = 30000, /* for a failover from a node that cannot catch up */
+    AGENTS_RETURN_MS = 30000,    /* for a returning node to stop rescheduled tasks */
 };
 
 /* A worker node's rate limits (values in agent_state.c). They are separate, so that a cloned machine's Hellos or many
@@ -69,8 +70,10 @@ bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest
 struct agent {
     char name[64];
     struct session *session;
-    int64_t heard_ms; /* last contact, in monotonic time */
-    bool seen;        /* it has sent Hello to this process */
+    int64_t heard_ms;         /* last contact, in monotonic time */
+    int64_t leased_ms;        /* no leader has granted it a lease since then */
+    int64_t refused_until_ms; /* it gets no session before then */
+    bool seen;                /* it has sent Hello to this process */
     struct agents_lag lag;
     uint64_t acked_idx; /* never decreases, even across sessions */
     uint32_t cpu_permille;

@@ -10,8 +10,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/model/standby.h"
 #include "push.h"
 #include "scheduler/core/events.h"
+#include "scheduler/state/rules.h"
 #include "session.h"
 
 /* --- lease ----------------------------------------------------------------------------------- */
@@ -30,7 +32,20 @@ static void down_applied(void *ctx, int status, uint64_t idx) {
     mem_free(d);
 }
 
-static void propose_down(struct agents *a, struct agent *g, const char *reason) {
+/* Whether a task of N has outlasted its extended lease, and so may be due for a failover. */
+static bool has_expired_task(const struct agents *a, const struct node *n) {
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const uint32_t extra_ms = t->def->def->lease_extra_ms;
+        if (extra_ms && !rule_final(t) &&
+            agents_silent_ms(a, n->name) >= standby_fence_ms(extra_ms))
+            return true;
+    }
+    return false;
+}
+
+static void propose_down(struct agents *a, const struct node *n, struct agent *g,
+                         const char *reason) {
     struct down_call *d = mem_zalloc(sizeof *d);
     if (!d) return; /* the next tick tries again */
     d->agents = a;
@@ -45,6 +60,9 @@ static void propose_down(struct agents *a, struct agent *g, const char *reason) 
         return;
     }
     g->lag = (struct agents_lag){0};
+    /* A node that cannot apply its updates reconnects at once and never catches up, and each return aborts a failover. */
+    if (n->returning_idx && has_expired_task(a, n))
+        g->refused_until_ms = clock_mono_ms() + AGENTS_KEEP_DOWN_MS;
     log_warn("node.down", "node=\"%s\" reason=\"%s\"", g->name, reason);
     if (g->session) session_fail(g->session, -ETIMEDOUT, reason);
 }
@@ -58,6 +76,7 @@ static void forgive_gap(struct agents *a, int64_t now) {
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
         struct agent *g = value;
         g->heard_ms += gap;
+        g->leased_ms += gap;
         if (g->lag.since_ms) g->lag.since_ms += gap;
     }
 }
@@ -123,9 +142,9 @@ static void look_at_leases(struct agents *a, int64_t now) {
         if (!g) continue;
         bool stuck = is_stuck(a, g, now);
         if (now > lease_end(a, g) && !held)
-            propose_down(a, g, g->seen ? "no heartbeat for 5 s" : "it has not reconnected");
+            propose_down(a, value, g, g->seen ? "no heartbeat for 5 s" : "it has not reconnected");
         else if (stuck)
-            propose_down(a, g, "view: it is 30 s behind in applying updates");
+            propose_down(a, value, g, "view: it is 30 s behind in applying updates");
     }
 }
 
@@ -261,7 +280,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
 int64_t agents_silent_ms(const struct agents *a, const char *node) {
     const struct agent *g = map_get(&a->by_node, node);
     const int64_t now = clock_mono_ms();
-    return g && now > g->heard_ms ? now - g->heard_ms : 0;
+    return g && now > g->leased_ms ? now - g->leased_ms : 0;
 }
 
 uint64_t agents_image_bytes(const struct agents *a, const char *tenant) {

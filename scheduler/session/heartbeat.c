@@ -169,6 +169,7 @@ static void answer_heartbeat(void *ctx, int status) {
         a.tenants = map_len(&sched->state.tenants) > 0;
         a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
                      !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
+        if (!a.unleased) s->agent->leased_ms = clock_mono_ms();
         m.what_case = ORLOP__AGENT_DOWN__WHAT_ANSWER;
         m.answer = &a;
         session_send(s, &m);

@@ -82,6 +82,11 @@ static bool other_is_up(const struct session *s) {
            (g && g->session && g->session->hello->boot != s->hello->boot);
 }
 
+static bool is_kept_down(const struct session *s) {
+    const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
+    return g && clock_mono_ms() < g->refused_until_ms;
+}
+
 /* Whether the node has seen newer state than the restored backup, and so would reject this cluster
  * forever. If it has already synced in this incarnation, its higher one comes from another
  * cluster. */
@@ -178,6 +183,11 @@ static void start_session(struct session *s) {
         session_fail(s, -EEXIST,
                      "another node of this name is up; a cloned machine must join with its own "
                      "identity (orlop join --again)");
+        return;
+    }
+    if (is_kept_down(s)) {
+        session_fail(s, -EAGAIN,
+                     "this node has not applied its updates, and stays down for a failover");
         return;
     }
     if (is_ahead_of_restore(s)) {

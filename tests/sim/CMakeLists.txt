@@ -10,6 +10,8 @@ target_link_options(sim PRIVATE -Wl,--wrap=fd_replace_file)
 target_link_options(sim PRIVATE -Wl,--wrap=sched_propose_one,--wrap=compat_upgrade,--wrap=plan_state_version)
 # standby.c
 target_link_options(sim PRIVATE -Wl,--wrap=tree_transfer_begin)
+# agent.c
+target_link_options(sim PRIVATE -Wl,--wrap=asession_applied)
 # Each check looks at the few kinds of entry or change that concern it.
 set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -Wno-switch-enum)
 

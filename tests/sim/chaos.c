@@ -400,6 +400,7 @@ void chaos_begin(uint64_t seed, bool chaos, unsigned schedulers, bool jobs) {
     sim_reset(seed);
     sim.jobs = jobs;
     sim.standby = false;
+    memset(sim.stuck_until_us, 0, sizeof sim.stuck_until_us);
     sim.chaos = chaos;
     sim.machines = sim.schedulers = schedulers;
     if (chaos && seed % 3 == 0) sim.machines = 2 + seed / 3 % 2;
@@ -458,11 +459,9 @@ static void leader_dies_in_peace(void) {
 /* --- a run with a standby -------------------------------------------------------------------- */
 
 /* A node that is unreachable during this keeps the lease of the previous policy. */
-static void apply_standby(void) {
-    static const char *const policies[] = {"60000:10000", "60000:10000", "25000:10000",
-                                           "90000:30000", "0"};
+static void apply_standby(const char *policy) {
     write_line("volume data");
-    write_line("service db mount=data:/data restart=always standby=3000:%s", pick(policies, 5));
+    write_line("service db mount=data:/data restart=always standby=3000:%s", policy);
     write_line("service sidecar mount=data:/data restart=always");
     write_line("apply one");
 }
@@ -477,23 +476,60 @@ static void isolate_primary(void) {
     sim_after_us(SIM_WORLD, us, plug_in, NULL);
 }
 
-void chaos_run_standby(uint64_t seed, unsigned steps) {
+/* The agent keeps sending heartbeats, but cannot apply the restart or anything after it. */
+static void block_primary(int64_t us) {
+    sim.stuck_on_disk = sim_below(2);
+    sim_say("machine %u, which has the volume, is stuck", sim_standby_primary() + 1);
+    sim.stuck_until_us[sim_standby_primary()] = sim.now_us + us;
+    write_line("restart one sidecar");
+}
+
+static void await_standby(void) {
     struct err why = {0};
+    comes_to_rest();
+    for (unsigned s = 0; check_standby_rest(&why) < 0; s++) {
+        if (s == REST_MAX_S) sim_violated("I41", "%s", why.text);
+        chaos_run_for(SECOND);
+        each_machine(start_stopped);
+    }
+}
+
+static void check_stuck_node_fails_over(void) {
+    enum { STUCK_S = 120 };
+    for (unsigned i = 0; i < sim.machines; i++) {
+        write_line("mode n%u active", 1 + i);
+        chaos_run_for(SECOND);
+    }
+    apply_standby("200000:12000");
+    await_standby();
+    chaos_run_for(20 * SECOND); /* until the last failover is proven */
+    const unsigned primary = sim_standby_primary();
+    block_primary(STUCK_S * SECOND);
+    chaos_run_for(STUCK_S * SECOND);
+    if (sim_standby_primary() == primary) sim_violated("I41", "a stuck node does not fail over");
+    await_standby();
+}
+
+void chaos_run_standby(uint64_t seed, unsigned steps) {
+    static const char *const policies[] = {"60000:10000", "60000:10000", "25000:10000",
+                                           "90000:30000", "0"};
     chaos_begin(seed, false, 3, true);
     chaos_run_for(10 * SECOND);
     sim_standby_begin();
     chaos_run_for(SECOND);
-    apply_standby();
+    apply_standby(pick(policies, 5));
     chaos_run_for(10 * SECOND);
     sim.chaos = true;
     for (unsigned i = 0; i < steps; i++) {
         const unsigned what = sim_below(8);
         if (what == 0 && sim_client_idle())
-            apply_standby();
+            apply_standby(pick(policies, 5));
         else if (what == 1 && sim_client_idle())
             write_line("mode n%u draining", 1 + sim_standby_primary());
         else if (what < 4 && sim_client_idle())
             write_line("mode n%u active", 1 + sim_below(sim.machines));
+        else if (what == 4 && !sim_below(4) && sim_client_idle())
+            block_primary(sim_below(100 * SECOND));
         else if (what < 6)
             isolate_primary();
         else
@@ -501,12 +537,10 @@ void chaos_run_standby(uint64_t seed, unsigned steps) {
         chaos_run_for(sim_below(3) ? sim_below(20 * SECOND) : sim_below(2 * SECOND));
     }
     peace();
-    comes_to_rest();
-    for (unsigned s = 0; check_standby_rest(&why) < 0; s++) {
-        if (s == REST_MAX_S) sim_violated("I41", "%s", why.text);
-        chaos_run_for(SECOND);
-        each_machine(start_stopped);
-    }
+    for (unsigned i = 0; i < sim.machines; i++)
+        if (sim.stuck_until_us[i] > sim.now_us) chaos_run_for(sim.stuck_until_us[i] - sim.now_us);
+    await_standby();
+    if (seed % 5 == 0) check_stuck_node_fails_over();
 }
 
 /* Every third seed has several machines, every twelfth three schedulers. Those that end in 9 have a job, and

@@ -91,8 +91,13 @@ void storelog_close(struct storelog *l) {
     (void) l;
 }
 
+static bool write_fails(void) {
+    return sim.disk_full || (sim.stuck_on_disk && sim.now_us < sim.stuck_until_us[sim.machine]) ||
+           sim_chance(8);
+}
+
 int storelog_append(struct storelog *l, const void *data, size_t len, bool sync, struct err *err) {
-    if (sim.disk_full || sim_chance(8)) return err_set(err, -ENOSPC, "write %s", l->name);
+    if (write_fails()) return err_set(err, -ENOSPC, "write %s", l->name);
     add(file(l->name), data, len, false);
     l->end += 12 + len;
     if (!sync) return 0;
@@ -107,7 +112,7 @@ int storelog_frame(struct buf *b, const void *data, size_t len) {
 }
 
 int storelog_rewrite(struct storelog *l, struct buf *records, struct err *err) {
-    if (sim.disk_full || sim_chance(8)) return err_set(err, -ENOSPC, "write %s", l->name);
+    if (write_fails()) return err_set(err, -ENOSPC, "write %s", l->name);
     empty(file(l->name));
     for (size_t at = 0; at < records->len;) {
         uint64_t len;

@@ -53,7 +53,9 @@ struct sim {
     bool lossy; /* messages of a session are lost, doubled, overtaken */
     /* Golden traces: a call fails for as long as it says. */
     bool disk_full, view_fails[SIM_MACHINES];
-    const char *naive; /* what the simulated keeper or disk does wrong: a proof that checks fire */
+    int64_t stuck_until_us[SIM_MACHINES]; /* its agent cannot apply updates */
+    bool stuck_on_disk; /* because it cannot store them; or its proxy does not respond */
+    const char *naive;  /* what the simulated keeper or disk does wrong: a proof that checks fire */
 };
 extern struct sim sim;
 #define SIM_PROCESS(who)                                                                           \

@@ -185,6 +185,7 @@ static struct standby_tracker *drive_standby(struct sched *s, const struct stand
         return NULL;
     }
     struct standby_tracker *t = standby_tracker_use(s, b);
+    if (t) standby_tracker_note_fence(t, b);
     if (!t || standbys_is_swapping(b->state, b->row)) {
         standby_tracker_cancel(t);
         return NULL;

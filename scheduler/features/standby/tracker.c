@@ -67,6 +67,20 @@ static bool find_age(const struct standby_clock *last, const Orlop__NodeClock *c
     return true;
 }
 
+static int64_t fence_or_max(const struct standby *b) {
+    const int64_t fence_ms = failover_fence_ms(b, NULL);
+    return fence_ms < 0 ? INT64_MAX : fence_ms;
+}
+
+static int64_t fence_shrank_ms(const struct standby_tracker *t, const struct standby *b) {
+    return fence_or_max(b) < t->fence_ms ? clock_mono_ms() : t->fence_shrank_ms;
+}
+
+void standby_tracker_note_fence(struct standby_tracker *t, const struct standby *b) {
+    t->fence_shrank_ms = fence_shrank_ms(t, b);
+    t->fence_ms = fence_or_max(b);
+}
+
 struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b) {
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct standby_facts facts = {
@@ -75,6 +89,8 @@ struct standby_facts standby_facts_of(const struct sched *s, const struct standb
     if (b->primary && s->ready) facts.silent_ms = agents_silent_ms(s->agents, b->primary->name);
     if (!t) return facts;
     if (t->images_hash) facts.images = t->images;
+    const int64_t shrank_ms = fence_shrank_ms(t, b), since_shrank_ms = clock_mono_ms() - shrank_ms;
     facts.age_known = find_age(&t->clock, b->row->ready->clock, &facts.age_ms);
+    if (shrank_ms) facts.ended_ms = facts.age_ms - since_shrank_ms;
     return facts;
 }

@@ -26,7 +26,8 @@ struct standby_tracker {
     struct standby_clock clock;
     uint64_t images_hash; /* of the definitions to which the next applies */
     struct err images;
-    int64_t fit_ms; /* when the standby node was last usable */
+    int64_t fit_ms;                    /* when the standby node was last usable */
+    int64_t fence_ms, fence_shrank_ms; /* at the last tick; when it last became shorter, or 0 */
     uint64_t leadership;
     bool in_use;
     char app[TENANT_FULL_MAX], service[STATE_NAME_MAX], node[STATE_NAME_MAX];
@@ -49,6 +50,8 @@ struct standby_tracker *standby_tracker_use(struct sched *s, const struct standb
 void standby_trackers_prune(struct sched *s);
 /* Cancels the operation of T (may be NULL). False: its last entry is still pending. */
 bool standby_tracker_cancel(struct standby_tracker *t);
+/* Call on each tick, so that the lost interval covers tasks that end during the silence. */
+void standby_tracker_note_fence(struct standby_tracker *t, const struct standby *b);
 struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b);
 
 #endif

@@ -59,7 +59,12 @@ int standbys_check_still_down(const struct state *s, const Orlop__Swap *w, struc
     if (!standbys_is_promotion(w) || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return 0;
     const Orlop__Standby *m = record_of(s, w);
     const struct node *n = state_node(s, w->failover->from);
-    if (n && (n->up || n->returning_idx || n->mod != w->failover->from_mod))
+    if (n && n->returning_idx)
+        return err_say(why, -EAGAIN,
+                       "node %s has reconnected, but has not caught up; if that persists, switch "
+                       "the machine off",
+                       n->name);
+    if (n && (n->up || n->mod != w->failover->from_mod))
         return err_say(why, -EAGAIN, "node %s has reconnected", n->name);
     if (m && m->mod == w->failover->standby_mod && standbys_is_last_copy(s, m)) return 0;
     return err_say(why, -EAGAIN, "the standby copy or its volumes have changed");

@@ -40,7 +40,9 @@ int64_t failover_fence_ms(const struct standby *b, struct err *why) {
 uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms) {
     const int64_t until_silence_ms = facts->age_ms - facts->silent_ms;
     /* 1% covers clock drift, which the fence includes already. */
-    return (uint64_t) (fence_ms + (until_silence_ms > 0 ? until_silence_ms * 101 / 100 : 0));
+    const int64_t leased_ms = fence_ms + (until_silence_ms > 0 ? until_silence_ms * 101 / 100 : 0);
+    const int64_t ended_ms = facts->ended_ms * 101 / 100;
+    return (uint64_t) (ended_ms > leased_ms ? ended_ms : leased_ms);
 }
 
 /* A restore or move whose services have not started keeps its previous data, and blocks other swaps of the app. */

@@ -13,12 +13,14 @@ struct standby_facts {
     bool age_known;
     int64_t age_ms;    /* of the ready copy; an upper bound */
     int64_t silent_ms; /* of the primary: agents_silent_ms() */
+    int64_t
+        ended_ms; /* from the copy until a task with a longer lease, or none, had ended; may be negative */
     struct err images; /* code 0: the standby node has them */
 };
 
 /* The silence after which no container on the primary can write. -1: no lease guarantees that. */
 int64_t failover_fence_ms(const struct standby *b, struct err *why);
-/* The time from the copy until the primary's lease ends, unless it is renewed. */
+/* The time from the copy until the primary's lease ends, unless it is renewed, or until its last writer ended. */
 uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms);
 /* Checks the conditions that an automatic failover has beyond those of a manual one. */
 must_use int failover_check_automatic(const struct standby *b, const struct standby_facts *facts,
