@@ -23,6 +23,8 @@ must_use int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
 must_use int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r,
                               struct err *why);
 
+must_use int apply_admits_restore(const struct state *s, const Orlop__AppApplyRequest *r,
+                                  struct err *why);
 must_use int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequest *r,
                                 struct err *why);
 

@@ -36,6 +36,12 @@ static bool same_policies(const Orlop__Service *a, const Orlop__Service *b) {
     return draft_same(a->snapshot, b->snapshot) && draft_same(a->choice, b->choice);
 }
 
+/* A change of the lease is not a setting: it replaces the containers, so their update reverts it. */
+static bool differs_in_standby_settings(const Orlop__Service *a, const Orlop__Service *b) {
+    return a->standby && b->standby && a->lease_extra_ms == b->lease_extra_ms &&
+           !draft_same(a->standby, b->standby);
+}
+
 static bool is_redefined(const struct undo *u, const char *service) {
     const struct spec_service *was = spec_find(u->before, service),
                               *is = spec_find(u->after, service);
@@ -96,6 +102,10 @@ static void undo_service(struct undo *u, Orlop__Service *def, const Orlop__Servi
     if (!same_policies(was, is) && same_policies(def, is)) {
         def->snapshot = was->snapshot;
         def->choice = was->choice;
+        u->changed = true;
+    }
+    if (differs_in_standby_settings(was, is) && draft_same(def->standby, is->standby)) {
+        def->standby = was->standby;
         u->changed = true;
     }
     if (!same_routes(was, is) && same_routes(def, is)) restore_routes(u, def, was);
@@ -237,7 +247,7 @@ static bool changes_settings(const struct undo *u) {
         const Orlop__Service *was = u->before->app->services[i];
         const struct spec_service *is = spec_find(u->after, was->name);
         if (!is || !same_count(was, is->def) || !same_routes(was, is->def) ||
-            !same_policies(was, is->def))
+            !same_policies(was, is->def) || differs_in_standby_settings(was, is->def))
             return true;
     }
     for (size_t i = 0; i < u->before->app->n_secrets; i++)

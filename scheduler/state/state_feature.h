@@ -51,6 +51,10 @@ struct state_feature {
     /* Checks and may edit P, the unsealed next revision of A (NULL for a new app). */
     int (*prepare_revision)(const struct state *s, const struct app *a, struct spec *p,
                             bool at_admission, struct err *why);
+    /* Admission of P, the sealed next revision of A (NULL for a new app). A restore skips it, because the user
+     * cannot edit a saved definition. */
+    int (*admit_deployment)(const struct state *s, const struct app *a, const struct spec *p,
+                            struct err *why);
     /* A's spec has replaced OLD; its services are not updated yet. */
     int (*revision_installed)(struct state *s, struct app *a, const struct spec *old);
     /* A client has begun to remove APP, with or without its VOLUMES. */
@@ -76,6 +80,9 @@ struct state_feature {
     int (*list_not_in)(const struct state *s, const struct state *backup, struct strv *list);
     /* Returns 1 if a backup has E, with the command that restores it in COMMAND (ERR_TEXT_MAX bytes). */
     int (*find_backup)(const struct state *s, const Orlop__DataEntry *e, char *command);
+    /* Return 1 if a standby has a copy of VOLUME, or of a volume of T. ADVICE (ERR_TEXT_MAX bytes) says how to use it. */
+    int (*find_standby)(const struct state *s, const char *volume, char *advice);
+    int (*find_task_standby)(const struct task *t, char *advice);
 
     /* --- tenants --- */
 

@@ -81,7 +81,7 @@ Orlop__StandbyStatus *standby_status(const struct sched *s, const struct standby
 
 int standby_service_status(struct describe *d, const struct service *svc,
                            Orlop__ServiceStatus *out) {
-    if (!svc->app->spec->has_standby || !d->sched) return 0;
+    if (!d->sched) return 0;
     struct standby b;
     return !standby_of(svc, &b) || (out->standby = standby_status(d->sched, &b, &d->arena))
                ? 0

@@ -299,7 +299,8 @@ static int keep_unchanged(const struct state *s, const struct quota_nodes *q,
     return 0;
 }
 
-int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
+static int admit_revision(const struct state *s, const Orlop__AppApplyRequest *r, bool restores,
+                          struct err *why) {
     int e = check_whose(s, r, why);
     if (!e) e = check_app(r->app, why);
     if (!e) e = STATE_FEATURES_CALL(admit_app, s, r->app, why);
@@ -315,10 +316,19 @@ int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, str
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins, r->in_place};
     bool stays = is_same(a, p) && !r->n_force_recreate;
-    e = apply__admit_capacity(s, &q, stays, why);
+    if (!restores) e = STATE_FEATURES_CALL(admit_deployment, s, a, p, why);
+    if (!e) e = apply__admit_capacity(s, &q, stays, why);
     if (!e && stays) e = keep_unchanged(s, &q, r, why);
     spec_unref(p);
     return e;
+}
+
+int apply_admits_app(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
+    return admit_revision(s, r, false, why);
+}
+
+int apply_admits_restore(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
+    return admit_revision(s, r, true, why);
 }
 
 static int find_or_add(struct state *s, struct app *a, const char *name, struct spec *p,

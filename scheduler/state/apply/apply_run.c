@@ -16,6 +16,7 @@
 #include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/secret_store.h"
+#include "scheduler/state/standby_owner.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     char full[TENANT_FULL_MAX];
@@ -57,9 +58,9 @@ static void inherit_lease(const struct app *a, const Orlop__App *app, Orlop__Ser
     void *svc;
     oneoff->standby = NULL;
     standby_set_lease(oneoff, NULL);
-    for (size_t i = 0; a->spec->has_standby && map_next(&a->services, &i, NULL, &svc);) {
-        const struct spec_service *owner = rule_wanted(svc);
-        if (owner && owner->def->standby && standby_group(owner->app, owner->def, &g) &&
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) {
+        const struct spec_service *owner = standby_owner_def(svc);
+        if (owner && standby_group(owner->app, owner->def, &g) &&
             standby_group_is_mounted(&g, app, oneoff))
             standby_set_lease(oneoff, owner->def->standby);
     }

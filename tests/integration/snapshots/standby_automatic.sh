@@ -107,4 +107,42 @@ case_full_disk_leaves_a_stale_copy_for_manual_failover() {
     await_copy
 }
 
+case_loss_of_quorum_stops_it() {
+    [ -n "${ORLOP_FULL-}" ] || return 0
+    deploy '{every: 2s, max_loss: 1h, after: 15s}' quorum
+    before=$(count_failovers)
+    expect_match "the container's processes" '^[0-9]+$' "$(as "$primary" node_processes)"
+    machine_kill 2
+    machine_kill 3
+    has_no_container() { [ -z "$(as "$primary" node_processes)" ]; }
+    wait_until 60 has_no_container || fail "db outlives its lease"
+    machine_boot 2
+    machine_boot 3
+    expect_db "$primary" quorum
+    expect failovers "$before" "$(count_failovers)"
+}
+
+# The last case, because it destroys the cluster.
+case_cluster_is_restored_on_one_machine() {
+    [ -n "${ORLOP_FULL-}" ] || return 0
+    # shellcheck source=tests/lib/backup.sh
+    . "$test_root/tests/lib/backup.sh"
+    write_shop '{every: 2s, max_loss: 1h, after: 10s}'
+    expect_code 0 o up
+    put saved
+    await_copy
+    backup_local "$test_dir/repository"
+    expect_code 0 o backup setup "${repository[@]}" --schedule "$never"
+    expect_code 0 o backup run
+    for m in 1 2 3 4 5; do machine_kill $m; done
+    machine_boot 6
+    o() { on 6 orlop "$@" </dev/null; }
+    expect_code 0 o restore --cluster --force --yes "${repository[@]}"
+    expect_db 6 saved
+    starts=$(o exec -T db cat /data/starts)
+    expect_code 0 o up
+    sleep 12 # longer than its lease
+    expect "db's starts" "$starts" "$(o exec -T db cat /data/starts)"
+}
+
 run_cases "$@"

@@ -41,6 +41,7 @@
  *   clone SNAPSHOT NEW-APP [NODE]    move APP SVC NODE
  *   scheduler NODE                  it becomes one, and enforces leases
  *   standby APP SVC    standbys     a copy is made; the records
+ *   policies APP                    its services that have a standby or need a lease
  *   failover APP SVC auto|manual|force SILENT-MS [AGE-MS]
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup

@@ -6,6 +6,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/standby/state/failover.h"
 #include "scheduler/state/only_copy.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 
 static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
@@ -85,6 +86,20 @@ static void list_standbys(struct scenario *sc) {
                    standbys_is_last_copy(&sc->s, m) ? ", the last copy" : "");
 }
 
+/* `policies APP`: the services with a standby, and those that need a lease. */
+static void list_policies(struct scenario *sc, const struct app *a) {
+    struct standby b;
+    void *value;
+    for (size_t i = 0; standby_next(a, &i, &b);)
+        buf_printf(sc->out, "  %s is copied every %u ms\n", b.owner->name,
+                   (unsigned) b.policy->every_ms);
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct spec_service *def = rule_wanted(value);
+        if (def && def->def->start_needs_lease)
+            buf_printf(sc->out, "  %s needs a lease\n", def->def->name);
+    }
+}
+
 /* `may-restore [new]`: whether this cluster, or a new one, accepts the last backup without --force. */
 static void check_state_restore(struct scenario *sc, bool on_new_cluster) {
     static struct state backup, empty;
@@ -105,6 +120,8 @@ bool scenario__standby(struct scenario *sc, char **w, size_t n) {
         add_scheduler(sc, w[1]);
     } else if (str_eq(w[0], "standbys")) {
         list_standbys(sc);
+    } else if (str_eq(w[0], "policies")) {
+        list_policies(sc, state_app(&sc->s, w[1]));
     } else if (str_eq(w[0], "may-restore")) {
         check_state_restore(sc, n > 1);
     } else if (str_eq(w[0], "standby") || str_eq(w[0], "failover")) {

@@ -378,7 +378,7 @@ static int admit_revision(const struct rollback *b, struct err *why) {
     r.only = b->swap->only;
     r.n_only = b->swap->n_only;
     r.remove_orphans = !r.n_only;
-    return apply_admits_app(b->s, &r, why);
+    return apply_admits_restore(b->s, &r, why);
 }
 
 static int plan_fills(struct rollback *b, struct err *why) {

@@ -74,11 +74,17 @@ static int check_keeps_last_copies(const struct state *s, const Orlop__Swap *w, 
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct node *n = state_node(s, m->node);
-        if (n && n->up && standbys_is_last_copy(s, m) && affects(w, m))
+        if (!n || !standbys_is_last_copy(s, m) || !affects(w, m)) continue;
+        if (n->up)
             return err_say(why, -EBUSY,
                            "this would discard the standby of %s, which has its newest data: run "
                            "`orlop failover %s` first",
                            m->service, m->service);
+        return err_say(why, -EBUSY,
+                       "this would discard the standby of %s, which has its newest data: if its "
+                       "node is lost, run `orlop node rm --force %s` and retry; otherwise start "
+                       "that node and run `orlop failover %s`",
+                       m->service, n->name, m->service);
     }
     return 0;
 }

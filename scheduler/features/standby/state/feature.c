@@ -6,6 +6,7 @@
 #include "scheduler/state/locality.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/standby_owner.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/volname.h"
 
@@ -52,10 +53,21 @@ static int apply_standby_entry(struct state *s, const Orlop__Entry *e, struct bu
 
 /* --- apps ------------------------------------------------------------------------------------ */
 
+static bool has_max_loss(const struct spec_service *def) {
+    return def && def->def->standby && def->def->standby->max_loss_ms;
+}
+
+/* An app must stay deployable after the loss of schedulers, which `failover.blocked` reports. */
+static bool adds_max_loss(const struct app *a, const Orlop__Service *def) {
+    const struct service *svc = a && !a->removing ? map_get(&a->services, def->name) : NULL;
+    return def->standby->max_loss_ms && !(svc && (has_max_loss(standby_owner_def(svc)) ||
+                                                  has_max_loss(spec_find(a->spec, def->name))));
+}
+
 static int admit_group(const struct state *s, const struct app *a, const struct standby_group *g,
                        struct err *why) {
     char what[LOCALITY_TEXT_MAX];
-    if (g->services[0]->standby->max_loss_ms && s->n_members < FAILOVER_SCHEDULERS_MIN)
+    if (s->n_members < FAILOVER_SCHEDULERS_MIN && adds_max_loss(a, g->services[0]))
         return err_say(
             why, -EINVAL,
             "`max_loss` needs three schedulers; see `orlop token create --role scheduler`");
@@ -68,6 +80,17 @@ static int admit_group(const struct state *s, const struct app *a, const struct 
         if (other)
             return err_say(why, -EBUSY, "app %s also uses volume %s", tenant_bare(other->name),
                            g->volumes[i]->key);
+    }
+    return 0;
+}
+
+static int admit_groups(const struct state *s, const struct app *a, const struct spec *p,
+                        struct err *why) {
+    struct standby_group g;
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *def = p->app->services[i];
+        int r = def->standby && standby_group(p->app, def, &g) ? admit_group(s, a, &g, why) : 0;
+        if (r < 0) return err_wrap(why, r, "%s cannot have a standby", def->name);
     }
     return 0;
 }
@@ -87,7 +110,6 @@ static int admit_last_copy_user(const Orlop__App *app, const Orlop__Standby *m, 
 
 static int admit_revision(const struct state *s, const struct app *a, const Orlop__App *app,
                           struct err *why) {
-    struct standby_group g;
     const Orlop__Standby *m;
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *def = app->services[i];
@@ -95,8 +117,6 @@ static int admit_revision(const struct state *s, const struct app *a, const Orlo
             (def->standby || def->start_needs_lease || def->lease_extra_ms))
             return err_say(why, -ENOTSUP,
                            "x-orlop `standby` requires all schedulers to be upgraded");
-        int r = def->standby && standby_group(app, def, &g) ? admit_group(s, a, &g, why) : 0;
-        if (r < 0) return err_wrap(why, r, "%s cannot have a standby", def->name);
     }
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct app *user = state_app(s, m->app);
@@ -116,18 +136,53 @@ static int prepare_leases(const struct state *s, const struct app *a, struct spe
     return at_admission ? admit_revision(s, a, p->app, why) : 0;
 }
 
+static bool is_external(const struct app *a, const char *volume) {
+    for (size_t i = 0; a && i < a->spec->app->n_volumes; i++)
+        if (str_eq(a->spec->app->volumes[i]->name, volume))
+            return a->spec->app->volumes[i]->external;
+    return false;
+}
+
+/* `down -v` does not remove external volumes, so their last copy stays. */
+static int keep_external_parts(struct state *s, const Orlop__Standby *m) {
+    Orlop__SnapPart *parts[STANDBY_VOLUMES_MAX];
+    Orlop__Standby next = *m;
+    Orlop__StandbyCopy ready = *m->ready;
+    ready.parts = parts;
+    ready.n_parts = 0;
+    for (size_t i = 0; i < m->ready->n_parts && ready.n_parts < array_len(parts); i++)
+        if (is_external(state_app(s, m->app), m->ready->parts[i]->place->volume))
+            parts[ready.n_parts++] = m->ready->parts[i];
+    next.ready = &ready;
+    next.mod = s->applied_idx;
+    return ready.n_parts ? snaps__set_standby(s, &next) : snaps__delete_standby(s, m);
+}
+
 static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
     const Orlop__Standby *m;
     int r = 0;
-    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
-        if (str_eq(m->app, app) && (volumes || !standbys_is_last_copy(s, m)))
+    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
+        if (!str_eq(m->app, app)) continue;
+        if (!standbys_is_last_copy(s, m))
             r = snaps__delete_standby(s, m);
+        else if (volumes)
+            r = keep_external_parts(s, m);
+    }
     return r;
 }
 
+static int refuse_empty_volumes(const struct app *a, const Orlop__Standby *m, struct err *why) {
+    bool removable = true;
+    for (size_t i = 0; i < m->ready->n_parts; i++)
+        removable &= !is_external(a, m->ready->parts[i]->place->volume);
+    return err_say(
+        why, -ENODATA, "only the standby on node %s has its volumes: run `orlop failover %s`%s",
+        m->node, m->service, removable ? ", or give up that data with `orlop down -v`" : "");
+}
+
 static int check_awaits_failover(const struct task *t, struct err *why) {
-    if (!t->def->def->start_needs_lease) return 0;
     const struct state *s = t->service->app->state;
+    if (!snaps_count_standbys(s)) return 0;
     const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
     const Orlop__Standby *m =
         snaps_swap_holds(w) && w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
@@ -137,10 +192,7 @@ static int check_awaits_failover(const struct task *t, struct err *why) {
     /* After `node rm --force`, the service would start with empty volumes, and those would replace the copy. */
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
         if (!*m->primary && standbys_is_mounted(m->ready, t) && standbys_is_last_copy(s, m))
-            return err_say(why, -ENODATA,
-                           "only the standby on node %s has its volumes: run `orlop failover %s`, "
-                           "or give up that data with `orlop down -v`",
-                           m->node, m->service);
+            return refuse_empty_volumes(t->service->app, m, why);
     return 0;
 }
 
@@ -173,6 +225,32 @@ static int list_standbys_only_on(const struct node *n, struct strv *list) {
         r = strv_add(list, item);
     }
     return r;
+}
+
+static int advise_failover(const struct state *s, const Orlop__Standby *m, char *advice) {
+    const struct service *svc = state_service(s, m->app, m->service);
+    const struct tenant_id owner = tenant_of(m->app);
+    if (standbys_source(s, m) == SOURCE_REPLACED) return 0;
+    snprintf(advice, ERR_TEXT_MAX,
+             "run %s`orlop %s%s%sfailover -p %s %s` to use the standby copy on node %s",
+             svc && standby_owner_def(svc) ? "" : "`orlop up` and ", owner.set ? "--tenant " : "",
+             owner.name, owner.set ? " " : "", tenant_bare(m->app), m->service, m->node);
+    return 1;
+}
+
+static int find_volume_standby(const struct state *s, const char *volume, char *advice) {
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));)
+        if (standbys_part(m->ready, volume)) return advise_failover(s, m, advice);
+    return 0;
+}
+
+static int find_task_standby(const struct task *t, char *advice) {
+    const struct state *s = t->service->app->state;
+    const Orlop__Standby *m;
+    for (size_t i = 0; (m = snaps_next_standby(s, &i));)
+        if (standbys_is_mounted(m->ready, t)) return advise_failover(s, m, advice);
+    return 0;
 }
 
 static int add_newest_copy(const Orlop__Standby *m, struct strv *list) {
@@ -214,11 +292,14 @@ static void drop_tenant_standbys(struct state *s, const char *tenant) {
 const struct state_feature standby_state = {
     .apply = apply_standby_entry,
     .prepare_revision = prepare_leases,
+    .admit_deployment = admit_groups,
     .app_removing = drop_app_standbys,
     .check_task_data = check_awaits_failover,
     .disk_lost = lose_standby_disk,
     .list_only_on = list_standbys_only_on,
     .list_not_in = list_standbys_not_in,
+    .find_standby = find_volume_standby,
+    .find_task_standby = find_task_standby,
     .backup_restored = drop_restored_standbys,
     .tenant_removed = drop_tenant_standbys,
 };

@@ -9,13 +9,13 @@
 #include "scheduler/state/data_records.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/shares.h"
+#include "scheduler/state/standby_owner.h"
 #include "scheduler/state/volname.h"
 
 bool standby_of(const struct service *svc, struct standby *ret) {
-    if (!svc || !svc->app->spec->has_standby || svc->oneoff) return false;
+    const struct spec_service *def = svc ? standby_owner_def(svc) : NULL;
+    if (!def) return false;
     const struct state *s = svc->app->state;
-    const struct spec_service *def = rule_wanted(svc);
-    if (!def || !def->def->standby) return false;
     *ret = (struct standby){.state = s, .owner = svc, .policy = def->def->standby};
     if (!standby_group(def->app, def->def, &ret->group)) return false;
     for (size_t i = 0; i < ret->group.n_services; i++) {
@@ -34,7 +34,7 @@ bool standby_of(const struct service *svc, struct standby *ret) {
 
 bool standby_next(const struct app *a, size_t *pos, struct standby *ret) {
     void *svc;
-    while (a->spec->has_standby && map_next(&a->services, pos, NULL, &svc))
+    while (map_next(&a->services, pos, NULL, &svc))
         if (standby_of(svc, ret)) return true;
     return false;
 }
