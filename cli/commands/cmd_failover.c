@@ -51,7 +51,7 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
                        duration_exact(copy->lag_ms, age));
     else if (copy)
         render_message("The age of the standby copy of %s on %s is unknown.", service, copy->node);
-    if (copy && !plan->lossless && *copy->reason) render_message("Warning: %s.", copy->reason);
+    if (copy && *copy->reason) render_message("Warning: %s.", copy->reason);
     for (size_t i = 0; i < plan->n_services; i++)
         if (!str_eq(plan->services[i], service))
             render_message("%s shares its volumes, and moves too.", plan->services[i]);

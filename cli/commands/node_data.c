@@ -3,22 +3,45 @@
 
 #include "cli/output/render.h"
 #include "data.pb-c.h"
+#include "proto/base/str.h"
 
 /* An older scheduler lacks the method, and lists this data among the only copies. */
-static bool report_backed_up(struct client *c, char *node, struct arena *a) {
+static const Orlop__DataList *list_data(struct client *c, char *node, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
-    char age[RENDER_AGE_MAX];
     struct err err = {0};
     void *response;
-    bool any = false;
     q.node = node;
-    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
-                   &response, &err) < 0)
-        return false;
-    const Orlop__DataList *list = response;
-    for (size_t i = 0; i < list->n_entries; i++) {
+    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
+                       &response, &err);
+    return r < 0 ? NULL : response;
+}
+
+static bool has_standby(const Orlop__DataInfo *e) {
+    return e->n_copies && str_ends(e->copies[0], " (standby)");
+}
+
+static bool report_standbys(const Orlop__DataList *list, const char *node) {
+    bool any = false;
+    for (size_t i = 0; list && i < list->n_entries; i++) {
         const Orlop__DataInfo *e = list->entries[i];
-        if (!e->backup) continue;
+        if (!has_standby(e)) continue;
+        if (!any) render_message("%s has data that is also on another node:", node);
+        render_message("  %s %s: on %s", e->kind, e->name, e->copies[0]);
+        any = true;
+    }
+    if (any)
+        render_message("'orlop failover SERVICE' continues there; without %s, the writes since the "
+                       "last copy are lost. If the app is down, run 'orlop up' first.",
+                       node);
+    return any;
+}
+
+static bool report_backed_up(const Orlop__DataList *list, const char *node) {
+    char age[RENDER_AGE_MAX];
+    bool any = false;
+    for (size_t i = 0; list && i < list->n_entries; i++) {
+        const Orlop__DataInfo *e = list->entries[i];
+        if (!e->backup || has_standby(e)) continue;
         if (!any)
             render_message("%s has data that is also in a backup, without later changes:", node);
         render_message("  %s %s (saved %s): '%s'", e->kind, e->name,
@@ -36,6 +59,9 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &a,
                         &response);
     const Orlop__NodeInfo *info = response;
+    const Orlop__DataList *list = r ? NULL : list_data(c, node, &a);
+    /* A forced removal, which gets no advice, keeps the standby copies. */
+    bool copied = report_standbys(list, node) && advise;
     size_t n = r ? 0 : info->n_only_copies;
     if (n) render_message("%s has the only copy of:", node);
     for (size_t i = 0; i < n; i++) render_message("  %s", info->only_copies[i]);
@@ -43,7 +69,7 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
         render_message("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
                        "'orlop snapshot copy' for snapshots while %s is up.",
                        node);
-    bool backed_up = !r && report_backed_up(c, node, &a);
-    if (ret_any) *ret_any = n > 0 || backed_up;
+    bool backed_up = report_backed_up(list, node);
+    if (ret_any) *ret_any = n > 0 || backed_up || copied;
     return r;
 }

@@ -17,6 +17,7 @@
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/rules_update.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 
 enum { DEPENDENCY_DEPTH_MAX = 32 };
@@ -37,8 +38,10 @@ static bool is_unreachable(const struct node *n) {
     return n && !n->up && !n->returning_idx;
 }
 
-/* RESOURCE exists only on N; "": there is none. */
-static char *node_is_down(struct describe *d, const struct node *n, const char *resource) {
+/* RESOURCE is on N; "": there is none. T (may be NULL) uses it. */
+static char *node_is_down(struct describe *d, const struct node *n, const char *resource,
+                          const struct task *t) {
+    char advice[ERR_TEXT_MAX];
     if (map_len(&d->s->nodes) == 1)
         return or_no_blocker(describe_printf(
             d, "node %s is down. Run `orlop doctor` on it to check its agent", n->name));
@@ -54,6 +57,12 @@ static char *node_is_down(struct describe *d, const struct node *n, const char *
         return or_no_blocker(describe_printf(
             d, "node %s is down. Start the node; if it is lost, run %s`orlop node rm %s`", n->name,
             demote, n->name));
+    if (t && STATE_FEATURES_CALL(find_task_standby, t, advice))
+        return or_no_blocker(describe_printf(
+            d,
+            "node %s is down, and %s is there. Start the node, or %s. If the node is lost, run "
+            "%s`orlop node rm --force %s`, which keeps that copy",
+            n->name, resource, advice, demote, n->name));
     return or_no_blocker(
         describe_printf(d,
                         "node %s is down, and %s is there. Start the node; if it is lost, "
@@ -80,11 +89,11 @@ char *blocker_of_node(struct blockers *b, const struct task *t) {
     if (!is_unreachable(t->node))
         return disk_blocker(b->d, t->node,
                             rule_lives(t) && t->status.state < ORLOP__TASK_STATE__RUNNING);
-    return node_is_down(b->d, t->node, data_pins_task(t, resource) ? resource : "");
+    return node_is_down(b->d, t->node, data_pins_task(t, resource) ? resource : "", t);
 }
 
 char *blocker_of_data(struct describe *d, const struct node *n, bool needs_space) {
-    if (is_unreachable(n)) return node_is_down(d, n, "data of the app");
+    if (is_unreachable(n)) return node_is_down(d, n, "data of the app", NULL);
     return n ? disk_blocker(d, n, needs_space) : no_blocker;
 }
 
@@ -187,7 +196,7 @@ static char *pending_blocker(struct blockers *b, const struct task *t) {
     struct err why;
     const struct node *home = rule_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
     if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
-    if (is_unreachable(home)) return node_is_down(b->d, home, resource);
+    if (is_unreachable(home)) return node_is_down(b->d, home, resource, t);
     char *text = gate_blocker(b, t->service, t->def);
     if (text) return text;
     describe_trouble(b->d, t, &why);

@@ -30,6 +30,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_update.h"
 #include "scheduler/state/scale.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 
 enum { DEPTH_MAX = 32 };
@@ -115,10 +116,14 @@ static void explain_preempted(struct why *w, const struct task *t, const char *n
 
 /* Nobody can tell a node that is switched off from one whose disk is gone: people have to. */
 static void explain_lost_disk(struct why *w, const struct task *t, const char *name) {
-    char what[LOCALITY_TEXT_MAX];
+    char what[LOCALITY_TEXT_MAX], advice[ERR_TEXT_MAX];
     if (!t->node || t->node->up || t->node->returning_idx || rule_final(t)) return;
     if (map_len(&w->d.s->nodes) < 2 || spec_is_global(t->def)) return;
     if (!locality_is_pinned(t, what) || !str_starts(what, "volume ")) return;
+    if (STATE_FEATURES_CALL(find_task_standby, t, advice)) {
+        why_printf(w, "%s: waiting for that node. If it does not return, %s", name, advice);
+        return;
+    }
     why_printf(w,
                "%s: waiting for that node. If its disk is lost, `orlop restore %s "
                "--from SOURCE` restores a backup, or a snapshot that is on another node, or "

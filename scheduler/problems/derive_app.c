@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Problems of services and rollouts. A service has at most one of each kind, however many replicas it has. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "derive.h"
 #include "network_faults.h"
@@ -14,6 +15,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/staged.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/update.h"
 
 struct subject {
@@ -96,6 +98,7 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
 
 static void check_availability(const struct subject *x, const Orlop__ServiceStatus *st,
                                const struct replicas *r) {
+    char advice[ERR_TEXT_MAX], remedy[ERR_TEXT_MAX + 40];
     int64_t wanted = (int64_t) rule_active(x->svc) - st->ended - r->paused;
     uint32_t ready = st->ready + st->older_ready;
     bool certain = st->failed || r->stranded;
@@ -103,6 +106,10 @@ static void check_availability(const struct subject *x, const Orlop__ServiceStat
     if (ready && !certain && update_is_under_way(x->svc)) return; /* replicas stop in turn */
     struct finding f = finding_of(x, ready ? PROBLEM_DEGRADED : PROBLEM_UNAVAILABLE);
     if (r->stranded) f.remedy = "start or reconnect the node that is down";
+    if (r->stranded && STATE_FEATURES_CALL(find_task_standby, r->stranded, advice)) {
+        snprintf(remedy, sizeof remedy, "start the node that is down, or %s", advice);
+        f.remedy = remedy;
+    }
     if (!certain) f.delay_ms = PROBLEM_STARTUP_MS;
     problem_report(x->to, f, "%u of %lld replicas are ready%s%s", ready, (long long) wanted,
                    *st->detail ? ": " : "", st->detail);

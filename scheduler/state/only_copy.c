@@ -71,6 +71,11 @@ static bool is_at_stake(const Orlop__DataEntry *e) {
     return !e->lost && !e->node_away;
 }
 
+static bool has_standby(const struct state *s, const Orlop__DataEntry *e, char *advice) {
+    return e->kind == DATA_KIND(VOLUME) && !e->diverged &&
+           STATE_FEATURES_CALL(find_standby, s, e->name, advice);
+}
+
 /* Of an app that was removed before RULES_DATA_RECORDS, only the location of moved bind mounts is known. */
 static int add_unrecorded_binds(const struct node *n, const struct data_list *data,
                                 struct strv *list) {
@@ -93,7 +98,7 @@ static int add_entries(const struct node *n, struct strv *list) {
     auto_data_list struct data_list data = {0};
     int r = data_list(n->state, (struct data_filter){.node = n->name}, &data);
     for (size_t i = 0; !r && i < data.n; i++)
-        if (is_at_stake(data.v[i]) &&
+        if (is_at_stake(data.v[i]) && !has_standby(n->state, data.v[i], command) &&
             !STATE_FEATURES_CALL(find_backup, n->state, data.v[i], command))
             r = strv_add(list, data_describe(data.v[i], text));
     return r < 0 ? r : add_unrecorded_binds(n, &data, list);
@@ -136,6 +141,10 @@ int only_copy_check_backed_up(const struct node *n, struct err *why) {
     auto_data_list struct data_list data = {0};
     if (n->state->rules < RULES_DATA_RECORDS) return 0;
     int r = data_list(n->state, (struct data_filter){.node = n->name}, &data);
+    for (size_t i = 0; !r && i < data.n; i++)
+        if (is_at_stake(data.v[i]) && has_standby(n->state, data.v[i], command))
+            r = err_say(why, -EBUSY, "node %s has %.60s: first %s; --force also keeps that copy",
+                        n->name, data_describe(data.v[i], text), command);
     for (size_t i = 0; !r && i < data.n; i++)
         if (is_at_stake(data.v[i]) &&
             STATE_FEATURES_CALL(find_backup, n->state, data.v[i], command))

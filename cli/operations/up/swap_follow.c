@@ -150,12 +150,15 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)
-        r = cli_fail(EXIT_FAILED, "app %s %s: %s", app,
+        r = cli_fail(EXIT_FAILED, "app %s %s: %s%s", app,
                      m->failover                           ? "did not fail over"
                      : m->kind == ORLOP__SWAP__KIND__CLONE ? "was not created"
                      : m->kind == ORLOP__SWAP__KIND__MOVE  ? "was not moved"
                                                            : "keeps its previous files",
-                     m->text);
+                     m->text,
+                     m->failover && m->kind == ORLOP__SWAP__KIND__MOVE
+                         ? "; if the old node is down, repeat the command to use the standby copy"
+                         : "");
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
     if (!r && !failed && m->failover) report_failover(m);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);

@@ -7,7 +7,7 @@
 #include "scheduler/features/backups/state/coverage.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/snapshots/state/standbys.h"
 
 enum {
     LIST_ENTRIES_MAX = 2000,
@@ -55,6 +55,15 @@ static void count_snapshot(struct arena *a, const struct state *s, const Orlop__
     m->snapshots += exists;
 }
 
+static void add_standby_copy(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
+                             Orlop__DataInfo *m) {
+    const Orlop__Standby *row;
+    if (e->kind != DATA_KIND(VOLUME) || e->diverged) return;
+    for (size_t i = 0; (row = snaps_next_standby(s, &i));)
+        if (str_eq(row->primary, e->node) && standbys_part(row->ready, e->name))
+            PB_LIST_ADD(a, m, copies, backup_text(a, "%s (standby)", row->node));
+}
+
 static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__DataEntry *e) {
     static char kinds[][12] = {[DATA_KIND(VOLUME)] = "volume",
                                [DATA_KIND(BIND)] = "bind",
@@ -75,6 +84,7 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
     m->task = e->task;
     m->excluded = e->excluded;
     m->state = arena_strdup(a, entry_state(s, e));
+    add_standby_copy(a, s, e, m);
     for (size_t i = 0; (snap = snaps_next(s, &i));)
         if (*e->app ? str_eq(snap->app, e->app) : tenant_same(snap->app, e->name))
             count_snapshot(a, s, e, snap, m);
@@ -84,6 +94,35 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
     if (saved) m->backup_unix_ms = saved->time_unix_ms;
     if (contents_find_backup(s, e, command)) m->restore = arena_strdup(a, command);
     return m;
+}
+
+/* Volumes whose node is gone have no entry that could name their standby. */
+static void add_last_copies(struct data_listing *x) {
+    static char kind[] = "volume", state[] = "standby";
+    const struct state *s = &x->op.sched->state;
+    const char *app = x->request->app, *node = x->request->node;
+    const bool for_tenant = tenant_of(app).set;
+    struct arena *a = &x->op.arena;
+    const Orlop__Standby *row;
+    for (size_t i = 0; (row = snaps_next_standby(s, &i));) {
+        if (standbys_source(s, row) != SOURCE_LOST || (*node && !str_eq(node, row->node)) ||
+            (*app && !(*tenant_bare(app) ? str_eq(app, row->app) : tenant_same(app, row->app))))
+            continue;
+        for (size_t k = 0; k < row->ready->n_parts; k++) {
+            const Orlop__SnapPart *p = row->ready->parts[k];
+            Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+            if (!m) return;
+            m->name =
+                arena_strdup(a, for_tenant ? tenant_bare(p->place->volume) : p->place->volume);
+            m->app = arena_strdup(a, for_tenant ? tenant_bare(row->app) : row->app);
+            m->node = arena_strdup(a, row->node);
+            m->kind = kind;
+            m->state = state;
+            m->size_known = true;
+            m->size_bytes = p->bytes;
+            PB_LIST_ADD(a, &x->response, entries, m);
+        }
+    }
 }
 
 /* --- what the nodes say --- */
@@ -194,6 +233,7 @@ static int start_listing(struct operation *op) {
         PB_LIST_ADD(&op->arena, &x->response, entries, describe_entry(x, x->data.v[i]));
         r = add_to_request(x, x->data.v[i]);
     }
+    add_last_copies(x);
     if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");
     size_t limit = tenant_of(q->app).set ? MEASURE_REQUESTS_MAX / 2 : MEASURE_REQUESTS_MAX;
     if (!q->sizes || leader->n_measuring >= limit) return send_listing(op);

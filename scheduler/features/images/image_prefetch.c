@@ -34,6 +34,7 @@ struct prefetch {
     int64_t started_ms, used_ms, result_ms;
     struct node_call *call;
     struct timer timer;
+    bool blocks;       /* a task waits for it, not only a standby */
     struct err status; /* 0: the image is there */
 };
 
@@ -143,30 +144,37 @@ static struct prefetch *find_or_start(struct sched *s, const struct service *svc
 }
 
 static int check_image(struct sched *s, const struct service *svc, const char *node,
-                       const char *image, const char *digest, struct err *why) {
+                       const char *image, const char *digest, bool blocks, struct err *why) {
     if (!*digest) return 0;
     struct prefetch *f = find_or_start(s, svc, node, image, digest);
     if (!f) return err_say(why, -EINPROGRESS, "out of memory");
     f->used_ms = clock_mono_ms();
+    f->blocks |= blocks;
     *why = f->status;
     return why->code;
 }
 
-int image_prefetch_service(struct sched *s, const struct service *svc, const char *node,
-                           const char *present, struct err *why) {
+static int check_images(struct sched *s, const struct service *svc, const char *node,
+                        const char *present, bool blocks, struct err *why) {
     const Orlop__Service *def = rule_wanted(svc)->def;
     int r = 0;
     if (!str_eq(def->image_digest, present))
-        r = check_image(s, svc, node, def->image, def->image_digest, why);
+        r = check_image(s, svc, node, def->image, def->image_digest, blocks, why);
     for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = check_image(s, svc, node, def->mounts[i]->source, def->mounts[i]->image_digest, why);
+        r = check_image(s, svc, node, def->mounts[i]->source, def->mounts[i]->image_digest, blocks,
+                        why);
     return r;
+}
+
+int image_prefetch_service(struct sched *s, const struct service *svc, const char *node,
+                           bool blocks, struct err *why) {
+    return check_images(s, svc, node, "", blocks, why);
 }
 
 int image_prefetch_check(struct sched *s, const struct task *old, const struct node *n,
                          struct err *why) {
     const char *present = n == old->node ? old->def->def->image_digest : "";
-    return image_prefetch_service(s, old->service, n->name, present, why);
+    return check_images(s, old->service, n->name, present, true, why);
 }
 
 /* ---- status ---- */
@@ -175,7 +183,7 @@ const struct err *image_prefetch_status(const struct sched *s, const struct serv
     void *value;
     for (size_t i = 0; map_next(&images_leader(s)->prefetches, &i, NULL, &value);) {
         const struct prefetch *f = value;
-        if (f->status.code && f->update_ms == svc->update.since_ms &&
+        if (f->blocks && f->status.code && f->update_ms == svc->update.since_ms &&
             str_eq(f->service, svc->name) && str_eq(f->app, svc->app->name))
             return &f->status;
     }

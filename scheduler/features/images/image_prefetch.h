@@ -10,9 +10,9 @@
 /* Implements plan.check_images. Requests are sent later, from a timer. */
 int image_prefetch_check(struct sched *s, const struct task *old, const struct node *n,
                          struct err *why);
-/* The same for the wanted definition of SVC, which must exist. PRESENT is a digest that NODE has, or "". */
+/* The same for the wanted definition of SVC, which must exist. BLOCKS: SVC waits for the fetch, so its status reports it. */
 int image_prefetch_service(struct sched *s, const struct service *svc, const char *node,
-                           const char *present, struct err *why);
+                           bool blocks, struct err *why);
 /* The fetch that SVC is waiting for (-EINPROGRESS) or that has failed. NULL: there is none. */
 const struct err *image_prefetch_status(const struct sched *s, const struct service *svc);
 /* Whether NODE was asked to fetch DIGEST, which authorizes it to. */

@@ -46,7 +46,7 @@ static void check_images(const struct precopy *m, struct err *waiting, struct er
         const struct service *svc = state_service(&s->state, m->swap->app, m->swap->only[i]);
         struct err why = {0};
         if (svc && rule_wanted(svc) &&
-            image_prefetch_service(s, svc, m->swap->fills[1]->node, "", &why) < 0)
+            image_prefetch_service(s, svc, m->swap->fills[1]->node, true, &why) < 0)
             *(why.code == -EINPROGRESS ? waiting : failed) = why;
     }
 }

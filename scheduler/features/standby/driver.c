@@ -94,7 +94,8 @@ static void fetch_images(struct sched *s, const struct standby *b, struct standb
     for (size_t i = 0; i < b->n_members; i++) {
         struct err why = {0};
         hash = hash * 31 + str_hash(rule_wanted(b->members[i])->hash, SPEC_HASH_MAX - 1);
-        if (image_prefetch_service(s, b->members[i], t->node, "", &why) < 0 && result.code != -EIO)
+        if (image_prefetch_service(s, b->members[i], t->node, false, &why) < 0 &&
+            result.code != -EIO)
             result = why;
     }
     if (hash != t->images_hash || result.code != -EINPROGRESS) t->images = result;

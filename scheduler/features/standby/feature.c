@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The standby feature, and `orlop failover`. See README.md. */
+#include <stdio.h>
+
 #include "driver.h"
 #include "health.h"
 #include "proto/base/mem.h"
@@ -18,6 +20,12 @@ static int plan_request(struct sched *s, struct arena *a, const Orlop__FailoverR
     const struct service *svc = state_service(&s->state, q->app, q->service);
     orlop__failover_plan__init(&ret->plan);
     orlop__swap_begin_request__init(&ret->begin);
+    const Orlop__Standby *m = snaps_standby(&s->state, q->app, q->service);
+    if (m && standbys_is_last_copy(&s->state, m) && !standby_of(svc, &ret->standby))
+        return err_say(why, -EINVAL,
+                       "node %s has a standby copy of %s: first deploy that service with "
+                       "x-orlop.standby, using `orlop up`",
+                       m->node, m->service);
     if (!state_app(&s->state, q->app))
         return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     if (!svc)
@@ -30,13 +38,29 @@ static int plan_request(struct sched *s, struct arena *a, const Orlop__FailoverR
     return r < 0 ? err_wrap(why, r, "%s cannot fail over", svc->name) : 0;
 }
 
+/* The `reason` of a plan is a warning for the user. */
+static Orlop__StandbyStatus *describe_standby(struct sched *s, struct arena *a,
+                                              const struct requested_failover *f) {
+    char text[2 * ERR_TEXT_MAX];
+    const struct service *svc = f->standby.owner;
+    Orlop__StandbyStatus *m = standby_status(s, &f->standby, a);
+    if (!m) return NULL;
+    const char *flaw = f->plan.lossless ? "" : m->reason;
+    if (standby_should_run(svc))
+        snprintf(text, sizeof text, "%s", flaw);
+    else
+        snprintf(text, sizeof text, "%s is stopped, and the failover starts it%s%s", svc->name,
+                 *flaw ? "; " : "", flaw);
+    return (m->reason = arena_strdup(a, text)) ? m : NULL;
+}
+
 static void handle_failover_plan(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     struct requested_failover f;
     struct err why = {0};
     int r = plan_request(s, &a, (const void *) req, &f, &why);
-    if (!r && !(f.plan.standby = standby_status(s, &f.standby, &a)))
+    if (!r && !(f.plan.standby = describe_standby(s, &a, &f)))
         r = err_set(&why, -ENOMEM, "failover");
     if (r < 0)
         bus_fail(stream, r, "%s", why.text);

@@ -28,7 +28,8 @@ static enum health assess(const struct sched *s, const struct standby *b,
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct err failure = t ? t->failure : (struct err){0};
     int r = b->row ? standby_check_node(b, b->node, why) : 0;
-    if (r < 0) return r == -ENOSPC ? NO_ROOM : MISSING;
+    if (r < 0)
+        return r == -ENOSPC && b->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE ? NO_ROOM : MISSING;
     if (!standby_has_copy(b)) return assess_first_copy(b, &failure, why);
     if (standby_check_complete(b, why) < 0) return MISSING;
     *why = facts->images;
@@ -128,6 +129,10 @@ static void report_standby(const struct problem_sink *to, const struct sched *s,
              : health == NO_ROOM ? PROBLEM_STANDBY_NO_ROOM
                                  : PROBLEM_STANDBY_MISSING;
     if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;
+    if (health == LATE && standbys_is_last_copy(b->state, b->row))
+        f.remedy = standbys_source(b->state, b->row) == SOURCE_DOWN
+                       ? "start the primary node, or run `orlop failover -p APP SERVICE`"
+                       : "run `orlop failover -p APP SERVICE`";
     problem_report(to, f, "its standby %s: %s",
                    health == LATE      ? "is late"
                    : health == NO_ROOM ? "has no room to run"

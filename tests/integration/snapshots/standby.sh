@@ -80,6 +80,30 @@ case_writes_of_a_dead_node_come_back_as_a_snapshot() {
     eventually '^Problems: +none' o status
 }
 
+case_standby_without_room_is_a_problem() {
+    write_shop 1h $'\n  side: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["data:/data"],
+      deploy: {resources: {reservations: {cpus: "0.1"}}}}'
+    expect_code 0 o up
+    await_standby
+    echo "services: {all: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL,
+      deploy: {placement: {constraints: [node.hostname == m$second]}, resources: {reservations: {cpus: '$(nproc)'}}}}}" >filler.yaml
+    expect_code 0 o -p filler -f filler.yaml up
+    eventually '^standby.no_room$' problems
+    expect_output 1 'cannot fail over.*CPU' o failover db
+    expect_code 0 o -p filler down
+}
+
+case_service_that_shares_a_volume_fails_over_too() {
+    await_standby
+    put shared
+    expect_code 0 o stop db
+    expect_output 0 'side shares its volumes, and moves too' o failover db
+    expect_match "the plan" 'db is stopped, and the failover starts it' "$out"
+    expect_db "$second" shared
+    eventually "^m$second$" o ps --status running --format '{{.Node}}' side
+    expect_output 0 '^shared$' o exec -T side cat /data/word
+}
+
 case_down_removes_the_copies() {
     expect_code 0 o down -v
     expect_empty "standbys" standby .
@@ -153,6 +177,29 @@ case_tenant() {
     machine_boot "$primary"
     await_salvage
     await_copy
+}
+
+# The last case, because it removes a node.
+case_last_copy_stays_visible() {
+    write_shop 1s
+    expect_code 0 o up
+    put precious
+    await_copy
+    expect_output 0 "^shop_data .* m$second \(standby\)" o data ls shop
+    machine_kill "$primary"
+    await_down "$primary"
+    advice="orlop failover -p shop db. to use the standby copy on node m$second"
+    eventually "Remedy: .*$advice" o status
+    expect_output 0 "$advice" o -p shop why
+    expect_output 1 "volume shop_data: on m$second \(standby\)" o node rm "m$primary"
+    expect_output 1 "orlop up. and .$advice" o down
+    expect_output 1 "m$second has a standby copy of db" o failover --dry-run db
+    expect_code 0 o node rm --force "m$primary"
+    expect_empty "claims of a loss" grep -E 'no longer has|only copy' <<<"$out"
+    eventually "^shop_data +volume +shop +m$second +standby " o data ls
+    expect_code 0 o up -d
+    eventually 'may be lost' o failover --force --yes db
+    expect_db "$second" precious
 }
 
 run_cases "$@"
