@@ -136,22 +136,22 @@ static int prepare_leases(const struct state *s, const struct app *a, struct spe
     return at_admission ? admit_revision(s, a, p->app, why) : 0;
 }
 
-static bool is_external(const struct app *a, const char *volume) {
+/* `down -v` removes the volumes of the newest revision, except external ones. */
+static bool outlives_app(const struct app *a, const char *volume) {
     for (size_t i = 0; a && i < a->spec->app->n_volumes; i++)
         if (str_eq(a->spec->app->volumes[i]->name, volume))
             return a->spec->app->volumes[i]->external;
-    return false;
+    return true;
 }
 
-/* `down -v` does not remove external volumes, so their last copy stays. */
-static int keep_external_parts(struct state *s, const Orlop__Standby *m) {
+static int keep_surviving_parts(struct state *s, const Orlop__Standby *m) {
     Orlop__SnapPart *parts[STANDBY_VOLUMES_MAX];
     Orlop__Standby next = *m;
     Orlop__StandbyCopy ready = *m->ready;
     ready.parts = parts;
     ready.n_parts = 0;
     for (size_t i = 0; i < m->ready->n_parts && ready.n_parts < array_len(parts); i++)
-        if (is_external(state_app(s, m->app), m->ready->parts[i]->place->volume))
+        if (outlives_app(state_app(s, m->app), m->ready->parts[i]->place->volume))
             parts[ready.n_parts++] = m->ready->parts[i];
     next.ready = &ready;
     next.mod = s->applied_idx;
@@ -166,7 +166,7 @@ static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
         if (!standbys_is_last_copy(s, m))
             r = snaps__delete_standby(s, m);
         else if (volumes)
-            r = keep_external_parts(s, m);
+            r = keep_surviving_parts(s, m);
     }
     return r;
 }
@@ -174,7 +174,7 @@ static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
 static int refuse_empty_volumes(const struct app *a, const Orlop__Standby *m, struct err *why) {
     bool removable = true;
     for (size_t i = 0; i < m->ready->n_parts; i++)
-        removable &= !is_external(a, m->ready->parts[i]->place->volume);
+        removable &= !outlives_app(a, m->ready->parts[i]->place->volume);
     return err_say(
         why, -ENODATA, "only the standby on node %s has its volumes: run `orlop failover %s`%s",
         m->node, m->service, removable ? ", or give up that data with `orlop down -v`" : "");
