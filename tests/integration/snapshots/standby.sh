@@ -177,6 +177,7 @@ case_tenant() {
     machine_boot "$primary"
     await_salvage
     await_copy
+    expect_code 0 o down -v
 }
 
 # The last case, because it removes a node.
