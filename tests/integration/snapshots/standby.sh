@@ -196,7 +196,7 @@ case_last_copy_stays_visible() {
     expect_output 1 "orlop up. and .$advice" o down
     expect_output 1 "m$second has a standby copy of db" o failover --dry-run db
     expect_code 0 o node rm --force "m$primary"
-    expect_empty "claims of a loss" grep -E 'no longer has|only copy' <<<"$out"
+    expect_empty "volumes among the only copies" grep -E '^  volume [a-z_]+$' <<<"$out"
     eventually "^shop_data +volume +shop +m$second +standby " o data ls
     expect_code 0 o up -d
     eventually 'may be lost' o failover --force --yes db
