@@ -108,7 +108,6 @@ case_full_disk_leaves_a_stale_copy_for_manual_failover() {
 }
 
 case_loss_of_quorum_stops_it() {
-    [ -n "${ORLOP_FULL-}" ] || return 0
     deploy '{every: 2s, max_loss: 1h, after: 15s}' quorum
     before=$(count_failovers)
     expect_match "the container's processes" '^[0-9]+$' "$(as "$primary" node_processes)"
@@ -124,7 +123,6 @@ case_loss_of_quorum_stops_it() {
 
 # The last case, because it destroys the cluster.
 case_cluster_is_restored_on_one_machine() {
-    [ -n "${ORLOP_FULL-}" ] || return 0
     # shellcheck source=tests/lib/backup.sh
     . "$test_root/tests/lib/backup.sh"
     write_shop '{every: 2s, max_loss: 1h, after: 10s}'
@@ -145,4 +143,5 @@ case_cluster_is_restored_on_one_machine() {
     expect "db's starts" "$starts" "$(o exec -T db cat /data/starts)"
 }
 
+[ $# != 0 ] || unset -f case_loss_of_quorum_stops_it case_cluster_is_restored_on_one_machine # long forms, run by name
 run_cases "$@"
