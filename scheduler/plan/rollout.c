@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Replaces outdated and displaced tasks, a few at a time, starting the new one first where possible.
  * not serving ................ TaskDrain once the gate is open; until then its restart policy applies
+ * the same on a cordoned node  only if the new one fits elsewhere; else the update fails after a timeout
  * serving, can overlap ....... TaskCreate if parallelism, delay and gate allow; TaskDrain once the new task is
  * stable
  * serving, cannot overlap .... TaskDrain under the same conditions, so a failing update stops no further replicas
@@ -239,6 +240,8 @@ static bool may_finish_starting(const struct task *t, bool has_canary) {
                            t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY));
 }
 
+static bool replacement_can_run(struct work *w, const struct task *t);
+
 /* True: some are to be replaced that serve. */
 static bool look_at_slots(struct work *w) {
     const bool staged = canary_is_active(w->svc), has_canary = staged && canary_count(w->svc);
@@ -261,7 +264,8 @@ static bool look_at_slots(struct work *w) {
         } else if (t && rule_ready(t)) {
             x->victim = t;
         } else if (t && (rule_displaced(t) ||
-                         (w->gate == GATE_OPEN && !may_finish_starting(t, has_canary)))) {
+                         (w->gate == GATE_OPEN && !may_finish_starting(t, has_canary) &&
+                          replacement_can_run(w, t)))) {
             plan__drain(w->p, t);
         }
         victims = victims || x->victim;
@@ -317,6 +321,18 @@ static enum room room_after(struct work *w, const struct task *t, struct err *wh
     enum room room = plan__room(w->p, t, NULL);
     if (room == ROOM_BESIDE || room == ROOM_INSTEAD || w->nowhere) return room;
     return preempt_is_spent(w->p, w->svc) ? ROOM_UNKNOWN : plan__room(w->p, t, why);
+}
+
+/* T may only be restarting, for example after a reboot. Once it is stopped, a cordoned node accepts neither it nor a
+ * replacement. */
+static bool replacement_can_run(struct work *w, const struct task *t) {
+    struct err why = {0};
+    if (t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || !t->node->up) return true;
+    const enum room room = room_after(w, t, &why);
+    if (room == ROOM_UNKNOWN) plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
+    if (room == ROOM_NOWHERE && !w->nowhere) no_place(w, why.text);
+    w->nowhere |= room == ROOM_NOWHERE;
+    return room == ROOM_BESIDE || room == ROOM_INSTEAD;
 }
 
 /* A canary release may start more replicas than `parallelism`, but must not stop more. */
