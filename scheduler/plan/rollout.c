@@ -20,6 +20,7 @@
 #include "scheduler/state/accepted_spec.h"
 #include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/network_change.h"
 #include "scheduler/state/release_settings.h"
 #include "scheduler/state/rules.h"
@@ -327,7 +328,8 @@ static enum room room_after(struct work *w, const struct task *t, struct err *wh
  * replacement. */
 static bool replacement_can_run(struct work *w, const struct task *t) {
     struct err why = {0};
-    if (t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || !t->node->up) return true;
+    if (t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return true;
+    if (!t->node->up) return !data_pins_task(t, NULL);
     const enum room room = room_after(w, t, &why);
     if (room == ROOM_UNKNOWN) plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
     if (room == ROOM_NOWHERE && !w->nowhere) no_place(w, why.text);
