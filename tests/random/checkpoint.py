@@ -73,6 +73,8 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
     silent = {node for failure in world.failures if failure.silences for node in failure.victims}
     if switched_off(world) & app.WEB:
         tolerated += ("route.",)
+    if {"cordoned", "drained"} & set(world.circumstances()):
+        tolerated += ("standby.missing", "standby.no_room")  # that node may be the standby
     if world.history.divergences:
         tolerated += (diverged.PROBLEM,)  # the checkpoint resolves it
     for node in set(app.NODES) - silent:

@@ -24,7 +24,7 @@ async def failover(world: World) -> None:
     await world.orlop("failover db", downtime=app.targets_of("db", world.features))
 
 
-@step("failover", needs="standby !failure !stopped !staged", sets="failure killed", weight=2, share=0.8, overlap="never")
+@step("failover", needs="standby !failure !stopped !staged !cordoned", sets="failure killed", weight=2, share=0.8, overlap="never")
 async def lose_primary(world: World) -> None:
     """A ready standby must take over, and only the rows of the reported interval may be lost."""
     if not await await_status(world, rf"{app.NAME}/db .* ready "):
