@@ -21,21 +21,27 @@ backup_local "$test_dir/repository"
 expect_code 0 orlop backup setup "${repository[@]}" "${keep_one[@]}"
 expect_code 0 orlop backup run
 
-expect_code 0 orlop stop
-expect_code 0 umount disk
-expect_code 0 orlop up
-expect_code 0 orlop exec -T db sh -c 'echo initialized >/data/word'
-expect_output 1 "incomplete: mail: .*/disk is no longer mounted" orlop backup run
-remedy=$(grep -m1 'no longer mounted' <<<"$out" | cut -d'`' -f2)
-eventually backup.failed problems
-expect_code 0 orlop restore mail --from latest --no-snapshot
-expect "the restored file" saved "$(cat disk/db/word)"
+case_variables+=(remedy)
+case_backup_keeps_the_disk() {
+    expect_code 0 orlop stop
+    expect_code 0 umount disk
+    expect_code 0 orlop up
+    expect_code 0 orlop exec -T db sh -c 'echo initialized >/data/word'
+    expect_output 1 "incomplete: mail: .*/disk is no longer mounted" orlop backup run
+    remedy=$(grep -m1 'no longer mounted' <<<"$out" | cut -d'`' -f2)
+    eventually backup.failed problems
+    expect_code 0 orlop restore mail --from latest --no-snapshot
+    expect "the restored file" saved "$(cat disk/db/word)"
+}
 
 # Neither a new device number nor an emptied directory needs to be accepted.
-expect_code 0 mount -t tmpfs disk other
-rm spool/job
-expect_code 0 orlop restart
-expect_code 0 eval "$remedy"
-expect_code 0 orlop backup run
-eventually '^$' problems
-expect_code 0 umount other
+case_change_is_accepted() {
+    expect_code 0 mount -t tmpfs disk other
+    rm spool/job
+    expect_code 0 orlop restart
+    expect_code 0 eval "$remedy"
+    expect_code 0 orlop backup run
+    eventually '^$' problems
+    expect_code 0 umount other
+}
+run_cases "$@"
