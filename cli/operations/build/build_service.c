@@ -150,7 +150,8 @@ static int add_shadow_label(struct client *c, const char *name, struct strv *lab
     q.known = true;
     int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
                        &response, &err);
-    if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s: %s", name, err.text);
+    if (r == -ENOENT || r == -EPERM) return 0; /* the build is refused too, with a remedy */
+    if (r < 0) return cli_fail(cli_exit_of(r), "cannot build %s: %s", name, err.text);
     const Orlop__ImageInfo *m = response;
     if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY || build_shadows_hub(m, name))
         ensure(strv_add(labels, label) == 0);
