@@ -224,9 +224,11 @@ static void add_saved_bind(struct manifest_text *m, Orlop__Service *s, const cha
 }
 
 static bool option_of_cluster(struct manifest_text *m, Orlop__Service *s, const char *key,
-                              const char *value) {
+                              char *value) {
     if (str_eq(key, "secret"))
         add_secret(m, s, value);
+    else if (str_eq(key, "standby"))
+        add_standby(m, s, value);
     else if (str_eq(key, "saved"))
         add_saved_bind(m, s, value);
     else if (str_eq(key, "suspend"))
@@ -248,8 +250,6 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
     } else if (str_eq(key, "mode")) {
         ensure(str_eq(value, "global"));
         s->mode = ORLOP__SERVICE__MODE__GLOBAL;
-    } else if (str_eq(key, "standby")) {
-        add_standby(m, s, value);
     } else if (str_eq(key, "partition")) {
         ensure(str_eq(value, "stop"));
         s->on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
