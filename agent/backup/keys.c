@@ -83,7 +83,7 @@ int backup_step_init(struct backup_step *s) {
     if (r == 0) r = backup_step_list(s);
     if (r < 0) return r;
     /* The leader decides on a takeover, and then repeats the step. */
-    if (q->test_only && backup_check_owner(&s->index, q, q->last_attempt, NULL) < 0)
+    if (q->unless_foreign && backup_check_owner(&s->index, q, q->last_attempt, NULL) < 0)
         return derive_node_password(s, passphrase, id, &s->response.node_password);
     return ensure_node_key(s, passphrase, id);
 }

@@ -154,7 +154,7 @@ static int start_setup(struct operation *op) {
         m->repository->passphrase = arena_strdup(&op->arena, old->settings->repository->passphrase);
     op_progress(op, "opening the repository");
     x->takeover_unchecked = !((const Orlop__BackupSetupRequest *) backup_of(op)->input)->force;
-    backup_of(op)->request.test_only = x->takeover_unchecked;
+    backup_of(op)->request.unless_foreign = x->takeover_unchecked;
     return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
 }
 
