@@ -420,8 +420,8 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
     return aroutes_status(((struct agent *) ctx)->routes);
 }
 
-static bool anonymous_unchanged(void *ctx, const struct task *t) {
-    return anonymous_watch_report(((struct agent *) ctx)->anonymous, t);
+static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
+    anonymous_watch_report(((struct agent *) ctx)->anonymous, t, status);
 }
 
 static const char *daemon_fault(void *ctx, const struct task *t) {
@@ -433,7 +433,7 @@ static void report_task(void *ctx, struct task *t) {
 }
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
-                                                .anonymous_unchanged = anonymous_unchanged,
+                                                .report_anonymous = report_anonymous,
                                                 .daemon_fault = daemon_fault,
                                                 .disk = disk_check,
                                                 .members = heard_members,

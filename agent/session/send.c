@@ -113,8 +113,7 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
         v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
         v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
-        if (v[n]->anonymous && s->ops->anonymous_unchanged)
-            v[n]->anonymous_unchanged = s->ops->anonymous_unchanged(s->ctx, t);
+        if (v[n]->anonymous && s->ops->report_anonymous) s->ops->report_anonymous(s->ctx, t, v[n]);
         if (limit) {
             int64_t bytes = STATUS_BYTES + (int64_t) orlop__task_status__get_packed_size(v[n]);
             ratelimit_charge(limit, bytes * ONE_US, now_us);

@@ -37,7 +37,7 @@ struct asession_ops {
     /* May be NULL. As agent_images_use. */
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
     /* May be NULL. As anonymous_watch_report. */
-    bool (*anonymous_unchanged)(void *ctx, const struct task *t);
+    void (*report_anonymous)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
     /* May be NULL. As daemon_probes_fault. */
     const char *(*daemon_fault)(void *ctx, const struct task *t);
     /* May be NULL. As aroutes_status. */

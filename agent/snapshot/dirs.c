@@ -75,6 +75,11 @@ static const char *part_path(const struct paths *p, const struct task *t,
     return buf;
 }
 
+const char *snapdir_of_task(const struct paths *p, const struct task *t,
+                            const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]) {
+    return access(part_path(p, t, place, buf), F_OK) == 0 ? buf : NULL;
+}
+
 bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place) {
     const Orlop__TaskSpec *s = t->st ? t->st->spec : NULL;
     return s && s->slot == place->slot && str_eq(s->service, place->service) && str_eq(s->app, app);

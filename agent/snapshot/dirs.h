@@ -33,6 +33,9 @@ const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPl
  * Returns NULL if there are none, and always for memory. [loop] */
 const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
                             const char *root, char buf[static SNAPDIR_PATH_MAX]);
+/* The same in T's own directory. */
+const char *snapdir_of_task(const struct paths *p, const struct task *t,
+                            const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]);
 bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place);
 /* True if the volume in DIR was created manually with driver options, so that its data is elsewhere. */
 bool snapdir_is_elsewhere(const char *dir);

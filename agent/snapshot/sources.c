@@ -50,7 +50,9 @@ static int open_source(struct snap_sources *s, const struct core *core, size_t i
         return err_say(err, -EBUSY, "a container of %s is starting: try again", p->place->service);
     s->results[i]->machine = microvm_wanted(t->st->spec->spec);
     const char *root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? t->st->spec->root : NULL;
-    const char *path = snapdir_of_slot(core, s->request->app, p->place, root, buf);
+    const char *path = p->task_only && !root
+                           ? snapdir_of_task(&core->paths, t, p->place, buf)
+                           : snapdir_of_slot(core, s->request->app, p->place, root, buf);
     return path ? add_directory(s, i, path, NULL, err) : 0;
 }
 

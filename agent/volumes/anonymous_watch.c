@@ -37,6 +37,8 @@ struct watched_task {
     int state; /* of the task, at its last report */
     bool unchanged, reported;
     bool scanning, stale; /* stale: the running scan may have missed a write */
+    /* The first scan that begins after the container is gone. */
+    enum { FINAL_NOT_DUE, FINAL_DUE, FINAL_RUNNING, FINAL_DONE } final_scan;
     int64_t not_before_ms;
     struct timer timer;
 
@@ -94,8 +96,12 @@ static void on_scanned(void *ctx) {
     x->scanning = false;
     x->unchanged = x->result;
     x->not_before_ms = clock_mono_ms() + gap_ms;
-    if (t && (!exists || x->unchanged != x->reported)) w->changed(w->ctx, t);
-    if (exists)
+    const bool was_final = x->final_scan == FINAL_RUNNING;
+    if (was_final) x->final_scan = FINAL_DONE;
+    if (t && (!exists || was_final || x->unchanged != x->reported)) w->changed(w->ctx, t);
+    if (exists && x->final_scan == FINAL_DUE)
+        timer_start(&x->timer, w->core->loop, 0, start_scan, x);
+    else if (exists)
         timer_start(&x->timer, w->core->loop, x->stale ? gap_ms : gap_ms * GAPS_PER_PERIOD,
                     start_scan, x);
     else
@@ -109,14 +115,17 @@ static void start_scan(void *ctx) {
     x->scanning = true;
     x->stale = false;
     x->inotify = x->owner->inotify;
-    core_queue(core, CORE_QUERIES, core_app_of(core, x->id), run_scan, on_scanned, x);
+    if (x->final_scan == FINAL_DUE) x->final_scan = FINAL_RUNNING;
+    core_queue(core, x->final_scan == FINAL_RUNNING ? CORE_TASKS : CORE_QUERIES,
+               core_app_of(core, x->id), run_scan, on_scanned, x);
 }
 
 static void scan_soon(struct watched_task *x) {
     if (x->scanning)
         x->stale = true;
     else
-        timer_start(&x->timer, x->owner->core->loop, x->not_before_ms - clock_mono_ms(), start_scan,
+        timer_start(&x->timer, x->owner->core->loop,
+                    x->final_scan == FINAL_DUE ? 0 : x->not_before_ms - clock_mono_ms(), start_scan,
                     x);
 }
 
@@ -170,7 +179,8 @@ static void open_inotify(struct anonymous_watch *w) {
 
 /* ---- interface ---- */
 
-bool anonymous_watch_report(struct anonymous_watch *w, const struct task *t) {
+void anonymous_watch_report(struct anonymous_watch *w, const struct task *t,
+                            Orlop__TaskStatus *status) {
     struct watched_task *x = map_get(&w->tasks, t->id);
     if (!x) {
         if (w->inotify < 0) open_inotify(w);
@@ -181,10 +191,12 @@ bool anonymous_watch_report(struct anonymous_watch *w, const struct task *t) {
         if (map_set(&w->tasks, x->id, x) < 0) core_fatal("cannot track anonymous volumes", -ENOMEM);
         w->refs++;
     }
-    if (x->state != t->state) scan_soon(x);
+    const bool has_gone = status->gone && x->final_scan == FINAL_NOT_DUE;
+    if (has_gone) x->final_scan = FINAL_DUE;
+    if (has_gone || x->state != t->state) scan_soon(x);
     x->state = t->state;
-    x->reported = x->unchanged;
-    return x->unchanged;
+    status->anonymous_unchanged = x->reported = x->unchanged;
+    if (x->final_scan != FINAL_DONE && w->core->stop == CORE_RUNS) status->gone = false;
 }
 
 struct anonymous_watch *anonymous_watch_new(struct core *core, anonymous_watch_fn *changed,

@@ -16,8 +16,9 @@ struct anonymous_watch *anonymous_watch_new(struct core *core, anonymous_watch_f
                                             void *ctx);
 /* W may be NULL. */
 void anonymous_watch_close(struct anonymous_watch *w);
-/* The value to report for T, which has anonymous volumes; false while it is unknown. The first call starts to track
- * T, until it or its volumes are gone. */
-bool anonymous_watch_report(struct anonymous_watch *w, const struct task *t);
+/* Completes the STATUS of T, which has anonymous volumes. It delays `gone` for one last scan, because the scheduler
+ * may then delete unchanged volumes. The first call starts to track T, until it or its volumes are gone. */
+void anonymous_watch_report(struct anonymous_watch *w, const struct task *t,
+                            Orlop__TaskStatus *status);
 
 #endif

@@ -16,7 +16,7 @@ static const struct usage ls_usage = {
     .max = 1};
 static const struct usage rm_usage = {
     .line = "data rm [OPTIONS] NAME...",
-    .summary = "Delete a diverged copy of a container's data, or stop tracking a host path that\n"
+    .summary = "Delete a container's diverged or unsaved data, or stop tracking a host path that\n"
                "no app uses; its files stay. Also accepts the loss that 'data.lost' reports,\n"
                "or that backups no longer save some data. To delete a volume, use 'volume rm'.",
     .examples = "orlop data rm --node node2 shop-db-1",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
@@ -13,7 +12,6 @@
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
 #include "cli/operations/up/up.h"
-#include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "data.pb-c.h"
 #include "proto/base/mem.h"
@@ -23,7 +21,7 @@ static const struct usage usage = {
     .line = "down [OPTIONS] [SERVICE...]",
     .summary = "Stop and remove an app, in reverse dependency order. Named volumes are kept\n"
                "unless --volumes is given. With SERVICEs, remove only their containers.\n"
-               "Anonymous volumes are deleted; if one has data, 'down' asks first on a terminal.",
+               "Without --volumes, a snapshot keeps the data of anonymous volumes.",
     .examples = "orlop down\n"
                 "orlop down -p shop -v  # by its name, with its data",
     .max = -1,
@@ -212,67 +210,18 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
     return r;
 }
 
-/* Whether the container of E is named in ARGS, or belongs to a service that is. STATUS may be NULL. */
-static bool is_selected(const Orlop__DataInfo *e, const Orlop__AppStatusAnswer *status,
-                        const struct args *args) {
-    for (size_t i = 0; status && i < status->n_services; i++) {
-        const Orlop__ServiceStatus *s = status->services[i];
-        for (size_t k = 0; k < s->n_tasks; k++)
-            if (str_eq(s->tasks[k]->task, e->task) && up_is_named(args, s->service)) return true;
-    }
-    return !args->n || up_is_named(args, e->name);
-}
-
-/* Returns whether the removal deletes any data. An older scheduler lacks the method. */
-static bool warn_of_container_data(struct client *c, char *app, const struct args *args) {
-    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
-    Orlop__AppStatusRequest status_request = ORLOP__APP_STATUS_REQUEST__INIT;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response, *status = NULL;
-    bool any = false;
-    q.app = status_request.app = app;
-    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
-                   &response, NULL) < 0)
-        return false;
-    if (args->n && client_try(c, ORLOP__METHOD__APP_STATUS, &status_request.base,
-                              &orlop__app_status_answer__descriptor, &a, &status, NULL) < 0)
-        status = NULL;
-    const Orlop__DataList *list = response;
-    for (size_t i = 0; i < list->n_entries; i++) {
-        const Orlop__DataInfo *e = list->entries[i];
-        if (!*e->task || !is_selected(e, status, args)) continue;
-        render_message("orlop: warning: this deletes the %s of %s on node %s",
-                       str_eq(e->kind, "vm-disk") ? "micro-VM disk" : "data in anonymous volumes",
-                       e->name, e->node);
-        any = true;
-    }
-    return any;
-}
-
-/* Docker keeps anonymous volumes, so users may not expect this loss. A script is only warned, as is a background job,
- * which reading the terminal would stop. */
-static int confirm_data_loss(const struct cli *cli, struct client *c, const struct down *d,
-                             char *app, const struct args *args) {
-    if (d->volumes || !warn_of_container_data(c, app, args)) return 0;
-    render_message("orlop: to keep that data, run 'orlop snapshot create' first");
-    const bool interactive = isatty(STDERR_FILENO) && tcgetpgrp(STDIN_FILENO) == getpgrp();
-    return interactive && !cli->dry_run ? prompt_confirm(NULL, NULL, 0) : 0;
-}
-
 /* Of services alone: their containers go, the app stays. */
 static int remove_services(struct cli *cli, const struct down *d, const char *timeout,
                            const struct args *args) {
     const struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_REMOVE,
                            .stop = true,
                            .force = true,
+                           .volumes = d->volumes,
                            .timeout = timeout,
                            .wait_timeout_s = d->wait_s};
     auto_free char *app = NULL;
-    auto_client struct client *c = NULL;
     const char *given = cli->project.name;
     int r = project_app(cli, true, &app);
-    if (!r) r = client_open(cli, &c);
-    if (!r) r = confirm_data_loss(cli, c, d, app, args);
     cli->project.name = app; /* a file on stdin can be read only once */
     if (!r) r = lifecycle_run(cli, &usage, &l, args);
     cli->project.name = given;
@@ -347,7 +296,6 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = confirm_data_loss(cli, c, &d, app, &args);
     if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

@@ -8,8 +8,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "rm [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Remove stopped containers (default: the whole app), with their files and\n"
-               "anonymous volumes. The next 'up' recreates them.",
+    .summary = "Remove stopped containers (default: the whole app), with their files. A snapshot\n"
+               "keeps the data of their anonymous volumes. The next 'up' recreates them.",
     .max = -1,
 };
 
@@ -30,14 +30,14 @@ int cmd_rm(struct cli *cli, int argc, char **argv) {
     struct life l = {.verb = ORLOP__LIFE_VERB__LIFE_REMOVE,
                      .nothing = "No stopped containers",
                      .confirm = confirm};
-    bool volumes;
+    bool all;
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "force", NULL, OPT_FLAG, &l.force,
          "do not prompt; kill running containers given by container name"},
         {'s', "stop", NULL, OPT_FLAG, &l.stop, "stop the containers first"},
-        {'v', "volumes", NULL, OPT_FLAG, &volumes, "ignored: anonymous volumes are always removed"},
-        {'a', "all", NULL, OPT_FLAG, &volumes, NULL}, /* no effect since Compose v2 */
+        {'v', "volumes", NULL, OPT_FLAG, &l.volumes, "delete anonymous volumes without a snapshot"},
+        {'a', "all", NULL, OPT_FLAG, &all, NULL}, /* no effect since Compose v2 */
         {'l', "link", NULL, OPT_REFUSED, NULL,
          "there are no links to remove: containers find each other by name"},
         {0},

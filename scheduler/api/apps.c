@@ -23,6 +23,7 @@
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/net_macvlan.h"
@@ -86,13 +87,14 @@ static char *skipped_canary(const struct service *svc, struct arena *a) {
 }
 
 static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
-    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 80];
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 120];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if ((!rule_lives(t) && t->newer) || !data_update_replaces_vm_disk(t)) continue;
-        snprintf(text, sizeof text, "the update deletes the disk of micro-VM %s%s",
+        snprintf(text, sizeof text, "the update replaces the disk of micro-VM %s%s%s",
                  state_task_name(t, name),
-                 rule_replicas(svc) > 1 ? " and of its other replicas" : "");
+                 rule_replicas(svc) > 1 ? " and of its other replicas" : "",
+                 unsaved_parts(t, true) & UNSAVED_DISK ? "; a snapshot keeps the old one" : "");
         return arena_strdup(a, text);
     }
     return NULL;

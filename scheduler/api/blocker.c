@@ -252,10 +252,20 @@ char *blocker_of_task(struct blockers *b, const struct task *t) {
                                          name, t->node->name, name));
 }
 
+static char *unsaved_blocker(struct describe *d, const struct task *t) {
+    if (is_unreachable(t->node)) return node_is_down(d, t->node, "", t);
+    feature_each (f, unsaved_blocker) {
+        char *text = f->unsaved_blocker(d, t);
+        if (text) return text;
+    }
+    return no_blocker;
+}
+
 static char *removal_blocker(struct blockers *b, const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        char *text = leftovers_include(t) ? no_blocker : blocker_of_node(b, t);
+        if (leftovers_include(t)) continue;
+        char *text = t->unsaved ? unsaved_blocker(b->d, t) : blocker_of_node(b, t);
         if (*text) return text;
     }
     return no_blocker;

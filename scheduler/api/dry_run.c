@@ -20,6 +20,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/net_macvlan.h"
 #include "scheduler/state/network_change.h"
 #include "scheduler/state/order.h"
@@ -82,8 +83,9 @@ static void note_vm_disk(struct dry *y, Orlop__DryRunChange *c, const struct tas
                          const struct task *is) {
     if (!c->text || !was || !data_in_vm_disk(was)) return;
     if (is && str_eq(task_root(was), task_root(is))) return;
-    c->text = describe_printf(&y->d, "%s%sthe disk of its micro-VM is deleted", c->text,
-                              *c->text ? "; " : "");
+    c->text = describe_printf(
+        &y->d, "%s%sthe disk of its micro-VM is deleted%s", c->text, *c->text ? "; " : "",
+        is && unsaved_parts(was, true) & UNSAVED_DISK ? " after a snapshot" : "");
 }
 
 static int add_change(struct dry *y, const struct task *was, const struct task *is) {

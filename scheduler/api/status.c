@@ -93,6 +93,13 @@ static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     return s != NULL;
 }
 
+/* A deployment does not wait for the snapshot of a service that it has removed. */
+static bool is_only_unsaved(const struct service *svc) {
+    list_each (it, &svc->tasks)
+        if (!list_entry(it, struct task, service_link)->unsaved) return false;
+    return !list_empty(&svc->tasks);
+}
+
 /* In the manifest's order, then what is on its way out. Nobody waits for a one-off but who made it. */
 static bool add_services(struct look *l, const struct app *a, bool tasks) {
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
@@ -105,7 +112,8 @@ static bool add_services(struct look *l, const struct app *a, bool tasks) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        bool shown = svc->oneoff ? a->removing : svc->removed;
+        bool shown =
+            svc->oneoff ? a->removing : svc->removed && (a->removing || !is_only_unsaved(svc));
         if (shown && !add_service(l, svc, tasks)) return false;
     }
     return true;

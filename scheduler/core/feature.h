@@ -58,6 +58,8 @@ struct feature {
                           Orlop__ClusterStatus *out);
     /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
     char *(*app_blocker)(struct describe *d, const char *app);
+    /* Why the data of the unsaved task T cannot be saved, or NULL. */
+    char *(*unsaved_blocker)(struct describe *d, const struct task *t);
     /* Appends to TEXT a way to move T, which its data ties to a draining node, or clears TEXT if the feature moves T. */
     void (*drain_hint)(const struct task *t, struct err *text);
 

@@ -103,4 +103,5 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                   "fix the cause, or run `orlop failover -p APP SERVICE`"},
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
+    [PROBLEM_DATA_UNSAVED] = {"data.unsaved", PROBLEM_WARNING, "see `orlop data ls`"},
 };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "data_records.h"
+#include "data_unsaved.h"
 #include "proto/base/str.h"
 #include "rules.h"
 
@@ -190,7 +191,7 @@ void data__reported(struct task *t, const Orlop__TaskStatus *st) {
 
 void data__disk_lost(struct node *n) {
     if (n->state->rules < RULES_TASK_DATA) return;
-    list_each (it, &n->tasks) list_entry(it, struct task, node_link)->anonymous_released = true;
+    list_each (it, &n->tasks) unsaved__release(list_entry(it, struct task, node_link), UNSAVED_ALL);
 }
 
 /* An older scheduler has dropped `anonymous_unchanged` from the reports, so E has the leader's values. */

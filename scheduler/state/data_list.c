@@ -7,6 +7,7 @@
 
 #include "bind_mounts.h"
 #include "data_inventory.h"
+#include "data_unsaved.h"
 #include "proto/base/subpath.h"
 #include "rows.h"
 #include "rules.h"
@@ -17,6 +18,7 @@ static char opted_out[] = "its service has `backup: false`",
             stored_elsewhere[] = "driver_opts stores it elsewhere",
             outside_project[] = "it is outside the project directory",
             diverged_copy[] = "it is a diverged copy",
+            removed_container[] = "its container was removed",
             temporary_container[] = "its container is temporary", no_text[] = "";
 
 /* --- entries --- */
@@ -104,7 +106,7 @@ static void collect(struct collector *c, Orlop__DataEntry e) {
         return;
     const struct app *a = state_app(c->s, e.app);
     if (a && a->spec->app->verification) e.excluded = temporary_container;
-    if (e.diverged && !e.lost) e.excluded = diverged_copy;
+    if (e.diverged && !e.lost) e.excluded = e.unsaved ? removed_container : diverged_copy;
     const Orlop__DataEntry *known = map_get(&c->entries, data_key(&e, key));
     if (known && (!*known->excluded || *e.excluded)) return;
     Orlop__DataEntry *copy = arena_copy(c->arena, &e.base);
@@ -214,17 +216,39 @@ static void collect_binds(struct collector *c, const struct service *svc,
     }
 }
 
-static void collect_task_data(struct collector *c, const struct task *t, Orlop__DataEntry e) {
+/* PARTS: UNSAVED_* */
+static void collect_task_parts(struct collector *c, const struct task *t, Orlop__DataEntry e,
+                               unsigned parts) {
     char name[STATE_NAME_MAX], full[TENANT_FULL_MAX];
     e.name = (char *) (uintptr_t) tenant_beside(e.app, state_task_name(t, name), full);
     e.slot = t->slot;
     e.task = t->id;
+    e.kind = DATA_KIND(ANONYMOUS);
+    if (parts & UNSAVED_ANONYMOUS) collect(c, e);
+    e.kind = DATA_KIND(VM_DISK);
+    if (parts & UNSAVED_DISK) collect(c, e);
+}
+
+static void collect_task_data(struct collector *c, const struct task *t, Orlop__DataEntry e) {
     e.diverged = data_has_diverged(t);
     e.node_away = t->superseded && t->holds && !t->node->up;
-    e.kind = DATA_KIND(ANONYMOUS);
-    if (data_in_anonymous(t)) collect(c, e);
-    e.kind = DATA_KIND(VM_DISK);
-    if (data_in_vm_disk(t)) collect(c, e);
+    collect_task_parts(c, t, e,
+                       (data_in_anonymous(t) ? UNSAVED_ANONYMOUS : 0) |
+                           (data_in_vm_disk(t) ? UNSAVED_DISK : 0));
+}
+
+/* Includes removed containers that are still stopping, such as on a node that is down. */
+static void collect_unsaved(struct collector *c, const struct service *svc) {
+    const uint32_t replicas = rule_replicas(svc);
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        const bool removed = t->forget || t->slot > replicas;
+        const unsigned parts = removed || t->unsaved ? unsaved_parts(t, removed) : 0;
+        if (!parts) continue;
+        Orlop__DataEntry e = entry_of_service(svc, t->def, t->node);
+        e.diverged = e.unsaved = true;
+        collect_task_parts(c, t, e, parts);
+    }
 }
 
 static bool is_last_placed(const struct task *t) {
@@ -278,7 +302,10 @@ static void collect_apps(struct collector *c) {
     void *value;
     for (size_t i = 0; map_next(&c->s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (a->removing || !selects_owner(c, a->name)) continue;
+        if (!selects_owner(c, a->name)) continue;
+        for (size_t k = 0; c->filter.unsaved && map_next(&a->services, &k, NULL, &value);)
+            collect_unsaved(c, value);
+        if (a->removing) continue;
         for (size_t k = 0; map_next(&a->services, &k, NULL, &value);) collect_service(c, value);
         collect_compose_files(c, a);
     }

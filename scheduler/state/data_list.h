@@ -25,6 +25,7 @@ struct data_filter {
     const char *node;   /* NULL or "": all */
     bool project_files; /* also entries of that kind */
     bool losses;        /* also those of data_is_loss */
+    bool unsaved;       /* also those of data_unsaved.h */
 };
 
 /* Call data_list_fini even after -ENOMEM. */

@@ -6,8 +6,10 @@
 
 /* If the only node is down, its agent is restarting and the containers still serve. */
 bool leftovers_include(const struct task *t) {
+    const bool has_other_nodes = map_len(&t->service->app->state->nodes) > 1;
+    if (t->unsaved) return t->forget && t->node && !t->node->up && has_other_nodes;
     return state_version_at_least(t->service, RULES_DEAD_NODES) && t->holds && rule_slot_free(t) &&
-           map_len(&t->service->app->state->nodes) > 1 && !locality_is_pinned(t, NULL);
+           has_other_nodes && !locality_is_pinned(t, NULL);
 }
 
 const struct node *leftovers_node(const struct app *a) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Removal of an app while some of its nodes are down. Event loop only.
- * A leftover is a stateless task that was told to stop on a node that is down. Removal does not wait for it. The
- * node may only be partitioned, so the task and its app keep their rows and addresses until the node returns or is
- * removed. Clients see the app as removed, and can deploy it again. */
+ * A leftover is a task on a node that is down: a stateless one that was told to stop, or an unsaved one. Removal does
+ * not wait for it. The node may only be partitioned, so the task and its app keep their rows and addresses until the
+ * node returns or is removed. Clients see the app as removed, and can deploy it again. */
 #ifndef ORLOP_SCHEDULER_STATE_LEFTOVERS_H
 #define ORLOP_SCHEDULER_STATE_LEFTOVERS_H
 

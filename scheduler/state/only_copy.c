@@ -96,7 +96,7 @@ static int add_unrecorded_binds(const struct node *n, const struct data_list *da
 static int add_entries(const struct node *n, struct strv *list) {
     char text[DATA_TEXT_MAX], command[ERR_TEXT_MAX];
     auto_data_list struct data_list data = {0};
-    int r = data_list(n->state, (struct data_filter){.node = n->name}, &data);
+    int r = data_list(n->state, (struct data_filter){.node = n->name, .unsaved = true}, &data);
     for (size_t i = 0; !r && i < data.n; i++)
         if (is_at_stake(data.v[i]) && !has_standby(n->state, data.v[i], command) &&
             !STATE_FEATURES_CALL(find_backup, n->state, data.v[i], command))

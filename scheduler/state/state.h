@@ -363,7 +363,8 @@ struct state {
     struct budget_cache leeway; /* update budget cache for the current batch */
     struct list volumes_gone;   /* tombstones of removed volumes */
     size_t n_volumes_gone;
-    struct map contents; /* secrets and configs: secret_store.h */
+    struct map unsaved_tasks; /* by ID: data_unsaved.h */
+    struct map contents;      /* secrets and configs: secret_store.h */
     size_t contents_bytes;
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */

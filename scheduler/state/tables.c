@@ -71,6 +71,7 @@ void state_fini(struct state *s) {
     map_fini(&s->apps);
     map_fini(&s->nodes);
     map_fini(&s->tasks);
+    map_fini(&s->unsaved_tasks);
     map_fini(&s->clients);
     map_fini(&s->network_names);
     index_fini(&s->networks);
@@ -315,6 +316,7 @@ int state__delete_task(struct state *s, struct task *t) {
     if (!t->newer) t->service->newest[t->slot] = t->older; /* before the observer runs */
     state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);
     map_del(&s->tasks, t->id);
+    if (t->unsaved) map_del(&s->unsaved_tasks, t->id);
     derived_forget_heads(s);
     t->service->app->n_tasks--;
     struct app *a = t->service->app;

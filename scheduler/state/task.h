@@ -78,6 +78,7 @@ struct task {
     bool mate : 1;   /* included in its service's per-node replica count */
     bool has_head : 1;
     bool anonymous_released : 1, superseded : 1; /* see data_inventory.h */
+    bool disk_released : 1, unsaved : 1;         /* see data_unsaved.h */
     struct task_status status;
     const struct task_more *more;                 /* never NULL */
     int64_t ready_ms;                             /* since when rule_healthy() holds, or 0 */

@@ -209,6 +209,7 @@ static void remove_stopped(struct call *c) {
         return;
     }
     Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
+    q.volumes = o->volumes;
     call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
     call_then(c, wait_for_removal);
 }

@@ -284,6 +284,7 @@ static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb
     q.has_timeout = x->life->timeout != NULL;
     q.timeout_ms = x->timeout_ms;
     q.no_deps = x->life->no_deps;
+    q.volumes = x->life->volumes;
     if (x->dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.life = &q;

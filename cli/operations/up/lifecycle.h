@@ -20,6 +20,7 @@ struct life {
     bool (*confirm)(const struct life *l, const struct strv *names);
     bool force;          /* rm: do not prompt, and kill named containers first */
     bool stop;           /* rm: stop them first */
+    bool volumes;        /* rm: delete anonymous volumes without a snapshot */
     bool whole;          /* include services that are not in the Compose file */
     bool before_removal; /* down: skip blocked containers; the removal may not need their node */
     bool no_deps;        /* restart: skip dependents */

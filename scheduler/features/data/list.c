@@ -34,7 +34,7 @@ struct data_listing {
 static const char *entry_state(const struct state *s, const Orlop__DataEntry *e) {
     const struct node *n = state_node(s, e->node);
     if (e->lost) return "lost";
-    if (e->diverged) return "diverged";
+    if (e->diverged) return e->unsaved ? "unsaved" : "diverged";
     if (!n || !n->up) return "node down";
     return data_deployed_app(s, e->app) && *e->service ? "in use" : "unused";
 }
@@ -220,9 +220,10 @@ static int start_listing(struct operation *op) {
     struct data_leader *leader = feature_data(op->sched, &data_feature);
     const Orlop__DataListRequest *q = x->request;
     if (!q) return err_say(&op->err, -ENOMEM, "out of memory");
-    int r =
-        data_list(&op->sched->state,
-                  (struct data_filter){.app = q->app, .node = q->node, .losses = true}, &x->data);
+    int r = data_list(
+        &op->sched->state,
+        (struct data_filter){.app = q->app, .node = q->node, .losses = true, .unsaved = true},
+        &x->data);
     if (!r && *q->node && !x->data.n && !state_node(&op->sched->state, q->node))
         return err_say(&op->err, -ENOENT, "no such node: %.64s", q->node);
     orlop__data_list__init(&x->response);

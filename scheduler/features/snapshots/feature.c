@@ -5,6 +5,7 @@
 #include "create.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "removed.h"
 #include "replication.h"
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
@@ -21,6 +22,7 @@ static void on_snapshots_turn(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
     if (!x->sched->ready) replication_end(x);
     swapper_poll(x);
+    if (x->sched->ready) removed_poll(x);
 }
 
 static void start_snapshots(struct sched *s) {
@@ -45,6 +47,7 @@ static void free_snapshots_data(struct sched *s) {
     swapper_poll(x);
     map_fini(&x->swaps);
     map_fini(&x->creations);
+    map_fini(&x->removals);
     replication_end(x);
     map_fini(&x->copies);
     temporary_fini(x);
@@ -112,6 +115,8 @@ const struct feature snapshots_feature = {
     .fini = free_snapshots_data,
     .tick = tick_snapshots,
     .app_blocker = swap_blocker,
+    .unsaved_blocker = removed_blocker,
+    .cluster_problems = removed_problems,
     .drain_hint = drain_hint,
     .service_status = snap_health_note,
     .app_problems = snap_health_problems,

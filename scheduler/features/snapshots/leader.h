@@ -17,6 +17,8 @@ struct snapshots {
     struct map copies;    /* by snapshot and destination: replication.c */
     struct map tried;     /* attempts by app and schedule: snap_schedule.c */
     struct map temporary; /* snapshot -> the deadline for its next use: temporary.c */
+    struct map removals;  /* by app: removed.c */
+    size_t n_removal_attempts;
 };
 
 static inline struct snapshots *snapshots_of(const struct sched *s) {

@@ -14,6 +14,7 @@
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/canary.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/draft.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
@@ -608,8 +609,22 @@ int apply__app_remove(struct state *s, const Orlop__AppRemoveRequest *r, struct 
     return e < 0 ? e : apply__remove_app(s, state_app(s, r->app), r);
 }
 
+static int release_container_data(struct state *s, struct app *a, bool prune) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        list_each (it, &svc->tasks)
+            unsaved__release(list_entry(it, struct task, service_link), UNSAVED_ALL);
+        if (prune) r = apply__prune_unwanted(s, svc);
+    }
+    return r;
+}
+
 int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequest *r) {
     bool first = !a->removing;
+    if (r->volumes && s->rules >= RULES_TASK_DATA && release_container_data(s, a, !first) < 0)
+        return -ENOMEM;
     a->removing = true;
     a->remove_volumes |= r->volumes;
     a->leave_networks |= r->leave_networks;
@@ -718,6 +733,7 @@ int apply__app_delete(struct state *s, const Orlop__EntryAppDelete *e, struct er
     if (a->n_tasks) return delete_volumes_early(s, a);
     struct buf kept;
     buf_init(&kept, KEPT_TEXT_MAX);
+    STATE_FEATURES_NOTIFY(describe_kept, s, a, &kept);
     int r = delete_parts(s, a, &kept);
     if (!r) state__emit(s, CHANGE_APP_DELETED, a, NULL, NULL, buf_str(&kept));
     buf_fini(&kept);

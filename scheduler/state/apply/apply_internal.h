@@ -108,6 +108,8 @@ int apply__stop_task(struct state *s, struct task *t);
 int apply__settle_ended(struct state *s, struct service *svc, uint32_t slot);
 /* Prunes ended tasks in unwanted slots. A removed service is deleted with its last task. */
 int apply__prune_unwanted(struct state *s, struct service *svc);
+/* As unsaved__release. It may delete T and its service. */
+int apply__release_data(struct state *s, struct task *t, unsigned parts);
 
 /* Installs the validated revision P of A: networks, services, VIPs. Swaps the specs on success. ASKED names further
  * services to recreate. If it is NULL, P is only scaled; its networks are unchecked, so none is created. */

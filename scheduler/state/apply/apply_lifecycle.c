@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_standalone.h"
@@ -195,7 +196,10 @@ static int set_paused(struct life *l, bool paused) {
 static int remove_ended(struct life *l) {
     bool left = leftovers_may_forget(l->newest) && slots_has(&l->svc->resting, l->slot);
     if (!rule_final(l->newest) && !left) return 0;
-    for (struct task *t = oldest_task(l->svc, l->slot); t; t = t->newer) t->forget = true;
+    for (struct task *t = oldest_task(l->svc, l->slot); t; t = t->newer) {
+        t->forget = true;
+        if (l->r->volumes) unsaved__release(t, UNSAVED_ALL);
+    }
     mark_stopped(l);
     emit_action(l, "removed by `orlop rm`");
     return 0;

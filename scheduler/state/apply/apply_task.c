@@ -11,6 +11,7 @@
 #include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -65,7 +66,7 @@ static bool is_surplus(const struct service *svc, uint32_t slot) {
 }
 
 /* Deletes a slot's ended tasks, except the newest ones (for logs and `why`), the last one that ran (for its files),
- * and those that have data. */
+ * and those that have data or unsaved data. */
 static int prune(struct state *s, struct service *svc, uint32_t slot) {
     size_t ended = 0;
     bool ran = false;
@@ -75,8 +76,9 @@ static int prune(struct state *s, struct service *svc, uint32_t slot) {
         ran |= last;
         if (!rule_final(t) || t->holds) continue;
         bool unwanted = is_surplus(svc, slot) || t->forget;
-        if (!unwanted && (++ended <= STATE_ENDED_PER_SLOT || last || data_in_task(t))) continue;
-        int r = state__delete_task(s, t);
+        bool kept = !unwanted && (++ended <= STATE_ENDED_PER_SLOT || last || data_in_task(t));
+        int r = unsaved__update(s, t, unwanted);
+        if (!r && !kept && !t->unsaved) r = state__delete_task(s, t);
         if (r < 0) return r;
     }
     return 0;
@@ -90,11 +92,18 @@ int apply__settle_ended(struct state *s, struct service *svc, uint32_t slot) {
     return 0;
 }
 
+int apply__release_data(struct state *s, struct task *t, unsigned parts) {
+    unsaved__release(t, parts);
+    state__touch_service(s, t->service);
+    return apply__settle_ended(s, t->service, t->slot);
+}
+
 int apply__prune_unwanted(struct state *s, struct service *svc) {
     list_each_safe (it, &svc->tasks) {
         struct task *t = list_entry(it, struct task, service_link);
         if (!rule_final(t) || t->holds || !is_surplus(svc, t->slot)) continue;
-        int r = state__delete_task(s, t);
+        int r = unsaved__update(s, t, true);
+        if (!r && !t->unsaved) r = state__delete_task(s, t);
         if (r < 0) return r;
     }
     return svc->removed && list_empty(&svc->tasks) ? state__delete_service(s, svc) : 0;
@@ -115,7 +124,7 @@ static const char *nth_id(const struct state *s, uint64_t n, char buf[static STA
 
 static int follow(struct task *t, const struct task *old, bool continues) {
     Orlop__TaskOrders orders = ORLOP__TASK_ORDERS__INIT;
-    orders.new_volumes = old->more->orders.renew_volumes;
+    orders.new_volumes = old->more->orders.renew_volumes || (old->forget && old->unsaved);
     orders.client = old->more->orders.next_client;
     int r = task__set_orders(t, &orders);
     return !r && continues ? task__set_root(t, task_root(old)) : r;

@@ -135,6 +135,8 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->renew = t->renew;
     out->forget = t->forget;
     out->anonymous_released = t->anonymous_released;
+    out->disk_released = t->disk_released;
+    out->unsaved = t->unsaved;
     out->superseded = t->superseded;
     out->move = t->move;
     if (preemption_claim(t)) out->claim = t->more->preemption->node->name;

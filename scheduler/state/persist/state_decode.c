@@ -11,6 +11,7 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/blocks.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/locality.h"
@@ -279,6 +280,8 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     t->renew = m->renew;
     t->forget = m->forget;
     t->anonymous_released = m->anonymous_released;
+    t->disk_released = m->disk_released;
+    if (unsaved__set(s, t, m->unsaved) < 0) return -ENOMEM;
     t->superseded = m->superseded;
     t->move = m->move;
     t->created_ms = m->created_unix_ms;

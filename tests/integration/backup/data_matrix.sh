@@ -24,8 +24,10 @@ move             moved     moved     moved     intact    moved
 node_rm          moved     moved     moved     intact    moved
 prune            intact    intact    intact    intact    intact
 update           intact    intact    intact    intact    empty
-down_declined    intact    intact    intact    intact    empty
+undo_update      intact    intact    intact    intact    intact
 down             listed    unlisted  listed    listed    unlisted
+undo_down        intact    intact    intact    intact    intact
+down_again       listed    unlisted  listed    listed    unlisted
 node_rm_down     listed    unlisted  listed    listed    unlisted
 prune_down       listed    unlisted  listed    listed    unlisted
 backup_down      saved     unlisted  saved     named     unlisted
@@ -108,26 +110,23 @@ do_prune() {
 do_update() {
     [[ ${kinds[*]} != *vm-disk* ]] || V=2 expect_output 0 'vm-disk-1 .*the disk of its micro-VM is deleted' up --dry-run
     V=2 expect_code 0 up
-    [[ ${kinds[*]} != *vm-disk* ]] || expect_match "the warning" 'deletes the disk of micro-VM shop-vm-disk-1' "$out"
-}
-do_down_declined() {
-    [[ ${kinds[*]} == *anonymous* ]] || return 0
-    local service
-    for service in "" anonymous; do
-        expect_code 1 on 1 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 orlop -p shop down ${service:+"$service"} <<'PTY'
-expect anonymous volumes of shop-anonymous-1
-expect Continue?
-send n\n
-eof
-PTY
-    done
-    expect_code 0 o down --dry-run volume
-    [[ $out != *warning* ]] || fail "a warning about another service: $out"
+    [[ ${kinds[*]} != *vm-disk* ]] || expect_match "the warning" 'replaces the disk of micro-VM shop-vm-disk-1; a snapshot keeps' "$out"
 }
 do_down() {
     o restore shop --accept >/dev/null 2>&1 # the last restore may be over already
     expect_code 0 o down
 }
+removal_snapshot() { o snapshot ls -q | grep ^shop-removed | tail -n 1; }
+do_undo_update() {
+    [[ ${kinds[*]} == *vm-disk* ]] || return 0
+    eventually removed removal_snapshot
+    expect_code 0 o restore --from "$(removal_snapshot)"
+}
+do_undo_down() {
+    expect_code 0 up
+    expect_code 0 o restore --from "$(removal_snapshot)"
+}
+do_down_again() { do_down; }
 # restore_path DIRECTORY ARGS...: restores only the word in DIRECTORY, and keeps the replaced one
 restore_path() {
     echo changed | tee "$1/word" >"$1/other"

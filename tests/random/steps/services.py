@@ -1,4 +1,6 @@
 """Steps that act on the app's containers."""
+import re
+
 import app
 from steps.data import reset
 from steps.kind import step
@@ -38,14 +40,18 @@ async def recreate(world: World, service: str) -> None:
     await roll_out(world)
 
 
-@step("down, create, volume rm", needs="!stopped !staged !failure !cordoned", share=0.2, overlap="never", volumes="keep keep down rm")
+@step("down, create, volume rm", needs="!stopped !staged !failure !cordoned", share=0.2, overlap="never", volumes="keep restore down rm")
 async def reinstall(world: World, volumes: str) -> None:
-    await reset(world, "down -v" if volumes == "down" else "down", ["queue"] if volumes == "keep" else ["queue", "db"])
+    down = await reset(world, "down -v" if volumes == "down" else "down", ["queue", "db"] if volumes in ("down", "rm") else ["queue"])
     if volumes == "rm":
         await world.orlop(f"volume rm {app.NAME}_data")
     world.revisions.clear()
     await send(world, world.accepted, "create")
     await world.require_success(lambda: roll_out(world))
+    kept = re.search(r"kept as snapshot ([\w-]+)", down.output)
+    if volumes == "restore" and kept:
+        world.span("restore", "repair")
+        await reset(world, f"restore --from {kept[1]}", ["queue"], down.start)
 
 
 @step("job run", needs="job", overlap="any")

@@ -370,7 +370,7 @@ static bool do_obey(struct scenario *sc) {
         size_t count = split(lines[i], words);
         if (state_task(&sc->s, words[1])) scenario__say(sc, words, count);
     }
-    return n > 0;
+    return scenario__save_removed(sc) || n > 0;
 }
 
 static bool do_plan(struct scenario *sc);

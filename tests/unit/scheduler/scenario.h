@@ -37,7 +37,7 @@
  *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
  *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots
- *   copy SNAPSHOT NODE
+ *   copy SNAPSHOT NODE    save      one snapshot of unsaved tasks is taken, as also by `obey`
  *   clone SNAPSHOT NEW-APP [NODE]    move APP SVC NODE
  *   scheduler NODE                  it becomes one, and enforces leases
  *   standby APP SVC    standbys     a copy is made; the records

@@ -51,6 +51,7 @@ void scenario__request_id(struct scenario *sc, Orlop__RequestId *id);
 bool scenario__periodic(struct scenario *sc, char **w, size_t n);
 bool scenario__owned(struct scenario *sc, char **w, size_t n);
 bool scenario__who(struct scenario *sc, char **w, size_t n);
+bool scenario__save_removed(struct scenario *sc); /* false: there is nothing to save */
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n); /* scenario_snapshot.c */
 bool scenario__standby(struct scenario *sc, char **w, size_t n);  /* scenario_standby.c */
 

@@ -7,12 +7,13 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/removed_keep.h"
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
 
 static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
-/* No container has anonymous volumes. */
+/* Only removed containers have anonymous volumes. */
 static void capture(struct scenario *sc, struct choice *c, char *node,
                     const Orlop__CaptureRequest *q) {
     char name[TENANT_FULL_MAX];
@@ -20,7 +21,9 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
         buf_printf(sc->out, "  %s: %s stands still\n", node,
                    state_task_name(state_task(&sc->s, q->tasks[i]->task), name));
     for (size_t i = 0; i < q->n_places; i++) {
-        if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS) continue;
+        if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
+            !q->places[i]->task_only)
+            continue;
         Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
         p->place = q->places[i]->place;
         const struct spec_service *def = spec_find(c->spec, p->place->service);
@@ -59,6 +62,36 @@ static void take(struct scenario *sc, char **w, size_t n) {
     e.manifest = c.spec->app;
     if (!why.code) scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
     selection_fini(&c);
+}
+
+static void save_task(struct scenario *sc, const struct task *t) {
+    char name[64];
+    Orlop__EntrySnapAdd e;
+    struct choice c;
+    const char *node;
+    void *q;
+    ensure(removed_select(t, &c, &e) == 0);
+    for (size_t i = 0; map_next(&c.nodes, &i, &node, &q);)
+        capture(sc, &c, arena_strdup(&c.arena, node), q);
+    snprintf(name, sizeof name, "removed-%llu", (unsigned long long) sc->s.applied_idx);
+    c.snap.name = name;
+    c.snap.id = sc->s.applied_idx;
+    c.snap.moment_unix_ms = sc->now_ms;
+    removed_expire(&sc->s, &c.arena, &e, false);
+    if (!c.snap.n_parts) e.snap = NULL;
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
+    selection_fini(&c);
+}
+
+bool scenario__save_removed(struct scenario *sc) {
+    void *value;
+    for (size_t i = 0; map_next(&sc->s.unsaved_tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!removed_can_save(t) || removed_awaits_more(t->service->app)) continue;
+        save_task(sc, t);
+        return true;
+    }
+    return false;
 }
 
 static void note_copy(struct scenario *sc, char *snapshot, char *node) {
@@ -159,6 +192,8 @@ bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
         end(sc, w[1], str_eq(w[0], "undo"));
     else if (str_eq(w[0], "step"))
         step(sc, w, n);
+    else if (str_eq(w[0], "save"))
+        (void) scenario__save_removed(sc);
     else if (str_eq(w[0], "snapshots"))
         list_snapshots(sc);
     else

@@ -437,7 +437,7 @@ static int warn_of_discarded_data(struct restore_plan *p, const struct state *re
     char what[DATA_TEXT_MAX];
     auto_data_list struct data_list data = {0};
     auto_strv struct strv snapshots = {0};
-    int r = data_list(p->present, (struct data_filter){0}, &data);
+    int r = data_list(p->present, (struct data_filter){.unsaved = true}, &data);
     for (size_t i = 0; !r && i < data.n; i++) {
         const Orlop__DataEntry *e = data.v[i];
         if (!e->lost && (*e->task || restore_plan_overwrites(p, e->node, e->name)))

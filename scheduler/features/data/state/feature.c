@@ -7,6 +7,7 @@
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data_apps.h"
 #include "scheduler/state/data_records.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -46,8 +47,10 @@ static int select_removed(const struct state *s, const Orlop__DataRemoveRequest 
     if (s->rules < RULES_DATA_RECORDS)
         return err_say(why, -ENOTSUP, "this needs the same version of Orlop on all schedulers");
     if (data_list(s,
-                  (struct data_filter){
-                      .app = tenant_full(r->tenant, "", owner), .node = r->node, .losses = true},
+                  (struct data_filter){.app = tenant_full(r->tenant, "", owner),
+                                       .node = r->node,
+                                       .losses = true,
+                                       .unsaved = true},
                   list) < 0)
         return err_set(why, -ENOMEM, "cannot list the data");
     err_say(&refusal, -ENOENT, "no such data: %.120s; see `orlop data ls`", r->name);
@@ -84,8 +87,11 @@ static int remove_entry(struct state *s, const Orlop__DataEntry *e) {
     if (!e->diverged) locality_forget(s, locality_bind_key(e->app, e->service, key));
     data_records_remove(s, is_same_entry, e);
     if (!t) return 0;
+    if (e->unsaved)
+        return apply__release_data(
+            s, t, e->kind == DATA_KIND(VM_DISK) ? UNSAVED_DISK : UNSAVED_ANONYMOUS);
     t->forget = true;
-    return apply__settle_ended(s, t->service, t->slot);
+    return apply__release_data(s, t, UNSAVED_ALL);
 }
 
 static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *response,

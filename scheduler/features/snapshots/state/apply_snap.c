@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/data_unsaved.h"
 #include "snaps_quota.h"
 #include "standbys.h"
 
@@ -46,7 +47,7 @@ static int check_memory_nodes(const struct state *s, const Orlop__Snap *m, struc
     return 0;
 }
 
-int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why) {
+static int add_snap(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why) {
     char key[TENANT_FULL_MAX], digest[SNAPS_DIGEST_MAX];
     const Orlop__Snap *old;
     int r = snaps_check(e->snap, why);
@@ -65,6 +66,23 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     r = snaps__set(s, &m);
     if (!r && *e->salvaged_node) r = standbys__salvaged(s, &m, e->salvaged_node);
     if (!r) apply__emit_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
+    return r;
+}
+
+int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why) {
+    for (size_t i = 0; i < e->n_saved_tasks; i++) {
+        const struct task *t = state_task(s, e->saved_tasks[i]->task);
+        if (!t || !t->unsaved) return err_say(why, -ESTALE, "the data was deleted meanwhile");
+    }
+    int r = e->snap || !e->n_saved_tasks ? add_snap(s, e, why) : 0;
+    for (size_t i = 0; !r && i < e->n_saved_tasks; i++) {
+        const Orlop__SavedTask *saved = e->saved_tasks[i];
+        struct task *t = state_task(s, saved->task); /* releasing another may have deleted it */
+        if (t)
+            r = apply__release_data(s, t,
+                                    (saved->anonymous ? UNSAVED_ANONYMOUS : 0) |
+                                        (saved->disk ? UNSAVED_DISK : 0));
+    }
     return r;
 }
 

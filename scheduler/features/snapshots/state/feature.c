@@ -69,6 +69,23 @@ static void delete_swaps(struct state *s, const char *tenant) {
     }
 }
 
+static void forget_tenant(struct state *s, const char *tenant) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *m;
+    delete_swaps(s, tenant);
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (snap_is_automatic(m) && str_eq(tenant_of(m->app).name, tenant))
+            ensure(snaps__delete(s, tenant_beside(m->app, m->name, key)) == 0);
+}
+
+static void describe_saved_data(const struct state *s, const struct app *a, struct buf *kept) {
+    const Orlop__Snap *m;
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (snap_is_automatic(m) && str_eq(m->app, a->name) && m->moment_unix_ms >= a->updated_ms)
+            buf_printf(kept, "%sthe containers' data is kept as snapshot %s", kept->len ? "; " : "",
+                       m->name);
+}
+
 /* Nodes no longer have the files of the swaps in a backup. */
 static int delete_restored_swaps(struct state *s, struct replaced_state *old) {
     (void) old;
@@ -81,7 +98,7 @@ static int check_tenant_has_no_snapshots(const struct state *s, const char *tena
     const Orlop__Snap *m;
     const Orlop__Swap *w;
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(tenant_of(m->app).name, tenant))
+        if (str_eq(tenant_of(m->app).name, tenant) && !snap_is_automatic(m))
             return state_tenant_in_use(why, tenant, "snapshots", "snapshot rm", m->name);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));)
         if (str_eq(tenant_of(w->app).name, tenant) && !snaps_swap_is_over(w))
@@ -107,7 +124,8 @@ static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
 static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv *list) {
     char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
     bool any = false, volumes = false;
-    if (m->n_copies) return 0; /* an external store has it */
+    if (m->n_copies || snap_is_automatic(m))
+        return 0; /* an external store has it, or it expires anyway */
     for (size_t i = 0; i < m->n_parts; i++) {
         if (!is_only_on(n, m->parts[i])) continue;
         any = true;
@@ -134,7 +152,7 @@ static int list_snapshots_not_in(const struct state *s, const struct state *back
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next(s, &i));) {
         const Orlop__Snap *kept = snaps_find(backup, tenant_beside(m->app, m->name, name));
-        if (m->n_copies || (kept && kept->id == m->id)) continue;
+        if (m->n_copies || snap_is_automatic(m) || (kept && kept->id == m->id)) continue;
         snprintf(item, sizeof item, "snapshot %s", name);
         r = strv_add(list, item);
     }
@@ -151,11 +169,12 @@ const struct state_feature snapshots_state = {
     .clamp_times = clamp_swaps,
     .backup_restored = delete_restored_swaps,
     .app_removing = on_app_removing,
+    .describe_kept = describe_saved_data,
     .next_saved_app = snaps_next_manifest,
     .disk_lost = apply__snaps_lose_disk,
     .disk_found = apply__snaps_find_disk,
     .list_only_on = list_snapshots_only_on,
     .list_not_in = list_snapshots_not_in,
     .check_tenant_removal = check_tenant_has_no_snapshots,
-    .tenant_removed = delete_swaps,
+    .tenant_removed = forget_tenant,
 };

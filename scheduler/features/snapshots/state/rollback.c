@@ -259,7 +259,7 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
     }
     if (!f && pb_list_has(b->snap->unreachable, b->snap->n_unreachable, place.service)) return 0;
     if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
-        (!swaps_has_anonymous(t) || may_be_excluded(b, place.service)))
+        (!swaps_has_anonymous(t) || b->snap->of_removal || may_be_excluded(b, place.service)))
         return 0;
     if (!f && !(f = rollback__add_fill(b, &place, t->node, NULL))) return -ENOMEM;
     f->was_here = true;
@@ -349,6 +349,14 @@ static int check_can_restart(const struct rollback *b, const struct service *svc
     return 0;
 }
 
+static bool restores_replica(const Orlop__Snap *m, const struct task *t) {
+    for (size_t i = 0; m->of_removal && i < m->n_parts; i++)
+        if (m->parts[i]->place->slot == t->slot &&
+            str_eq(m->parts[i]->place->service, t->service->name))
+            return true;
+    return !m->of_removal && (!m->slot || m->slot == t->slot);
+}
+
 static int hold_service(struct rollback *b, const struct service *svc, struct err *why) {
     int r = 0;
     if (svc->oneoff) return 0;
@@ -359,7 +367,7 @@ static int hold_service(struct rollback *b, const struct service *svc, struct er
     for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
          slot++) {
         const struct task *t = swaps_placed(svc, slot);
-        if (!t || !t->node->up || (b->snap->slot && b->snap->slot != slot)) continue;
+        if (!t || !t->node->up || !restores_replica(b->snap, t)) continue;
         r = put_replica_aside(b, t, why);
         if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* fail early: put_aside is quadratic */
             r = err_say(why, -E2BIG,

@@ -47,9 +47,8 @@ static Orlop__CaptureRequest *request_for_node(struct choice *c, const struct no
     return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
 }
 
-/* Copies WHAT and TASK into the choice's arena. */
-static int add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
-                     const char *task) {
+int selection_add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
+                        const char *task) {
     Orlop__CaptureRequest *q = request_for_node(c, n);
     Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
     if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
@@ -86,7 +85,7 @@ static int add_volume_place(struct choice *c, const struct node *n, const char *
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = (char *) (uintptr_t) name;
-    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : add_place(c, n, place, "");
+    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : selection_add_place(c, n, place, "");
 }
 
 static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
@@ -121,7 +120,7 @@ static int add_bind_place(struct choice *c, const struct node *n, char *path, bo
     place.project_file = !is_data;
     int r = binds_check_release(n, why);
     if (!r && is_data && !strv_has(&c->binds, path)) r = strv_add(&c->binds, path);
-    if (!r) r = add_place(c, n, place, "");
+    if (!r) r = selection_add_place(c, n, place, "");
     if (!r && !is_data && !c->arena.exhausted)
         q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
     return r;
@@ -208,7 +207,7 @@ static int add_files(struct choice *c, struct saved_replica replica, const struc
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    int r = add_place(c, t->node, place, t->id);
+    int r = selection_add_place(c, t->node, place, t->id);
     if (c->flags & SELECT_BACKUP && !has_disk) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!root) {
@@ -216,9 +215,9 @@ static int add_files(struct choice *c, struct saved_replica replica, const struc
                        (unsigned long long) t->spec->revision);
         return r;
     }
-    if (r == 0) r = add_place(c, root->node, place, root->id);
+    if (r == 0) r = selection_add_place(c, root->node, place, root->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
-    return r < 0 || !memory ? r : add_place(c, root->node, place, root->id);
+    return r < 0 || !memory ? r : selection_add_place(c, root->node, place, root->id);
 }
 
 static int check_size(const struct choice *c, struct err *why) {

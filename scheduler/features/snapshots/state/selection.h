@@ -56,6 +56,9 @@ must_use int selection_make_data_only(struct choice *c, const struct state *s, c
 /* Adds the volume or host path E to a backup's selection, unless that has it already. */
 must_use int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
                                  struct err *why);
+/* Adds WHAT on N; TASK has the files, or is "". Copies both. */
+must_use int selection_add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
+                                 const char *task);
 /* The tasks whose files are saved for a replica. During an update, its slot has tasks of two definitions. */
 struct saved_replica {
     const struct task *root; /* has the writable layer for the saved definition; NULL: none has */

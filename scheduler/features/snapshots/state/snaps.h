@@ -62,6 +62,11 @@ static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
            p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
 }
 
+/* Orlop has taken M unasked, and deletes it again (removed_keep.h). */
+static inline bool snap_is_automatic(const Orlop__Snap *m) {
+    return m->of_removal && !m->imported;
+}
+
 bool snaps_is_tree(const char *hex);
 must_use int snaps_check(const Orlop__Snap *m, struct err *why);
 must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);

@@ -19,7 +19,9 @@ bool snaps_quota_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
     const Orlop__Snap *m;
     uint32_t newer = 1;
     for (size_t i = 0; i < e->n_expired_ids; i++)
-        if (e->expired_ids[i] == old->id) return *old->schedule && str_eq(old->app, e->snap->app);
+        if (e->expired_ids[i] == old->id)
+            return snap_is_automatic(old) ? tenant_same(old->app, e->snap->app)
+                                          : *old->schedule && str_eq(old->app, e->snap->app);
     /* The rest is for entries from before RULES_CLOCK_HEALS. */
     if (!is_of_series(e->snap, old)) return false;
     if (e->keep_ms && old->moment_unix_ms < e->snap->moment_unix_ms &&

@@ -5,6 +5,7 @@
 #include "quota_disk.h"
 #include "quota_math.h"
 #include "scheduler/state/rules.h"
+#include "tenants.h"
 
 /* A service's allowance: its slots up to `last`, and the resources of each. */
 struct places {
@@ -159,10 +160,23 @@ static void add_service(struct quota_lingering *l, const struct service *svc,
     }
 }
 
+/* Unsaved data has its own allowance, so that a tenant at its quota can replace a container. */
+static uint64_t unsaved_excess(const struct state *s, const char *name) {
+    const Orlop__Tenant *tenant = state_tenant(s, name);
+    uint64_t bytes = 0;
+    void *value;
+    for (size_t i = 0; tenant && map_next(&s->unsaved_tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (str_eq(t->service->app->spec->app->tenant, name))
+            quota_add(&bytes, quota_disk_of_task(s, t->def->def), 1);
+    }
+    return tenant ? excess(bytes, tenant->disk_bytes) : 0;
+}
+
 void quota_lingering(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
                      struct quota_lingering *ret) {
     void *app, *svc;
-    *ret = (struct quota_lingering){0};
+    *ret = (struct quota_lingering){.disk_bytes = piles ? 0 : unsaved_excess(s, tenant)};
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;

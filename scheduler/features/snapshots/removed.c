@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "removed.h"
+
+#include <stdio.h>
+
+#include "create.h"
+#include "proto/base/log.h"
+#include "scheduler/api/describe.h"
+#include "scheduler/fanout/operation.h"
+#include "scheduler/features/snapshots/state/removed_keep.h"
+#include "scheduler/problems/derive.h"
+#include "snap_capture.h"
+#include "snap_gc.h"
+
+enum {
+    REMOVED_AT_ONCE = 16, /* attempts, not counting those that wait for a retry */
+    REMOVED_RETRY_MS = 250,
+    REMOVED_RETRY_MAX_MS = 30000,
+    REMOVED_TIMEOUT_HOURS = 12,
+    REMOVED_PROBLEM_MS = 10000,
+};
+
+struct removed_op {
+    struct operation op;
+    char app[TENANT_FULL_MAX];
+    struct choice choice;
+    Orlop__EntrySnapAdd entry;
+    struct snap_capture *capture;
+    bool is_attempting; /* `choice` is set, and its nodes collect no garbage */
+    bool needs_room;
+    int64_t retry_ms;
+    struct err failure; /* of the last attempt */
+};
+
+static struct removed_op *removed_of(struct operation *op) {
+    return container_of(op, struct removed_op, op);
+}
+
+/* A task of APP that can be saved now, or NULL. */
+static const struct task *first_unsaved(const struct state *s, const char *app) {
+    void *value;
+    for (size_t i = 0; map_next(&s->unsaved_tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (removed_can_save(t) && str_eq(t->service->app->name, app)) return t;
+    }
+    return NULL;
+}
+
+/* --- one attempt --- */
+
+static void end_attempt(struct removed_op *o) {
+    struct snapshots *x = snapshots_of(o->op.sched);
+    const char *node;
+    if (!o->is_attempting) return;
+    if (o->capture) snap_capture_cancel(steal_ptr(&o->capture));
+    for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);)
+        snap_gc_release(x, node, o->app, true);
+    selection_fini(&o->choice);
+    o->is_attempting = false;
+    x->n_removal_attempts--;
+}
+
+static int removed_logged(struct operation *op) {
+    struct removed_op *o = removed_of(op);
+    const struct task *t = state_task(&op->sched->state, o->entry.saved_tasks[0]->task);
+    return t && t->unsaved ? err_say(&op->err, -EAGAIN, "the snapshot could not be recorded")
+                           : OP_DONE;
+}
+
+static int log_removed(struct operation *op) {
+    struct removed_op *o = removed_of(op);
+    Orlop__EntrySnapAdd *e = &o->entry;
+    if (!e->snap->n_parts) {
+        e->snap = NULL;
+        e->manifest = NULL;
+    }
+    int r = e->snap ? create_check(&op->sched->state, e, NULL, &op->err) : 0;
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, removed_logged);
+}
+
+static void on_removed_captured(void *ctx, const struct err *err) {
+    removed_of(ctx)->capture = NULL;
+    op_resume(ctx, err);
+}
+
+static int name_snapshot(struct removed_op *o) {
+    struct sched *s = o->op.sched;
+    Orlop__Snap *m = &o->choice.snap;
+    m->moment_unix_ms = sched_now_ms(s);
+    m->name = create_name(&o->choice.arena, &s->state, o->app, "removed", m->moment_unix_ms);
+    m->id = str_hash(o->app, strlen(o->app)) ^ s->state.applied_idx;
+    removed_expire(&s->state, &o->choice.arena, &o->entry, o->needs_room);
+    return o->choice.arena.exhausted ? -ENOMEM : 0;
+}
+
+static int back_off(struct operation *op);
+
+static int capture_removed(struct operation *op) {
+    struct removed_op *o = removed_of(op);
+    struct snapshots *x = snapshots_of(op->sched);
+    const struct task *first = first_unsaved(&op->sched->state, o->app);
+    uint64_t room_bytes = 0;
+    const char *node;
+    if (!first) return OP_DONE;
+    if (x->n_removal_attempts >= REMOVED_AT_ONCE)
+        return op_delay(op, REMOVED_RETRY_MS, capture_removed);
+    op->on_error = back_off;
+    o->is_attempting = true;
+    x->n_removal_attempts++;
+    int r = removed_select(first, &o->choice, &o->entry);
+    for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);) snap_gc_hold(x, node, o->app);
+    if (r < 0 || name_snapshot(o) < 0) return err_say(&op->err, -ENOMEM, "out of memory");
+    if (!map_len(&o->choice.nodes)) return log_removed(op);
+    r = create_check(&op->sched->state, &o->entry, &room_bytes, &op->err);
+    if (!r)
+        r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_removed_captured, op,
+                               &o->capture, &op->err);
+    return r < 0 ? r : op_await(op, log_removed);
+}
+
+static int back_off(struct operation *op) {
+    struct removed_op *o = removed_of(op);
+    end_attempt(o);
+    if (!str_eq(o->failure.text, op->err.text))
+        log_warn("snapshot.removed", "app=%s error=\"%s\" next=\"retry\"", o->app, op->err.text);
+    o->failure = op->err;
+    o->needs_room |= op->err.code == -EDQUOT;
+    o->retry_ms = o->retry_ms ? 2 * o->retry_ms : REMOVED_RETRY_MS;
+    if (o->retry_ms > REMOVED_RETRY_MAX_MS) o->retry_ms = REMOVED_RETRY_MAX_MS;
+    return op_delay(op, o->retry_ms, capture_removed);
+}
+
+static void finish_removed(struct operation *op) {
+    struct removed_op *o = removed_of(op);
+    end_attempt(o);
+    map_del(&snapshots_of(op->sched)->removals, o->app);
+    if (op->sched->ready) sched__soon(op->sched);
+}
+
+void removed_poll(struct snapshots *x) {
+    static const struct op_kind kind = {.size = sizeof(struct removed_op),
+                                        .action_hours = REMOVED_TIMEOUT_HOURS,
+                                        .finish = finish_removed};
+    const struct app *waiting = NULL;
+    void *value;
+    for (size_t i = 0; map_next(&x->removals, &i, NULL, &value);) {
+        struct removed_op *o = value;
+        if (!o->op.cancelled && !first_unsaved(&x->sched->state, o->app))
+            op_cancel(&o->op, -ECANCELED, "nothing is left to save");
+    }
+    for (size_t i = 0; map_next(&x->sched->state.unsaved_tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        const struct app *a = t->service->app;
+        if (a == waiting || !removed_can_save(t) || map_get(&x->removals, a->name)) continue;
+        if (removed_awaits_more(a)) {
+            waiting = a;
+            continue;
+        }
+        struct removed_op *o = op_new(x->sched, &kind, NULL);
+        snprintf(o->app, sizeof o->app, "%s", a->name);
+        if (map_set(&x->removals, o->app, o) < 0) sched_die("out of memory");
+        op_run(&o->op, capture_removed);
+    }
+}
+
+/* --- for clients --- */
+
+static const char *failure_of(const struct sched *s, const struct task *t) {
+    const struct removed_op *o = map_get(&snapshots_of(s)->removals, t->service->app->name);
+    return o && o->failure.code && t->node && t->node->up ? o->failure.text : NULL;
+}
+
+char *removed_blocker(struct describe *d, const struct task *t) {
+    char name[STATE_NAME_MAX];
+    const char *failure = d->sched ? failure_of(d->sched, t) : NULL;
+    if (!failure) return NULL;
+    return describe_printf(d,
+                           "cannot save the data of %s as a snapshot: %s. Fix that, or delete the "
+                           "data with `orlop data rm %s`",
+                           state_task_name(t, name), failure, t->id);
+}
+
+void removed_problems(struct sched *s, const struct problem_sink *to) {
+    char name[STATE_NAME_MAX], remedy[ERR_TEXT_MAX];
+    void *value;
+    for (size_t i = 0; map_next(&s->state.unsaved_tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        const char *failure = failure_of(s, t);
+        if (!failure) continue;
+        snprintf(remedy, sizeof remedy, "fix that, or delete the data with `orlop data rm %s`",
+                 t->id);
+        const struct finding f = {.kind = PROBLEM_DATA_UNSAVED,
+                                  .node = t->node->name,
+                                  .service = t->service,
+                                  .delay_ms = REMOVED_PROBLEM_MS,
+                                  .remedy = remedy};
+        problem_report(to, f, "cannot save the data of the old container %s as a snapshot: %s",
+                       state_task_name(t, name), failure);
+    }
+}

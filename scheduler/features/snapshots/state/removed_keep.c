@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "removed_keep.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "pb_list.h"
+#include "scheduler/state/accepted.h"
+#include "scheduler/state/data_unsaved.h"
+#include "scheduler/state/rules.h"
+#include "snaps.h"
+
+bool removed_awaits_more(const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const uint32_t replicas = rule_replicas(svc);
+        list_each (it, &svc->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (t->holds && t->node->up && t->slot > replicas && unsaved_parts(t, true))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* --- selection --- */
+
+/* Data is restored with the definition that has last used it. */
+static bool defines_task(const struct spec *p, const struct task *t) {
+    const struct spec_service *def = spec_find(p, t->service->name);
+    return def && str_eq(def->hash, t->def->hash);
+}
+
+static int add_task_place(struct choice *c, const struct task *t, Orlop__SnapPlace__Kind kind) {
+    Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
+    place.kind = kind;
+    place.service = t->service->name;
+    place.slot = t->slot;
+    int r = selection_add_place(c, t->node, place, t->id);
+    if (r < 0) return r;
+    Orlop__CaptureRequest *q = map_get(&c->nodes, t->node->name);
+    q->at_rest = q->places[q->n_places - 1]->task_only = true;
+    return 0;
+}
+
+/* A restore must start the replica that gets the data. */
+static void include_replica(Orlop__App *manifest, const struct task *t) {
+    for (size_t i = 0; !spec_is_global(t->def) && i < manifest->n_services; i++) {
+        Orlop__Service *def = manifest->services[i];
+        if (str_eq(def->name, t->service->name) && def->replicas < t->slot) def->replicas = t->slot;
+    }
+}
+
+/* Leaves T for the next snapshot if it does not fit into this one. */
+static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd *e) {
+    char replica[STATE_NAME_MAX + 16];
+    const unsigned parts = unsaved_parts(t, false);
+    snprintf(replica, sizeof replica, "%u %s", t->slot, t->service->name);
+    if (!removed_can_save(t) || map_get(&c->tasks, t->id) || c->n_places + 2 > SNAPS_PARTS_MAX ||
+        (parts && (!defines_task(c->spec, t) || map_get(&c->visited, replica))))
+        return 0;
+    Orlop__SavedTask *saved = pb_list_new(&c->arena, &orlop__saved_task__descriptor);
+    if (!saved || map_set(&c->tasks, t->id, c) < 0) return -ENOMEM;
+    saved->task = arena_strdup(&c->arena, t->id);
+    saved->anonymous = (parts & UNSAVED_ANONYMOUS) != 0;
+    saved->disk = (parts & UNSAVED_DISK) != 0;
+    PB_LIST_ADD(&c->arena, e, saved_tasks, saved);
+    if (!parts) return 0;
+    include_replica(e->manifest, t);
+    PB_LIST_ADD_WORD(&c->arena, &c->snap, services, t->service->name);
+    int r = map_set(&c->visited, replica, c);
+    if (!r && saved->anonymous) r = add_task_place(c, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+    if (!r && saved->disk) r = add_task_place(c, t, ORLOP__SNAP_PLACE__KIND__ROOT);
+    return r;
+}
+
+int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapAdd *ret) {
+    const struct app *a = first->service->app;
+    void *t;
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
+    arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
+    orlop__entry_snap_add__init(ret);
+    if (!(c->spec = accepted_release(a))) return -ENOMEM;
+    if (!defines_task(c->spec, first)) {
+        spec_unpin(c->spec);
+        c->spec = spec_pin(first->spec);
+    }
+    ret->snap = &c->snap;
+    ret->manifest = arena_copy(&c->arena, &c->spec->app->base);
+    c->snap.app = arena_strdup(&c->arena, a->name);
+    c->snap.revision = c->spec->revision;
+    c->snap.replaced = c->snap.of_removal = true;
+    if (a->files && !a->owner.set) c->snap.compose_files = arena_strdup(&c->arena, a->files);
+    selection_note(c, "named volumes, bind mounts and other containers, which a restore keeps");
+    int r = c->arena.exhausted ? -ENOMEM : add_task(c, first, ret);
+    for (size_t i = 0; !r && map_next(&a->state->unsaved_tasks, &i, NULL, &t);)
+        if (((const struct task *) t)->service->app == a) r = add_task(c, t, ret);
+    return c->arena.exhausted ? -ENOMEM : r;
+}
+
+/* --- expiry --- */
+
+static bool is_of_same_owner(const Orlop__Snap *m, const char *app) {
+    return snap_is_automatic(m) && tenant_same(m->app, app);
+}
+
+void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e, bool all) {
+    const char *app = e->snap->app;
+    const Orlop__Snap *m;
+    size_t of_app = 1, of_owner = 1;
+    for (size_t i = 0; (m = snaps_next(s, &i));) {
+        of_owner += is_of_same_owner(m, app);
+        of_app += is_of_same_owner(m, app) && str_eq(m->app, app);
+    }
+    e->n_expired_ids = 0;
+    e->expired_ids = arena_alloc(a, of_owner * sizeof *e->expired_ids);
+    if (of_app > REMOVED_PER_APP) of_owner -= of_app - REMOVED_PER_APP;
+    for (size_t i = 0; e->expired_ids && (m = snaps_next(s, &i));) { /* the oldest first */
+        if (!is_of_same_owner(m, app)) continue;
+        if (str_eq(m->app, app) && of_app > REMOVED_PER_APP)
+            of_app--;
+        else if (all || of_owner > REMOVED_PER_OWNER)
+            of_owner--;
+        else
+            continue;
+        e->expired_ids[e->n_expired_ids++] = m->id;
+    }
+}

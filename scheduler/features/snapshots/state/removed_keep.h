@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Decides what goes into the snapshot of removed containers' data (state/data_unsaved.h), and which older ones expire.
+ * No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H
+#define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H
+
+#include "selection.h"
+
+/* Without limits, a loop of `up` and `down` would fill the disk. */
+enum { REMOVED_PER_APP = 5, REMOVED_PER_OWNER = 32 };
+
+/* T is unsaved, and its node can be asked for the files. */
+static inline bool removed_can_save(const struct task *t) {
+    return t->unsaved && (!t->node || t->node->up);
+}
+/* Whether a container of A is still stopping, whose data belongs into the same snapshot. */
+bool removed_awaits_more(const struct app *a);
+
+/* Selects FIRST, and the other tasks of its app that fit into one snapshot with it. Prepares the entry, without the
+ * snapshot's name and time. Neither borrows from the state. Call selection_fini even after -ENOMEM. */
+must_use int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapAdd *ret);
+/* Sets the `expired_ids` of E. ALL: every older such snapshot of the owner expires, to make room. */
+void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e, bool all);
+
+#endif

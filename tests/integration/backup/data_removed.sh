@@ -1,0 +1,162 @@
+#!/bin/bash
+# A snapshot keeps the anonymous volumes of removed containers, unless the command asks for their deletion.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+cluster_new 2 1
+expect_code 0 on 1 orlop image import "$images/busybox.tar" busybox
+
+# Each case has its own app, whose name is in $app.
+o() { on 1 orlop "${as_tenant[@]}" -p "$app" "$@"; }
+as_tenant=()
+service='image: busybox, command: [sleep, 1d], stop_signal: SIGKILL'
+up_with() { expect_code 0 o -f - up <<<"{volumes: {named: {}}, services: {$1}}"; }
+# up [KEYS]: the service db, with an anonymous volume
+up() { up_with "db: {$service, volumes: [/data], ${1-}}"; }
+on_m2='deploy: {placement: {constraints: [node.hostname == m2]}}'
+put() { expect_code 0 o exec -T "${@:3}" db sh -c "echo $2 >$1"; }
+get() { o exec -T "${@:2}" db sh -c "cat $1 2>/dev/null || echo nothing"; }
+snapshots() { o snapshot ls -q | { grep "^$app-" || true; }; }
+await_snapshot() { eventually "^$app-removed-" snapshots; }
+states() { o data ls --format '{{.State}}' "$app"; }
+restore_snapshot() { expect_code 0 o restore --from "$(snapshots | grep removed | tail -n 1)"; }
+
+case_down_keeps_the_data() {
+    app=shop
+    both="db: {$service, volumes: [/data, 'named:/named']}, web: {$service, volumes: [/cache]}"
+    up_with "$both"
+    put /data/word precious
+    put /named/word old
+    expect_output 0 "kept as snapshot $app-removed-" o down
+    up_with "$both"
+    expect "a new anonymous volume" nothing "$(get /data/word)"
+    put /named/word new
+    restore_snapshot
+    expect "both volumes" "precious new" "$(get /data/word) $(get /named/word)"
+}
+case_restore_starts_an_app_that_is_down() {
+    app=idle
+    up
+    put /data/word precious
+    expect_code 0 o down
+    restore_snapshot
+    expect "the word" precious "$(get /data/word)"
+}
+# As Redis does.
+case_first_write_at_shutdown() {
+    app=late
+    up_with "db: {image: busybox, volumes: [/data], healthcheck: {test: test -e /ready, interval: 100ms},
+        command: [sh, -c, 'trap \"echo precious >/data/word; exit\" TERM; touch /ready; sleep 1d & wait']}"
+    expect_code 0 o down
+    restore_snapshot
+    expect "the word" precious "$(get /data/word)"
+}
+case_no_snapshot_without_data_or_on_request() {
+    app=none
+    up
+    expect_code 0 o down
+    for command in "down -v" "down -v db" "rm -sfv"; do
+        up
+        put /data/word unwanted
+        # shellcheck disable=SC2086 # several words
+        expect_code 0 o $command
+        expect_code 0 o down
+    done
+    up 'x-orlop: {backup: false}'
+    put /data/word unwanted
+    expect_code 0 o down
+    expect_empty "snapshots" snapshots
+}
+case_other_removals() {
+    for app in service rm orphan; do
+        up
+        put /data/word "$app"
+        case $app in
+        service) expect_code 0 o down db ;;
+        rm) expect_code 0 o rm -sf ;;
+        orphan) up_with "web: {$service}" ;;
+        esac
+        up
+        expect "$app: a new anonymous volume" nothing "$(get /data/word)"
+        await_snapshot
+        restore_snapshot
+        expect "the word" "$app" "$(get /data/word)"
+    done
+}
+case_scale_down_restores_only_that_replica() {
+    app=many
+    up 'scale: 2'
+    put /data/word second --index 2
+    expect_code 0 o scale db=1
+    await_snapshot
+    put /data/word first
+    restore_snapshot
+    expect "the words" "first second" "$(get /data/word --index 1) $(get /data/word --index 2)"
+}
+case_old_snapshots_expire() {
+    app=loop
+    for round in 1 2 3 4 5 6; do
+        up
+        put /data/word $round
+        expect_code 0 o down
+    done
+    expect "snapshots" 5 "$(snapshots | wc -l)"
+    restore_snapshot
+    expect "the newest" 6 "$(get /data/word)"
+}
+case_tenant_can_be_removed() {
+    app=notes
+    expect_code 0 o tenant create acme --isolation container
+    as_tenant=(--tenant acme)
+    up
+    put /data/word precious
+    expect_output 0 "kept as snapshot $app-removed-" o down
+    as_tenant=()
+    expect_code 0 o tenant rm acme
+    expect_absent "its snapshots" notes on 1 orlop snapshot ls -q
+}
+case_data_stays_while_it_cannot_be_saved() {
+    store=$test_dir/2/state/snapshots
+    for app in stuck given-up; do
+        up "$on_m2"
+        put /data/word precious
+    done
+    expect_code 0 on 2 sh -c "mkdir -p $store && mount -t tmpfs -o size=4k full $store"
+    app=stuck
+    expect_code 0 o down -d
+    app=given-up
+    expect_output 1 'cannot save the data of given-up-db-1 .*orlop data rm' o down
+    expect "its state" unsaved "$(states)"
+    eventually 'data.unsaved' o status
+    expect_code 0 o data rm given-up-db-1
+    expect_code 0 o down
+    expect_empty "snapshots" snapshots
+    app=stuck
+    expect_code 0 on 2 umount -l "$store"
+    expect_code 0 kill -KILL "$(as 1 holder scheduler)"
+    await_snapshot
+    expect_code 0 o down
+    restore_snapshot
+    expect "the word" precious "$(get /data/word)"
+}
+case_node_that_is_down_saves_when_it_returns() {
+    for app in running stopped; do
+        up "$on_m2"
+        put /data/word "$app"
+    done
+    expect_code 0 o stop
+    eventually '^in use$' states
+    machine_cut 2
+    eventually 'm2 +down' o node ls
+    for app in running stopped; do
+        expect_output 0 'node m2 is down' o down
+        expect "its state" unsaved "$(states)"
+    done
+    machine_heal 2
+    for app in running stopped; do
+        await_snapshot
+        expect_code 0 o down
+        restore_snapshot
+        expect "the word" "$app" "$(get /data/word)"
+    done
+}
+run_cases "$@"
