@@ -139,7 +139,7 @@ case_cluster_is_restored_on_one_machine() {
     expect_db 6 saved
     starts=$(o exec -T db cat /data/starts)
     expect_code 0 o up
-    sleep 12 # longer than its lease
+    expect_code 0 o exec -T db sleep 12 # the container outlives its lease
     expect "db's starts" "$starts" "$(o exec -T db cat /data/starts)"
 }
 
