@@ -256,7 +256,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     orphans_warn(&orphans);
     *ret_some = orphans.n > 0;
     if (*ret_some && (d->volumes || d->rmi))
-        fputs("orlop: volumes and images are kept while orphan containers exist\n", stderr);
+        fputs("orlop: named volumes and images are kept while orphan containers exist\n", stderr);
     if (!r && own.n)
         r = remove_services(cli, d, timeout, &(struct args){.operands = own.v, .n = (int) own.n});
     return r;

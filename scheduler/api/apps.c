@@ -100,6 +100,23 @@ static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
     return NULL;
 }
 
+static char *removed_container_data(const struct service *svc, struct arena *a) {
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 120];
+    const struct spec *requested = svc->app->spec->requested;
+    const struct spec_service *def = spec_find(requested ? requested : svc->app->spec, svc->name);
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        const bool stays =
+            def && (spec_is_global(def) || def->def->autoscale || t->slot <= def->def->replicas);
+        if (stays || !unsaved_parts(t, true)) continue;
+        snprintf(text, sizeof text,
+                 "%s is removed; a snapshot keeps its data: see `orlop snapshot ls`",
+                 state_task_name(t, name));
+        return arena_strdup(a, text);
+    }
+    return NULL;
+}
+
 static char *network_downtime(const struct app *app, struct arena *a) {
     struct err warning = {0};
     const char *key = NULL;
@@ -125,12 +142,14 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (3 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (4 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
         if (warnings[n]) n++;
         warnings[n] = replaced_vm_disk(value, &a);
+        if (warnings[n]) n++;
+        warnings[n] = removed_container_data(value, &a);
         if (warnings[n]) n++;
         warnings[n] = skipped_canary(value, &a);
         if (warnings[n]) n++;

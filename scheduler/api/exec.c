@@ -9,6 +9,7 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
@@ -22,6 +23,7 @@ const struct task *api__container(const struct state *s, const char *app, const 
 
 const struct task *api__status_task(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);
+    if (t && unsaved_is_removed(t)) return NULL;
     return t && rule_final(t) ? api__container(s, app, name) : t;
 }
 

@@ -58,7 +58,7 @@ bool data_in_task(const struct task *t) {
 static const struct task *anonymous_holder(const struct service *svc, uint32_t slot) {
     const struct task *holder = NULL;
     for (const struct task *t = state_newest(svc, slot); t; t = t->older)
-        if (t->status.anonymous && !t->superseded &&
+        if (t->status.anonymous && !t->superseded && !unsaved_is_removed(t) &&
             (!holder || rule_lives(t) || used_until_ms(t) > used_until_ms(holder)))
             holder = t;
     return holder;
@@ -168,7 +168,8 @@ int data__swapped(struct state *s, const Orlop__Swap *w) {
 /* The agent gives a task the anonymous volumes of its predecessors on the same node. */
 static void release_inherited(const struct task *t) {
     for (struct task *old = t->older; old; old = old->older)
-        if (old->status.anonymous && old->node == t->node && rule_final(old))
+        if (old->status.anonymous && old->node == t->node && rule_final(old) &&
+            !unsaved_is_removed(old))
             old->anonymous_released = true;
 }
 

@@ -21,13 +21,12 @@ static bool is_scaled_in(const struct task *t) {
     return wanted && wanted->def->autoscale && !t->forget && t->slot > rule_replicas(t->service);
 }
 
-/* A restart passes the disk to the next task, and a swap takes it. */
+/* A restart passes the disk to the next task. If a swap has taken it, the capture finds nothing. */
 static bool has_own_disk(const struct task *t) {
     if (!t->def->def->suspend_after_ms || t->disk_released || (!rule_started(t) && !*t->more->root))
         return false;
     for (const struct task *next = t->newer; next; next = next->newer)
-        if (next->more->orders.swap || (next->node && str_eq(task_root(next), task_root(t))))
-            return false;
+        if (next->node && str_eq(task_root(next), task_root(t))) return false;
     return true;
 }
 
@@ -56,6 +55,13 @@ void unsaved__release(struct task *t, unsigned parts) {
     if (!state_version_at_least(t->service, RULES_TASK_DATA)) return;
     if (parts & UNSAVED_ANONYMOUS) t->anonymous_released = true;
     if (parts & UNSAVED_DISK) t->disk_released = true;
+}
+
+void unsaved__keep_running(struct service *svc) {
+    list_each (it, &svc->tasks) {
+        struct task *t = list_entry(it, struct task, service_link);
+        if (rule_lives(t)) t->anonymous_released = t->disk_released = false;
+    }
 }
 
 int unsaved__set(struct state *s, struct task *t, bool unsaved) {

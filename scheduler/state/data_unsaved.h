@@ -15,6 +15,10 @@ enum {
     UNSAVED_ALL = UNSAVED_ANONYMOUS | UNSAVED_DISK,
 };
 
+/* T is in the state only for its data. For clients and for its replica, it is deleted. */
+static inline bool unsaved_is_removed(const struct task *t) {
+    return t->unsaved && t->forget;
+}
 /* The UNSAVED_* parts of T. REMOVED: as if its container had been removed. */
 unsigned unsaved_parts(const struct task *t, bool removed);
 
@@ -22,6 +26,8 @@ unsigned unsaved_parts(const struct task *t, bool removed);
 must_use int unsaved__update(struct state *s, struct task *t, bool removed);
 /* For apply: PARTS of T are saved, or a user has asked to delete them. */
 void unsaved__release(struct task *t, unsigned parts);
+/* For apply: a deployment has cancelled the removal of SVC with its volumes. */
+void unsaved__keep_running(struct service *svc);
 /* Sets the flag, and maintains state.unsaved_tasks. */
 must_use int unsaved__set(struct state *s, struct task *t, bool unsaved);
 

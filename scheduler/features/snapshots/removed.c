@@ -27,7 +27,7 @@ struct removed_op {
     Orlop__EntrySnapAdd entry;
     struct snap_capture *capture;
     bool is_attempting; /* `choice` is set, and its nodes collect no garbage */
-    bool needs_room;
+    size_t n_to_expire; /* grows while the tenant's quota is too small */
     int64_t retry_ms;
     struct err failure; /* of the last attempt */
 };
@@ -89,7 +89,7 @@ static int name_snapshot(struct removed_op *o) {
     m->moment_unix_ms = sched_now_ms(s);
     m->name = create_name(&o->choice.arena, &s->state, o->app, "removed", m->moment_unix_ms);
     m->id = str_hash(o->app, strlen(o->app)) ^ s->state.applied_idx;
-    removed_expire(&s->state, &o->choice.arena, &o->entry, o->needs_room);
+    removed_expire(&s->state, &o->choice.arena, &o->entry, o->n_to_expire);
     return o->choice.arena.exhausted ? -ENOMEM : 0;
 }
 
@@ -124,7 +124,8 @@ static int back_off(struct operation *op) {
     if (!str_eq(o->failure.text, op->err.text))
         log_warn("snapshot.removed", "app=%s error=\"%s\" next=\"retry\"", o->app, op->err.text);
     o->failure = op->err;
-    o->needs_room |= op->err.code == -EDQUOT;
+    if (op->err.code == -EDQUOT)
+        o->n_to_expire = o->entry.n_expired_ids + 1 + o->entry.n_expired_ids / 2;
     o->retry_ms = o->retry_ms ? 2 * o->retry_ms : REMOVED_RETRY_MS;
     if (o->retry_ms > REMOVED_RETRY_MAX_MS) o->retry_ms = REMOVED_RETRY_MAX_MS;
     return op_delay(op, o->retry_ms, capture_removed);

@@ -638,7 +638,9 @@ int apply__renew_volumes(struct state *s, struct app *a) {
         struct service *svc = value;
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
-            if (rule_current(t) || svc->removed || t->more->orders.renew_volumes) continue;
+            if (rule_current(t) || svc->removed || t->more->orders.renew_volumes ||
+                unsaved_is_removed(t))
+                continue;
             Orlop__TaskOrders *orders = task__orders(t);
             if (!orders) return -ENOMEM;
             orders->renew_volumes = true;

@@ -10,6 +10,7 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/net.h"
@@ -270,6 +271,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     if (ret->fresh || edited || scaled || a->removing)
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
+    if (a->remove_volumes) unsaved__keep_running(svc);
     accepted__revise(svc, old);
     if (ret->on_trial) svc->acceptance.spec = spec_ref(old);
     const bool updated = edited || ret->forced;

@@ -37,9 +37,12 @@ case_restore_starts_an_app_that_is_down() {
     app=idle
     up
     put /data/word precious
-    expect_code 0 o down
-    restore_snapshot
-    expect "the word" precious "$(get /data/word)"
+    # The second `down` comes before the first restore has ended.
+    for round in 1 2; do
+        expect_code 0 o down
+        restore_snapshot
+        expect "the word in round $round" precious "$(get /data/word)"
+    done
 }
 # As Redis does.
 case_first_write_at_shutdown() {
@@ -73,7 +76,7 @@ case_other_removals() {
         case $app in
         service) expect_code 0 o down db ;;
         rm) expect_code 0 o rm -sf ;;
-        orphan) up_with "web: {$service}" ;;
+        orphan) up_with "web: {$service}" && expect_match "the warning" 'orphan-db-1 is removed; a snapshot keeps' "$out" ;;
         esac
         up
         expect "$app: a new anonymous volume" nothing "$(get /data/word)"
@@ -116,11 +119,16 @@ case_tenant_can_be_removed() {
 }
 case_data_stays_while_it_cannot_be_saved() {
     store=$test_dir/2/state/snapshots
-    for app in stuck given-up; do
+    for app in stuck given-up recreated; do
         up "$on_m2"
         put /data/word precious
     done
     expect_code 0 on 2 sh -c "mkdir -p $store && mount -t tmpfs -o size=4k full $store"
+    app=recreated
+    expect_code 0 o rm -sf
+    up "$on_m2"
+    put /data/word new
+    expect_code 0 o -f - up -V --force-recreate <<<"services: {db: {$service, volumes: [/data], $on_m2}}"
     app=stuck
     expect_code 0 o down -d
     app=given-up
@@ -133,10 +141,12 @@ case_data_stays_while_it_cannot_be_saved() {
     app=stuck
     expect_code 0 on 2 umount -l "$store"
     expect_code 0 kill -KILL "$(as 1 holder scheduler)"
-    await_snapshot
-    expect_code 0 o down
-    restore_snapshot
-    expect "the word" precious "$(get /data/word)"
+    for app in stuck recreated; do
+        await_snapshot
+        expect_code 0 o down -v
+        restore_snapshot
+        expect "the word of $app" precious "$(get /data/word)"
+    done
 }
 case_node_that_is_down_saves_when_it_returns() {
     for app in running stopped; do

@@ -123,7 +123,7 @@ static const struct choice keys[] = {
      "}"},
     {ROOM, 1, " replicas=16"},
     {NODES, 2, " {mode=global|partition=stop}"},
-    {TENANTS, 3, " {memory_limit=300|root=100|isolation=microvm}"},
+    {TENANTS, 3, " {memory_limit=300|root=100|isolation=microvm|isolation=microvm suspend=1000}"},
 };
 
 static uint64_t state_of_random;

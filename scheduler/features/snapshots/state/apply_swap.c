@@ -278,7 +278,7 @@ static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orl
     /* The service's node has died before the last failover was proven. The standby is newer than those files. */
     if (w->failover && standbys_is_promotion(next) && !w->back)
         return str_eq(w->failover->service, next->failover->service);
-    if ((!*w->keep_as && !*next->keep_as) || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK)
+    if (s->rules < RULES_KEEP_REPLACED || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK)
         return false;
     const bool saved = keep_find(s, w) != NULL;
     for (size_t i = 0; i < w->n_fills; i++) {

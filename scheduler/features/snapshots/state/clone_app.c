@@ -119,7 +119,8 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
                            "%s may write to %s %.100s, and its clone would write to the same "
                            "files: mount it read-only, or %s",
                            d->name, is_bind ? "host path" : "volume", common,
-                           is_bind ? "include it with --binds" : "use a plain volume");
+                           is_bind ? "clone with --binds from a snapshot that includes it"
+                                   : "use a plain volume");
         note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
     }
     return 0;

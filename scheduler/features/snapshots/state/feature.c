@@ -2,6 +2,7 @@
 /* Registers snapshots with the state machine. */
 #include "apply_snap.h"
 #include "binds.h"
+#include "removed_keep.h"
 #include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
@@ -82,8 +83,10 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
     const Orlop__Snap *m;
     for (size_t i = 0; (m = snaps_next(s, &i));)
         if (snap_is_automatic(m) && str_eq(m->app, a->name) && m->moment_unix_ms >= a->updated_ms)
-            buf_printf(kept, "%sthe containers' data is kept as snapshot %s", kept->len ? "; " : "",
-                       m->name);
+            buf_printf(
+                kept,
+                "%sthe containers' data is kept as snapshot %s (the app's newest %d are kept)",
+                kept->len ? "; " : "", m->name, REMOVED_PER_APP);
 }
 
 /* Nodes no longer have the files of the swaps in a backup. */

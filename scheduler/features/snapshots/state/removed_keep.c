@@ -8,13 +8,16 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/update.h"
 #include "snaps.h"
 
 bool removed_awaits_more(const struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
+        const struct spec_service *wanted = rule_wanted(svc);
         const uint32_t replicas = rule_replicas(svc);
+        if (wanted && wanted->def->suspend_after_ms && update_is_under_way(svc)) return true;
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->holds && t->node->up && t->slot > replicas && unsaved_parts(t, true))
@@ -30,6 +33,14 @@ bool removed_awaits_more(const struct app *a) {
 static bool defines_task(const struct spec *p, const struct task *t) {
     const struct spec_service *def = spec_find(p, t->service->name);
     return def && str_eq(def->hash, t->def->hash);
+}
+
+/* Prefers the newest, which most likely also defines the other unsaved tasks. */
+static struct spec *revision_defining(const struct task *t) {
+    const struct app *a = t->service->app;
+    for (size_t i = 0; i < a->n_history; i++)
+        if (defines_task(a->history[i], t)) return a->history[i];
+    return t->spec;
 }
 
 static int add_task_place(struct choice *c, const struct task *t, Orlop__SnapPlace__Kind kind) {
@@ -84,7 +95,7 @@ int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapA
     if (!(c->spec = accepted_release(a))) return -ENOMEM;
     if (!defines_task(c->spec, first)) {
         spec_unpin(c->spec);
-        c->spec = spec_pin(first->spec);
+        c->spec = spec_pin(revision_defining(first));
     }
     ret->snap = &c->snap;
     ret->manifest = arena_copy(&c->arena, &c->spec->app->base);
@@ -105,8 +116,20 @@ static bool is_of_same_owner(const Orlop__Snap *m, const char *app) {
     return snap_is_automatic(m) && tenant_same(m->app, app);
 }
 
-void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e, bool all) {
+/* Since when the first of E's tasks has waited. */
+static int64_t waiting_since_ms(const struct state *s, const Orlop__EntrySnapAdd *e) {
+    int64_t since_ms = INT64_MAX;
+    for (size_t i = 0; i < e->n_saved_tasks; i++) {
+        const struct task *t = state_task(s, e->saved_tasks[i]->task);
+        if (t->ended_ms < since_ms) since_ms = t->ended_ms;
+    }
+    return since_ms;
+}
+
+void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e,
+                    size_t at_least) {
     const char *app = e->snap->app;
+    const int64_t since_ms = waiting_since_ms(s, e);
     const Orlop__Snap *m;
     size_t of_app = 1, of_owner = 1;
     for (size_t i = 0; (m = snaps_next(s, &i));) {
@@ -117,10 +140,12 @@ void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd 
     e->expired_ids = arena_alloc(a, of_owner * sizeof *e->expired_ids);
     if (of_app > REMOVED_PER_APP) of_owner -= of_app - REMOVED_PER_APP;
     for (size_t i = 0; e->expired_ids && (m = snaps_next(s, &i));) { /* the oldest first */
-        if (!is_of_same_owner(m, app)) continue;
-        if (str_eq(m->app, app) && of_app > REMOVED_PER_APP)
+        const bool is_of_app = str_eq(m->app, app);
+        /* One removal may need several snapshots, which must not displace each other. */
+        if (!is_of_same_owner(m, app) || (is_of_app && m->moment_unix_ms >= since_ms)) continue;
+        if (is_of_app && of_app > REMOVED_PER_APP)
             of_app--;
-        else if (all || of_owner > REMOVED_PER_OWNER)
+        else if (e->n_expired_ids < at_least || of_owner > REMOVED_PER_OWNER)
             of_owner--;
         else
             continue;

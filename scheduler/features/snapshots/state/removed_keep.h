@@ -13,13 +13,14 @@ enum { REMOVED_PER_APP = 5, REMOVED_PER_OWNER = 32 };
 static inline bool removed_can_save(const struct task *t) {
     return t->unsaved && (!t->node || t->node->up);
 }
-/* Whether a container of A is still stopping, whose data belongs into the same snapshot. */
+/* Whether A is still removing or replacing containers whose data belongs into the same snapshot. */
 bool removed_awaits_more(const struct app *a);
 
 /* Selects FIRST, and the other tasks of its app that fit into one snapshot with it. Prepares the entry, without the
  * snapshot's name and time. Neither borrows from the state. Call selection_fini even after -ENOMEM. */
 must_use int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapAdd *ret);
-/* Sets the `expired_ids` of E. ALL: every older such snapshot of the owner expires, to make room. */
-void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e, bool all);
+/* Sets the `expired_ids` of E. AT_LEAST: how many of the owner's older ones must make room. */
+void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e,
+                    size_t at_least);
 
 #endif
