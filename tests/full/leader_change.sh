@@ -157,6 +157,7 @@ after_move() {
     expect "the node and its data" "$other move$step" "$(notes_node) $(notes_read)"
 }
 case_move() {
+    notes_write initial
     each_step move -p notes move db "$other"
     move_notes "$home"
 }
