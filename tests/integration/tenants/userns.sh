@@ -70,7 +70,8 @@ expect_code 0 orlop app rollback --snapshot before
 expect "after a rollback" "5:6 5:6" "$(inside main 'stat -c %u:%g /data/b /etc/b')"
 expect_code 0 orlop commit main committed
 expect "a volume filled from a committed image" 5:6 "$(image=committed once 'userns_mode: auto, volumes: [seeded:/etc]' stat -c %u:%g /etc/b)"
-expect_empty "host IDs on disk" find "$ORLOP_STATE_DIR" host -ignore_readdir_race -uid +65535 -o -gid +65535
+# The agent is still deleting the one-off's directory, which is an error for find even with -ignore_readdir_race.
+expect "host IDs on disk" "" "$(find "$ORLOP_STATE_DIR" host -uid +65535 -o -gid +65535 2>&1 | grep -v ': No such file or directory$')"
 
 echo "== after the agent and the keeper were killed"
 kill -KILL "$(holder agent)" "$(holder keeper)"
