@@ -176,7 +176,8 @@ static const struct cf_key orlop_keys[] = {
     {"standby", .type = &t_standby, .table = &standby_table, DOES,
      .why = "keeps a copy of the volumes on a second node: an interval, or the long syntax"},
     {"backup", BOOL, .flags = CF_KEEP, DOES,
-     .why = "`false` excludes the service's data from cluster backups"},
+     .why = "`false` excludes the service's data from cluster backups, and from the snapshot of "
+            "removed containers"},
     {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
     {"egress", .type = &t_egress, .item = &i_text, DOES,
      .why = "allowed outbound connections: `none`, `public`, or CIDRs and DNS names with ports"},

@@ -9,7 +9,7 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/state/data_unsaved.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
@@ -23,7 +23,7 @@ const struct task *api__container(const struct state *s, const char *app, const 
 
 const struct task *api__status_task(const struct state *s, const char *app, const char *name) {
     const struct task *t = names_task(s, app, name);
-    if (t && unsaved_is_removed(t)) return NULL;
+    if (t && data_outlives_task(t)) return NULL;
     return t && rule_final(t) ? api__container(s, app, name) : t;
 }
 

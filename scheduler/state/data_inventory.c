@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "data_records.h"
-#include "data_unsaved.h"
 #include "proto/base/str.h"
 #include "rules.h"
 
@@ -58,7 +57,7 @@ bool data_in_task(const struct task *t) {
 static const struct task *anonymous_holder(const struct service *svc, uint32_t slot) {
     const struct task *holder = NULL;
     for (const struct task *t = state_newest(svc, slot); t; t = t->older)
-        if (t->status.anonymous && !t->superseded && !unsaved_is_removed(t) &&
+        if (t->status.anonymous && !t->superseded && !data_outlives_task(t) &&
             (!holder || rule_lives(t) || used_until_ms(t) > used_until_ms(holder)))
             holder = t;
     return holder;
@@ -169,7 +168,7 @@ int data__swapped(struct state *s, const Orlop__Swap *w) {
 static void release_inherited(const struct task *t) {
     for (struct task *old = t->older; old; old = old->older)
         if (old->status.anonymous && old->node == t->node && rule_final(old) &&
-            !unsaved_is_removed(old))
+            !data_outlives_task(old))
             old->anonymous_released = true;
 }
 
@@ -192,7 +191,10 @@ void data__reported(struct task *t, const Orlop__TaskStatus *st) {
 
 void data__disk_lost(struct node *n) {
     if (n->state->rules < RULES_TASK_DATA) return;
-    list_each (it, &n->tasks) unsaved__release(list_entry(it, struct task, node_link), UNSAVED_ALL);
+    list_each (it, &n->tasks) {
+        struct task *t = list_entry(it, struct task, node_link);
+        t->anonymous_released = t->disk_released = true;
+    }
 }
 
 /* An older scheduler has dropped `anonymous_unchanged` from the reports, so E has the leader's values. */

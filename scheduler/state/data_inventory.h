@@ -14,6 +14,10 @@
 
 #include "locality.h"
 
+/* T is in the state only until its data is saved (data_unsaved.h). For clients and for its replica, it is deleted. */
+static inline bool data_outlives_task(const struct task *t) {
+    return t->unsaved && t->forget;
+}
 /* Whether T has anonymous volumes with data that no user has asked to delete. */
 bool data_in_anonymous(const struct task *t);
 /* Whether T has the current or a diverged root disk of a micro-VM with `suspend_after`. */

@@ -9,7 +9,7 @@
 /* An older agent cannot tell T's files from those of its successor. */
 static bool may_be_saved(const struct task *t) {
     const struct service *svc = t->service;
-    const Orlop__App *app = svc->app->spec->app;
+    const Orlop__App *app = t->spec->app;
     return state_version_at_least(svc, RULES_TASK_DATA) && t->node &&
            t->node->inventory->rules >= RULES_TASK_DATA && !rule_forgotten(t) && !svc->oneoff &&
            !app->verification && !app->remove_ended && !data_has_backups_off(t->def->def);

@@ -15,10 +15,6 @@ enum {
     UNSAVED_ALL = UNSAVED_ANONYMOUS | UNSAVED_DISK,
 };
 
-/* T is in the state only for its data. For clients and for its replica, it is deleted. */
-static inline bool unsaved_is_removed(const struct task *t) {
-    return t->unsaved && t->forget;
-}
 /* The UNSAVED_* parts of T. REMOVED: as if its container had been removed. */
 unsigned unsaved_parts(const struct task *t, bool removed);
 

@@ -69,8 +69,9 @@ struct state_feature {
     int (*check_task_data)(const struct task *t, struct err *why);
     /* Whether tenants must not publish PORT. */
     bool (*reserves_port)(const struct state *s, const Orlop__Port *port);
-    /* Iterates, like map_next(), over app definitions that the feature keeps for later use. */
-    const Orlop__App *(*next_saved_app)(const struct state *s, size_t *pos);
+    /* Calls ADD for each app definition whose images the feature needs later, until one call fails. */
+    int (*list_saved_apps)(const struct state *s,
+                           int (*add)(const Orlop__App *app, struct map *ret), struct map *ret);
 
     /* --- data on nodes --- */
 

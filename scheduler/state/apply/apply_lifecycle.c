@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/data_inventory.h"
 #include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
@@ -639,7 +640,7 @@ int apply__renew_volumes(struct state *s, struct app *a) {
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (rule_current(t) || svc->removed || t->more->orders.renew_volumes ||
-                unsaved_is_removed(t))
+                data_outlives_task(t))
                 continue;
             Orlop__TaskOrders *orders = task__orders(t);
             if (!orders) return -ENOMEM;

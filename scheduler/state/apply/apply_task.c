@@ -124,7 +124,7 @@ static const char *nth_id(const struct state *s, uint64_t n, char buf[static STA
 
 static int follow(struct task *t, const struct task *old, bool continues) {
     Orlop__TaskOrders orders = ORLOP__TASK_ORDERS__INIT;
-    orders.new_volumes = old->more->orders.renew_volumes || unsaved_is_removed(old);
+    orders.new_volumes = old->more->orders.renew_volumes || data_outlives_task(old);
     orders.client = old->more->orders.next_client;
     int r = task__set_orders(t, &orders);
     return !r && continues ? task__set_root(t, task_root(old)) : r;

@@ -13,6 +13,7 @@ up_with() { expect_code 0 o -f - up <<<"{volumes: {named: {}}, services: {$1}}";
 # up [KEYS]: the service db, with an anonymous volume
 up() { up_with "db: {$service, volumes: [/data], ${1-}}"; }
 on_m2='deploy: {placement: {constraints: [node.hostname == m2]}}'
+on_m1=${on_m2/m2/m1}
 put() { expect_code 0 o exec -T "${@:3}" db sh -c "echo $2 >$1"; }
 get() { o exec -T "${@:2}" db sh -c "cat $1 2>/dev/null || echo nothing"; }
 snapshots() { o snapshot ls -q | { grep "^$app-" || true; }; }
@@ -105,6 +106,18 @@ case_old_snapshots_expire() {
     expect "snapshots" 5 "$(snapshots | wc -l)"
     restore_snapshot
     expect "the newest" 6 "$(get /data/word)"
+}
+case_image_can_be_removed() {
+    app=built
+    up "$on_m1"
+    expect_code 0 o commit db first
+    up_with "db: {${service/busybox/first}, volumes: [/data], $on_m1}"
+    put /data/word precious
+    expect_output 0 'first +Removed' o down --rmi all
+    expect_output 0 '^deleted ' o image prune -f
+    expect_output 6 'image first is not on this node' o restore --from "$(snapshots)"
+    up
+    expect "the word" precious "$(get /data/word)"
 }
 case_tenant_can_be_removed() {
     app=notes

@@ -129,10 +129,5 @@ int images_of_app(const struct app *a, struct map *ret) {
 }
 
 int images_of_snapshots(const struct state *s, struct map *ret) {
-    const Orlop__App *app;
-    int r = 0;
-    for (const struct state_feature *const *f = state_features; *f; f++)
-        for (size_t i = 0; !r && (*f)->next_saved_app && (app = (*f)->next_saved_app(s, &i));)
-            r = add_digests(app, ret);
-    return r;
+    return STATE_FEATURES_CALL(list_saved_apps, s, add_digests, ret);
 }

@@ -89,6 +89,21 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
                 kept->len ? "; " : "", m->name, REMOVED_PER_APP);
 }
 
+/* `down --rmi` and a full disk must be able to remove the images of removed containers. */
+static int list_saved_apps(const struct state *s,
+                           int (*add)(const Orlop__App *app, struct map *ret), struct map *ret) {
+    const Orlop__Snap *m;
+    const Orlop__Swap *w;
+    int r = 0;
+    for (size_t i = 0; !r && (m = snaps_next(s, &i));)
+        if (!snap_is_automatic(m)) r = add(snaps_manifest(s, m->manifest), ret);
+    for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) {
+        if (*w->manifest) r = add(snaps_manifest(s, w->manifest), ret);
+        if (!r && *w->before) r = add(snaps_manifest(s, w->before), ret);
+    }
+    return r;
+}
+
 /* Nodes no longer have the files of the swaps in a backup. */
 static int delete_restored_swaps(struct state *s, struct replaced_state *old) {
     (void) old;
@@ -173,7 +188,7 @@ const struct state_feature snapshots_state = {
     .backup_restored = delete_restored_swaps,
     .app_removing = on_app_removing,
     .describe_kept = describe_saved_data,
-    .next_saved_app = snaps_next_manifest,
+    .list_saved_apps = list_saved_apps,
     .disk_lost = apply__snaps_lose_disk,
     .disk_found = apply__snaps_find_disk,
     .list_only_on = list_snapshots_only_on,
