@@ -18,6 +18,8 @@ volume_rm        intact    intact    intact    intact    intact
 restart          intact    intact    intact    intact    intact
 snapshot         snapshot  snapshot  snapshot  named     snapshot
 restore_snapshot intact    intact    intact    intact    intact
+restore_file     intact    intact    intact    intact    intact
+rebalance        intact    intact    intact    intact    intact
 backup           saved     saved     saved     named     saved
 restore_backup   intact    intact    intact    intact    intact
 move             moved     moved     moved     intact    moved
@@ -73,6 +75,15 @@ do_snapshot() {
     report=$out
 }
 do_restore_snapshot() { restore_from first; }
+do_restore_file() {
+    expect_code 0 o snapshot export first "$test_dir/exported"
+    expect_code 0 o snapshot rm first
+    restore_from "$test_dir/exported"
+}
+do_rebalance() {
+    o restore shop --accept >/dev/null 2>&1 # the last restore may be over already
+    expect_code 0 o node rebalance
+}
 do_backup() {
     expect_code 0 o backup run
     backups=$(o backup ls -q shop) report=$(o backup status)
