@@ -71,7 +71,9 @@ expect "after a rollback" "5:6 5:6" "$(inside main 'stat -c %u:%g /data/b /etc/b
 expect_code 0 orlop commit main committed
 expect "a volume filled from a committed image" 5:6 "$(image=committed once 'userns_mode: auto, volumes: [seeded:/etc]' stat -c %u:%g /etc/b)"
 # The agent is still deleting the one-off's directory, which is an error for find even with -ignore_readdir_race.
-expect "host IDs on disk" "" "$(find "$ORLOP_STATE_DIR" host -uid +65535 -o -gid +65535 2>&1 | grep -v ': No such file or directory$')"
+list_host_ids() { find "$ORLOP_STATE_DIR" host -uid +65535 -o -gid +65535 >host-ids; }
+wait_until 60 list_host_ids || fail "cannot list the files: $(list_host_ids 2>&1)"
+expect_empty "host IDs on disk" cat host-ids
 
 echo "== after the agent and the keeper were killed"
 kill -KILL "$(holder agent)" "$(holder keeper)"
