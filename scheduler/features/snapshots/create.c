@@ -27,7 +27,7 @@ struct creation {
     const struct create_order *order; /* until the capture has started */
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct snap_capture *taking; /* NULL once the capture has ended */
+    struct create_capture capture; /* NULL once the capture has ended */
     create_failed_fn *failed;
     int64_t began_ms;
     bool had_turn; /* scheduled, and running for CREATE_TURN_MS, so it may be preempted */
@@ -64,7 +64,7 @@ static bool respond_if_recorded(struct sched *s, struct bus_stream *stream, cons
 static void end_capture(struct creation *c) {
     const Orlop__Snap *m = &c->choice.snap;
     const char *node;
-    if (c->taking) snap_capture_cancel(c->taking);
+    create_capture_cancel(&c->capture);
     bool saved = respond_if_recorded(c->op.sched, c->op.client, m->app, m->id);
     if (saved)
         c->op.err.code = 0;
@@ -93,6 +93,25 @@ int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *
     return r < 0 ? r : snaps_quota_check(s, e, ret_room, why);
 }
 
+static void on_captured(void *ctx, const struct err *err) {
+    struct create_capture *k = ctx;
+    k->running = NULL;
+    op_resume(k->op, err);
+}
+
+int create_capture_begin(struct create_capture *k, struct operation *op, struct choice *c,
+                         const Orlop__EntrySnapAdd *e, op_step *next) {
+    uint64_t room_bytes = 0;
+    k->op = op;
+    int r = create_check(&op->sched->state, e, &room_bytes, &op->err);
+    if (!r) r = snap_capture_begin(op->sched, c, room_bytes, on_captured, k, &k->running, &op->err);
+    return r < 0 ? r : op_await(op, next);
+}
+
+void create_capture_cancel(struct create_capture *k) {
+    if (k->running) snap_capture_cancel(steal_ptr(&k->running));
+}
+
 /* Gives the reason in case the entry was rejected. end_capture drops it if the snapshot exists. */
 static int creation_logged(struct operation *op) {
     int r = create_check(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
@@ -105,22 +124,17 @@ static int log_creation(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, creation_logged);
 }
 
-static void on_captured(void *ctx, const struct err *err) {
-    creation_of(ctx)->taking = NULL;
-    op_resume(ctx, err);
-}
-
 /* Only captures without a client time out: nobody would notice that a scheduled one hangs. */
 void creations_tick(struct snapshots *x, int64_t mono_ms) {
     char text[ERR_TEXT_MAX];
     void *value;
     for (size_t i = 0; map_next(&x->creations, &i, NULL, &value);) {
         struct creation *c = value;
-        if (!c->taking || c->op.client) continue;
+        if (!c->capture.running || c->op.client) continue;
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;
         snprintf(text, sizeof text, "node %s timed out after %d hours; no snapshot was saved",
-                 snap_capture_awaits(c->taking), CREATE_SCHEDULED_HOURS);
+                 snap_capture_awaits(c->capture.running), CREATE_SCHEDULED_HOURS);
         op_cancel(&c->op, -ETIMEDOUT, text);
     }
 }
@@ -157,9 +171,10 @@ static bool acquire_capture_slot(struct creation *c, const char *app) {
     if (is_within_limits(n, (struct under_way){0})) return true;
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, &value);) {
         struct creation *old = value;
-        if (!old->had_turn || !old->taking || !is_within_limits(n, capture_weight(app, other)))
+        if (!old->had_turn || !old->capture.running ||
+            !is_within_limits(n, capture_weight(app, other)))
             continue;
-        const char *node = snap_capture_awaits(old->taking);
+        const char *node = snap_capture_awaits(old->capture.running);
         if (!*node || map_get(&c->choice.nodes, node)) continue;
         snprintf(text, sizeof text,
                  "node %s timed out after %d minutes with other snapshots waiting; no snapshot was "
@@ -222,25 +237,24 @@ static int begin_creation(struct operation *op) {
     const struct create_order *o = c->order;
     struct err *why = &op->err;
     struct sched *s = c->x->sched;
-    uint64_t room_bytes = 0;
     const char *node;
     int r = selection_make_with(&c->choice, o->app, o->services, o->n_services, o->slot, o->select,
                                 why);
     if (!r) r = admit_capture(c, o, why);
     if (!r) r = fill_entry(c, o, why);
-    if (!r) r = create_check(&s->state, &c->entry, &room_bytes, why);
+    if (!r) r = create_check(&s->state, &c->entry, NULL, why);
     if (!r && !map_len(&c->choice.nodes))
         r = err_say(why, -ENODATA,
                     "nothing to snapshot: no available node has any of its containers or volumes");
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
         r = snap_gc_admit(c->x, node, o->app->name, why);
-    if (!r) r = snap_capture_begin(s, &c->choice, room_bytes, on_captured, op, &c->taking, why);
+    if (!r) r = create_capture_begin(&c->capture, op, &c->choice, &c->entry, log_creation);
     if (r < 0) return r;
     if (map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)
         snap_gc_hold(c->x, node, o->app->name);
     c->order = NULL;
-    return op_await(op, log_creation);
+    return 0;
 }
 
 void create_snapshot(struct snapshots *x, const struct create_order *o) {

@@ -6,6 +6,8 @@
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_CREATE_H
 
 #include "leader.h"
+#include "scheduler/fanout/operation.h"
+#include "snap_capture.h"
 
 enum { CREATE_AT_ONCE = 64, CREATE_SCHEDULED_HOURS = 3, CREATE_TURN_MS = 600000 };
 
@@ -36,5 +38,15 @@ char *create_name(struct arena *a, const struct state *s, const char *app, const
 /* Checks that apply would accept E. RET_ROOM is as for snaps_quota_check. */
 must_use int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
                           struct err *why);
+
+/* The capture of an operation that logs a snapshot. Zero-initialize it. */
+struct create_capture {
+    struct operation *op;
+    struct snap_capture *running;
+};
+/* An action of OP: checks E and captures C, then continues with NEXT. All are borrowed until then. */
+must_use int create_capture_begin(struct create_capture *k, struct operation *op, struct choice *c,
+                                  const Orlop__EntrySnapAdd *e, op_step *next);
+void create_capture_cancel(struct create_capture *k); /* if it is running */
 
 #endif

@@ -9,7 +9,6 @@
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/removed_keep.h"
 #include "scheduler/problems/derive.h"
-#include "snap_capture.h"
 #include "snap_gc.h"
 
 enum {
@@ -25,7 +24,7 @@ struct removed_op {
     char app[TENANT_FULL_MAX];
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct snap_capture *capture;
+    struct create_capture capture;
     bool is_attempting; /* `choice` is set, and its nodes collect no garbage */
     size_t n_to_expire; /* grows while the tenant's quota is too small */
     int64_t retry_ms;
@@ -52,7 +51,7 @@ static void end_attempt(struct removed_op *o) {
     struct snapshots *x = snapshots_of(o->op.sched);
     const char *node;
     if (!o->is_attempting) return;
-    if (o->capture) snap_capture_cancel(steal_ptr(&o->capture));
+    create_capture_cancel(&o->capture);
     for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);)
         snap_gc_release(x, node, o->app, true);
     selection_fini(&o->choice);
@@ -78,11 +77,6 @@ static int log_removed(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, removed_logged);
 }
 
-static void on_removed_captured(void *ctx, const struct err *err) {
-    removed_of(ctx)->capture = NULL;
-    op_resume(ctx, err);
-}
-
 static int name_snapshot(struct removed_op *o) {
     struct sched *s = o->op.sched;
     Orlop__Snap *m = &o->choice.snap;
@@ -99,7 +93,6 @@ static int capture_removed(struct operation *op) {
     struct removed_op *o = removed_of(op);
     struct snapshots *x = snapshots_of(op->sched);
     const struct task *first = first_unsaved(&op->sched->state, o->app);
-    uint64_t room_bytes = 0;
     const char *node;
     if (!first) return OP_DONE;
     if (x->n_removal_attempts >= REMOVED_AT_ONCE)
@@ -111,11 +104,7 @@ static int capture_removed(struct operation *op) {
     for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);) snap_gc_hold(x, node, o->app);
     if (r < 0 || name_snapshot(o) < 0) return err_say(&op->err, -ENOMEM, "out of memory");
     if (!map_len(&o->choice.nodes)) return log_removed(op);
-    r = create_check(&op->sched->state, &o->entry, &room_bytes, &op->err);
-    if (!r)
-        r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_removed_captured, op,
-                               &o->capture, &op->err);
-    return r < 0 ? r : op_await(op, log_removed);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_removed);
 }
 
 static int back_off(struct operation *op) {

@@ -11,7 +11,6 @@
 #include "scheduler/features/snapshots/state/rollback_keep.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/session/agents.h"
-#include "snap_capture.h"
 #include "snap_gc.h"
 
 enum { KEEP_RETRY_MS = 500, KEEP_ATTEMPTS = 40, KEEP_RESERVE_BYTES = 256 << 20 };
@@ -90,7 +89,7 @@ struct keep_op {
     struct replaced *owner; /* NULL: the phase has ended */
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct snap_capture *capture;
+    struct create_capture capture;
 };
 
 static struct keep_op *keep_of(struct operation *op) {
@@ -115,15 +114,9 @@ static int log_kept(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, keep_logged);
 }
 
-static void on_kept_captured(void *ctx, const struct err *err) {
-    keep_of(ctx)->capture = NULL;
-    op_resume(ctx, err);
-}
-
 static int capture_replaced(struct operation *op) {
     struct keep_op *o = keep_of(op);
     const struct state *s = &op->sched->state;
-    uint64_t room_bytes = 0;
     const char *node;
     void *request;
     if (keep_select(s, snaps_swap(s, o->owner->app), &o->choice, &o->entry) < 0)
@@ -134,16 +127,12 @@ static int capture_replaced(struct operation *op) {
         ((Orlop__CaptureRequest *) request)->at_rest = o->owner->is_final;
         hold_node(o->owner, node);
     }
-    int r = create_check(s, &o->entry, &room_bytes, &op->err);
-    if (!r)
-        r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_kept_captured, op, &o->capture,
-                               &op->err);
-    return r < 0 ? r : op_await(op, log_kept);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_kept);
 }
 
 static void finish_keep(struct operation *op) {
     struct keep_op *o = keep_of(op);
-    if (o->capture) snap_capture_cancel(o->capture);
+    create_capture_cancel(&o->capture);
     selection_fini(&o->choice);
     if (!o->owner) return;
     o->owner->keep = NULL;

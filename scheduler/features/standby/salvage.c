@@ -5,7 +5,6 @@
 
 #include "proto/base/log.h"
 #include "scheduler/features/snapshots/create.h"
-#include "scheduler/features/snapshots/snap_capture.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
@@ -23,7 +22,7 @@ struct salvage_op {
     Orlop__DataEntry *record;
     struct choice choice;
     Orlop__EntrySnapAdd entry;
-    struct snap_capture *capture;
+    struct create_capture capture;
     bool holds_gc;
 };
 
@@ -50,10 +49,9 @@ static bool is_saved(const struct state *s, const Orlop__DataEntry *e) {
 }
 
 static void release_capture(struct salvage_op *o) {
-    if (o->capture) snap_capture_cancel(o->capture);
+    create_capture_cancel(&o->capture);
     if (o->holds_gc)
         snap_gc_release(snapshots_of(o->op.sched), o->record->node, o->record->app, true);
-    o->capture = NULL;
     o->holds_gc = false;
 }
 
@@ -112,11 +110,6 @@ static int log_salvage(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &o->entry, end_salvage);
 }
 
-static void on_salvage_captured(void *ctx, const struct err *err) {
-    salvage_of(ctx)->capture = NULL;
-    op_resume(ctx, err);
-}
-
 static int describe_snapshot(struct salvage_op *o, const struct app *a) {
     struct choice *c = &o->choice;
     if (!(c->spec = accepted_release(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
@@ -144,7 +137,6 @@ static int save_volumes(struct operation *op) {
     const Orlop__DataEntry *e;
     const char *volumes[STANDBY_VOLUMES_MAX];
     size_t n_volumes = 0;
-    uint64_t room_bytes = 0;
     for (size_t i = 0; n_volumes < array_len(volumes) && (e = rows_next(&s->data_diverged, &i));) {
         if (!e->salvage || e->swap != o->record->swap || is_saved(s, e)) continue;
         if (!(n = idle_node(s, e))) return OP_DONE;
@@ -153,15 +145,12 @@ static int save_volumes(struct operation *op) {
     if (!a || !n) return OP_DONE;
     int r = selection_make_volumes(&o->choice, a, n, volumes, n_volumes, false, &op->err);
     if (!r) r = describe_snapshot(o, a);
-    if (!r) r = create_check(s, &o->entry, &room_bytes, &op->err);
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&o->choice.nodes, n->name);
     q->at_rest = true;
     snap_gc_hold(snapshots_of(op->sched), n->name, a->name);
     o->holds_gc = true;
-    r = snap_capture_begin(op->sched, &o->choice, room_bytes, on_salvage_captured, op, &o->capture,
-                           &op->err);
-    return r < 0 ? r : op_await(op, log_salvage);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_salvage);
 }
 
 static void finish_salvage(struct operation *op) {
