@@ -105,7 +105,7 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
                    "one needs %llu MiB; free space with `orlop snapshot rm`",
                    (unsigned long long) (c->request->room_bytes >> 20),
-                   (unsigned long long) (c->room_bytes >> 20));
+                   (unsigned long long) ((c->room_bytes + (1 << 20) - 1) >> 20));
 }
 
 static int take_memories(struct capture *c) {

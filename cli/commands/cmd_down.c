@@ -8,6 +8,7 @@
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
@@ -296,6 +297,8 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
+    if (!r && !d.volumes && data_loss_of_app(c, app, NULL, 0) && !cli->dry_run)
+        r = data_loss_confirm();
     if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

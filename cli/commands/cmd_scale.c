@@ -6,6 +6,7 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/shared_volumes.h"
 #include "proto/base/mem.h"
@@ -98,6 +99,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     const Orlop__App *before = r ? NULL : look_before(c, app, &a);
+    if (!r && data_loss_of_app(c, app, targets, n) && !cli->dry_run) r = data_loss_confirm();
     if (!r) r = scale(c, cli->dry_run, app, targets, n, &a);
     if (!r) say_shared_volumes(before, targets, n);
     if (!r && !cli->dry_run && (wait || !detach))

@@ -9,6 +9,7 @@
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/egress.h"
@@ -367,10 +368,18 @@ static int tenant_inspect(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &inspect_usage, NULL, inspect_one, NULL, argc, argv);
 }
 
-static int tenant_rm(struct cli *cli, int argc, char **argv) {
+static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
-    struct remove_command rm = {ORLOP__METHOD__TENANT_REMOVE, &q.base, &q.name};
-    return remove_run(cli, &rm_usage, &rm, argc, argv);
+    (void) ctx, (void) a;
+    q.name = name;
+    int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_confirm() : 0;
+    if (!r) r = client_write(c, ORLOP__METHOD__TENANT_REMOVE, &q.base);
+    if (!r) puts(name);
+    return r;
+}
+
+static int tenant_rm(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &rm_usage, NULL, remove_tenant, NULL, argc, argv);
 }
 
 static const struct cli_command verbs[] = {{"create", "create a tenant", tenant_create},

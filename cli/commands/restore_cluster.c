@@ -8,6 +8,7 @@
 #include "cli/commands/backup_commands.h"
 #include "cli/commands/restore.h"
 #include "cli/commands/subcommand.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/model/zone.h"
@@ -71,6 +72,8 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     if (r) return r;
     const Orlop__BackupPlan *plan = answer;
     print_plan(plan);
+    if (!plan->resumes)
+        (void) data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
     if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
     /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
     const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);

@@ -8,6 +8,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/commands/restore.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
@@ -182,7 +183,12 @@ int restore_state(struct cli *cli, const char *file, const struct restore_cluste
                file);
     fflush(stdout);
     if (cli->dry_run) return 0;
-    if (!how->yes) r = prompt_confirm(NULL, NULL, 0);
-    if (!r) r = client_open(cli, &c);
+    r = client_open(cli, &c);
+    if (r) return r;
+    const bool loses_data = data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+    if (!how->yes)
+        r = prompt_confirm(NULL, NULL, 0);
+    else if (loses_data && !show_plan && !how->force)
+        r = data_loss_confirm();
     return r ? r : upload(c, &u, how->force);
 }

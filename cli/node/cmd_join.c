@@ -12,6 +12,7 @@
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
 #include "cli/linux/anchor.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/buf.h"
@@ -98,18 +99,20 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
     void *response;
     bool any = false;
     if (has_other_nodes(c, a)) return 0; /* `node rm` checks the members of a cluster */
+    q.everybody = true;
     int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
                         &orlop__snap_list_answer__descriptor, a, &response);
     if (r) return r;
     const Orlop__SnapListAnswer *list = response;
     for (size_t i = 0; i < list->n_snapshots; i++) {
-        if (list->snapshots[i]->n_copies) continue;
+        if (list->snapshots[i]->n_copies || list->snapshots[i]->automatic) continue;
         render_message("this machine has the only copy of snapshot %s", list->snapshots[i]->name);
         any = true;
     }
-    if (!any || j->force) return 0;
-    return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop snapshot "
-                                 "export', then join with --force");
+    if (any && !j->force)
+        return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop "
+                                     "snapshot export', then join with --force");
+    return data_loss_of_snapshots(c, NULL, NULL, "") && !j->force ? data_loss_confirm() : 0;
 }
 
 /* A worker node and a removed scheduler cannot list apps. Neither has apps of its own. */

@@ -101,17 +101,19 @@ static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
 }
 
 static char *removed_container_data(const struct service *svc, struct arena *a) {
-    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 120];
+    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 160];
     const struct spec *requested = svc->app->spec->requested;
     const struct spec_service *def = spec_find(requested ? requested : svc->app->spec, svc->name);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool stays =
             def && (spec_is_global(def) || def->def->autoscale || t->slot <= def->def->replicas);
-        if (stays || !unsaved_parts(t, true)) continue;
-        snprintf(text, sizeof text,
-                 "%s is removed; a snapshot keeps its data: see `orlop snapshot ls`",
-                 state_task_name(t, name));
+        const bool saved = !stays && unsaved_parts(t, true);
+        if (!saved && (stays || svc->oneoff || !unsaved_would_be_lost(t))) continue;
+        snprintf(text, sizeof text, "%s is removed; %s", state_task_name(t, name),
+                 saved ? "a snapshot keeps its data: see `orlop snapshot ls`"
+                       : "its data is deleted without a snapshot, because its node or a scheduler "
+                         "runs an older release");
         return arena_strdup(a, text);
     }
     return NULL;

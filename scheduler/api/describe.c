@@ -18,6 +18,7 @@
 #include "scheduler/state/added.h"
 #include "scheduler/state/canary.h"
 #include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data_unsaved.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_ipv6.h"
@@ -194,6 +195,13 @@ static size_t bytes_of_labels(Orlop__KeyValue *const *v, size_t n) {
     return bytes;
 }
 
+static Orlop__TaskInfo__Removal removal_of(const struct task *t) {
+    if (unsaved_parts(t, true)) return ORLOP__TASK_INFO__REMOVAL__SAVED;
+    if (!unsaved_would_be_lost(t)) return ORLOP__TASK_INFO__REMOVAL__NO_DATA;
+    return t->service->oneoff ? ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF
+                              : ORLOP__TASK_INFO__REMOVAL__DELETED_OLDER;
+}
+
 Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     size_t bytes = bytes_of_labels(def->labels, def->n_labels) +
@@ -222,6 +230,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->newest = is_newest(d->s, t) && !t->forget;
     out->stopped = out->newest && slots_has(&t->service->resting, t->slot);
     out->leftover = leftovers_may_forget(t) && !t->node->returning_idx;
+    out->removal = removal_of(t);
     out->paused = rule_paused(t) && t->status.paused;
     out->pausing = rule_paused(t) && !t->status.paused;
     char unknown[TASK_REPORT_TEXT_MAX];

@@ -7,12 +7,15 @@
 #include "rules.h"
 
 /* An older agent cannot tell T's files from those of its successor. */
-static bool may_be_saved(const struct task *t) {
-    const struct service *svc = t->service;
+static bool can_be_saved(const struct task *t) {
+    return state_version_at_least(t->service, RULES_TASK_DATA) &&
+           t->node->inventory->rules >= RULES_TASK_DATA && !t->service->oneoff;
+}
+
+static bool is_disposable(const struct task *t) {
     const Orlop__App *app = t->spec->app;
-    return state_version_at_least(svc, RULES_TASK_DATA) && t->node &&
-           t->node->inventory->rules >= RULES_TASK_DATA && !rule_forgotten(t) && !svc->oneoff &&
-           !app->verification && !app->remove_ended && !data_has_backups_off(t->def->def);
+    return !t->node || rule_forgotten(t) || app->verification || app->remove_ended ||
+           data_has_backups_off(t->def->def);
 }
 
 /* Autoscaling declares the replicas to be disposable. */
@@ -34,14 +37,24 @@ static bool is_disk_replaced(const struct task *t) {
     return t->newer && !str_eq(task_root(t->newer), task_root(t)) && !data_in_vm_disk(t);
 }
 
-unsigned unsaved_parts(const struct task *t, bool removed) {
+static unsigned parts_to_keep(const struct task *t, bool removed) {
     unsigned parts = 0;
     removed |= t->forget;
     if (removed && t->status.anonymous && !t->status.anonymous_unchanged &&
         !t->anonymous_released && !t->more->orders.renew_volumes)
         parts |= UNSAVED_ANONYMOUS;
     if (has_own_disk(t) && (removed || is_disk_replaced(t))) parts |= UNSAVED_DISK;
-    return parts && may_be_saved(t) && !is_scaled_in(t) ? parts : 0;
+    return parts && !is_disposable(t) && !is_scaled_in(t) ? parts : 0;
+}
+
+unsigned unsaved_parts(const struct task *t, bool removed) {
+    const unsigned parts = parts_to_keep(t, removed);
+    return parts && can_be_saved(t) ? parts : 0;
+}
+
+/* A task that has passed its anonymous volumes on is marked as such only from RULES_TASK_DATA on. */
+bool unsaved_would_be_lost(const struct task *t) {
+    return parts_to_keep(t, true) && !can_be_saved(t) && (!t->newer || !t->newer->node);
 }
 
 int unsaved__update(struct state *s, struct task *t, bool removed) {

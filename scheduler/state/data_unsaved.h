@@ -17,6 +17,8 @@ enum {
 
 /* The UNSAVED_* parts of T. REMOVED: as if its container had been removed. */
 unsigned unsaved_parts(const struct task *t, bool removed);
+/* Whether T has such data, but its removal would delete it: T is a one-off, or its node or a scheduler is older. */
+bool unsaved_would_be_lost(const struct task *t);
 
 /* For apply. Updates `unsaved` of T, which has ended. REMOVED: nothing else keeps T. */
 must_use int unsaved__update(struct state *s, struct task *t, bool removed);

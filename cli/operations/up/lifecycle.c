@@ -10,6 +10,7 @@
 #include "cli/client/open.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
+#include "data_loss.h"
 #include "deploy.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
@@ -55,6 +56,7 @@ struct run {
     size_t n, room;
     struct map by_key; /* "<app>/<name>" -> index + 1 */
     bool by_service;   /* a whole service or app is selected */
+    bool loses_data;
     uint64_t timeout_ms;
     struct wait wait;
     int64_t explain_at_ms;
@@ -223,6 +225,17 @@ static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
            !t->status->failures;
 }
 
+static void select_container(struct run *x, const Orlop__TaskInfo *t, bool ended) {
+    if (x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && !x->life->volumes)
+        x->loses_data |= data_loss_of_container(t);
+    add_container(x, (struct container){.app = t->app,
+                                        .name = t->name,
+                                        .service = t->service,
+                                        .before = t->task,
+                                        .ended = ended,
+                                        .oneoff = t->oneoff});
+}
+
 static int select_containers(struct run *x) {
     const struct life *l = x->life;
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
@@ -247,12 +260,7 @@ static int select_containers(struct run *x) {
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
         x->by_service |= !by_name;
         if (end_first || lifecycle_applies(l->verb, t) || is_start_pending(l->verb, t))
-            add_container(x, (struct container){.app = t->app,
-                                                .name = t->name,
-                                                .service = t->service,
-                                                .before = t->task,
-                                                .ended = ended,
-                                                .oneoff = t->oneoff});
+            select_container(x, t, ended);
     }
     return r;
 }
@@ -617,6 +625,8 @@ static int run_parts(struct run *x) {
         bool yes = l->confirm(l, &names);
         strv_fini(&names);
         if (!yes) return 0;
+    } else if (!r && x->loses_data && !x->dry_run && !(l->confirm && l->force)) {
+        r = data_loss_confirm();
     }
     if (!r && l->stop)
         r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_STOP, false);

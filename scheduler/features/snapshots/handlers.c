@@ -58,9 +58,13 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__Snap *m = *r->name ? snap_lookup(&s->state, r->app, r->name, &why) : NULL;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (m) PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
-    for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));)
-        if (names_app(r->app, m->app))
-            PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, false));
+    const bool everybody = r->everybody && !*r->app;
+    for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));) {
+        if (!everybody && !names_app(r->app, m->app)) continue;
+        Orlop__SnapInfo *info = snap_info(&a, &s->state, m, false);
+        if (info && everybody) info->app = m->app;
+        PB_LIST_ADD(&a, &answer, snapshots, info);
+    }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)
         bus_fail(stream, why.code, "%s", why.text);

@@ -6,8 +6,7 @@ cluster_new 2 1
 expect_code 0 on 1 orlop image import "$images/busybox.tar" busybox
 
 # Each case has its own app, whose name is in $app.
-o() { on 1 orlop "${as_tenant[@]}" -p "$app" "$@"; }
-as_tenant=()
+o() { on 1 orlop -p "$app" "$@"; }
 service='image: busybox, command: [sleep, 1d], stop_signal: SIGKILL'
 up_with() { expect_code 0 o -f - up <<<"{volumes: {named: {}}, services: {$1}}"; }
 # up [KEYS]: the service db, with an anonymous volume
@@ -119,16 +118,16 @@ case_image_can_be_removed() {
     up
     expect "the word" precious "$(get /data/word)"
 }
-case_tenant_can_be_removed() {
-    app=notes
-    expect_code 0 o tenant create acme --isolation container
-    as_tenant=(--tenant acme)
-    up
+case_removal_during_a_drain() {
+    app=drained
+    up "$on_m2"
     put /data/word precious
+    eventually '^in use$' states
+    expect_code 0 o node drain -d m2
     expect_output 0 "kept as snapshot $app-removed-" o down
-    as_tenant=()
-    expect_code 0 o tenant rm acme
-    expect_absent "its snapshots" notes on 1 orlop snapshot ls -q
+    expect_code 0 o node activate m2
+    restore_snapshot
+    expect "the word" precious "$(get /data/word)"
 }
 case_data_stays_while_it_cannot_be_saved() {
     store=$test_dir/2/state/snapshots
@@ -181,5 +180,17 @@ case_node_that_is_down_saves_when_it_returns() {
         restore_snapshot
         expect "the word" "$app" "$(get /data/word)"
     done
+}
+case_node_rm_names_them() {
+    for app in $(on 1 orlop app ls -q); do expect_code 0 o down -v; done
+    for app in m1 m2; do
+        up "${on_m2/m2/$app}"
+        put /data/word precious
+        expect_code 0 o down
+    done
+    machine_kill 2
+    eventually 'm2 +down' o node ls
+    expect_output 0 'warning: this deletes .* snapshot m2-removed-' o node rm m2
+    expect_empty "another node's snapshot" grep m1-removed <<<"$out"
 }
 run_cases "$@"

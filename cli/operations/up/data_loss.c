@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "data_loss.h"
+
+#include <unistd.h>
+
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/str.h"
+#include "proto/model/tenant.h"
+#include "snapshot_api.pb-c.h"
+
+static const char *cause_of_loss(const Orlop__TaskInfo *t) {
+    if (t->removal == ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF)
+        return "it is a one-off container";
+    if (t->removal == ORLOP__TASK_INFO__REMOVAL__DELETED_OLDER)
+        return "its node or a scheduler runs an older release";
+    const bool has_data = t->newest && t->status && (t->status->anonymous || t->status->suspended);
+    return t->removal == ORLOP__TASK_INFO__REMOVAL__UNKNOWN && has_data
+               ? "the scheduler runs an older release"
+               : NULL;
+}
+
+bool data_loss_of_container(const Orlop__TaskInfo *t) {
+    const char *cause = cause_of_loss(t);
+    if (cause)
+        render_message("orlop: warning: this deletes the %s of %s without a snapshot, because %s",
+                       t->status && t->status->anonymous ? "anonymous volumes" : "micro-VM disk",
+                       t->name, cause);
+    return cause != NULL;
+}
+
+static bool is_surplus(const Orlop__TaskInfo *t, Orlop__ScaleTo *const *counts, size_t n) {
+    for (size_t i = 0; !t->oneoff && i < n; i++)
+        if (str_eq(counts[i]->service, t->service)) return t->slot > counts[i]->replicas;
+    return false;
+}
+
+/* If this request fails, so does the command's own, with a better message. */
+bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts, size_t n_counts) {
+    Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    bool any = false;
+    q.app = app;
+    q.all = true;
+    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &a,
+                   &response, NULL) < 0)
+        return false;
+    const Orlop__TaskListAnswer *list = response;
+    for (size_t i = 0; i < list->n_tasks; i++)
+        if (!n_counts || is_surplus(list->tasks[i], counts, n_counts))
+            any |= data_loss_of_container(list->tasks[i]);
+    return any;
+}
+
+static bool depends_on_node(const Orlop__SnapInfo *m, const char *node) {
+    const struct strv holders = {.v = m->nodes, .n = m->n_nodes};
+    for (size_t i = 0; i < m->n_node_copies; i++)
+        if (!str_eq(m->node_copies[i], node)) return false;
+    return strv_has(&holders, node) && (!m->n_node_copies || m->n_nodes == 1);
+}
+
+bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *node,
+                            const char *unless) {
+    Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    bool any = false;
+    q.everybody = true;
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
+                   &orlop__snap_list_answer__descriptor, &a, &response, NULL) < 0)
+        return false;
+    const Orlop__SnapListAnswer *list = response;
+    for (size_t i = 0; i < list->n_snapshots; i++) {
+        const Orlop__SnapInfo *m = list->snapshots[i];
+        const struct tenant_id owner = tenant_of(m->app);
+        if (!m->automatic || m->n_copies || (tenant && !str_eq(owner.name, tenant)) ||
+            (node && !depends_on_node(m, node)))
+            continue;
+        render_message("orlop: warning: this deletes the data of removed containers in snapshot "
+                       "%s%s%s%s",
+                       m->name, owner.set ? " of tenant " : "", owner.name, unless);
+        any = true;
+    }
+    return any;
+}
+
+/* Reading the terminal would stop a background job. */
+int data_loss_confirm(void) {
+    const bool interactive = isatty(STDERR_FILENO) && tcgetpgrp(STDIN_FILENO) == getpgrp();
+    return interactive ? prompt_confirm(NULL, NULL, 0) : 0;
+}

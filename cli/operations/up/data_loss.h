@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Names the data that a command deletes as a side effect. Such commands need no option in released scripts, so they
+ * cannot refuse: they warn, and ask only on a terminal. */
+#ifndef ORLOP_CLI_OPERATIONS_UP_DATA_LOSS_H
+#define ORLOP_CLI_OPERATIONS_UP_DATA_LOSS_H
+
+#include "cli/client/client.h"
+
+/* Each of these three returns whether it has warned. */
+
+/* If removing T deletes data without a snapshot. */
+bool data_loss_of_container(const Orlop__TaskInfo *t);
+/* The same for all containers of APP, or with N_COUNTS > 0 for the replicas beyond those counts. */
+bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts, size_t n_counts);
+/* For the snapshots of removed containers that have no other copy: those of TENANT, on NODE, or with NULL for both all of
+ * them. UNLESS is appended to the warning. */
+bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *node,
+                            const char *unless);
+
+/* After a warning: asks whether to continue, if a user can respond. Returns an exit code. */
+must_use int data_loss_confirm(void);
+
+#endif

@@ -1,0 +1,102 @@
+#!/bin/bash
+# The snapshots of removed containers: their limits, removals through the HTTP and Docker APIs, and the commands that
+# name data before they delete it.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+expect_code 0 orlop dev --detach --docker-api
+import busybox
+cd "$test_dir" || exit 1
+cat >compose.yaml <<'END'
+services:
+  db:
+    image: busybox
+    command: [sh, -c, 'test -e /data/file || yes | head -c 700000 >/data/file; touch /ready; exec sleep 1d']
+    healthcheck: {test: test -e /ready, start_period: 1h, start_interval: 100ms}
+    stop_signal: SIGKILL
+    volumes: [/data]
+END
+up() { expect_code 0 orlop -p "$1" up; }
+snapshots() { orlop snapshot ls -q | sed 's/-removed-.*//' | xargs; }
+has_snapshot() { eventually "^$1-removed-" orlop snapshot ls -q; }
+as_tenant() {
+    expect_code 0 orlop tenant create "$1" --isolation container
+    export ORLOP_TENANT=$1
+}
+admin() { ORLOP_TENANT='' orlop "$@"; }
+# respond RESPONSE TEXT ARGUMENT...: on a terminal, the command prints TEXT and asks
+respond() { printf 'expect %s\nexpect Continue?\nsend %s\\n\neof\n' "$2" "$1" | "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" "${@:3}"; }
+
+case_owner_keeps_the_newest_32() {
+    local pids=() pid
+    as_tenant many
+    for i in {1..33}; do up "app$i" & pids+=($!); done
+    for pid in "${pids[@]}"; do wait "$pid" || fail "an app did not start"; done
+    for i in {1..33}; do expect_code 0 orlop -p "app$i" down; done
+    expect "snapshots" "$(echo app{2..33})" "$(snapshots)"
+    expect_code 0 admin tenant rm many
+}
+case_older_ones_make_room_in_the_quota() {
+    as_tenant small
+    up first
+    up second
+    expect_code 0 admin tenant update small --disk 1m
+    expect_code 0 orlop -p first down
+    expect "snapshots" first "$(snapshots)"
+    expect_code 0 orlop -p second down
+    expect "snapshots" second "$(snapshots)"
+    expect_code 0 admin tenant rm small
+}
+case_tenant_rm_names_them() {
+    as_tenant acme
+    up notes
+    expect_code 0 orlop -p notes down
+    ORLOP_TENANT='' expect_code 1 respond n 'snapshot notes-removed-' tenant rm acme
+    expect "snapshots" notes "$(snapshots)"
+    expect_output 0 'warning: this deletes .* snapshot notes-removed-[0-9-]+ of tenant acme$' admin tenant rm acme
+}
+case_one_off_is_named() {
+    for command in down "rm -f once"; do
+        expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
+        eventually anonymous orlop data ls job
+        expect_code 1 respond n 'anonymous volumes of once' -p job down
+        # shellcheck disable=SC2086 # several words
+        expect_output 0 'warning: this deletes the anonymous volumes of once without a snapshot, because it is a one-off' orlop -p job $command
+    done
+    expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
+    expect_absent "a warning with -v" warning sh -c "'$ORLOP_BUILD/cli/orlop' -p job down -v 2>&1"
+}
+case_http_removal() {
+    token=$(orlop token create --api --role admin 2>/dev/null) || fail "no token"
+    up sent
+    expect_code 0 orlop -p sent exec -T db sh -c 'echo precious >/data/file' </dev/null
+    expect_code 0 curl -fsS --retry 5 --retry-connrefused -H "Authorization: Bearer $token" http://127.0.0.1:738/api/v1/app-remove -d '{"app": "sent"}'
+    has_snapshot sent
+    expect_code 0 orlop -p sent down
+    expect_code 0 orlop restore sent --from "$(orlop snapshot ls -q | grep ^sent-)"
+    expect_output 0 '^precious$' orlop -p sent exec -T db cat /data/file </dev/null
+    expect_code 0 orlop -p sent down -v
+}
+case_docker_rm_while_saving_fails() {
+    local store=$ORLOP_STATE_DIR/snapshots
+    up stuck
+    expect_code 0 orlop -p stuck exec -T db sh -c 'echo precious >/data/file' </dev/null
+    mkdir -p "$store" && mount -t tmpfs -o size=4k full "$store" || fail "cannot fill the store"
+    trap 'umount -l "$store"' EXIT
+    expect_code 0 curl -fsS --unix-socket "$ORLOP_RUN_DIR/docker.sock" -X DELETE 'http://docker/containers/stuck-db-1?force=1'
+    eventually data.unsaved orlop status
+    trap - EXIT
+    expect_code 0 umount -l "$store"
+    has_snapshot stuck
+    expect_code 0 orlop restore stuck --from "$(orlop snapshot ls -q | grep ^stuck-)"
+    expect_output 0 '^precious$' orlop -p stuck exec -T db cat /data/file </dev/null
+    expect_code 0 orlop -p stuck down -v
+}
+case_state_restore_names_them() {
+    expect_code 0 orlop backup state.backup
+    up later
+    expect_code 0 orlop -p later down
+    expect_code 1 respond n 'snapshot later-removed-' restore state.backup
+    has_snapshot later
+    expect_output 0 'warning: this deletes .* snapshot later-removed-.*, unless the backup lists it' orlop restore state.backup
+}
+run_cases "$@"
