@@ -147,7 +147,7 @@ static int add_shadow_label(struct client *c, const char *name, struct strv *lab
     void *response;
     if (!label) return 0;
     q.name = need(arena_strdup(&a, name));
-    q.known = true;
+    q.known = q.tenant_pulls = true;
     int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
                        &response, &err);
     if (r == -ENOENT || r == -EPERM) return 0; /* the build is refused too, with a remedy */

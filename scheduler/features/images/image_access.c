@@ -112,6 +112,13 @@ const char *image_access_tag(const struct sched *s, const char *tenant, const ch
                                                                                 : NULL;
 }
 
+bool image_access_any_tag(const struct sched *s, const char *full) {
+    void *value;
+    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);)
+        if (map_get(&((const struct given *) value)->tags, full)) return true;
+    return false;
+}
+
 void image_access_clear_tags(struct sched *s) {
     void *value;
     for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);) clear_tags(value);

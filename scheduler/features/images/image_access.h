@@ -20,6 +20,8 @@ void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
 /* "FULL@DIGEST", or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
 const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
                              uint64_t max_age_ms);
+/* Whether any tenant has resolved FULL under this leader. */
+bool image_access_any_tag(const struct sched *s, const char *full);
 /* Call when leadership ends, because the tenant may pull a newer image through the next leader. */
 void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */

@@ -467,6 +467,20 @@ static void record_resolved_name(struct sched *s, const ProtobufCMessage *req,
         record_name(s, full, m->digest, node, m->origin);
 }
 
+/* Tenants' pulls set no names. The response has no digest, because their credentials may have been needed for it. */
+static bool respond_with_tenant_pull(struct sched *s, struct bus_stream *stream,
+                                     const Orlop__ImageRef *r) {
+    auto_free char *full = r->tenant_pulls && !*r->tenant ? full_name(r->name) : NULL;
+    Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
+    if (!full || images_find(&s->state, full) ||
+        !(image_access_any_tag(s, full) || images_used_by_tenants(&s->state, full)))
+        return false;
+    answer.remote = true;
+    answer.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
+    bus_respond_pb(stream, &answer.base);
+    return true;
+}
+
 static bool resolve_from_apps(struct sched *s, struct bus_stream *stream,
                               const ProtobufCMessage *req, const struct err *why) {
     static const struct fanout_ops again = {.answer = &orlop__image_info__descriptor,
@@ -505,7 +519,9 @@ static bool resolve_orphan(struct sched *s, struct bus_stream *stream, const Orl
 
 static bool on_unresolved(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                           const struct err *why) {
-    return resolve_orphan(s, stream, (const void *) req) || resolve_from_apps(s, stream, req, why);
+    return resolve_orphan(s, stream, (const void *) req) ||
+           resolve_from_apps(s, stream, req, why) ||
+           respond_with_tenant_pull(s, stream, (const void *) req);
 }
 
 void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {

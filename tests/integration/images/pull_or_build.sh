@@ -59,6 +59,17 @@ case_build_does_not_shadow_docker_hub() {
     up_runs released hub-new
 }
 
+case_build_does_not_shadow_a_tenants_pull() {
+    publish library/cache:1 released
+    write_web "image: 'cache:1'"
+    ORLOP_TENANT=shop up_runs released cache
+    write_web "image: 'cache:1', build: ."
+    up_runs uncommitted cache-staging --build
+    write_web "image: 'cache:1'"
+    ORLOP_TENANT=shop up_runs released cache
+    ORLOP_TENANT=shop up_runs released cache-new
+}
+
 case_local_name_is_not_pulled_from_docker_hub() {
     publish library/tool:1 unrelated
     for n in 1 2; do

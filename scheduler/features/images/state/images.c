@@ -109,6 +109,15 @@ const char *images_of_apps(const struct state *s, const char *full) {
     return newest;
 }
 
+bool images_used_by_tenants(const struct state *s, const char *full) {
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (*a->spec->app->tenant && digest_in(a->spec, full)) return true;
+    }
+    return false;
+}
+
 static int add_digests(const Orlop__App *app, struct map *ret) {
     int r = 0;
     for (size_t i = 0; i < app->n_services && !r; i++) {

@@ -17,6 +17,8 @@ uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
 /* The digest of FULL in the most recently deployed non-tenant app that uses it, or NULL. */
 const char *images_of_apps(const struct state *s, const char *full);
+/* Whether a tenant's app runs or mounts an image of that name. */
+bool images_used_by_tenants(const struct state *s, const char *full);
 
 /* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
 must_use int images_of_app(const struct app *a, struct map *ret);
