@@ -424,8 +424,8 @@ static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus 
     anonymous_watch_report(((struct agent *) ctx)->anonymous, t, status);
 }
 
-static const char *daemon_fault(void *ctx, const struct task *t) {
-    return daemon_probes_fault(((struct agent *) ctx)->daemons, t);
+static void report_daemons(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
+    daemon_probes_report(((struct agent *) ctx)->daemons, t, status);
 }
 
 static void report_task(void *ctx, struct task *t) {
@@ -434,7 +434,7 @@ static void report_task(void *ctx, struct task *t) {
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .report_anonymous = report_anonymous,
-                                                .daemon_fault = daemon_fault,
+                                                .report_daemons = report_daemons,
                                                 .disk = disk_check,
                                                 .members = heard_members,
                                                 .answered = heartbeat_answered,

@@ -134,10 +134,13 @@ static void on_timer(void *ctx) {
     }
 }
 
-const char *daemon_probes_fault(const struct daemon_probes *p, const struct task *t) {
-    for (size_t i = 0; i < array_len(p->daemons); i++)
-        if (p->daemons[i].failed && needs_daemon(t, &p->daemons[i])) return daemon_defs[i].fault;
-    return "";
+void daemon_probes_report(const struct daemon_probes *p, const struct task *t,
+                          Orlop__TaskStatus *status) {
+    for (size_t i = 0; i < array_len(p->daemons); i++) {
+        if (!p->daemons[i].failed || !needs_daemon(t, &p->daemons[i])) continue;
+        if (!*status->reason) status->reason = (char *) (uintptr_t) daemon_defs[i].fault;
+        if (!daemon_defs[i].only_for_ports) status->unmonitored = true;
+    }
 }
 
 struct daemon_probes *daemon_probes_new(struct core *core,

@@ -108,8 +108,7 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
         v[n] = arena_alloc(a, sizeof **v);
         if (!v[n]) return NULL;
         task_status(t, v[n]);
-        if (!*v[n]->reason && s->ops->daemon_fault)
-            v[n]->reason = (char *) (uintptr_t) s->ops->daemon_fault(s->ctx, t);
+        if (s->ops->report_daemons) s->ops->report_daemons(s->ctx, t, v[n]);
         v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
         v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);

@@ -38,8 +38,8 @@ struct asession_ops {
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
     /* May be NULL. As anonymous_watch_report. */
     void (*report_anonymous)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
-    /* May be NULL. As daemon_probes_fault. */
-    const char *(*daemon_fault)(void *ctx, const struct task *t);
+    /* May be NULL. As daemon_probes_report. */
+    void (*report_daemons)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
     int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */

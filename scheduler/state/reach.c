@@ -157,7 +157,10 @@ enum reach reach_of(const struct task *t, struct reach_query q, struct err *why)
     if (q.from ? is_link_blocked(n, q.from, why) : reach_isolates(n, t->service, t->def, why))
         return REACH_NO;
     if (!q.from && reach_lacks_dependency(n, t->service, t->def, why)) return REACH_NO;
-    return q.port && is_port_closed(t, q.port) ? reach_of_closed_port(t, q, why) : REACH_YES;
+    if (q.port && is_port_closed(t, q.port)) return reach_of_closed_port(t, q, why);
+    if (!t->status.unmonitored) return REACH_YES;
+    err_say(why, -EHOSTDOWN, "the container monitor of node %s does not respond", n->name);
+    return REACH_UNKNOWN;
 }
 
 bool reach_lost_on(const struct node *n, const struct task *old, struct err *why) {

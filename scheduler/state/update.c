@@ -174,7 +174,8 @@ static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
 
 bool update_is_stable(const struct task *t, int64_t now_ms, int64_t *wake_ms) {
     if (!rule_ready(t)) return false;
-    if (rule_final(t)) return true; /* completed */
+    if (rule_final(t)) return true;          /* completed */
+    if (t->status.unmonitored) return false; /* a crash would go unnoticed */
     bool silent = update_is_silent(t);
     if (!silent && canary_is_active(t->service)) return false;
     int64_t at = t->ready_ms + (silent ? UPDATE_SILENT_MS : monitor_ms(t, now_ms));

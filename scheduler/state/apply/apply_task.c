@@ -433,6 +433,7 @@ static int take_waiting(struct state *s, struct task *t, const Orlop__TaskStatus
 static int set_status(struct task *t, const Orlop__TaskStatus *st) {
     uint32_t ports[LIMIT_STATUS_PORTS];
     Orlop__TaskStatus filtered = *st;
+    filtered.unmonitored = st->unmonitored && state_version_at_least(t->service, RULES_ACCEPTED);
     filtered.silent_ports = ports;
     filtered.n_silent_ports = 0;
     for (size_t i = 0; i < st->n_silent_ports && i < array_len(ports); i++)
@@ -466,7 +467,7 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot)
         t->ready_ms = s->now_ms;
     if (rule_final(t) || rule_healthy(t) != ran_well || t->status.n_silent_ports != silent ||
-        t->status.failures != before.failures)
+        t->status.failures != before.failures || t->status.unmonitored != before.unmonitored)
         state__touch_service(s, t->service);
     if (rule_final(t)) {
         t->ended_ms = s->now_ms;

@@ -32,10 +32,12 @@ case_port_proxy() {
 }
 
 case_container_monitor() {
+    token=$(orlop token create --api --role admin 2>/dev/null) || fail "no token"
     keeper=$(holder keeper)
     trap 'kill -CONT "$keeper"' EXIT
     kill -STOP "$keeper"
     eventually "container monitor .* does not respond" why internal
+    expect_output 0 '"unmonitored": *true' curl -sS --retry 5 --retry-connrefused -H "Authorization: Bearer $token" 'http://127.0.0.1:738/api/v1/task-list?app=a'
     expect_absent "a stopped service" "does not respond" why stopped
     eventually '"healthy": *true' why --format json internal
     trap - EXIT

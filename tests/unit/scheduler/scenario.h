@@ -25,7 +25,7 @@
  *   plan                            one plan of every app, applied
  *   settle                          plans until there is nothing to do
  *   say TASK-NAME STATE [healthy|unhealthy|starting] [silent=PORT] [exit=N] [attempt=N] [failures=N] [restarts=N] [gone]
- *                                   [reason=WORD] [anonymous|unchanged|no-anonymous]: the last holds for later reports too
+ *                                   [reason=WORD] [unmonitored] [anonymous|unchanged|no-anonymous]: the last holds for later reports too
  *   time +MS    acks on|off    why TASK-NAME    ps [APP]
  *   mean APP|- NAME                 which tasks the command line means by it, at APP or at none
  *   clock DATE TIME                 the leader's wall clock jumps there, in UTC

@@ -255,6 +255,7 @@ static void say_word(Orlop__TaskStatus *st, const char *w) {
     if (str_eq(w, "anonymous")) st->anonymous = true, st->anonymous_unchanged = false;
     if (str_eq(w, "no-anonymous")) st->anonymous = st->anonymous_unchanged = false;
     if (str_eq(w, "unchanged")) st->anonymous = st->anonymous_unchanged = true;
+    if (str_eq(w, "unmonitored")) st->unmonitored = true;
     if (str_eq(w, "gone")) st->gone = true;
     static uint32_t silent;
     if (str_starts(w, "silent=")) {
