@@ -118,6 +118,13 @@ static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
     add_issue_at(c, path, text, true);
 }
 
+bool deploy_would_change(const Orlop__DryRunAnswer *m) {
+    for (size_t i = 0; i < m->n_changes; i++)
+        if (m->changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT || *m->changes[i]->text)
+            return true;
+    return false;
+}
+
 static void reply_deployed(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__DeployAnswer m = ORLOP__DEPLOY_ANSWER__INIT;
@@ -133,10 +140,7 @@ static void reply_deployed(struct call *c) {
         m.changes = d->foreseen->changes;
         m.n_changes = d->foreseen->n_changes;
         m.revision = d->before->revision;
-        m.changed = !d->before->exists;
-        for (size_t i = 0; i < m.n_changes; i++)
-            m.changed |=
-                m.changes[i]->what != ORLOP__DRY_RUN_CHANGE__WHAT__KEPT || *m.changes[i]->text;
+        m.changed = !d->before->exists || deploy_would_change(d->foreseen);
         for (size_t i = 0; i < m.n_changes; i++) warn_of_start(c, m.changes[i]);
     } else {
         m.revision = d->applied->revision;

@@ -18,6 +18,7 @@ api_handler websocket_begin;
 
 /* Operations that the CLI implements on the client side. */
 api_handler clone_begin, deploy_begin, rollback_begin;
+bool deploy_would_change(const Orlop__DryRunAnswer *m);
 
 /* session.c */
 api_handler session_login, session_logout, session_whoami, session_make_token;

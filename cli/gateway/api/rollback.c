@@ -18,6 +18,7 @@ struct rollback {
     const Orlop__AppSpecAnswer *newest, *old;
     size_t tried; /* index into newest->kept */
     const Orlop__AppApplyAnswer *applied;
+    const Orlop__DryRunAnswer *foreseen;
 };
 
 static void request_revision(struct call *c, uint64_t revision, const Orlop__AppSpecAnswer **ret,
@@ -34,15 +35,25 @@ static void reply_rolled_back(struct call *c) {
     const struct rollback *r = c->data;
     Orlop__RollbackAnswer m = ORLOP__ROLLBACK_ANSWER__INIT;
     m.app = r->params->app;
-    m.revision = r->applied->revision;
-    m.changed = r->applied->changed;
     m.as_revision = r->old->revision;
+    m.dry_run = r->params->dry_run;
+    if (m.dry_run) {
+        m.changes = r->foreseen->changes;
+        m.n_changes = r->foreseen->n_changes;
+        m.changed = deploy_would_change(r->foreseen);
+    } else {
+        m.revision = r->applied->revision;
+        m.changed = r->applied->changed;
+        m.warnings = r->applied->warnings;
+        m.n_warnings = r->applied->n_warnings;
+    }
     reply_message(c, &m.base);
 }
 
 static void apply_old(struct call *c) {
     struct rollback *r = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
+    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     for (size_t i = 0; i < r->params->n_services; i++) {
         const char *name = r->params->services[i];
         if (up_find_service(r->old->app, name, strlen(name))) continue;
@@ -56,7 +67,12 @@ static void apply_old(struct call *c) {
     q.remove_orphans = !r->params->n_services;
     q.only = r->params->services;
     q.n_only = r->params->n_services;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
+    dry.apply = &q;
+    dry.preflight = true;
+    if (r->params->dry_run)
+        call_request(c, ORLOP__METHOD__DRY_RUN, &dry.base, &r->foreseen);
+    else
+        call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
     call_then(c, reply_rolled_back);
 }
 

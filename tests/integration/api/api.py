@@ -229,7 +229,11 @@ def check_deploy():
     same("the command line makes the same of it", done["revision"], admin("app-spec?app=sent")["revision"])
     done = deploy(changes={".env": "WORD=second"})[1]
     says(b"second yes noted\n")
+    foreseen = admin("rollback", {"app": "sent", "dry_run": True})
+    same("a rollback's dry run", (True, ["recreated", "kept"]), (foreseen["changed"], [c["what"] for c in foreseen["changes"]]))
+    same("it changes nothing", done["revision"], admin("app-spec?app=sent")["revision"])
     done = admin("rollback", {"app": "sent"})
+    same("it had the same target", foreseen["as_revision"], done["as_revision"])
     says(b"first yes noted\n")
 
     wrong = edited("    env_file", "    ports: [x]\n    env_file")
