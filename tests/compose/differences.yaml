@@ -95,6 +95,11 @@ differences:
     orlop: uses it
     reason: An import counts as a pull
     rules: ['pull_policy=daily | up | fails | succeeds']
+  - subject: "`pull_policy: refresh` with `pull_refresh_after`"
+    docker: pulls every time
+    orlop: pulls once that time has passed
+    reason: The Compose specification's schema says so
+    rules: ['pull by age | present refresh | pulled | kept']
   - subject: "`watch` without `initial_sync`"
     docker: syncs later changes only
     orlop: first syncs the files that are newer than the image
@@ -135,5 +140,5 @@ not compared:
     reason: Docker does not have them
   - keys: [volumes.type=cluster, volumes.type=npipe]
     reason: Orlop rejects them
-  - keys: [build.ssh, build.privileged, build.platforms, build.secrets.uid, build.secrets.gid, build.secrets.mode, develop.watch.action=rebuild, pull_refresh_after]
+  - keys: [build.ssh, build.privileged, build.platforms, build.secrets.uid, build.secrets.gid, build.secrets.mode, develop.watch.action=rebuild]
     reason: There is no case yet

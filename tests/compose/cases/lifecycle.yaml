@@ -113,6 +113,31 @@ logging syslog:
 pull_policy:
   each: [always, never, missing, if_not_present, daily]
   main: {image: "127.0.0.1:5000/probe:1", pull_policy: VALUE}
+pull by age:
+  needs: command -v docker-registry
+  up: false
+  inside: false
+  varies: events
+  main: {image: "127.0.0.1:5078/app:1", pull_policy: "${POLICY:-missing}", pull_refresh_after: "${AFTER:-1h}", stop_signal: SIGKILL}
+  files:
+    registry.yml: '{version: 0.1, storage: {inmemory: {}}, http: {addr: "127.0.0.1:5078"}}'
+  after: |
+    docker-registry serve registry.yml >/dev/null 2>&1 &
+    registry=$!
+    trap 'kill $registry; wait $registry || true' EXIT
+    app=127.0.0.1:5078/app:1
+    await curl -fsS --noproxy '*' http://127.0.0.1:5078/v2/
+    { engine image tag probe $app && engine push $app; } >&2
+    try() { # absent|present|aged POLICY [AFTER]; an aged image was tagged over a second ago
+      engine image rm $app >&2
+      [ $1 = absent ] || engine image tag configured $app >&2
+      [ $1 != aged ] || sleep 2
+      if POLICY=$2 AFTER=${3-} compose create >&2; then fact "$*" jq -r 'if .Config.Labels."from.image" then "kept" else "pulled" end' <(api /images/$app/json); else echo "$*: fails"; fi
+      compose down >&2
+    }
+    for policy in if_not_present daily weekly every_1h refresh; do try absent $policy; try present $policy; done
+    try aged every_1s
+    try aged refresh 1s
 attach:
   varies: events
   up: false

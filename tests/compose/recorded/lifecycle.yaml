@@ -131,6 +131,22 @@ pre_start inherits:
     mount /etc/resolv.conf: ro
     mount /out: rw
     step: 0 0 /
+pull by age:
+  case: bcc5d194
+  facts:
+    absent daily: pulled
+    absent every_1h: pulled
+    absent if_not_present: pulled
+    absent refresh: pulled
+    absent weekly: pulled
+    aged every_1s: pulled
+    aged refresh 1s: pulled
+    present daily: kept
+    present every_1h: kept
+    present if_not_present: kept
+    present refresh: pulled
+    present weekly: kept
+    up: succeeds
 pull_policy=always:
   case: 3add51b3
   facts:
