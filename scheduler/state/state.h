@@ -368,6 +368,7 @@ struct state {
     size_t contents_bytes;
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */
+    struct map tenant_tags;                   /* tenant_tags.h */
     struct map tenants;                       /* tenants.h */
     struct snaps *snaps;                      /* snaps.h; NULL: there has never been one */
     ProtobufCBinaryData snapshot_keys;        /* as in Snapshot */

@@ -158,20 +158,17 @@ static int add_shadow_label(struct client *c, const char *name, struct strv *lab
     return 0;
 }
 
-static int build_for_app(struct cli *cli, struct client *c, const char *app,
+static int build_for_app(struct cli *cli, struct client *c, const char *app, const char *service,
                          const struct compose_build *b, const struct build_options *o) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build labelled = *b;
     auto_strv struct strv labels = {0};
     auto_free char *owner = need(mem_printf(BUILD_APP_LABEL "%s", app));
-    bool qualified = strchr(b->image, '/') != NULL;
+    auto_free char *default_name = need(mem_printf("%s-%s", app, service));
     int r = add_shadow_label(c, b->image, &labels);
-    for (char **tag = b->tags; !r && tag && *tag; tag++) {
-        qualified |= strchr(*tag, '/') != NULL;
-        r = add_shadow_label(c, *tag, &labels);
-    }
+    for (char **tag = b->tags; !r && tag && *tag; tag++) r = add_shadow_label(c, *tag, &labels);
     if (r) return r;
-    if (qualified || labels.n) {
+    if (labels.n || !str_eq(b->image, default_name) || (b->tags && *b->tags)) {
         ensure(strv_add(&labels, owner) == 0);
         labelled.labels = merge_args(b->labels, &labels, &a);
     }
@@ -188,7 +185,7 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
     r = build_needed(cli, c, p, b, o);
     if (r || !record_build(b, o->done)) return r;
-    return build_for_app(cli, c, compose_name(p), b, o);
+    return build_for_app(cli, c, compose_name(p), service, b, o);
 }
 
 int build_with(struct cli *cli, struct client *c, const struct compose_build *b,

@@ -161,7 +161,7 @@ static bool on_deployed_image(struct pipeline *p) {
     return go_to(p, try_next_source);
 }
 
-/* A new leader has no tenant's tags, and another app's build takes a tag away. In both cases only the
+/* A tenant's tag may be unknown, and another app's build takes a tag away. In both cases only the
  * deployed revision records which image the app pulled. */
 static bool find_deployed_image(struct pipeline *p) {
     const Orlop__App *app = p->deployed;
@@ -201,8 +201,21 @@ static bool read_deployed_app(struct pipeline *p) {
 static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
     const char *builder = builder_of(m);
     return m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && *builder &&
-           !str_eq(builder, p->app->name) &&
-           (strchr(p->image, '/') || build_shadows_hub(m, p->image));
+           !str_eq(builder, p->app->name);
+}
+
+static bool is_registry_name(const struct pipeline *p, const Orlop__ImageInfo *m) {
+    return strchr(p->image, '/') || build_shadows_hub(m, p->image);
+}
+
+/* Only a request to Docker Hub could tell whether the name is purely local. */
+static bool warn_of_shared_build(struct pipeline *p, const Orlop__ImageInfo *m) {
+    *p->uses[p->use].digest = m->digest;
+    (void) err_say(&p->error, -EEXIST,
+                   "'%.100s' is the image that app %.64s built, not Docker Hub's; `pull_policy: "
+                   "never` confirms that, and `always` pulls it",
+                   p->image, builder_of(m));
+    return emit(p, PIPELINE_WARNING, next_image);
 }
 
 static bool on_resolved(struct pipeline *p) {
@@ -211,7 +224,11 @@ static bool on_resolved(struct pipeline *p) {
     bool asked_registry = p->ref.ask != ORLOP__IMAGE_REF__ASK__NEVER;
     if (request_failed(p) && !asked_registry) return emit(p, PIPELINE_FAILED, finish);
     if (m) p->lost_on = m->lost_on;
-    if (m && may_pull && is_built_for_another_app(p, m)) {
+    const bool of_another_app = m && may_pull && is_built_for_another_app(p, m);
+    if (of_another_app && !is_registry_name(p, m) && !m->remote && !p->provisional &&
+        !p->policy.built)
+        return warn_of_shared_build(p, m);
+    if (of_another_app && is_registry_name(p, m)) {
         p->foreign = m->digest;
         p->foreign_builder = builder_of(m);
         p->sources |= SOURCE_FALLBACK;

@@ -245,9 +245,9 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
         inspect_for_tenant(s, stream, &r);
         return;
     }
-    const char *pulled = image_names_pulled_by_tenant(s, &r);
+    auto_free char *pulled = image_names_pulled_by_tenant(s, &r);
     if (pulled && r.known && r.ask != ORLOP__IMAGE_REF__ASK__ALWAYS) {
-        r.name = (char *) (uintptr_t) pulled;
+        r.name = pulled;
         r.ask = ORLOP__IMAGE_REF__ASK__NEVER;
     }
     const char *at = strchr(r.name, '@');

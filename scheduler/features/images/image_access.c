@@ -7,15 +7,21 @@
 
 #include "leader.h"
 #include "proto/base/clock.h"
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
+#include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/tenant_tags.h"
 #include "scheduler/features/tenants/state/tenants.h"
 
+enum { TAG_LOG_INTERVAL_MS = 60000 }; /* for a tag that has not moved */
+
+/* This leader's copy, which is valid before the log has it. */
 struct tag {
     int64_t resolved_ms;
-    char pinned[]; /* "NAME:TAG@DIGEST" */
+    char digest[];
 };
 
 struct given {
@@ -88,34 +94,59 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
 }
 
+/* A tenant of the same name may have been removed while the entry was on its way. */
+static const Orlop__TenantTag *find_logged_tag(const struct state *s, const Orlop__Tenant *t,
+                                               const char *full) {
+    const Orlop__TenantTag *m = tenant_tags_find(s, t->name, full);
+    return m && m->time_unix_ms >= t->created_unix_ms ? m : NULL;
+}
+
+static void log_tag(struct sched *s, const Orlop__Tenant *t, const char *full, const char *digest) {
+    const Orlop__TenantTag *was = find_logged_tag(&s->state, t, full);
+    Orlop__TenantTag m = ORLOP__TENANT_TAG__INIT;
+    char hex[IMAGE_HEX_MAX];
+    m.tenant = t->name;
+    m.name = (char *) (uintptr_t) full;
+    m.digest = (char *) (uintptr_t) digest;
+    m.time_unix_ms = sched_now_ms(s);
+    if (s->state.rules < RULES_ACCEPTED || image_digest_parse(digest, hex, NULL) < 0 ||
+        (was && str_eq(was->digest, digest) &&
+         m.time_unix_ms < was->time_unix_ms + TAG_LOG_INTERVAL_MS))
+        return;
+    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_TENANT_TAG, &m, NULL, NULL);
+}
+
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t ? find_grants(s, t) : NULL;
     if (!g || !strv_has(&g->digests, digest)) return;
+    log_tag(s, t, full, digest);
     mem_free(map_del(&g->tags, full));
     if (map_len(&g->tags) == IMAGE_ACCESS_MAX) clear_tags(g);
-    size_t size = strlen(full) + strlen(digest) + sizeof "@";
+    size_t size = strlen(digest) + 1;
     struct tag *tag = mem_alloc(sizeof *tag + size);
-    if (!tag) return; /* without the tag, an app keeps its image */
+    if (!tag) return;
     tag->resolved_ms = clock_mono_ms();
-    snprintf(tag->pinned, size, "%s@%s", full, digest);
+    memcpy(tag->digest, digest, size);
     if (map_set(&g->tags, full, tag) < 0) mem_free(tag);
 }
 
-const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
+const char *image_access_tag(struct sched *s, const char *tenant, const char *full,
                              uint64_t max_age_ms) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     const struct given *g = t ? find_grants(s, t) : NULL;
     const struct tag *tag = g ? map_get(&g->tags, full) : NULL;
-    return tag && (uint64_t) (clock_mono_ms() - tag->resolved_ms) <= max_age_ms ? tag->pinned
-                                                                                : NULL;
+    if (tag)
+        return (uint64_t) (clock_mono_ms() - tag->resolved_ms) <= max_age_ms ? tag->digest : NULL;
+    const Orlop__TenantTag *m = t ? find_logged_tag(&s->state, t, full) : NULL;
+    return m && (uint64_t) (sched_now_ms(s) - m->time_unix_ms) <= max_age_ms ? m->digest : NULL;
 }
 
-bool image_access_any_tag(const struct sched *s, const char *full) {
-    void *value;
-    for (size_t i = 0; map_next(&images_leader(s)->grants, &i, NULL, &value);)
-        if (map_get(&((const struct given *) value)->tags, full)) return true;
+bool image_access_any_tag(struct sched *s, const char *full) {
+    void *t;
+    for (size_t i = 0; map_next(&s->state.tenants, &i, NULL, &t);)
+        if (image_access_tag(s, ((const Orlop__Tenant *) t)->name, full, UINT64_MAX)) return true;
     return false;
 }
 
@@ -152,10 +183,20 @@ static int add_granted_images(const struct given *g, struct map *ret) {
     return r;
 }
 
+static int add_pulled_images(const struct state *s, const Orlop__Tenant *t, struct map *ret) {
+    const Orlop__TenantTag *m;
+    int r = 0;
+    for (size_t i = 0; !r && (m = tenant_tags_next(s, &i));)
+        if (str_eq(m->tenant, t->name) && m->time_unix_ms >= t->created_unix_ms)
+            r = map_set(ret, m->digest, m->digest);
+    return r;
+}
+
 /* Adds the digests of all images that T may run to RET. The values are borrowed. */
 static int collect_allowed_images(const struct sched *s, const Orlop__Tenant *t, struct map *ret) {
     int r = add_app_images(&s->state, t->name, ret);
     if (!r) r = add_imported_images(&s->state, ret);
+    if (!r) r = add_pulled_images(&s->state, t, ret);
     return r ? r : add_granted_images(find_grants(s, t), ret);
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Controls which images a tenant may run. Nodes share images by digest, regardless of whose credentials pulled them.
- * An image is allowed if the tenant resolved it with its own registry credentials under this leader, if one of its
- * apps already uses it, or if an administrator imported, built or tagged it.
+ * An image is allowed if the tenant resolved it with its own registry credentials under this leader, if it is the one
+ * that the tenant last pulled under a tag, if one of its apps already uses it, or if an administrator
+ * imported, built or tagged it.
  * The newest IMAGE_ACCESS_MAX grants per tenant are kept in memory; after a leader change, `up` queries the registry
  * again. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_ACCESS_H
@@ -13,15 +14,15 @@ enum { IMAGE_ACCESS_MAX = 1000 };
 
 /* Records that a registry gave TENANT access to DIGEST. */
 void image_access_grant(struct sched *s, const char *tenant, const char *digest);
-/* A tenant's pulls set no tags on the nodes, so the leader remembers them for a following `up`.
+/* A tenant's pulls set no tags on the nodes, so the leader records them for a following `up`.
  * FULL is a fully qualified tag. Call after image_access_grant. */
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest);
-/* "FULL@DIGEST", or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
-const char *image_access_tag(const struct sched *s, const char *tenant, const char *full,
+/* The digest, or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
+const char *image_access_tag(struct sched *s, const char *tenant, const char *full,
                              uint64_t max_age_ms);
-/* Whether any tenant has resolved FULL under this leader. */
-bool image_access_any_tag(const struct sched *s, const char *full);
+/* Whether any tenant has resolved FULL. */
+bool image_access_any_tag(struct sched *s, const char *full);
 /* Call when leadership ends, because the tenant may pull a newer image through the next leader. */
 void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */

@@ -431,11 +431,13 @@ static const Orlop__ImageName *find_visible_name(const struct sched *s, const Or
     return m && *m->digest && !is_others ? m : NULL;
 }
 
-const char *image_names_pulled_by_tenant(const struct sched *s, const Orlop__ImageRef *r) {
+char *image_names_pulled_by_tenant(struct sched *s, const Orlop__ImageRef *r) {
     auto_free char *full = *r->tenant ? full_name(r->name) : NULL;
     uint64_t max_age_ms = r->ask == ORLOP__IMAGE_REF__ASK__STALE ? r->stale_ms : UINT64_MAX;
-    return full && !find_visible_name(s, r, full) ? image_access_tag(s, r->tenant, full, max_age_ms)
-                                                  : NULL;
+    const char *digest = full && !find_visible_name(s, r, full)
+                             ? image_access_tag(s, r->tenant, full, max_age_ms)
+                             : NULL;
+    return digest ? mem_printf("%s@%s", full, digest) : NULL;
 }
 
 static bool respond_with_lost_image(struct sched *s, struct bus_stream *stream,
@@ -472,7 +474,7 @@ static bool respond_with_tenant_pull(struct sched *s, struct bus_stream *stream,
                                      const Orlop__ImageRef *r) {
     auto_free char *full = r->tenant_pulls && !*r->tenant ? full_name(r->name) : NULL;
     Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
-    if (!full || images_find(&s->state, full) ||
+    if (!full || find_visible_name(s, r, full) ||
         !(image_access_any_tag(s, full) || images_used_by_tenants(&s->state, full)))
         return false;
     answer.remote = true;

@@ -46,7 +46,7 @@ bool image_names_is_known(const struct sched *s, const char *name);
 /* Builds an IMAGE_NAME request in A. False: NAME is unknown, or A is exhausted. */
 bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
                        Orlop__ImageName *ret);
-/* "NAME@DIGEST" if R's tenant has pulled R's name, and no imported image has that name; otherwise NULL. */
-const char *image_names_pulled_by_tenant(const struct sched *s, const Orlop__ImageRef *r);
+/* "NAME@DIGEST" if R's tenant has pulled R's name, and no imported image has that name; otherwise NULL. Free it. */
+char *image_names_pulled_by_tenant(struct sched *s, const Orlop__ImageRef *r);
 
 #endif

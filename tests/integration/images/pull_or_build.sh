@@ -61,6 +61,8 @@ case_build_does_not_shadow_docker_hub() {
 
 case_build_does_not_shadow_a_tenants_pull() {
     publish library/cache:1 released
+    expect_code 0 orlop image tag busybox cache:1
+    expect_code 0 orlop image rm cache:1
     write_web "image: 'cache:1'"
     ORLOP_TENANT=shop up_runs released cache
     write_web "image: 'cache:1', build: ."
@@ -79,6 +81,10 @@ case_local_name_is_not_pulled_from_docker_hub() {
         up_runs uncommitted tool-user
         expect_output 0 "^$n\$" orlop image inspect -f '{{.Config.Labels.build}}' "$(orlop inspect -f '{{.Image}}' tool-user-web-1)"
     done
+    expect_output 0 "'tool:1' is the image that app tool-maker built, not Docker Hub's" orlop -p tool-user up
+    write_web "image: 'tool:1', pull_policy: never"
+    expect_code 0 orlop -p tool-user up
+    expect_empty "the warning" grep "Docker Hub" <<<"$out"
 }
 
 case_local_image_is_built_once_and_shared() {
@@ -109,6 +115,8 @@ case_tenant_keeps_its_image_when_the_tag_moves() {
     node_start
     ORLOP_TENANT=shop up_runs 15.1 db
     expect_code 0 orlop --tenant shop pull
+    expect_code 0 orlop volume create logged-after-the-pull
+    expect_code 0 kill -KILL "$(holder scheduler)"
     ORLOP_TENANT=shop up_runs 15.2 db
 }
 

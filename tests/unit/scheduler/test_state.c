@@ -14,6 +14,7 @@
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/tenant_tags.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/index.h"
@@ -567,6 +568,40 @@ static void test_every_entry_type_has_a_handler(void **state) {
     }
 }
 
+static void take_tag(struct state *s, const char *tenant, int number) {
+    char name[64],
+        digest[] = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
+    Orlop__TenantTag m = ORLOP__TENANT_TAG__INIT;
+    snprintf(name, sizeof name, "app:%d", number);
+    m.tenant = (char *) (uintptr_t) tenant;
+    m.name = name;
+    m.digest = digest;
+    assert_int_equal(tenant_tags_take(s, &m, NULL), 0);
+}
+
+static void test_a_tenant_evicts_only_its_own_tags(void **state) {
+    struct state s, copy;
+    auto_free uint8_t *data = NULL;
+    size_t len;
+    (void) state;
+    state_init(&s);
+    state_init(&copy);
+    take_tag(&s, "quiet", 0);
+    for (int i = 0; i < TENANT_TAGS_EACH; i++) take_tag(&s, "busy", i);
+    take_tag(&s, "busy", 0);
+    take_tag(&s, "busy", TENANT_TAGS_EACH);
+    assert_int_equal(state_encode(&s, &data, &len), 0);
+    assert_int_equal(state_decode(&copy, data, len, NULL), 0);
+    assert_non_null(tenant_tags_find(&copy, "busy", "app:0"));
+    assert_null(tenant_tags_find(&copy, "busy", "app:1"));
+    assert_int_equal(map_len(&copy.tenant_tags), TENANT_TAGS_EACH + 1);
+    tenant_tags_forget(&copy, "busy");
+    assert_int_equal(map_len(&copy.tenant_tags), 1);
+    assert_non_null(tenant_tags_find(&copy, "quiet", "app:0"));
+    state_fini(&copy);
+    state_fini(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_entry_type_has_a_handler),
@@ -579,6 +614,7 @@ int main(void) {
         cmocka_unit_test(test_a_new_login_is_no_new_revision),
         cmocka_unit_test(test_the_newest_logins_are_kept),
         cmocka_unit_test(test_names_of_images_are_bounded_and_outlive_a_start),
+        cmocka_unit_test(test_a_tenant_evicts_only_its_own_tags),
         cmocka_unit_test(test_each_replica_has_the_lowest_free_port_of_a_range),
         cmocka_unit_test(test_of_a_range_the_ports_of_the_cluster_are_left_out),
     };

@@ -2,17 +2,22 @@
 /* Registers images with the state machine. */
 #include "images.h"
 #include "scheduler/state/state_feature.h"
+#include "tenant_tags.h"
 
 static int apply_images_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
                               struct err *why) {
     (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_IMAGE_NAME) return images_take(s, e->image_name, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_TAG)
+        return tenant_tags_take(s, e->tenant_tag, why);
     return ENTRY_NOT_HANDLED;
 }
 
 static int load_images(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     int r = 0;
     for (size_t i = 0; !r && i < m->n_images; i++) r = images_take(s, m->images[i], why);
+    for (size_t i = 0; !r && i < m->n_tenant_tags; i++)
+        r = tenant_tags_take(s, m->tenant_tags[i], why);
     return state_load_result(r, "the name of an image", why);
 }
 
@@ -21,4 +26,5 @@ const struct state_feature images_state = {
     .save = images_put,
     .load = load_images,
     .fini = images_fini,
+    .tenant_removed = tenant_tags_forget,
 };

@@ -45,11 +45,13 @@ int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
 
 int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     out->images = rows_list(a, &s->images, &out->n_images);
-    return out->images ? 0 : -ENOMEM;
+    out->tenant_tags = rows_list(a, &s->tenant_tags, &out->n_tenant_tags);
+    return out->images && out->tenant_tags ? 0 : -ENOMEM;
 }
 
 void images_fini(struct state *s) {
     rows_fini(&s->images, row_free);
+    rows_fini(&s->tenant_tags, row_free);
 }
 
 const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest) {
