@@ -4,9 +4,11 @@
 
 #include "bus.pb-c.h"
 #include "cli/core/args.h"
+#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/revisions.h"
 #include "cli/operations/up/up.h"
 #include "handlers.h"
+#include "proto/base/mem.h"
 #include "reply.h"
 
 enum { ROLLBACK_NAMES_MAX = 1000 };
@@ -16,6 +18,8 @@ struct rollback {
     struct args names;
     const Orlop__AppStatusAnswer *status;
     const Orlop__AppSpecAnswer *newest, *old;
+    const Orlop__AppSpecAnswer *result; /* NULL: unknown */
+    struct err result_error;
     size_t tried; /* index into newest->kept */
     const Orlop__AppApplyAnswer *applied;
     const Orlop__DryRunAnswer *foreseen;
@@ -31,6 +35,19 @@ static void request_revision(struct call *c, uint64_t revision, const Orlop__App
     call_then(c, next);
 }
 
+static void list_warnings(const struct rollback *r, struct strv *ret) {
+    for (size_t i = 0; i < r->old->n_failed; i++) {
+        if (r->names.n && !up_is_named(&r->names, r->old->failed[i])) continue;
+        auto_free char *text =
+            need(mem_printf("service %s was not accepted in revision %llu", r->old->failed[i],
+                            (unsigned long long) r->old->revision));
+        ensure(strv_add(ret, text) == 0);
+    }
+    app_changes_list(r->newest->app, (r->result ? r->result : r->old)->app, ret);
+    for (size_t i = 0; r->applied && i < r->applied->n_warnings; i++)
+        ensure(strv_add(ret, r->applied->warnings[i]) == 0);
+}
+
 static void reply_rolled_back(struct call *c) {
     const struct rollback *r = c->data;
     Orlop__RollbackAnswer m = ORLOP__ROLLBACK_ANSWER__INIT;
@@ -44,10 +61,22 @@ static void reply_rolled_back(struct call *c) {
     } else {
         m.revision = r->applied->revision;
         m.changed = r->applied->changed;
-        m.warnings = r->applied->warnings;
-        m.n_warnings = r->applied->n_warnings;
     }
+    auto_strv struct strv warnings = {0};
+    list_warnings(r, &warnings);
+    m.warnings = warnings.v;
+    m.n_warnings = warnings.n;
     reply_message(c, &m.base);
+}
+
+/* The scheduler decides what a rollback of single services restores. */
+static void request_result(struct call *c) {
+    struct rollback *r = c->data;
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    q.app = r->params->app;
+    q.revision = r->applied->revision;
+    call_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &r->result, &r->result_error);
+    call_then(c, reply_rolled_back);
 }
 
 static void apply_old(struct call *c) {
@@ -73,7 +102,7 @@ static void apply_old(struct call *c) {
         call_request(c, ORLOP__METHOD__DRY_RUN, &dry.base, &r->foreseen);
     else
         call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
-    call_then(c, reply_rolled_back);
+    call_then(c, r->params->dry_run || !r->names.n ? reply_rolled_back : request_result);
 }
 
 static void try_older(struct call *c) {
@@ -90,9 +119,10 @@ static void try_older(struct call *c) {
 
 static void choose_revision(struct call *c) {
     struct rollback *r = c->data;
-    uint64_t good = revisions_good(r->status, r->newest, &r->names);
-    if (good)
-        request_revision(c, good, &r->old, apply_old);
+    uint64_t target =
+        r->params->to ? r->params->to : revisions_good(r->status, r->newest, &r->names);
+    if (target)
+        request_revision(c, target, &r->old, apply_old);
     else
         try_older(c);
 }
@@ -108,11 +138,7 @@ void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessag
     struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     r->params = need(arena_copy(&c->arena, request));
     r->names = (struct args){.operands = r->params->services, .n = (int) r->params->n_services};
-    if (r->params->to) {
-        request_revision(c, r->params->to, &r->old, apply_old);
-    } else {
-        q.app = r->params->app;
-        call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
-        request_revision(c, 0, &r->newest, choose_revision);
-    }
+    q.app = r->params->app;
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
+    request_revision(c, 0, &r->newest, choose_revision);
 }

@@ -8,22 +8,31 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-static void warn_if_changed(const char *noun, const Orlop__Content *item,
-                            Orlop__Content *const *old, size_t n_old) {
-    for (size_t i = 0; i < n_old; i++)
-        if (str_eq(old[i]->name, item->name) && !revisions_equal(&old[i]->base, &item->base))
-            fprintf(stderr,
-                    "orlop: warning: the rollback restores an earlier value of %s %s; if that "
-                    "value is no longer valid, deploy the current one with 'orlop up'\n",
-                    noun, item->name);
+static void list_if_changed(const char *noun, const Orlop__Content *item,
+                            Orlop__Content *const *old, size_t n_old, struct strv *ret) {
+    for (size_t i = 0; i < n_old; i++) {
+        if (!str_eq(old[i]->name, item->name) || revisions_equal(&old[i]->base, &item->base))
+            continue;
+        auto_free char *text =
+            need(mem_printf("the rollback restores an earlier value of %s %s; if that value is no "
+                            "longer valid, deploy the current one with 'orlop up'",
+                            noun, item->name));
+        ensure(strv_add(ret, text) == 0);
+    }
+}
+
+void app_changes_list(const Orlop__App *before, const Orlop__App *after, struct strv *ret) {
+    if (!before || !after) return;
+    for (size_t i = 0; i < after->n_secrets; i++)
+        list_if_changed("secret", after->secrets[i], before->secrets, before->n_secrets, ret);
+    for (size_t i = 0; i < after->n_configs; i++)
+        list_if_changed("config", after->configs[i], before->configs, before->n_configs, ret);
 }
 
 void app_changes_warn(const Orlop__App *before, const Orlop__App *after) {
-    if (!before || !after) return;
-    for (size_t i = 0; i < after->n_secrets; i++)
-        warn_if_changed("secret", after->secrets[i], before->secrets, before->n_secrets);
-    for (size_t i = 0; i < after->n_configs; i++)
-        warn_if_changed("config", after->configs[i], before->configs, before->n_configs);
+    auto_strv struct strv warnings = {0};
+    app_changes_list(before, after, &warnings);
+    for (size_t i = 0; i < warnings.n; i++) fprintf(stderr, "orlop: warning: %s\n", warnings.v[i]);
 }
 
 static const Orlop__App *fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a) {

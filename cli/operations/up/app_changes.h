@@ -12,5 +12,7 @@ const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revisi
 const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a);
 /* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL. */
 void app_changes_warn(const Orlop__App *before, const Orlop__App *after);
+/* Adds those warnings to RET instead. */
+void app_changes_list(const Orlop__App *before, const Orlop__App *after, struct strv *ret);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "api.h"
 #include "path_check.h"
+#include "proto/model/revision.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "replaced.h"
@@ -120,6 +121,18 @@ static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Sn
     return check_keep_as(s, m->app, r->keep_as, why);
 }
 
+/* A client that does not wait cannot compare the revisions afterwards. */
+static void note_restored_secrets(struct arena *a, const struct app *now,
+                                  const Orlop__App *restored, Orlop__SnapRollbackPlan *plan) {
+    char text[ERR_TEXT_MAX];
+    for (size_t i = 0; now && restored && i < restored->n_secrets; i++) {
+        const char *name = restored->secrets[i]->name;
+        if (!revisions_resource_changed(now->spec->app, restored, "secret", name)) continue;
+        snprintf(text, sizeof text, "secret %.128s gets its earlier value", name);
+        PB_LIST_ADD(a, plan, notes, arena_strdup(a, text));
+    }
+}
+
 void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     const Orlop__SnapRollbackRequest *r = (const void *) req;
@@ -132,6 +145,7 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, &s->state, &begin, &plan);
+        note_restored_secrets(&a, state_app(&s->state, m->app), begin.manifest, &plan);
         replaced_plan(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");

@@ -231,9 +231,18 @@ def check_deploy():
     says(b"second yes noted\n")
     foreseen = admin("rollback", {"app": "sent", "dry_run": True})
     same("a rollback's dry run", (True, ["recreated", "kept"]), (foreseen["changed"], [c["what"] for c in foreseen["changes"]]))
+    same("no warnings", [], foreseen["warnings"])
     same("it changes nothing", done["revision"], admin("app-spec?app=sent")["revision"])
     done = admin("rollback", {"app": "sent"})
     same("it had the same target", foreseen["as_revision"], done["as_revision"])
+    says(b"first yes noted\n")
+
+    first = done["revision"]
+    done = deploy(changes={"parts/note": "new\n"})[1]
+    says(b"first yes new\n")
+    for more in ({"dry_run": True}, {"services": ["box"]}):
+        done = admin("rollback", {"app": "sent", "to": first, **more})
+        same("a restored config", 1, sum("earlier value of config note" in text for text in done["warnings"]))
     says(b"first yes noted\n")
 
     wrong = edited("    env_file", "    ports: [x]\n    env_file")
