@@ -102,6 +102,10 @@ static bool is_larger(const char *path, const struct stat *st, uint64_t max_byte
     return dir >= 0 && quota_measure(dir, &bytes, &files) == 0 && bytes > max_bytes;
 }
 
+static bool checks_disks(const Orlop__CaptureRequest *q) {
+    return q->for_backup || q->scheduled;
+}
+
 static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i, struct err *err) {
     const char *path = s->request->places[i]->place->path,
                *outer = outermost_bind(s->request, path);
@@ -124,7 +128,7 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     result->elsewhere =
         (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) || snapdir_contains_state(paths, real);
     if (result->elsewhere) return 0;
-    if (s->request->for_backup && !s->request->places[i]->place->project_file)
+    if (checks_disks(s->request) && !s->request->places[i]->place->project_file)
         r = bind_check_still_mounted(paths, real, err);
     if (r < 0) return r;
     const uint64_t max_bytes = s->request->places[i]->max_bytes;
@@ -160,7 +164,7 @@ int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, s
     for (size_t i = 0; r == 0 && i < s->request->n_places; i++)
         if (s->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
             r = open_bind(s, paths, i, err);
-    return r == 0 && s->request->for_backup ? check_source_disks(s, paths, err) : r;
+    return r == 0 && checks_disks(s->request) ? check_source_disks(s, paths, err) : r;
 }
 
 /* ---- results ---- */

@@ -246,8 +246,11 @@ static int begin_creation(struct operation *op) {
     if (!r && !map_len(&c->choice.nodes))
         r = err_say(why, -ENODATA,
                     "nothing to snapshot: no available node has any of its containers or volumes");
-    for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, NULL);)
+    void *request;
+    for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, &request);) {
+        ((Orlop__CaptureRequest *) request)->scheduled = o->policy != NULL;
         r = snap_gc_admit(c->x, node, o->app->name, why);
+    }
     if (!r) r = create_capture_begin(&c->capture, op, &c->choice, &c->entry, log_creation);
     if (r < 0) return r;
     if (map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");

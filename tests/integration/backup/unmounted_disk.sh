@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
 cd "$test_dir" || exit 1
-test_cleanup() { umount -q "$test_dir"/{disk,other} 2>/dev/null; }
+test_cleanup() { umount -q "$test_dir"/{disk,other,third} 2>/dev/null; }
 problems() { jq -r '.problems[].code' <<<"$(orlop status --format json)"; }
 node_start >/dev/null
 import busybox
@@ -43,5 +43,19 @@ case_change_is_accepted() {
     expect_code 0 orlop backup run
     eventually '^$' problems
     expect_code 0 umount other
+}
+
+# Otherwise snapshots of the empty mount point would let the good ones expire.
+case_scheduled_snapshot_fails() {
+    expect_code 0 mount --mkdir -t tmpfs disk third
+    mkdir third/db && echo saved >third/db/word
+    expect_code 0 orlop -p notes -f - up <<<"services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['./third/db:/data'],
+        x-orlop: {snapshot: {schedule: '@every 1s', keep: 1, binds: ['./third/db']}}}}"
+    eventually ^notes- orlop snapshot ls -q
+    expect_code 0 orlop -p notes stop
+    expect_code 0 umount -l third
+    mkdir third/db
+    expect_code 0 orlop -p notes start
+    eventually 'third is no longer mounted' orlop status
 }
 run_cases "$@"
