@@ -159,14 +159,16 @@ enum reach reach_of(const struct task *t, struct reach_query q, struct err *why)
     if (!q.from && reach_lacks_dependency(n, t->service, t->def, why)) return REACH_NO;
     if (q.port && is_port_closed(t, q.port)) return reach_of_closed_port(t, q, why);
     if (!t->status.unmonitored) return REACH_YES;
-    err_say(why, -EHOSTDOWN, "the container monitor of node %s does not respond", n->name);
+    err_say(why, -ETIME, "the container monitor of node %s does not respond", n->name);
     return REACH_UNKNOWN;
 }
 
 bool reach_lost_on(const struct node *n, const struct task *old, struct err *why) {
     if (!n->state->links || !old) return false;
     struct err fault = {0};
-    const bool works = reach_of(old, (struct reach_query){0}, &fault) == REACH_YES;
+    /* A hung container monitor is no reason to give up OLD's links. */
+    const bool works =
+        reach_of(old, (struct reach_query){0}, &fault) == REACH_YES || fault.code == -ETIME;
     /* Without its dependency, OLD may still serve some requests. An isolated replica gets none. */
     if (!works && fault.code != -ENOLINK) return false;
     return reach_isolates(n, old->service, old->def, why) ||

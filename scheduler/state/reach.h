@@ -26,9 +26,9 @@ struct reach_query {
     int64_t now_ms;          /* needed with PORT */
 };
 
-/* Unless the result is REACH_YES, WHY (may be NULL) has the reason: -EHOSTDOWN (the node or its container monitor does
- * not report), -EAGAIN (not ready), -ENETUNREACH (a blocked link), -ENOLINK (one to a dependency; only without FROM) or
- * -ECONNREFUSED (no listener). */
+/* Unless the result is REACH_YES, WHY (may be NULL) has the reason: -EHOSTDOWN (the node does not report), -EAGAIN (not
+ * ready), -ENETUNREACH (a blocked link), -ENOLINK (one to a dependency; only without FROM), -ECONNREFUSED (no listener)
+ * or -ETIME (none of these, but its container monitor hangs). */
 enum reach reach_of(const struct task *t, struct reach_query q, struct err *why);
 
 /* The part of reach_of() that is known before placement: whether blocked links isolate a replica of DEF on N. */

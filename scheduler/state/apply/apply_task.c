@@ -464,7 +464,8 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     data__reported(t, st);
     if (!rule_healthy(t))
         t->ready_ms = 0;
-    else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot)
+    else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot ||
+             (before.unmonitored && !t->status.unmonitored)) /* its monitoring starts again */
         t->ready_ms = s->now_ms;
     if (rule_final(t) || rule_healthy(t) != ran_well || t->status.n_silent_ports != silent ||
         t->status.failures != before.failures || t->status.unmonitored != before.unmonitored)

@@ -171,6 +171,15 @@ static void test_drain_waits_for_the_link(void **state) {
     assert_string_equal(after(RUN "$ time +20000\n" RUN), "2");
 }
 
+static void test_drain_waits_also_while_the_monitor_hangs(void **state) {
+    (void) state;
+    after(DEPLOY("port=80:80") "$ mode n3 cordoned\n$ say a-web-1 running unmonitored");
+    assert_int_equal(reach_of(state_task_named(&sc.s, "a-web-1"), (struct reach_query){0}, NULL),
+                     REACH_UNKNOWN);
+    block("12 23");
+    assert_string_equal(after("$ mode n1 draining\n" RUN), "1");
+}
+
 static void block_link_during_update(void) {
     after(DEPLOY("port=80:80"));
     assert_string_equal(after(DEPLOY("port=80:80 image=new")), "(1)2");
@@ -285,6 +294,7 @@ int main(void) {
         TEST(test_app_with_routes_stays_with_its_proxy),
         TEST(test_stop_first_update_stops_nothing),
         TEST(test_drain_waits_for_the_link),
+        TEST(test_drain_waits_also_while_the_monitor_hangs),
         TEST(test_update_continues_after_the_repair),
         TEST(test_update_fails_without_the_repair),
         TEST(test_links_are_in_raft_snapshots),
