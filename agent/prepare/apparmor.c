@@ -4,18 +4,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/program.h"
 
 #define DOCKER_PROFILE "docker-default" /* means PROFILE, unless Docker has loaded it */
-#define PROFILE "orlop-default"
+#define PROFILE APPARMOR_DEFAULT_PROFILE
 
 enum { LIST_MAX = 4 << 20, PARSER_TIMEOUT_MS = 60000 };
 
@@ -82,6 +84,14 @@ char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
     bool exempt = s->privileged || str_eq(s->pid_mode, "host") || microvm_wanted(s) ||
                   (s->apparmor_unconfined && !tenant_of(app).set);
     return *s->apparmor || exempt || profile_state(PROFILE) != LOADED ? s->apparmor : name;
+}
+
+bool apparmor_is_default(int pid) {
+    char path[64], label[64] = "";
+    snprintf(path, sizeof path, "/proc/%d/attr/apparmor/current", pid);
+    auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && fd_read_full(fd, label, sizeof label - 1) > 0 &&
+           str_starts(label, APPARMOR_DEFAULT_PROFILE " (");
 }
 
 int apparmor_check(const char *name, struct err *err) {

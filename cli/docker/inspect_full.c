@@ -10,6 +10,7 @@
 #include "inspect.h"
 #include "network.h"
 #include "proto/base/mem.h"
+#include "proto/model/defaults.h"
 
 /* --- Config ------------------------------------------------------------------------------------ */
 
@@ -232,6 +233,8 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
                            "'GraphDriver': {'Name': 'overlay2', 'Data': null}, 'LogPath': '',"
                            "'ResolvConfPath': '', 'HostnamePath': '', 'HostsPath': '',"
                            "'MountLabel': '', 'ProcessLabel': ''}");
-    create_set(j, "AppArmorProfile", json_string(s->apparmor));
+    const bool by_default = a->info->status && a->info->status->default_apparmor;
+    create_set(j, "AppArmorProfile",
+               json_string(by_default ? APPARMOR_DEFAULT_PROFILE : s->apparmor));
     return j;
 }

@@ -47,4 +47,6 @@ static inline bool default_is_own_port(uint32_t port) {
     return port == DEFAULT_PORT || port == DEFAULT_OVERLAY_PORT || port == DEFAULT_WIREGUARD_PORT;
 }
 
+#define APPARMOR_DEFAULT_PROFILE "orlop-default"
+
 #endif

@@ -3,7 +3,7 @@
 # profile, says so. Other containers get the default profile, which keeps the host's profiles from attaching.
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
-node_start
+expect_code 0 orlop dev --detach --docker-api
 import busybox
 cat >compose.yaml <<'YAML'
 name: a
@@ -50,6 +50,8 @@ expect_code 0 orlop tenant create acme --isolation any
 expect "a tenant's" "orlop-default (enforce)" "$(ORLOP_TENANT=acme profile_of 'security_opt: [apparmor=unconfined]')"
 echo '  plain: {image: busybox, command: [sleep, inf], init: true, cap_add: [SYS_ADMIN]}' >>compose.yaml
 expect_code 0 orlop up
+docker_profile() { curl -fsS --unix-socket "$ORLOP_RUN_DIR/docker.sock" "http://docker/containers/$1/json" | jq -r .AppArmorProfile; }
+expect "Docker's inspect" "orlop-default orlop-test" "$(docker_profile a-plain-1) $(docker_profile a-confined-1)"
 expect_code 1 orlop exec plain sh -c 'cat /proc/self/attr/current; umount /sys/firmware && ls /sys/firmware/memmap'
 expect_match "of an exec" "^orlop-default .enforce" "$out"
 expect_match "behind a removed mask" "memmap.*Permission denied" "$out"
