@@ -298,7 +298,7 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (!r && !d.volumes && data_loss_of_app(c, app, NULL, 0) && !cli->dry_run)
-        r = data_loss_confirm();
+        r = data_loss_pause(c);
     if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

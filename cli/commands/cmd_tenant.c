@@ -372,7 +372,7 @@ static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     (void) ctx, (void) a;
     q.name = name;
-    int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_confirm() : 0;
+    int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_pause(c) : 0;
     if (!r) r = client_write(c, ORLOP__METHOD__TENANT_REMOVE, &q.base);
     if (!r) puts(name);
     return r;

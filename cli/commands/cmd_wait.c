@@ -6,6 +6,7 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
 #include "proto/base/mem.h"
 
@@ -108,6 +109,7 @@ int cmd_wait(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (!r) client_catch_interrupt(c);
     if (!r) r = wait_all(c, app, &args, &a, &code);
+    if (!r && down && data_loss_of_app(c, app, NULL, 0)) r = data_loss_pause(c);
     if (!r && down) r = remove_app(c, app, &a);
     client_close(c);
     arena_fini(&a);

@@ -214,7 +214,7 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     (void) a;
     bool loses_data = false;
     int r = node_data_report(c, name, !rm->force, &loses_data);
-    if (!r && data_loss_of_snapshots(c, NULL, name, "") && !rm->force) r = data_loss_confirm();
+    if (!r && data_loss_of_snapshots(c, NULL, name, "") && !rm->force) r = data_loss_pause(c);
     if (r) return r;
     q.node = name;
     q.force = rm->force;

@@ -179,16 +179,16 @@ int restore_state(struct cli *cli, const char *file, const struct restore_cluste
         printf("Plan for %s, which the scheduler validates before any change:\n"
                "  replace the cluster state: apps return to their saved revisions\n"
                "  remove newer apps and snapshots\n"
-               "  leave the data in volumes unchanged\n",
+               "  leave the data in named volumes and bind mounts unchanged\n",
                file);
     fflush(stdout);
-    if (cli->dry_run) return 0;
     r = client_open(cli, &c);
     if (r) return r;
-    const bool loses_data = data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+    const bool loses_data = data_loss_of_state_restore(c);
+    if (cli->dry_run) return 0;
     if (!how->yes)
         r = prompt_confirm(NULL, NULL, 0);
     else if (loses_data && !show_plan && !how->force)
-        r = data_loss_confirm();
+        r = data_loss_pause(c);
     return r ? r : upload(c, &u, how->force);
 }

@@ -24,6 +24,7 @@
 #include "proto/identity/seal.h"
 #include "proto/identity/state_reset.h"
 #include "proto/model/node_files.h"
+#include "proto/model/tenant.h"
 #include "snapshot_api.pb-c.h"
 
 enum { RESPONSE_TIMEOUT_MS = 10000, RESTART_S = 30 };
@@ -97,7 +98,7 @@ static int fail_if_member(const struct join *j, bool schedules) {
 static int check_snapshots(struct client *c, struct arena *a, const struct join *j) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     void *response;
-    bool any = false;
+    bool any = false, of_tenants = false;
     if (has_other_nodes(c, a)) return 0; /* `node rm` checks the members of a cluster */
     q.everybody = true;
     int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
@@ -105,14 +106,22 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
     if (r) return r;
     const Orlop__SnapListAnswer *list = response;
     for (size_t i = 0; i < list->n_snapshots; i++) {
-        if (list->snapshots[i]->n_copies || list->snapshots[i]->automatic) continue;
-        render_message("this machine has the only copy of snapshot %s", list->snapshots[i]->name);
-        any = true;
+        const Orlop__SnapInfo *m = list->snapshots[i];
+        const struct tenant_id owner = tenant_of(m->app);
+        if (m->n_copies || m->automatic) continue;
+        if (owner.set) /* released scripts need no --force for these */
+            render_message("orlop: warning: this deletes snapshot %s of tenant %s", m->name,
+                           owner.name);
+        else
+            render_message("this machine has the only copy of snapshot %s", m->name);
+        any |= !owner.set;
+        of_tenants |= owner.set;
     }
     if (any && !j->force)
         return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop "
                                      "snapshot export', then join with --force");
-    return data_loss_of_snapshots(c, NULL, NULL, "") && !j->force ? data_loss_confirm() : 0;
+    const bool loses_data = data_loss_of_snapshots(c, NULL, NULL, "") || of_tenants;
+    return loses_data && !j->force ? data_loss_pause(c) : 0;
 }
 
 /* A worker node and a removed scheduler cannot list apps. Neither has apps of its own. */

@@ -107,7 +107,9 @@ static char *removed_container_data(const struct service *svc, struct arena *a) 
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool stays =
-            def && (spec_is_global(def) || def->def->autoscale || t->slot <= def->def->replicas);
+            def &&
+            (spec_is_global(def) ||
+             t->slot <= (def->def->autoscale ? def->def->autoscale->max : def->def->replicas));
         const bool saved = !stays && unsaved_parts(t, true);
         if (!saved && (stays || svc->oneoff || !unsaved_would_be_lost(t))) continue;
         snprintf(text, sizeof text, "%s is removed; %s", state_task_name(t, name),

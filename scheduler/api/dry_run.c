@@ -34,6 +34,7 @@ struct dry {
     struct describe d; /* reads the simulated copy of the state */
     const struct app *before, *after;
     const Orlop__AppApplyRequest *apply; /* NULL: another kind of write */
+    bool deletes_volumes;
     Orlop__DryRunAnswer m;
     size_t room;
     const struct spec_service *compared[2]; /* the definitions that `difference` describes */
@@ -78,14 +79,18 @@ static bool is_deployed(const struct dry *y, const struct service *svc) {
     return !q->n_only;
 }
 
-/* Appends to the text of C if the change deletes the disk of the micro-VM WAS. */
-static void note_vm_disk(struct dry *y, Orlop__DryRunChange *c, const struct task *was,
-                         const struct task *is) {
-    if (!c->text || !was || !data_in_vm_disk(was)) return;
-    if (is && str_eq(task_root(was), task_root(is))) return;
-    c->text = describe_printf(
-        &y->d, "%s%sthe disk of its micro-VM is deleted%s", c->text, *c->text ? "; " : "",
-        is && unsaved_parts(was, true) & UNSAVED_DISK ? " after a snapshot" : "");
+/* What the change does to the data that is part of WAS, or NULL. */
+static const char *effect_on_data(const struct dry *y, const struct task *was,
+                                  const struct task *is) {
+    if (!was || (is && str_eq(task_root(was), task_root(is)))) return NULL;
+    const unsigned saved = y->deletes_volumes ? 0 : unsaved_parts(was, true);
+    if (is && !data_in_vm_disk(was)) return NULL;
+    if (is)
+        return saved & UNSAVED_DISK ? "the disk of its micro-VM is deleted after a snapshot"
+                                    : "the disk of its micro-VM is deleted";
+    if (saved) return "a snapshot keeps its data";
+    if (data_in_vm_disk(was)) return "the disk of its micro-VM is deleted";
+    return data_in_anonymous(was) ? "its anonymous volumes are deleted" : NULL;
 }
 
 static int add_change(struct dry *y, const struct task *was, const struct task *is) {
@@ -113,7 +118,8 @@ static int add_change(struct dry *y, const struct task *was, const struct task *
         c->error = arena_strdup(&y->d.arena, is->service->update.reason);
     if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED)
         c->text = describe_difference(y, was, is);
-    note_vm_disk(y, c, was, is);
+    const char *effect = c->text ? effect_on_data(y, was, is) : NULL;
+    if (effect) c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", effect);
     if (!c->name || !c->service || !c->node || !c->text || !c->error) return -ENOMEM;
     y->m.changes[y->m.n_changes++] = c;
     return 0;
@@ -370,6 +376,9 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     r = foresee(&s->state, sched_now_ms(s), &e, app, &copy, &why);
     struct dry y = {.d = {.s = &copy, .acked_idx = UINT64_MAX},
                     .apply = applies ? &apply : NULL,
+                    .deletes_volumes = (request->remove && request->remove->volumes) ||
+                                       (request->life && request->life->volumes) ||
+                                       (applies && apply.renew_volumes),
                     .before = state_app(&s->state, app),
                     .m = ORLOP__DRY_RUN_ANSWER__INIT};
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);

@@ -12,16 +12,19 @@ static bool can_be_saved(const struct task *t) {
            t->node->inventory->rules >= RULES_TASK_DATA && !t->service->oneoff;
 }
 
+/* A job's runs are only kept as its history. */
 static bool is_disposable(const struct task *t) {
     const Orlop__App *app = t->spec->app;
-    return !t->node || rule_forgotten(t) || app->verification || app->remove_ended ||
-           data_has_backups_off(t->def->def);
+    const Orlop__OneOff *oneoff = t->def->def->oneoff;
+    return (oneoff && oneoff->run) || !t->node || rule_forgotten(t) || app->verification ||
+           app->remove_ended || data_has_backups_off(t->def->def);
 }
 
-/* Autoscaling declares the replicas to be disposable. */
+/* Autoscaling declares the replicas to be disposable. A user who lowers `max` may not know that. */
 static bool is_scaled_in(const struct task *t) {
     const struct spec_service *wanted = rule_wanted(t->service);
-    return wanted && wanted->def->autoscale && !t->forget && t->slot > rule_replicas(t->service);
+    return wanted && wanted->def->autoscale && !t->forget && t->slot > rule_replicas(t->service) &&
+           t->slot <= wanted->def->autoscale->max;
 }
 
 /* A restart passes the disk to the next task. If a swap has taken it, the capture finds nothing. */

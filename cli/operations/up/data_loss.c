@@ -3,11 +3,13 @@
 
 #include <unistd.h>
 
-#include "cli/output/prompt.h"
 #include "cli/output/render.h"
+#include "data.pb-c.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "snapshot_api.pb-c.h"
+
+enum { PAUSE_S = 10 };
 
 static const char *cause_of_loss(const Orlop__TaskInfo *t) {
     if (t->removal == ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF)
@@ -85,8 +87,28 @@ bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *no
     return any;
 }
 
-/* Reading the terminal would stop a background job. */
-int data_loss_confirm(void) {
-    const bool interactive = isatty(STDERR_FILENO) && tcgetpgrp(STDIN_FILENO) == getpgrp();
-    return interactive ? prompt_confirm(NULL, NULL, 0) : 0;
+bool data_loss_of_state_restore(struct client *c) {
+    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    bool any = data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
+                   &response, NULL) < 0)
+        return any;
+    const Orlop__DataList *list = response;
+    for (size_t i = 0; i < list->n_entries; i++) {
+        const Orlop__DataInfo *e = list->entries[i];
+        if (!*e->task) continue;
+        render_message("orlop: warning: this deletes the %s of %s, unless the backup lists that "
+                       "container",
+                       str_eq(e->kind, "vm-disk") ? "micro-VM disk" : "anonymous volumes", e->name);
+        any = true;
+    }
+    return any;
+}
+
+int data_loss_pause(struct client *c) {
+    if (!isatty(STDERR_FILENO) || tcgetpgrp(STDERR_FILENO) != getpgrp()) return 0;
+    render_message("orlop: continuing in %d s; press Ctrl-C to keep that data", PAUSE_S);
+    return client_wait(c, PAUSE_S * 1000) < 0 ? EXIT_INTERRUPTED : 0;
 }

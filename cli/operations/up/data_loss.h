@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Names the data that a command deletes as a side effect. Such commands need no option in released scripts, so they
- * cannot refuse: they warn, and ask only on a terminal. */
+/* Names the data that a command deletes as a side effect. Released scripts run these commands without an
+ * option, also on terminals, so they can neither refuse nor ask. */
 #ifndef ORLOP_CLI_OPERATIONS_UP_DATA_LOSS_H
 #define ORLOP_CLI_OPERATIONS_UP_DATA_LOSS_H
 
 #include "cli/client/client.h"
 
-/* Each of these three returns whether it has warned. */
+/* Each of these returns whether it has warned. */
 
 /* If removing T deletes data without a snapshot. */
 bool data_loss_of_container(const Orlop__TaskInfo *t);
@@ -16,8 +16,10 @@ bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts
  * them. UNLESS is appended to the warning. */
 bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *node,
                             const char *unless);
+/* For all data that only the current cluster state refers to. */
+bool data_loss_of_state_restore(struct client *c);
 
-/* After a warning: asks whether to continue, if a user can respond. Returns an exit code. */
-must_use int data_loss_confirm(void);
+/* After a warning: on a terminal, gives the user time to interrupt. Returns an exit code. */
+must_use int data_loss_pause(struct client *c);
 
 #endif

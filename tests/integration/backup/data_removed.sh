@@ -183,6 +183,7 @@ case_node_that_is_down_saves_when_it_returns() {
 }
 case_node_rm_names_them() {
     for app in $(on 1 orlop app ls -q); do expect_code 0 o down -v; done
+    for name in $(on 1 orlop snapshot ls -q); do expect_code 0 on 1 orlop snapshot rm "$name"; done
     for app in m1 m2; do
         up "${on_m2/m2/$app}"
         put /data/word precious

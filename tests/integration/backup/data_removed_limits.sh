@@ -23,8 +23,10 @@ as_tenant() {
     export ORLOP_TENANT=$1
 }
 admin() { ORLOP_TENANT='' orlop "$@"; }
-# respond RESPONSE TEXT ARGUMENT...: on a terminal, the command prints TEXT and asks
-respond() { printf 'expect %s\nexpect Continue?\nsend %s\\n\neof\n' "$2" "$1" | "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" "${@:3}"; }
+# interrupt TEXT ARGUMENT...: on a terminal, the command prints TEXT and waits, and Ctrl-C ends it
+interrupt() {
+    expect_code 130 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 env --default-signal=INT "$ORLOP_BUILD/cli/orlop" "${@:2}" <<<"expect $1"$'\nexpect Ctrl-C\nsend \\x03\neof'
+}
 
 case_owner_keeps_the_newest_32() {
     local pids=() pid
@@ -50,7 +52,7 @@ case_tenant_rm_names_them() {
     as_tenant acme
     up notes
     expect_code 0 orlop -p notes down
-    ORLOP_TENANT='' expect_code 1 respond n 'snapshot notes-removed-' tenant rm acme
+    ORLOP_TENANT='' interrupt 'snapshot notes-removed-' tenant rm acme
     expect "snapshots" notes "$(snapshots)"
     expect_output 0 'warning: this deletes .* snapshot notes-removed-[0-9-]+ of tenant acme$' admin tenant rm acme
 }
@@ -58,12 +60,43 @@ case_one_off_is_named() {
     for command in down "rm -f once"; do
         expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
         eventually anonymous orlop data ls job
-        expect_code 1 respond n 'anonymous volumes of once' -p job down
+        interrupt 'anonymous volumes of once' -p job down
         # shellcheck disable=SC2086 # several words
         expect_output 0 'warning: this deletes the anonymous volumes of once without a snapshot, because it is a one-off' orlop -p job $command
     done
     expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
     expect_absent "a warning with -v" warning sh -c "'$ORLOP_BUILD/cli/orlop' -p job down -v 2>&1"
+}
+case_script_on_a_terminal_continues() {
+    expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
+    eventually anonymous orlop data ls job
+    expect_code 0 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" -p job down <<<$'expect Ctrl-C\neof'
+    expect_empty "apps" orlop app ls -q
+}
+case_one_removal_makes_one_snapshot() {
+    as_tenant wide
+    expect_code 0 orlop -p wide up --scale db=12
+    eventually '^12$' sh -c "'$ORLOP_BUILD/cli/orlop' data ls wide | grep -c anonymous"
+    expect_output 0 'wide-db-12  Removed: a snapshot keeps its data$' orlop -p wide rm -sf --dry-run
+    expect_output 0 'wide-db-12  Removed: a snapshot keeps its data$' orlop -p wide down --dry-run
+    expect_output 0 'wide-db-12  Removed: its anonymous volumes are deleted$' orlop -p wide down -v --dry-run
+    expect_code 0 orlop -p wide rm -sf
+    expect_code 0 orlop -p wide down
+    expect "snapshots" wide "$(snapshots)"
+    expect_code 0 admin tenant rm wide
+}
+case_lower_autoscaling_limit_keeps_the_data() {
+    as_tenant auto
+    for replicas in 2 1; do
+        sed "\$a\\    x-orlop: {scale: {min: $replicas, max: $replicas, cpu: 90%}}" compose.yaml >auto.yaml
+        expect_code 0 orlop -p auto -f auto.yaml up
+        expect_code 0 orlop -p auto exec -T --index $replicas db sh -c 'echo precious >/data/file' </dev/null
+    done
+    has_snapshot auto
+    expect_code 0 orlop restore auto --from "$(orlop snapshot ls -q)" --no-snapshot
+    expect_output 0 '^precious$' orlop -p auto exec -T --index 2 db cat /data/file </dev/null
+    expect_code 0 orlop -p auto down -v
+    expect_code 0 admin tenant rm auto
 }
 case_http_removal() {
     token=$(orlop token create --api --role admin 2>/dev/null) || fail "no token"
@@ -95,8 +128,13 @@ case_state_restore_names_them() {
     expect_code 0 orlop backup state.backup
     up later
     expect_code 0 orlop -p later down
-    expect_code 1 respond n 'snapshot later-removed-' restore state.backup
+    interrupt 'snapshot later-removed-' restore state.backup
     has_snapshot later
     expect_output 0 'warning: this deletes .* snapshot later-removed-.*, unless the backup lists it' orlop restore state.backup
+    up running
+    eventually anonymous orlop data ls running
+    for option in --dry-run ''; do
+        expect_output 0 'warning: this deletes the anonymous volumes of running-db-1' orlop restore state.backup --force $option
+    done
 }
 run_cases "$@"

@@ -87,7 +87,15 @@ on 4 orlop image import "$images/busybox.tar" busybox >/dev/null || fail "import
 expect_code 0 on 4 orlop -f web.yaml up --wait
 expect_code 0 on 4 orlop -p web snapshot create --name local
 expect_code 0 on 4 orlop -p web down
+expect_code 0 on 4 orlop tenant create acme --isolation container
+acme() { on 4 orlop --tenant acme -p notes "$@"; }
+expect_code 0 acme -f - up <<<'services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: [/data]}}'
+expect_code 0 acme exec -T db touch /data/table </dev/null
+expect_code 0 acme snapshot create --name theirs
+expect_code 0 acme down
 token=$(o token create --role node 2>/dev/null) || fail "token"
 expect_code 1 on 4 orlop join "$(address 1)" --token "$token"
 expect_match "join" "only copy of snapshot local" "$out"
 expect_code 0 on 4 orlop join "$(address 1)" --token "$token" --force
+expect_match "a tenant's" "warning: this deletes snapshot theirs of tenant acme" "$out"
+expect_match "of removed containers" "warning: this deletes .* snapshot notes-removed-" "$out"

@@ -20,7 +20,9 @@ bool removed_awaits_more(const struct app *a) {
         if (wanted && wanted->def->suspend_after_ms && update_is_under_way(svc)) return true;
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
-            if (t->holds && t->node->up && t->slot > replicas && unsaved_parts(t, true))
+            /* The node's last scan may yet find data in volumes that seem unchanged. */
+            if (t->holds && t->node->up && (t->slot > replicas || t->forget) &&
+                (t->status.anonymous || unsaved_parts(t, true)))
                 return true;
         }
     }
@@ -59,7 +61,10 @@ static int add_task_place(struct choice *c, const struct task *t, Orlop__SnapPla
 static void include_replica(Orlop__App *manifest, const struct task *t) {
     for (size_t i = 0; !spec_is_global(t->def) && i < manifest->n_services; i++) {
         Orlop__Service *def = manifest->services[i];
-        if (str_eq(def->name, t->service->name) && def->replicas < t->slot) def->replicas = t->slot;
+        if (!str_eq(def->name, t->service->name)) continue;
+        if (def->replicas < t->slot) def->replicas = t->slot;
+        if (def->autoscale && def->autoscale->min < t->slot) def->autoscale->min = t->slot;
+        if (def->autoscale && def->autoscale->max < t->slot) def->autoscale->max = t->slot;
     }
 }
 
