@@ -53,6 +53,7 @@ enum {
     RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
     RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */
     RULES_STANDBY = 9,          /* x-orlop.standby and failover */
+    RULES_KILL_PENDING = 9,     /* `kill` also stops a replica that has no node yet */
     RULES_NEWEST = 9,
 };
 

@@ -145,7 +145,7 @@ static struct task *next_unended(struct task *t) {
 }
 
 static int kill_now(struct life *l) {
-    if (rule_final(l->newest) || !l->newest->node) return 0;
+    if (rule_final(l->newest) || (!l->newest->node && l->s->rules < RULES_KILL_PENDING)) return 0;
     mark_stopped(l);
     emit_action(l, "killed by `orlop kill`");
     for (struct task *t = next_unended(oldest_task(l->svc, l->slot)), *next; t; t = next) {
