@@ -124,55 +124,75 @@ static bool record_build(const struct compose_build *b, struct strv *done) {
 }
 
 /* The label has the name, because other tags and derived images have the same labels. NULL: NAME has a '/' or is invalid. */
-static char *shadow_label(const char *name) {
+static char *shadow_label(const char *name, bool shadows) {
     auto_free char *full = NULL;
     if (image_name_parse(name, &full, NULL, NULL) < 0 || strchr(image_name_short(full), '/'))
         return NULL;
-    return need(mem_printf("orlop.shadows.%s=true", image_name_short(full)));
+    return need(
+        mem_printf("orlop.shadows.%s=%s", image_name_short(full), shadows ? "true" : "false"));
 }
 
-bool build_shadows_hub(const Orlop__ImageInfo *m, const char *name) {
-    auto_free char *label = shadow_label(name);
+static bool has_shadow_label(const Orlop__ImageInfo *m, const char *name, bool shadows) {
+    auto_free char *label = shadow_label(name, shadows);
     for (size_t i = 0; label && i < m->n_labels; i++)
         if (str_eq(m->labels[i], label)) return true;
     return false;
 }
 
+bool build_shadows_hub(const Orlop__ImageInfo *m, const char *name) {
+    return has_shadow_label(m, name, true);
+}
+
+bool build_may_shadow_hub(const Orlop__ImageInfo *m, const char *name) {
+    return has_shadow_label(m, name, false);
+}
+
+struct name_labels {
+    char *default_name; /* APP-SERVICE, which nobody expects from Docker Hub */
+    struct strv labels;
+    bool in_registry;
+};
+
 /* Once the build has taken NAME, nothing else records that the cluster had pulled it. Returns an exit code. */
-static int add_shadow_label(struct client *c, const char *name, struct strv *labels) {
+static int label_name(struct client *c, const char *name, struct name_labels *l) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    auto_free char *label = shadow_label(name);
+    auto_free char *local = shadow_label(name, false), *shadows = shadow_label(name, true);
     struct err err = {0};
-    void *response;
-    if (!label) return 0;
+    void *response = NULL;
+    l->in_registry |= strchr(name, '/') != NULL;
+    if (!local) return 0;
     q.name = need(arena_strdup(&a, name));
     q.known = q.tenant_pulls = true;
     int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
                        &response, &err);
-    if (r == -ENOENT || r == -EPERM) return 0; /* the build is refused too, with a remedy */
-    if (r < 0) return cli_fail(cli_exit_of(r), "cannot build %s: %s", name, err.text);
+    if (r == -EPERM) return 0; /* the build is refused too, with a remedy */
+    if (r < 0 && r != -ENOENT)
+        return cli_fail(cli_exit_of(r), "cannot build %s: %s", name, err.text);
     const Orlop__ImageInfo *m = response;
-    if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY || build_shadows_hub(m, name))
-        ensure(strv_add(labels, label) == 0);
+    const bool pulled =
+        r == 0 && (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY || build_shadows_hub(m, name));
+    l->in_registry |= pulled;
+    if (pulled || !str_eq(name, l->default_name))
+        ensure(strv_add(&l->labels, pulled ? shadows : local) == 0);
     return 0;
 }
 
+/* A local name gets no label with the app, so that apps with the same sources share one image. */
 static int build_for_app(struct cli *cli, struct client *c, const char *app, const char *service,
                          const struct compose_build *b, const struct build_options *o) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build labelled = *b;
-    auto_strv struct strv labels = {0};
     auto_free char *owner = need(mem_printf(BUILD_APP_LABEL "%s", app));
     auto_free char *default_name = need(mem_printf("%s-%s", app, service));
-    int r = add_shadow_label(c, b->image, &labels);
-    for (char **tag = b->tags; !r && tag && *tag; tag++) r = add_shadow_label(c, *tag, &labels);
-    if (r) return r;
-    if (labels.n || !str_eq(b->image, default_name) || (b->tags && *b->tags)) {
-        ensure(strv_add(&labels, owner) == 0);
-        labelled.labels = merge_args(b->labels, &labels, &a);
-    }
-    return build_one(cli, c, &labelled, o, false);
+    struct name_labels l = {.default_name = default_name};
+    int r = label_name(c, b->image, &l);
+    for (char **tag = b->tags; !r && tag && *tag; tag++) r = label_name(c, *tag, &l);
+    if (l.in_registry) ensure(strv_add(&l.labels, owner) == 0);
+    if (l.labels.n) labelled.labels = merge_args(b->labels, &l.labels, &a);
+    if (!r) r = build_one(cli, c, &labelled, o, false);
+    strv_fini(&l.labels);
+    return r;
 }
 
 int build_service(struct cli *cli, struct client *c, struct compose_project *p, const char *service,

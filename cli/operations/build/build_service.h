@@ -12,6 +12,8 @@
 
 /* Whether the image M was built under NAME while NAME, which has no '/', referred to an image from Docker Hub. */
 bool build_shadows_hub(const Orlop__ImageInfo *m, const char *name);
+/* Whether a Compose file built M under such a NAME, which nobody had pulled. */
+bool build_may_shadow_hub(const Orlop__ImageInfo *m, const char *name);
 
 struct build_options {
     bool quiet;

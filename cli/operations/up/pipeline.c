@@ -201,20 +201,26 @@ static bool read_deployed_app(struct pipeline *p) {
 static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
     const char *builder = builder_of(m);
     return m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY && *builder &&
-           !str_eq(builder, p->app->name);
+           !str_eq(builder, p->app->name) &&
+           (strchr(p->image, '/') || build_shadows_hub(m, p->image));
 }
 
-static bool is_registry_name(const struct pipeline *p, const Orlop__ImageInfo *m) {
-    return strchr(p->image, '/') || build_shadows_hub(m, p->image);
+static bool is_built_here(const struct pipeline *p) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const Orlop__Service *s = p->app->services[i];
+        if (str_eq(s->image, p->image) && compose_pull_of(p->project, s->name).built) return true;
+    }
+    return false;
 }
 
 /* Only a request to Docker Hub could tell whether the name is purely local. */
 static bool warn_of_shared_build(struct pipeline *p, const Orlop__ImageInfo *m) {
     *p->uses[p->use].digest = m->digest;
-    (void) err_say(&p->error, -EEXIST,
-                   "'%.100s' is the image that app %.64s built, not Docker Hub's; `pull_policy: "
-                   "never` confirms that, and `always` pulls it",
-                   p->image, builder_of(m));
+    (void) err_say(
+        &p->error, -EEXIST,
+        "'%.100s' is another Compose file's build, not Docker Hub's image; `pull_policy: "
+        "never` confirms that, and `always` pulls it",
+        p->image);
     return emit(p, PIPELINE_WARNING, next_image);
 }
 
@@ -224,11 +230,10 @@ static bool on_resolved(struct pipeline *p) {
     bool asked_registry = p->ref.ask != ORLOP__IMAGE_REF__ASK__NEVER;
     if (request_failed(p) && !asked_registry) return emit(p, PIPELINE_FAILED, finish);
     if (m) p->lost_on = m->lost_on;
-    const bool of_another_app = m && may_pull && is_built_for_another_app(p, m);
-    if (of_another_app && !is_registry_name(p, m) && !m->remote && !p->provisional &&
-        !p->policy.built)
+    if (m && may_pull && !p->provisional && m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY &&
+        !m->remote && build_may_shadow_hub(m, p->image) && !is_built_here(p))
         return warn_of_shared_build(p, m);
-    if (of_another_app && is_registry_name(p, m)) {
+    if (m && may_pull && is_built_for_another_app(p, m)) {
         p->foreign = m->digest;
         p->foreign_builder = builder_of(m);
         p->sources |= SOURCE_FALLBACK;

@@ -81,10 +81,21 @@ case_local_name_is_not_pulled_from_docker_hub() {
         up_runs uncommitted tool-user
         expect_output 0 "^$n\$" orlop image inspect -f '{{.Config.Labels.build}}' "$(orlop inspect -f '{{.Image}}' tool-user-web-1)"
     done
-    expect_output 0 "'tool:1' is the image that app tool-maker built, not Docker Hub's" orlop -p tool-user up
+    expect_output 0 "'tool:1' is another Compose file's build, not Docker Hub's" orlop -p tool-user up
     write_web "image: 'tool:1', pull_policy: never"
     expect_code 0 orlop -p tool-user up
     expect_empty "the warning" grep "Docker Hub" <<<"$out"
+}
+
+case_apps_with_the_same_sources_share_a_local_name() {
+    write_web "image: same, build: ."
+    up_runs uncommitted same-production
+    up_runs uncommitted same-staging --build
+    expect_output 0 "nothing changed" orlop -p same-production up
+    expect_code 0 orlop image tag same alias
+    write_web "image: alias"
+    expect_code 0 orlop -p same-user up
+    expect_empty "a warning about an explicit tag" grep "Docker Hub" <<<"$out"
 }
 
 case_local_image_is_built_once_and_shared() {
