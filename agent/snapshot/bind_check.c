@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -90,11 +91,14 @@ static const char *mount_record_path(const struct paths *p, const char *point,
 }
 
 static int record_mount_point(const struct paths *p, const char *point, struct err *err) {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* writers share a temporary file */
     char path[PATHS_FULL_MAX];
+    pthread_mutex_lock(&lock);
     int r = fd_mkdirs(AT_FDCWD, paths_state(p, BIND_MOUNT_RECORDS, path), 0700);
     if (r == 0)
         r = fd_replace_file(AT_FDCWD, mount_record_path(p, point, path), point, strlen(point),
                             0600);
+    pthread_mutex_unlock(&lock);
     return r < 0 ? err_set(err, r, "cannot create %s", path) : 0;
 }
 
@@ -102,8 +106,8 @@ int bind_check_still_mounted(const struct paths *p, const char *path, struct err
     char point[PATH_MAX], record[PATHS_FULL_MAX];
     snprintf(point, sizeof point, "%s", path);
     for (char *slash; (slash = strrchr(point, '/')); *slash = 0) {
-        struct statx st;
-        if (statx(AT_FDCWD, point, 0, STATX_TYPE, &st) < 0)
+        struct statx st = {0};
+        if (statx(AT_FDCWD, point, 0, STATX_TYPE, &st) < 0 && errno != ENOENT)
             return err_set(err, -errno, "cannot read the attributes of %s", point);
         const bool recorded = access(mount_record_path(p, point, record), F_OK) == 0;
         if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)

@@ -15,7 +15,7 @@ const struct bind_writer *bind_list_writers(struct arena *a, const struct core *
 /* -EINVAL if one of WRITERS mounted PATH, and PATH no longer leads to those files. [pool] */
 must_use int bind_check_not_moved(const struct bind_writer *writers, const char *path,
                                   struct err *err);
-/* Records the mount point of the canonical PATH. -ENODATA if a recorded one at or above PATH is no longer mounted: a
+/* Records the mount point of the canonical PATH, which need not exist. -ENODATA if a recorded one at or above PATH is no longer mounted: a
  * complete backup of the directory that it covered would let the last copy of the disk's data expire. [pool] */
 must_use int bind_check_still_mounted(const struct paths *p, const char *path, struct err *err);
 /* Describes the mounts below the canonical path DIR, or leaves RET alone if there are none. [pool] */

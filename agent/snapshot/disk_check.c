@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -181,6 +182,7 @@ static int check_scan(struct disk_scan *now, const struct disk_record *before, c
 /* OLD is the file's content. */
 static int store_scan(const struct paths *p, const char *path, const struct disk_scan *scan,
                       const char *old, size_t old_len, struct err *err) {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* writers share a temporary file */
     char dir[PATHS_FULL_MAX];
     const size_t len = sizeof scan->record + scan->directories.len;
     auto_free char *data = mem_alloc(len);
@@ -189,7 +191,9 @@ static int store_scan(const struct paths *p, const char *path, const struct disk
     memcpy(data + sizeof scan->record, buf_str(&scan->directories), scan->directories.len);
     if (old && len == old_len && memcmp(data, old, len) == 0) return 0;
     int r = fd_mkdirs(AT_FDCWD, paths_state(p, DISK_RECORDS, dir), 0700);
+    pthread_mutex_lock(&lock);
     if (r == 0) r = fd_replace_file(AT_FDCWD, path, data, len, 0600);
+    pthread_mutex_unlock(&lock);
     return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 

@@ -123,7 +123,8 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
         if (s->request->places[i]->place->project_file && str_eq(strrchr(path, '/'), "/.env"))
             return 0; /* it is optional */
         snprintf(result->omission, BIND_OMISSION_MAX, "it does not exist");
-        return 0;
+        /* A backup keeps its previous copy instead. */
+        return s->request->scheduled ? bind_check_still_mounted(paths, path, err) : 0;
     }
     result->elsewhere =
         (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) || snapdir_contains_state(paths, real);

@@ -54,8 +54,9 @@ case_scheduled_snapshot_fails() {
     eventually ^notes- orlop snapshot ls -q
     expect_code 0 orlop -p notes stop
     expect_code 0 umount -l third
-    mkdir third/db
-    expect_code 0 orlop -p notes start
     eventually 'third is no longer mounted' orlop status
+    kept=$(orlop -p notes snapshot ls -q | grep ^notes-) || fail "no snapshot"
+    expect_code 0 orlop restore notes --from "$kept" --no-snapshot
+    expect "the restored file" saved "$(cat third/db/word)"
 }
 run_cases "$@"
