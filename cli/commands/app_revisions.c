@@ -192,10 +192,10 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
     const Orlop__App *before = r ? NULL : app_changes_fetch(c, app, 0, &a);
     if (!r) r = apply(c, old, &services, dry_run, &a, &revision);
-    if (!r && dry_run) app_changes_warn(before, old->app);
+    if (!r && dry_run) app_changes_warn(before, old->app, &services);
     if (dry_run) return r;
     /* Not against OLD: the scheduler decides what a rollback of single services restores. */
-    if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a));
+    if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a), NULL);
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
     return r;
 }

@@ -230,7 +230,7 @@ static int restore_from_source(struct app_restore *x) {
     if (r || !begins || x->how->detach) return r;
     r = swap_follow(c, q->app, false, x->how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
-    if (before) app_changes_warn(before, app_changes_fetch(c, q->app, 0, x->arena));
+    if (before) app_changes_warn(before, app_changes_fetch(c, q->app, 0, x->arena), NULL);
     if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) report_kept(x, r == 0);
     return r;
 }

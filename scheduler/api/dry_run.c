@@ -84,7 +84,11 @@ static const char *effect_on_data(const struct dry *y, const struct task *was,
                                   const struct task *is) {
     if (!was || (is && str_eq(task_root(was), task_root(is)))) return NULL;
     const unsigned saved = y->deletes_volumes ? 0 : unsaved_parts(was, true);
-    if (is && !data_in_vm_disk(was)) return NULL;
+    if (is && !data_in_vm_disk(was))
+        return is->more->orders.new_volumes && y->apply && y->apply->renew_volumes &&
+                       data_in_anonymous(was)
+                   ? "its anonymous volumes are deleted"
+                   : NULL;
     if (is)
         return saved & UNSAVED_DISK ? "the disk of its micro-VM is deleted after a snapshot"
                                     : "the disk of its micro-VM is deleted";
@@ -377,8 +381,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     struct dry y = {.d = {.s = &copy, .acked_idx = UINT64_MAX},
                     .apply = applies ? &apply : NULL,
                     .deletes_volumes = (request->remove && request->remove->volumes) ||
-                                       (request->life && request->life->volumes) ||
-                                       (applies && apply.renew_volumes),
+                                       (request->life && request->life->volumes),
                     .before = state_app(&s->state, app),
                     .m = ORLOP__DRY_RUN_ANSWER__INIT};
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);

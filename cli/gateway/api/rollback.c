@@ -43,7 +43,8 @@ static void list_warnings(const struct rollback *r, struct strv *ret) {
                             (unsigned long long) r->old->revision));
         ensure(strv_add(ret, text) == 0);
     }
-    app_changes_list(r->newest->app, (r->result ? r->result : r->old)->app, ret);
+    app_changes_list(r->newest->app, (r->result ? r->result : r->old)->app,
+                     r->result ? NULL : &r->names, ret);
     for (size_t i = 0; r->applied && i < r->applied->n_warnings; i++)
         ensure(strv_add(ret, r->applied->warnings[i]) == 0);
 }

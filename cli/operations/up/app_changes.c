@@ -21,17 +21,31 @@ static void list_if_changed(const char *noun, const Orlop__Content *item,
     }
 }
 
-void app_changes_list(const Orlop__App *before, const Orlop__App *after, struct strv *ret) {
-    if (!before || !after) return;
-    for (size_t i = 0; i < after->n_secrets; i++)
-        list_if_changed("secret", after->secrets[i], before->secrets, before->n_secrets, ret);
-    for (size_t i = 0; i < after->n_configs; i++)
-        list_if_changed("config", after->configs[i], before->configs, before->n_configs, ret);
+static bool is_used(const Orlop__App *app, const struct args *services, const Orlop__Content *item,
+                    bool secret) {
+    for (int i = 0; services && i < services->n; i++) {
+        const Orlop__Service *s = revisions_service(app, services->operands[i]);
+        for (size_t k = 0; s && k < (secret ? s->n_secrets : s->n_configs); k++)
+            if (str_eq((secret ? s->secrets : s->configs)[k]->source, item->name)) return true;
+    }
+    return !services || !services->n;
 }
 
-void app_changes_warn(const Orlop__App *before, const Orlop__App *after) {
+void app_changes_list(const Orlop__App *before, const Orlop__App *after,
+                      const struct args *services, struct strv *ret) {
+    if (!before || !after) return;
+    for (size_t i = 0; i < after->n_secrets; i++)
+        if (is_used(after, services, after->secrets[i], true))
+            list_if_changed("secret", after->secrets[i], before->secrets, before->n_secrets, ret);
+    for (size_t i = 0; i < after->n_configs; i++)
+        if (is_used(after, services, after->configs[i], false))
+            list_if_changed("config", after->configs[i], before->configs, before->n_configs, ret);
+}
+
+void app_changes_warn(const Orlop__App *before, const Orlop__App *after,
+                      const struct args *services) {
     auto_strv struct strv warnings = {0};
-    app_changes_list(before, after, &warnings);
+    app_changes_list(before, after, services, &warnings);
     for (size_t i = 0; i < warnings.n; i++) fprintf(stderr, "orlop: warning: %s\n", warnings.v[i]);
 }
 

@@ -4,15 +4,19 @@
 #define ORLOP_CLI_OPERATIONS_UP_APP_CHANGES_H
 
 #include "cli/client/client.h"
+#include "cli/core/args.h"
 
 /* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
                                     struct arena *a);
 /* The same for the newest revision or, if that was rejected, the accepted release. */
 const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a);
-/* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL. */
-void app_changes_warn(const Orlop__App *before, const Orlop__App *after);
+/* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL.
+ * SERVICES: only about those that they use; NULL or empty: all. */
+void app_changes_warn(const Orlop__App *before, const Orlop__App *after,
+                      const struct args *services);
 /* Adds those warnings to RET instead. */
-void app_changes_list(const Orlop__App *before, const Orlop__App *after, struct strv *ret);
+void app_changes_list(const Orlop__App *before, const Orlop__App *after,
+                      const struct args *services, struct strv *ret);
 
 #endif

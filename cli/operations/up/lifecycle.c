@@ -27,8 +27,8 @@ enum {
 struct container {
     const char *app, *name, *service, *before;
     bool ended, hidden, oneoff;
-    bool has_data; /* that a snapshot can keep */
-    bool older;    /* NAME is its ID, because a newer container has its name */
+    bool has_data, saved; /* in anonymous volumes; its removal takes a snapshot */
+    bool older;           /* NAME is its ID, because a newer container has its name */
     enum progress_mark mark;
     int64_t held_ms; /* since when a failed replica holds back its restart; 0: none does */
     const Orlop__TaskInfo *now; /* from the latest poll */
@@ -234,7 +234,9 @@ static void select_container(struct run *x, const Orlop__TaskInfo *t, bool ended
                                         .service = t->service,
                                         .before = t->task,
                                         .ended = ended,
-                                        .has_data = t->removal == ORLOP__TASK_INFO__REMOVAL__SAVED,
+                                        .has_data = t->status && t->status->anonymous &&
+                                                    !t->status->anonymous_unchanged,
+                                        .saved = t->removal == ORLOP__TASK_INFO__REMOVAL__SAVED,
                                         .oneoff = t->oneoff});
 }
 
@@ -615,13 +617,21 @@ static bool names_containers(const struct run *x) {
     return false;
 }
 
+static bool has_running(const struct run *x) {
+    for (size_t i = 0; i < x->n; i++)
+        if (!x->list[i].ended) return true;
+    return false;
+}
+
 /* The scheduler previews one write at a time, and would find the running containers unchanged. */
 static int preview_removal(const struct run *x) {
-    for (size_t i = 0; i < x->n; i++)
-        dry_run_print("Container", x->list[i].name, "Removed%s",
-                      !x->list[i].has_data ? ""
-                      : x->life->volumes   ? ": its data is deleted"
-                                           : ": a snapshot keeps its data");
+    for (size_t i = 0; i < x->n; i++) {
+        const struct container *c = &x->list[i];
+        dry_run_print("Container", c->name, "Removed%s",
+                      c->saved && !x->life->volumes ? ": a snapshot keeps its data"
+                      : c->saved || c->has_data     ? ": its data is deleted"
+                                                    : "");
+    }
     return 0;
 }
 
@@ -640,7 +650,9 @@ static int run_parts(struct run *x) {
     } else if (!r && x->loses_data && !x->dry_run && !(l->confirm && l->force)) {
         r = data_loss_pause(x->client);
     }
-    if (!r && x->dry_run && (l->stop || l->force)) return preview_removal(x);
+    if (!r && x->dry_run && l->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && has_running(x))
+        return preview_removal(x);
+    if (!r && x->dry_run) return apply_verb(x, l->verb, false);
     if (!r && l->stop)
         r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
     else if (!r && l->force && names_containers(x))

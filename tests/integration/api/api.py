@@ -240,6 +240,7 @@ def check_deploy():
     first = done["revision"]
     done = deploy(changes={"parts/note": "new\n"})[1]
     says(b"first yes new\n")
+    same("another service's config", [], admin("rollback", {"app": "sent", "to": first, "services": ["night"], "dry_run": True})["warnings"])
     for more in ({"dry_run": True}, {"services": ["box"]}):
         done = admin("rollback", {"app": "sent", "to": first, **more})
         same("a restored config", 1, sum("earlier value of config note" in text for text in done["warnings"]))

@@ -80,6 +80,7 @@ case_one_removal_makes_one_snapshot() {
     expect_output 0 'wide-db-12  Removed: a snapshot keeps its data$' orlop -p wide rm -sf --dry-run
     expect_output 0 'wide-db-12  Removed: a snapshot keeps its data$' orlop -p wide down --dry-run
     expect_output 0 'wide-db-12  Removed: its anonymous volumes are deleted$' orlop -p wide down -v --dry-run
+    expect_output 0 'wide-db-1  Recreated .*its anonymous volumes are deleted$' orlop -p wide up -V --force-recreate --dry-run
     expect_code 0 orlop -p wide rm -sf
     expect_code 0 orlop -p wide down
     expect "snapshots" wide "$(snapshots)"
