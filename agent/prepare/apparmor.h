@@ -4,6 +4,8 @@
 #ifndef ORLOP_AGENT_PREPARE_APPARMOR_H
 #define ORLOP_AGENT_PREPARE_APPARMOR_H
 
+#include <stdbool.h>
+
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 
