@@ -65,9 +65,23 @@ static bool can_stand_in(const struct task *t, const struct task *o) {
     return true;
 }
 
+/* The promotion of a later release says nothing about T. But T's own release may have passed its stage and replaced most
+ * replicas, and the rest could not carry that load. */
+static bool is_superseded_minority(const struct serving *v, const struct task *t,
+                                   uint32_t network) {
+    int64_t lead = 0;
+    if (!canary_is_superseded(t)) return false;
+    list_each (it, &t->service->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        if (can_serve(v, o, network) && can_stand_in(t, o))
+            lead += canary_is_superseded(o) ? -1 : 1;
+    }
+    return lead >= 0;
+}
+
 /* A canary gets only its share of the routes' requests, also where no accepted replica is left in its own slot. */
 static bool yields_to_accepted(const struct serving *v, const struct task *t, uint32_t network) {
-    if (!canary_is_unproven(t)) return false;
+    if (!canary_is_unproven(t)) return is_superseded_minority(v, t, network);
     if (t->service->held || canary_lost_partner(t)) return true;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);

@@ -30,6 +30,15 @@ bool canary_is_unproven(const struct task *t) {
            !network_change_reverts(svc);
 }
 
+bool canary_is_superseded(const struct task *t) {
+    const struct service *svc = t->service;
+    if (!t->def->def->canary || !svc->update.good) return false;
+    const struct spec_service *good = state_def_in(svc->update.good, svc),
+                              *wanted = rule_wanted(svc);
+    return good && wanted && !spec_is_alike(good, t->def) && !spec_is_alike(wanted, t->def) &&
+           !network_change_reverts(svc);
+}
+
 bool canary_is_stopped(const struct service *svc) {
     return canary_is_undecided(svc) && !rule_active(svc) && !rule_is_deployed_empty(svc);
 }

@@ -16,6 +16,8 @@ bool canary_is_undecided(const struct service *svc);
 bool canary_is_active(const struct service *svc);
 /* Whether T's revision was never promoted, so that the older task of its slot keeps the ordinary traffic. */
 bool canary_is_unproven(const struct task *t);
+/* Whether T is of a release with a canary stage that a later one replaced before it was accepted. */
+bool canary_is_superseded(const struct task *t);
 /* Whether a user has stopped or removed all replicas of SVC during its canary stage, or scaled it to 0.
  * That decides nothing: the stage continues after a start. */
 bool canary_is_stopped(const struct service *svc);
