@@ -116,8 +116,9 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
          "with DIR: add an /etc/hosts entry for build steps"},
         {0, "network", "default|host|none", OPT_TEXT, &f.network,
          "with DIR: network mode for build steps"},
-        {0, "load", NULL, OPT_FLAG, &ignored, NULL}, /* images are always loaded */
-        {0, "rm", NULL, OPT_FLAG, &ignored, NULL},   /* step containers are always removed */
+        {0, "for-all-apps", NULL, OPT_FLAG, &o.for_all_apps, NULL}, /* for the Docker API */
+        {0, "load", NULL, OPT_FLAG, &ignored, NULL},                /* images are always loaded */
+        {0, "rm", NULL, OPT_FLAG, &ignored, NULL}, /* step containers are always removed */
         {0, "force-rm", NULL, OPT_FLAG, &ignored, NULL},
         {0, "progress", "HOW", OPT_TEXT, &progress, NULL},
         {0}};

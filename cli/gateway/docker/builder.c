@@ -91,7 +91,12 @@ static void set_environment(const char *dir) {
 
 /* If the build fails, the child has already written its error to the socket. */
 static int run_orlop_build(char *orlop, bool *ret_succeeded, struct err *err) {
-    char *argv[] = {orlop, (char[]){"-f"}, (char[]){"compose.json"}, (char[]){"build"}, NULL};
+    char *argv[] = {orlop,
+                    (char[]){"-f"},
+                    (char[]){"compose.json"},
+                    (char[]){"build"},
+                    (char[]){"--for-all-apps"},
+                    NULL};
     const struct program_fd fds[] = {{PEER, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
     pid_t pid = -1;
     int r = program_spawn(orlop, argv, fds, array_len(fds), true, &pid);

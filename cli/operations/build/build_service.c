@@ -205,6 +205,7 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
     r = build_needed(cli, c, p, b, o);
     if (r || !record_build(b, o->done)) return r;
+    if (o->for_all_apps) return build_one(cli, c, b, o, false);
     return build_for_app(cli, c, compose_name(p), service, b, o);
 }
 

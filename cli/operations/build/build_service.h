@@ -18,6 +18,7 @@ bool build_may_shadow_hub(const Orlop__ImageInfo *m, const char *name);
 struct build_options {
     bool quiet;
     bool no_cache, pull;     /* as the Compose keys */
+    bool for_all_apps;       /* as with `build -t`: no label ties the names to the Compose file */
     const struct strv *args; /* "NAME=VALUE", or an environment variable's name; may be NULL */
     struct strv *done;       /* finished services and builds, which are skipped */
 };
