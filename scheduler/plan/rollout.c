@@ -151,6 +151,10 @@ static void settle_pair(struct work *w, const struct slot *x) {
     if (stays && !stays->node && w->gate != GATE_OPEN) return; /* it cannot take over yet */
     if (stays && !stays->node && !w->stuck && update_reverts_crashed(x->beside))
         return; /* this plan assigns it */
+    /* A canary stage that waits for a dependency continues later, and still needs the accepted replica. */
+    if (stays == x->newest && w->svc->update.fallback && canary_is_unproven(stays) &&
+        canary_lost_partner(stays))
+        return;
     const struct task *goes = !stays ? NULL : stays == x->newest ? x->beside : x->newest;
     if (goes && goes->node && rule_lives(goes)) plan__drain(w->p, goes);
 }
