@@ -19,7 +19,7 @@
 #define DOCKER_PROFILE "docker-default" /* means PROFILE, unless Docker has loaded it */
 #define PROFILE APPARMOR_DEFAULT_PROFILE
 
-enum { LIST_MAX = 4 << 20, PARSER_TIMEOUT_MS = 60000 };
+enum { LIST_MAX = 4 << 20, PARSER_TIMEOUT_MS = 60000, PROC_TEXT_MAX = 64 };
 
 /* Capabilities, seccomp and namespaces already govern mounts, signals and tracing, and a service that was granted them
  * must keep working. The profile is a second barrier in front of the kernel interfaces that masks.c covers. */
@@ -86,12 +86,23 @@ char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
     return *s->apparmor || exempt || profile_state(PROFILE) != LOADED ? s->apparmor : name;
 }
 
-bool apparmor_is_default(int pid) {
-    char path[64], label[64] = "";
-    snprintf(path, sizeof path, "/proc/%d/attr/apparmor/current", pid);
+static bool read_start(const char *path, char ret[static PROC_TEXT_MAX]) {
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
-    return fd >= 0 && fd_read_full(fd, label, sizeof label - 1) > 0 &&
-           str_starts(label, APPARMOR_DEFAULT_PROFILE " (");
+    const ssize_t n = fd < 0 ? -1 : fd_read_full(fd, ret, PROC_TEXT_MAX - 1);
+    ret[n > 0 ? n : 0] = 0;
+    return n > 0;
+}
+
+bool apparmor_is_default(int pid, bool is_init) {
+    char path[2 * PROC_TEXT_MAX], text[PROC_TEXT_MAX];
+    snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
+    if (!is_init)
+        snprintf(text, sizeof text, "%d", pid);
+    else if (!read_start(path, text))
+        return false;
+    text[strcspn(text, " ")] = 0;
+    snprintf(path, sizeof path, "/proc/%s/attr/apparmor/current", text);
+    return read_start(path, text) && str_starts(text, PROFILE " (");
 }
 
 int apparmor_check(const char *name, struct err *err) {

@@ -16,7 +16,7 @@ void apparmor_load_default(void);
 char *apparmor_profile_of(const char *app, const Orlop__Service *s);
 /* Fails if a container that asks for the profile NAME would not start. */
 must_use int apparmor_check(const char *name, struct err *err);
-/* Whether the process runs under the default profile. */
-bool apparmor_is_default(int pid);
+/* Whether a container's program runs under the default profile. IS_INIT: PID is Orlop's init, which has none. */
+bool apparmor_is_default(int pid, bool is_init);
 
 #endif

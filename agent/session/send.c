@@ -110,7 +110,8 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
         if (!v[n]) return NULL;
         task_status(t, v[n]);
         if (s->ops->report_daemons) s->ops->report_daemons(s->ctx, t, v[n]);
-        v[n]->default_apparmor = t->state == TASK_RUNNING && apparmor_is_default(v[n]->pid);
+        v[n]->default_apparmor = t->st && t->state == TASK_RUNNING &&
+                                 apparmor_is_default(v[n]->pid, t->st->spec->spec->init);
         v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
         v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
