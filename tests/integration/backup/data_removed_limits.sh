@@ -67,6 +67,25 @@ case_one_off_is_named() {
     expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
     expect_absent "a warning with -v" warning sh -c "'$ORLOP_BUILD/cli/orlop' -p job down -v 2>&1"
 }
+case_wait_names_a_one_off() {
+    expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
+    eventually anonymous orlop data ls job
+    expect_output 0 'warning: this deletes the anonymous volumes of once' orlop -p job wait --down-project once
+}
+case_detached_restore_names_an_earlier_secret() {
+    as_tenant keys
+    deploy() {
+        KEY=$1 expect_code 0 orlop -p vault -f - up <<<'{secrets: {key: {environment: KEY}},
+            services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, secrets: [key]}}}'
+    }
+    deploy old
+    expect_code 0 orlop -p vault snapshot create --name before
+    deploy new
+    expect_output 0 'secret key gets its earlier value' orlop -p vault app rollback --snapshot before --dry-run
+    expect_output 0 'secret key gets its earlier value' orlop -p vault app rollback --snapshot before --detach
+    eventually '^old$' orlop -p vault exec -T db cat /run/secrets/key </dev/null
+    wait_until 60 orlop -p vault down -v || fail "the restore does not end" # which refuses a removal
+}
 case_script_on_a_terminal_continues() {
     expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
     eventually anonymous orlop data ls job
