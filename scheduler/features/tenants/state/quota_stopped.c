@@ -7,10 +7,15 @@
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/update.h"
 
+/* `orlop stop` returns once the process has exited, so the quota must not wait for the node's cleanup. */
+static bool may_still_run(const struct task *t) {
+    return !rule_final(t) || (t->holds && t->status.state == ORLOP__TASK_STATE__ORPHANED);
+}
+
 /* As in quota_lingering.h, containers on nodes that are down do not count. */
 static bool has_exited(const struct service *svc, uint32_t slot) {
     for (const struct task *t = state_newest(svc, slot); t; t = t->older)
-        if ((!rule_final(t) || t->holds) && (!t->node || t->node->up)) return false;
+        if (may_still_run(t) && (!t->node || t->node->up)) return false;
     return true;
 }
 
