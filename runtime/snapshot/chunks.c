@@ -158,8 +158,7 @@ void chunks_free(struct chunks *c) {
     mem_free(c);
 }
 
-static int read_and_hash(const struct chunks *c, struct chunk_io *h, const struct chunk *k,
-                         struct snapstore_id *ret_id) {
+static int read_chunk(const struct chunks *c, struct chunk_io *h, const struct chunk *k) {
     char file[FILE_NAME_MAX];
     if (h->fd < 0 || h->segment != k->segment) {
         fd_close(&h->fd);
@@ -170,13 +169,22 @@ static int read_and_hash(const struct chunks *c, struct chunk_io *h, const struc
     }
     ssize_t n = snapdir_pread(h->fd, h->data, k->is.len, k->is.at);
     if (n < 0) return (int) n;
-    return (uint64_t) n == k->is.len ? snapstore__digest(h->data, k->is.len, ret_id) : -EBADMSG;
+    return (uint64_t) n == k->is.len ? 0 : -EBADMSG;
+}
+
+/* The fingerprint is many times faster than SHA-256. It also differs if the store's key was replaced, so the ID decides then. */
+static int verify_chunk(struct chunk_io *h, const struct chunk_record *is) {
+    struct chunk_fingerprint print;
+    struct snapstore_id id;
+    int r = fingerprint_compute(&h->printer, h->data, is->len, &print);
+    if (r < 0 || !memcmp(&print, &is->print, sizeof print)) return r;
+    r = snapstore__digest(h->data, is->len, &id);
+    return r < 0 || snapstore_id_eq(&id, &is->id) ? r : -EBADMSG;
 }
 
 int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
-    struct snapstore_id id;
-    int r = number == CHUNK_NONE ? -EBADMSG : read_and_hash(c, h, &c->all[number], &id);
-    if (r == 0 && !snapstore_id_eq(&id, &c->all[number].is.id)) r = -EBADMSG;
+    int r = number == CHUNK_NONE ? -EBADMSG : read_chunk(c, h, &c->all[number]);
+    if (r == 0) r = verify_chunk(h, &c->all[number].is);
     if (r == -EBADMSG) return err_say(err, r, "the snapshot store on this node is damaged");
     return r < 0 ? err_set(err, r, "cannot read the snapshot store") : 0;
 }
@@ -251,7 +259,8 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
 
 int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk *k = &c->all[number];
-    int r = read_and_hash(c, h, k, &k->is.id);
+    int r = read_chunk(c, h, k);
+    if (r == 0) r = snapstore__digest(h->data, k->is.len, &k->is.id);
     k->has_id = r == 0;
     return r < 0 ? err_set(err, r, "cannot read back from the snapshot store") : 0;
 }

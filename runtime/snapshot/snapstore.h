@@ -96,7 +96,7 @@ must_use int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *
                             struct err *err);
 void snapstore_capture_free(struct snapstore_capture *c); /* at any step; NULL too */
 
-/* ---- Restore. Every chunk is verified against its digest. A successful restore is durable. */
+/* ---- Restore. Every chunk is verified. A successful restore is durable. */
 
 #define SNAPSTORE_ENTRY "entry"
 
