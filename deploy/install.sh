@@ -141,6 +141,7 @@ unpack_kernel() {
     fetch "${location%"$name"}${line##* }" "$work/kernel" || fail 1 "cannot read ${line##* }"
     verify "$work/kernel" "${line##* }" "${line%% *}"
     tar -xzof "$work/kernel" -C "$new" --strip-components=1 || fail 1 "cannot unpack ${line##* }"
+    echo "$actual" >"$new/lib/orlop/kernel/archive.sha256" # for `orlop node upgrade`
 }
 
 keep_kernel() {

@@ -58,6 +58,12 @@ static int find_host(const struct upgrade *u, const char *name, bool is_operand,
                     host_label(ret), ret->identity.name, name);
 }
 
+/* A rebuild for a security update may change the guest kernel alone. */
+static bool has_release(const struct host *h, const struct release_files *release) {
+    return str_eq(h->installed, release->archive.sha256) &&
+           str_eq(h->kernel, release->kernel.sha256);
+}
+
 static int check(const struct upgrade *u, struct target *t) {
     auto_release struct release_files release = {0};
     const struct host *h = &t->host;
@@ -73,8 +79,7 @@ static int check(const struct upgrade *u, struct target *t) {
             EXIT_FAILED,
             "node %s runs %s, which is newer than %s; 'orlop help install' explains downgrades",
             n->name, n->inventory->version, release.version);
-    if (!n || !membership_is_ready(n) || !*h->installed ||
-        str_eq(h->installed, release.archive.sha256))
+    if (!n || !membership_is_ready(n) || !*h->installed || has_release(h, &release))
         t->turn = TURN_UNFINISHED;
     else if (*n->scheduler)
         t->turn = str_eq(n->scheduler, "leader") ? TURN_LEADER : TURN_FOLLOWER;
@@ -100,7 +105,7 @@ static int upgrade_one(const struct upgrade *u, const struct host *h) {
     const char *name = h->identity.name;
     const Orlop__NodeInfo *n = membership_find(u->nodes, name);
     int r = host_load_release(h, &u->release, &release);
-    bool current = !r && str_eq(h->installed, release.archive.sha256);
+    bool current = !r && has_release(h, &release);
     if (!r && !current && n && *n->scheduler && membership_is_ready(n))
         r = await_other_schedulers(u, name);
     if (!r && !current) r = host_install(h, &release);

@@ -127,6 +127,7 @@ int host_probe(struct host *h) {
     if (r) return r;
     read_value(output, "orlop-machine=", machine);
     read_value(output, "orlop-installed=", h->installed);
+    read_value(output, "orlop-kernel=", h->kernel);
     h->packaged = strstr(output, "orlop-package=") != NULL;
     h->has_systemd = !strstr(output, "orlop-no-systemd=");
     h->microvm = strstr(output, "orlop-microvm=") != NULL;

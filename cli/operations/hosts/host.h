@@ -16,6 +16,7 @@ struct host {
     bool microvm; /* the installation includes the guest kernel; set it to add the kernel */
     char
         installed[FILES_HEX]; /* checksum of the archive; "": none, or an unfinished installation */
+    char kernel[FILES_HEX];   /* checksum of the guest kernel's archive, or "" */
     bool is_member;           /* of some cluster, as IDENTITY */
     struct cert_info identity;
 };

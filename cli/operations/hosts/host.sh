@@ -20,6 +20,7 @@ step_probe() {
     has_systemd || echo orlop-no-systemd=1
     [ -e $restart_pending ] || echo "orlop-installed=$(cat /usr/local/share/orlop/installed.sha256 2>/dev/null)"
     ! grep -qs ^./lib/orlop/kernel/ /usr/local/share/orlop/installed.files || echo orlop-microvm=1
+    echo "orlop-kernel=$(cat /usr/local/lib/orlop/kernel/archive.sha256 2>/dev/null)"
     identity=${ORLOP_STATE_DIR:-/var/lib/orlop}/cluster/node.pem
     [ ! -e "$identity" ] || sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$identity"
 }

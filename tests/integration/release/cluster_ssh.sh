@@ -117,6 +117,13 @@ expect_empty "agents that were not restarted" eval 'agents | grep -Fx "$agents"'
 expect "containers" "$containers" "$(containers)"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 
+echo "== a release in which only the guest kernel is new"
+sed -i /orlop-kernel_/d next/SHA256SUMS && rm next/orlop-kernel_*
+add_kernel next 3
+expect_output 0 "m1 already runs" laptop orlop node upgrade --release next
+expect_kernel 3
+wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
+
 echo "== a host loses its state, and runs another Orlop"
 urls=$laptop_home/.config/orlop/contexts/cluster/ssh
 wipe_m3() { on 3 orlop dev --stop >/dev/null && rm -rf "$test_dir/3/state" || fail "cannot wipe m3"; }
