@@ -376,6 +376,8 @@ static int translate_and_build(struct build *b, const char *path, const struct s
         r = build__found_setgid(b) ? -EAGAIN : EXIT_FAILED;
     else
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    for (size_t i = 0; !r && i < d.warnings.n; i++)
+        fprintf(stderr, "orlop: warning: %s\n", d.warnings.v[i]);
     mount_guards_release(b);
     dockerfile_fini(&d);
     strv_fini(&b->sources);

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #include "dockerfile_lines.h"
 #include "proto/base/image_name.h"
@@ -279,6 +280,22 @@ static int translate_all(struct reader *r, struct err *err) {
     return e;
 }
 
+/* As in BuildKit, the argument dates the image and its history, but not its files. */
+static int apply_source_date(const struct reader *r, json_t *image, struct err *err) {
+    const uint64_t end_of_year_9999 = 253402300799;
+    const char *text = dockerfile__argument(r, "SOURCE_DATE_EPOCH");
+    char date[sizeof "1970-01-01T00:00:00Z"];
+    uint64_t seconds;
+    struct tm tm;
+    if (!*text) return 0;
+    if (str_to_u64(text, end_of_year_9999, &seconds) < 0)
+        return err_say(err, -EINVAL, "SOURCE_DATE_EPOCH must be a number of seconds since 1970");
+    ensure(gmtime_r(&(time_t){(time_t) seconds}, &tm));
+    ensure(strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &tm));
+    ensure(json_object_set_new(image, "created", json_string(date)) == 0);
+    return 0;
+}
+
 static int finish_target(struct reader *r, struct err *err) {
     if (!r->stages.n) return err_say(err, -EINVAL, "no FROM instruction");
     end_stage(r);
@@ -293,7 +310,8 @@ static int finish_target(struct reader *r, struct err *err) {
                               dockerfile__string(*label + n + ((*label)[n] != 0)));
     }
     r->out->image = json_incref(s->image);
-    return buf_error(&r->out->text) ? err_say(err, -EFBIG, "the Dockerfile is too long") : 0;
+    return buf_error(&r->out->text) ? err_say(err, -EFBIG, "the Dockerfile is too long")
+                                    : apply_source_date(r, s->image, err);
 }
 
 int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
@@ -353,5 +371,6 @@ bool dockerfile_is_safe_trigger(const char *s) {
 
 void dockerfile_fini(struct dockerfile *d) {
     buf_fini(&d->text);
+    strv_fini(&d->warnings);
     json_decref(steal_ptr(&d->image));
 }

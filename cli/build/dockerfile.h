@@ -41,7 +41,8 @@ enum { DOCKERFILE_MAX = 4 << 20 };
 
 struct dockerfile {
     struct buf text;
-    /* Of the target: "config", "author" and "history". An entry of the last is [instruction, number of Buildah's steps]. */
+    struct strv warnings; /* each begins with its position */
+    /* Of the target: "config", "author", "created" and "history". An entry of the last is [instruction, number of Buildah's steps]. */
     json_t *image;
 };
 

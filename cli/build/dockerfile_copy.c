@@ -32,6 +32,16 @@ static bool targets_directory(const struct reader *r, const struct copy *c) {
            (workdir && str_eq(target, workdir));
 }
 
+/* BuildKit applies --exclude only inside directories, although its reference says otherwise. */
+static void warn_of_excluded_source(struct reader *r, const char *source) {
+    struct err text = {0};
+    (void) dockerfile__error(r, &text,
+                             "--exclude also omits files that %.100s names directly, which Docker "
+                             "copies; for the same image, copy their directory",
+                             source);
+    ensure(strv_add(&r->out->warnings, text.text) == 0);
+}
+
 /* ---- options and words ---- */
 
 /* An image must not set a variable in NAME: to Buildah, "tarball:/path" is a file of this machine. */
@@ -311,11 +321,16 @@ static int copy_parents(struct reader *r, const struct copy *c, const char *sour
     return copy_part(r, c, &part, err);
 }
 
-static int copy_found(struct reader *r, const struct copy *c, const struct strv *found,
-                      struct err *err) {
+static int copy_found(struct reader *r, const struct copy *c, const char *source,
+                      const struct strv *found, struct err *err) {
+    bool omits = false;
     int e = 0;
     if (!targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found->v[0]))
         return dockerfile__error(r, err, "several files match: end the target with /");
+    for (size_t i = 0; i < found->n && !omits; i++)
+        omits = ignore_matches(&c->less, base_name(found->v[i])) &&
+                !r->asks->is_dir(r->asks->ctx, found->v[i]);
+    if (omits) warn_of_excluded_source(r, source);
     for (size_t i = 0; e == 0 && i < found->n; i++)
         e = r->asks->is_dir(r->asks->ctx, found->v[i]) ? copy_dir(r, c, found->v[i], err)
                                                        : copy_files(r, c, found, i, err);
@@ -359,7 +374,7 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     else if (e == 0 && renames && odd && is_pattern(found.v[0]))
         e = copy_renamed(r, c, found.v[0], err);
     else if (e == 0 && odd && !renames && found.n)
-        e = copy_found(r, c, &found, err);
+        e = copy_found(r, c, source, &found, err);
     else if (e == 0)
         put_copy(r, c, DOCKERFILE_CONTEXT, source, target);
     strv_fini(&found);
@@ -496,6 +511,10 @@ static int copy_staged(struct reader *r, const struct copy *c, char *source,
             r, err,
             "with these options, %.100s can only be copied into a directory: end the target with /",
             source);
+    /* The files of another stage are not known yet. */
+    if (c->from && c->less.n && into_directory && !d &&
+        (is_pattern(base_name(cleaned)) || ignore_matches(&c->less, base_name(cleaned))))
+        warn_of_excluded_source(r, source);
     const char *name = into_directory || !*cleaned ? STAGED_FILES "/" : base_name(cleaned);
     auto_free char *stage = need(mem_printf("orlop-staged-%u", r->n_extra_stages)),
                    *path = need(mem_printf("/" STAGED_DIR "/%s", name)),

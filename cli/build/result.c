@@ -110,12 +110,14 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
 
 /* ---- the configuration ---- */
 
-/* Replaces the descriptions of Buildah's steps, which follow the base's mark, with INSTRUCTIONS. */
-static void rewrite_history(json_t *config, const json_t *instructions) {
+/* Replaces the descriptions of Buildah's steps, which follow the base's mark, with INSTRUCTIONS, and their
+ * dates with CREATED unless that is NULL. */
+static void rewrite_history(json_t *config, const json_t *instructions, json_t *created) {
     json_t *history = json_object_get(config, "history");
     size_t at = json_array_size(history);
     while (at && !marked_base(json_array_get(history, at - 1))) at--;
     if (at) ensure(json_array_remove(history, --at) == 0);
+    const size_t first = at;
     for (size_t i = 0; history && i < json_array_size(instructions); i++) {
         json_t *text = json_array_get(json_array_get(instructions, i), 0);
         json_int_t steps = json_integer_value(json_array_get(json_array_get(instructions, i), 1));
@@ -129,14 +131,17 @@ static void rewrite_history(json_t *config, const json_t *instructions) {
         for (; steps && at < json_array_size(history); steps--)
             ensure(json_object_set(json_array_get(history, at++), "created_by", text) == 0);
     }
+    for (size_t i = first; created && i < json_array_size(history); i++)
+        ensure(json_object_set(json_array_get(history, i), "created", created) == 0);
 }
 
 static void apply_settings(json_t *config, const json_t *image) {
-    json_t *author = json_object_get(image, "author");
+    json_t *author = json_object_get(image, "author"), *created = json_object_get(image, "created");
     ensure(json_object_set(config, "config", json_object_get(image, "config")) == 0);
     if (author) ensure(json_object_set(config, "author", author) == 0);
+    if (created) ensure(json_object_set(config, "created", created) == 0);
     (void) json_object_del(config, "container_config"); /* may be absent */
-    rewrite_history(config, json_object_get(image, "history"));
+    rewrite_history(config, json_object_get(image, "history"), created);
 }
 
 /* ---- the layout ---- */

@@ -60,6 +60,8 @@ def describe(path):
     settings |= {"Label " + key: value for key, value in (config.get("Labels") or {}).items()}
     if document.get("author"):
         settings["Author"] = document["author"]
+    if dated := [step["created"] for step in document.get("history", []) if step.get("created", "").startswith("2001-")]:
+        settings["Dated steps"] = dated  # only SOURCE_DATE_EPOCH gives that year
     return ({key: json.dumps(value, sort_keys=True, ensure_ascii=False) for key, value in settings.items()}
             | {path: text for path, text in files.items() if path not in MOUNT_POINTS})
 

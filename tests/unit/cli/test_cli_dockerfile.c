@@ -534,6 +534,29 @@ static void test_the_file_alone_names_images(void **state) {
     dockerfile_fini(&d);
 }
 
+static void test_exclusions_that_docker_ignores_give_a_warning(void **state) {
+    static const struct {
+        const char *copy;
+        size_t warnings;
+    } cases[] = {{"--exclude=x.ts app/*.ts", 1},
+                 {"--exclude=plain.ts plain.ts", 1},
+                 {"--exclude=x.ts app", 0},
+                 {"--exclude=*.md app/*.ts", 0},
+                 {"--from=b --exclude=x.ts app/*.ts", 1},
+                 {"--from=b --exclude=*.ts x.ts", 1},
+                 {"--from=b --exclude=x.ts app", 0}};
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        auto_free char *text = mem_printf("FROM a\nCOPY %s /to/\n", cases[i].copy);
+        struct dockerfile d;
+        *loaded = 0;
+        assert_int_equal(dockerfile_translate(text, &asks, &d, NULL), 0);
+        assert_int_equal(d.warnings.n, cases[i].warnings);
+        assert_true(!d.warnings.n || str_starts(d.warnings.v[0], "Dockerfile:2:1: --exclude"));
+        dockerfile_fini(&d);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dockerfile_is_translated),
@@ -548,6 +571,7 @@ int main(void) {
         cmocka_unit_test(test_ignored_folders_may_have_more),
         cmocka_unit_test(test_a_trigger_has_plain_options_alone),
         cmocka_unit_test(test_symbolic_modes),
+        cmocka_unit_test(test_exclusions_that_docker_ignores_give_a_warning),
         cmocka_unit_test(test_an_image_adds_nothing_to_a_mount),
         cmocka_unit_test(test_the_file_alone_chooses_a_repository),
         cmocka_unit_test(test_the_file_alone_names_images),
