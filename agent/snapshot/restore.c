@@ -315,18 +315,24 @@ static int link_from_present(const struct restore_dir *f, int dir, const char *n
                                                                                          : -errno;
 }
 
-/* Keeps the existing volume's metadata: its owner (`app`) and creation record (`made`). */
+/* A volume has an owner (`app`) or a creation record (`made`). An existing volume keeps its own. */
+static int set_volume_origin(const struct restore_dir *f, int dir) {
+    const ProtobufCBinaryData *made = &f->what->made;
+    if (entry_exists(dir, f->present)) {
+        int r = link_from_present(f, dir, "made");
+        return r < 0 ? r : link_from_present(f, dir, "app");
+    }
+    return made->len ? fd_replace_file(dir, "whole/made", made->data, made->len, 0600)
+                     : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
+}
+
 static int assemble_volume(const struct restore_dir *f, int dir) {
     bool machine = f->what->place->machine;
     const char *from = machine ? "new/disk" : "new", *to = machine ? "whole/disk" : "whole/_data";
     if (!entry_exists(dir, from) && !entry_exists(dir, to)) return -ENODATA;
     int r = fd_mkdirs(dir, "whole", 0711);
     if (r == 0 && machine) r = fd_mkdirs(dir, "whole/_data", 0755);
-    if (r == 0) r = link_from_present(f, dir, "made");
-    if (r == 0)
-        r = entry_exists(dir, f->present)
-                ? link_from_present(f, dir, "app")
-                : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
+    if (r == 0) r = set_volume_origin(f, dir);
     return r < 0 || entry_exists(dir, to) ? r : move_durably(dir, from, to);
 }
 

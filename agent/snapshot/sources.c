@@ -9,11 +9,13 @@
 #include <unistd.h>
 
 #include "agent/prepare/quota.h"
+#include "agent/prepare/volumes.h"
 #include "agent/snapshot/bind_check.h"
 #include "agent/snapshot/disk_check.h"
 #include "proto/base/fd.h"
 #include "proto/base/subpath.h"
 #include "proto/model/microvm.h"
+#include "proto/model/snapshot_names.h"
 #include "proto/platform/sys.h"
 
 static int add_directory(struct snap_sources *s, size_t place, const char *path, const char *only,
@@ -25,7 +27,18 @@ static int add_directory(struct snap_sources *s, size_t place, const char *path,
     return 0;
 }
 
-static int open_volume(struct snap_sources *s, const struct paths *paths, size_t i,
+/* The record goes into the replicated state, so a large one loses its labels. */
+static void read_creation(struct arena *a, const char *dir, ProtobufCBinaryData *ret) {
+    const Orlop__VolumeCreateRequest *stored = NULL;
+    SCOPED_ARENA(scratch, VOLUMES_MADE_BUDGET);
+    if (volumes_made(AT_FDCWD, dir, &scratch, &stored) < 0 || !stored) return;
+    Orlop__VolumeCreateRequest m = *stored;
+    if (protobuf_c_message_get_packed_size(&m.base) > SNAP_MADE_BYTES) m.n_labels = 0;
+    ret->data = core_must(arena_alloc(a, protobuf_c_message_get_packed_size(&m.base) + 1));
+    ret->len = protobuf_c_message_pack(&m.base, ret->data);
+}
+
+static int open_volume(struct snap_sources *s, struct arena *a, const struct paths *paths, size_t i,
                        struct err *err) {
     char dir[SNAPDIR_PATH_MAX], path[SNAPDIR_PATH_MAX + 8];
     Orlop__CapturedTree *result = s->results[i];
@@ -35,16 +48,18 @@ static int open_volume(struct snap_sources *s, const struct paths *paths, size_t
     result->machine = access(path, F_OK) == 0;
     snprintf(path, sizeof path, "%s%s", dir, result->machine ? "" : "/_data");
     if (result->elsewhere || access(path, F_OK) < 0) return 0;
+    read_creation(a, dir, &result->made);
     return add_directory(s, i, path, result->machine ? "disk" : NULL, err);
 }
 
-static int open_source(struct snap_sources *s, const struct core *core, size_t i, struct err *err) {
+static int open_source(struct snap_sources *s, struct arena *a, const struct core *core, size_t i,
+                       struct err *err) {
     const Orlop__CapturePlace *p = s->request->places[i];
     char buf[SNAPDIR_PATH_MAX];
     int r = snapdir_check(p->place, s->request->app, err);
     if (r < 0 || p->place->kind == ORLOP__SNAP_PLACE__KIND__BIND) return r;
     if (p->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
-        return open_volume(s, &core->paths, i, err);
+        return open_volume(s, a, &core->paths, i, err);
     const struct task *t = rec_task(&core->rec, p->task);
     if (!t || !t->st)
         return err_say(err, -EBUSY, "a container of %s is starting: try again", p->place->service);
@@ -73,7 +88,7 @@ int snap_sources_open(struct snap_sources *s, struct arena *a, const struct core
         result->tree = core_must(arena_alloc(a, SNAPSTORE_HEX_MAX));
         result->file = core_must(arena_alloc(a, NAME_MAX + 1));
         result->omission = core_must(arena_alloc(a, BIND_OMISSION_MAX));
-        r = open_source(s, core, i, err);
+        r = open_source(s, a, core, i, err);
     }
     return r;
 }

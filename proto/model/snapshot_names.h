@@ -15,6 +15,7 @@
 enum {
     SNAP_TEMPORARY_NAME_MAX = sizeof SNAP_TEMPORARY_PREFIX + 16,
     SNAP_TEMPORARY_IDLE_MS = 60000,
+    SNAP_MADE_BYTES = 1024, /* the limit for CapturedTree.made */
 };
 
 static inline char *snap_temporary_name(char buf[static SNAP_TEMPORARY_NAME_MAX]) {

@@ -12,6 +12,7 @@
 #include "scheduler/state/data_records.h"
 #include "scheduler/state/locality.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/volname.h"
 
@@ -69,14 +70,24 @@ static void on_volume_created(struct sched *s, const ProtobufCMessage *req,
     record_home(s, name, node);
 }
 
+/* Compose creates every volume that it does not find. An empty one would take the place of data that can still be recovered. */
+static int check_may_create(const struct state *s, const char *volume, struct err *why) {
+    char advice[ERR_TEXT_MAX];
+    const char *home = locality_node(s, volume);
+    const struct node *n = home ? state_node(s, home) : NULL;
+    if ((!n || !n->up) && STATE_FEATURES_CALL(find_standby, s, volume, advice))
+        return err_say(why, -EBUSY, "only a standby has volume %s: %s", tenant_bare(volume),
+                       advice);
+    return locality_check_volume(s, volume, why);
+}
+
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {
         .answer = &orlop__volume_info__descriptor, .first = true, .done = on_volume_created};
     const Orlop__VolumeCreateRequest *r = (const void *) req;
     const char *home = locality_node(&s->state, r->name);
     struct err why = {0};
-    if (locality_check_volume(&s->state, r->name, &why) <
-        0) /* Compose would recreate a lost volume */
+    if (check_may_create(&s->state, r->name, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else
         fanout_one(s, stream, *r->node || !home ? r->node : home, ORLOP__METHOD__VOLUME_CREATE, req,

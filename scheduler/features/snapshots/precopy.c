@@ -100,7 +100,7 @@ static void assign_trees(struct precopy *m) {
         const Orlop__SwapFill *from = m->swap->fills[i];
         Orlop__SwapFill *to = m->swap->fills[i + 1];
         to->tree = to->place->file = none;
-        to->n_from = 0;
+        to->n_from = to->made.len = 0;
         for (size_t k = 0; k < m->choice.snap.n_parts; k++) {
             const Orlop__SnapPart *p = m->choice.snap.parts[k];
             if (p->place != from->place) continue;
@@ -108,6 +108,7 @@ static void assign_trees(struct precopy *m) {
             to->place->file = p->place->file;
             to->tree = p->tree;
             to->bytes = p->bytes;
+            to->made = p->made;
             to->from = p->nodes;
             to->n_from = p->n_nodes;
         }
@@ -146,7 +147,7 @@ static void begin_round(struct precopy *m) {
     struct err why = {0};
     int r = 0;
     selection_fini(&m->choice);
-    m->choice = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
+    m->choice = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true, .flags = SELECT_MADE};
     m->choice.snap.app = m->swap->app;
     arena_init(&m->choice.arena, PB_LIST_BUDGET_BYTES);
     m->began_ms = clock_mono_ms();

@@ -5,6 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
+#include "proto/model/snapshot_names.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -77,6 +78,19 @@ static int send_next_step(struct snap_capture *t, struct err *why) {
     return r;
 }
 
+/* Another node will store MADE. Options in it could make that node mount any of its host paths. */
+static int keep_creation(struct arena *a, const ProtobufCBinaryData *made, Orlop__SnapPart *p) {
+    if (!made->len) return 0;
+    const Orlop__VolumeCreateRequest *m =
+        made->len <= SNAP_MADE_BYTES
+            ? arena_unpack(a, &orlop__volume_create_request__descriptor, made->data, made->len)
+            : NULL;
+    if (!m || m->n_options) return -EBADMSG;
+    if (!(p->made.data = arena_alloc(a, made->len))) return -ENOMEM;
+    memcpy(p->made.data, made->data, p->made.len = made->len);
+    return 0;
+}
+
 static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *place,
                              const Orlop__CapturedTree *tree) {
     struct choice *c = leg->capture->choice;
@@ -107,7 +121,8 @@ static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *pl
     PB_LIST_ADD_WORD(&c->arena, p, nodes, leg->capture->to ? leg->capture->to : leg->node);
     PB_LIST_ADD(&c->arena, &c->snap, parts, p);
     c->snap.new_bytes += tree->new_bytes;
-    return c->arena.exhausted ? -ENOMEM : 0;
+    if (c->arena.exhausted) return -ENOMEM;
+    return c->flags & SELECT_MADE ? keep_creation(&c->arena, &tree->made, p) : 0;
 }
 
 static int apply_progress(struct capture_leg *leg, const Orlop__CaptureNews *m) {

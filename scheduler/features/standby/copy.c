@@ -111,7 +111,9 @@ static int transfer_copy(struct operation *op) {
     struct standby b;
     if (look_up(c, &b) < 0) return -EAGAIN;
     if (snaps_file_bytes(m) > snaps_quota_standby_room(b.state, b.row))
-        return err_say(&op->err, -EDQUOT, "the copy would exceed the tenant's quota for snapshots");
+        return err_say(&op->err, -EDQUOT,
+                       "the copy would exceed the tenant's quota for snapshots: free space with "
+                       "`orlop snapshot rm`");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
     /* After a failure, the standby may lack even the trees of the ready copy. */
@@ -137,6 +139,7 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
     q->skip_unchanged = true;
+    c->choice.flags |= SELECT_MADE;
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);
     c->holds_gc = true;

@@ -31,6 +31,11 @@ enum {
 
 /* --- records; the next tick repeats a proposal that has failed ------------------------------- */
 
+/* A dead node counts as up for a while, and its standby may then have the last copy. */
+static bool may_be_dead(const struct sched *s, const char *node) {
+    return agents_silent_ms(s->agents, node) > HEARTBEAT_FRESH_MS;
+}
+
 static void propose_node(struct sched *s, const struct standby *b) {
     Orlop__StandbyCopy ready = ORLOP__STANDBY_COPY__INIT, spare = ready;
     Orlop__Standby row = ORLOP__STANDBY__INIT;
@@ -38,8 +43,7 @@ static void propose_node(struct sched *s, const struct standby *b) {
     if (standby_check_source(b, NULL) < 0 ||
         swaps_check_none(b->state, b->owner->app->name, NULL) < 0)
         return;
-    /* A dead node counts as up for a while, and the current copy may then be the last. */
-    if (b->row && agents_silent_ms(s->agents, b->primary->name) > HEARTBEAT_FRESH_MS) return;
+    if (b->row && may_be_dead(s, b->primary->name)) return;
     const struct node *n = standby_choose_node(b, NULL);
     if (!n) return;
     ready.swap = snapshots_new_swap_id();
@@ -56,9 +60,15 @@ static void propose_node(struct sched *s, const struct standby *b) {
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_STANDBY, &e, NULL, NULL);
 }
 
-static bool is_obsolete(const struct state *s, const Orlop__Standby *m) {
+static bool is_obsolete(const struct sched *sched, const Orlop__Standby *m) {
+    const struct state *s = &sched->state;
+    const struct app *a = state_app(s, m->app);
     struct standby b;
     if (standbys_is_last_copy(s, m) || standbys_is_swapping(s, m)) return false;
+    /* The removal of an app ends when the primary has responded, or is known to be down. */
+    if (standbys_source(s, m) == SOURCE_UP &&
+        ((a && a->removing) || may_be_dead(sched, m->primary)))
+        return false;
     return !standby_of(state_service(s, m->app, m->service), &b) ||
            standbys_source(s, m) == SOURCE_REPLACED || !b.primary ||
            !str_eq(b.primary->name, m->primary);
@@ -67,7 +77,7 @@ static bool is_obsolete(const struct state *s, const Orlop__Standby *m) {
 static void remove_obsolete(struct sched *s) {
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(&s->state, &i));) {
-        if (!is_obsolete(&s->state, m)) continue;
+        if (!is_obsolete(s, m)) continue;
         Orlop__EntryStandby e = ORLOP__ENTRY_STANDBY__INIT;
         e.row = (Orlop__Standby *) (uintptr_t) m;
         e.expected_mod = m->mod;

@@ -111,6 +111,46 @@ case_down_removes_the_copies() {
     eventually '^0$' count_files
 }
 
+case_volume_keeps_its_origin() {
+    expect_code 0 o volume create --label purpose=kept shop_data
+    write_shop 1s
+    sed -i '/node.hostname != m1/d' compose.yaml # the volume is on m1
+    expect_code 0 o node cordon m3
+    expect_code 0 o up
+    put manual
+    await_copy
+    expect_code 0 o failover db
+    expect_code 0 o node activate m3
+    await_copy
+    machine_kill "$primary"
+    await_down "$primary"
+    expect_code 0 o failover --force --yes db
+    machine_boot "$primary"
+    await_copy
+    expect_output 0 '"kept"' o volume inspect shop_data
+    expect_code 0 o down -v
+    expect_output 0 '^manual$' cat "$test_dir/$primary/state/volumes/shop_data/_data/word"
+    expect_code 0 o volume rm shop_data
+}
+
+case_down_just_after_a_crash_keeps_the_copy() {
+    write_shop 1s
+    expect_code 0 o up
+    put crashed
+    await_copy
+    machine_kill "$primary"
+    expect_code 1 o down
+    expect_code 0 o up -d
+    eventually 'may be lost' o failover --force --yes db
+    expect_db "$second" crashed
+    machine_boot "$primary"
+    await_copy
+    expect_code 0 o down
+    count_copies() { find "$test_dir"/?/state/swaps -name word | wc -l; }
+    eventually '^0$' count_copies
+    expect_code 0 o down -v
+}
+
 case_plan_warns_of_an_anonymous_volume() {
     write_shop 1s
     expect_code 0 o up
@@ -198,6 +238,7 @@ case_last_copy_stays_visible() {
     expect_code 0 o node rm --force "m$primary"
     expect_empty "volumes among the only copies" grep -E '^  volume [a-z_]+$' <<<"$out"
     eventually "^shop_data +volume +shop +m$second +standby " o data ls
+    expect_output 1 "only a standby has volume shop_data: .*$advice" o volume create shop_data
     expect_code 0 o up -d
     eventually 'may be lost' o failover --force --yes db
     expect_db "$second" precious

@@ -20,6 +20,7 @@ enum {
     SELECT_BACKUP =
         4, /* also read-only project files; no container files or `backup: false` services */
     SELECT_VOLUMES = 8, /* set by selection_make_volumes */
+    SELECT_MADE = 16,   /* the volumes may change their node, so fill in SnapPart.made */
 };
 
 struct choice {

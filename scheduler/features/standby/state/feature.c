@@ -158,16 +158,12 @@ static int keep_surviving_parts(struct state *s, const Orlop__Standby *m) {
     return ready.n_parts ? snaps__set_standby(s, &next) : snaps__delete_standby(s, m);
 }
 
+/* A dead primary counts as up for a while, so the leader removes the other copies only once the app is gone. */
 static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
     const Orlop__Standby *m;
     int r = 0;
-    for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
-        if (!str_eq(m->app, app)) continue;
-        if (!standbys_is_last_copy(s, m))
-            r = snaps__delete_standby(s, m);
-        else if (volumes)
-            r = keep_surviving_parts(s, m);
-    }
+    for (size_t i = 0; volumes && !r && (m = snaps_next_standby(s, &i));)
+        if (str_eq(m->app, app)) r = keep_surviving_parts(s, m);
     return r;
 }
 

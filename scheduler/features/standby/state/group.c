@@ -117,6 +117,7 @@ void standby_add_fills(struct arena *a, const struct standby *b, const Orlop__St
         f->node = b->row->node;
         f->tree = p->tree;
         f->bytes = p->bytes;
+        f->made = p->made;
         f->limit_bytes = standby_volume_limit(b, volume);
         if (home) f->awaited = arena_strdup(a, home);
         f->was_lost = !home || locality_is_lost(b->state, volume);
