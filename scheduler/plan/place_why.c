@@ -161,7 +161,9 @@ static void add_barriers(const struct place *p, const struct place_tally *t, str
     bool most = how && how->max_replicas_per_node;
     const char *const words[BARRIERS] = {
         [DOWN] = "down",
-        [UNSUPPORTED] = "without support for its security or IPv6 settings",
+        [UNSUPPORTED] = p->def->def->start_needs_lease
+                            ? "too old for a standby, or without support for its other settings"
+                            : "without support for its security or IPv6 settings",
         [MODE] = "cordoned",
         [OTHER_KIND] = describe_exclusion(p, kind),
         [TAKEN] = most ? "at the replica limit" : "with its port taken",
