@@ -15,36 +15,36 @@
 
 /* Docker commands that Orlop lacks, and their replacements. */
 static const struct {
-    const char *verb, *instead;
+    const char *command, *instead;
 } elsewhere[] = {
     {"history", "use 'orlop image history'"}, {"load", "use 'orlop image load'"},
     {"rmi", "use 'orlop image rm'"},          {"rollback", "use 'orlop app rollback'"},
     {"save", "use 'orlop image save'"},       {"tag", "use 'orlop image tag'"},
 };
 
-enum { VERBS_MAX = 128 };
+enum { COMMANDS_MAX = 128 };
 
-static int no_verb(const char *name) {
+static int fail_unknown_command(const char *name) {
     for (size_t i = 0; i < array_len(elsewhere); i++)
-        if (str_eq(elsewhere[i].verb, name))
+        if (str_eq(elsewhere[i].command, name))
             return cli_fail(EXIT_USAGE, "unknown command '%s'; %s", name, elsewhere[i].instead);
-    const char *names[VERBS_MAX];
+    const char *names[COMMANDS_MAX];
     size_t n = 0;
-    for (const struct cli_command *v = cli_commands; v->name && n < VERBS_MAX; v++)
+    for (const struct cli_command *v = cli_commands; v->name && n < COMMANDS_MAX; v++)
         names[n++] = v->name;
     const char *near = nearest_name(name, names, n);
     if (near) return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", name, near);
     return cli_fail(EXIT_USAGE, "unknown command '%s'; see 'orlop --help'", name);
 }
 
-static int run_verb(struct cli *cli, const struct args *a) {
+static int run_command(struct cli *cli, const struct args *a) {
     if (a->n == 0) {
         help_print(cli, stderr);
         return EXIT_USAGE;
     }
     for (const struct cli_command *v = cli_commands; v->name; v++)
         if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, a->operands);
-    return no_verb(a->operands[0]);
+    return fail_unknown_command(a->operands[0]);
 }
 
 static bool is_docker_compose(const char *called) {
@@ -75,7 +75,7 @@ int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
     else if ((r = args_parse_global(&cli, argc, argv, &args)) == ARGS_HELP)
         help_print(&cli, stdout);
     else if (r == 0)
-        r = run_verb(&cli, &args);
+        r = run_command(&cli, &args);
     compose_frozen_free(cli.held);
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);

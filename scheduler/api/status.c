@@ -17,24 +17,24 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/staged.h"
 
-struct asker {
+struct status_options {
     bool without_values, last_good;
-    uint64_t written; /* the revision that is its own; 0: none */
+    uint64_t written; /* the revision that the client deployed; 0: none */
 };
 
-/* One look at an app, for the answer or for its mark alone. */
-struct look {
+/* An app's status, computed for a response or only for its mark. */
+struct app_status {
     struct describe d;
     struct blockers blockers;
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
-    struct asker asker;
+    struct status_options options;
     bool accepting; /* the removals of its release are about to be deployed */
 };
 
-/* --- what is said ---------------------------------------------------------------------------- */
+/* --- the status ------------------------------------------------------------------------------ */
 
-/* A deleted app is still there for people until every node has taken down its networks. */
+/* A deleted app is reported as existing until every node has removed its networks. */
 static bool still_on_nodes(const struct sched *s, const struct sched_deleted *d) {
     return agents_acked_idx(s->agents) < d->idx;
 }
@@ -44,8 +44,7 @@ static bool same_service(const struct spec *a, const struct spec *b, const char 
     return x && y ? str_eq(x->hash, y->hash) : x == y;
 }
 
-/* The revision since which SVC is to be something else than revision WRITTEN says. 0: it is not, or that one is
- * not kept any more. */
+/* Returns the revision that replaced SVC's definition of revision WRITTEN. 0: none did, or WRITTEN has left the history. */
 static uint64_t replaced_by(const struct service *svc, uint64_t written) {
     const struct app *a = svc->app;
     const struct spec *first = a->spec, *mine = NULL;
@@ -57,7 +56,7 @@ static uint64_t replaced_by(const struct service *svc, uint64_t written) {
                                                                                : first->revision;
 }
 
-static void add_blockers(struct look *l, const struct service *svc, Orlop__ServiceStatus *s) {
+static void add_blockers(struct app_status *l, const struct service *svc, Orlop__ServiceStatus *s) {
     size_t i = 0;
     s->blocker = blocker_of_service(&l->blockers, svc, s);
     list_each (it, &svc->tasks)
@@ -79,7 +78,7 @@ static bool endpoints_pending(const struct describe *d, const struct service *sv
     return false;
 }
 
-static bool add_service(struct look *l, const struct service *svc, bool tasks) {
+static bool add_service(struct app_status *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
     feature_each (f, service_progress) {
         if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
@@ -87,7 +86,7 @@ static bool add_service(struct look *l, const struct service *svc, bool tasks) {
     if (s) s->publishing = s->settled && (l->accepting || endpoints_pending(&l->d, svc));
     if (s && s->publishing) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
-    if (s) s->replaced_by = replaced_by(svc, l->asker.written);
+    if (s) s->replaced_by = replaced_by(svc, l->options.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;
     return s != NULL;
@@ -100,8 +99,8 @@ static bool is_only_unsaved(const struct service *svc) {
     return !list_empty(&svc->tasks);
 }
 
-/* In the manifest's order, then what is on its way out. Nobody waits for a one-off but who made it. */
-static bool add_services(struct look *l, const struct app *a, bool tasks) {
+/* Lists the manifest's services in order, then those being removed. One-offs count only while the app is being removed. */
+static bool add_services(struct app_status *l, const struct app *a, bool tasks) {
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
     if (!l->m.services) return false;
     l->accepting = staged_is_due(a);
@@ -119,8 +118,7 @@ static bool add_services(struct look *l, const struct app *a, bool tasks) {
     return true;
 }
 
-/* What somebody waits for, as a number that is another one when it changes. Replicas that come up
- * one by one are none of it: five hundred of them would be as many answers. */
+/* A hash of the fields that clients wait for. It omits replica counts, or 500 starting replicas would cause 500 responses. */
 static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
     uint64_t mark = m->exists ? 1 : 0;
     if (m->removing) mark += 2;
@@ -140,7 +138,7 @@ static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
 }
 
 /* A new deployment would cancel the deletion of volumes on a node that has not applied it yet. */
-static bool report_as_removed(struct look *l, const struct app *a,
+static bool report_as_removed(struct app_status *l, const struct app *a,
                               const struct sched_deleted *early) {
     l->m.exists = l->m.removing = l->m.removing_volumes = l->d.acked_idx < a->mod;
     l->m.revision = 0;
@@ -150,14 +148,15 @@ static bool report_as_removed(struct look *l, const struct app *a,
     return l->m.volumes_kept != NULL;
 }
 
-/* End it with look_fini, whatever it returns. False: no memory. */
-static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct asker asker) {
-    *l = (struct look){
-        .version = ORLOP__VERSION__INIT, .m = ORLOP__APP_STATUS_ANSWER__INIT, .asker = asker};
+/* Returns false if memory runs out. Call app_status_fini in either case. */
+static bool compute_status(struct app_status *l, struct sched *s, char *app, bool tasks,
+                           struct status_options options) {
+    *l = (struct app_status){
+        .version = ORLOP__VERSION__INIT, .m = ORLOP__APP_STATUS_ANSWER__INIT, .options = options};
     describe_init(&l->d, s);
     l->blockers.d = &l->d;
-    l->d.without_values = asker.without_values;
-    l->d.last_good = asker.last_good;
+    l->d.without_values = options.without_values;
+    l->d.last_good = options.last_good;
     l->version.inc = s->state.inc;
     l->version.idx = s->state.applied_idx;
     l->m.version = &l->version;
@@ -181,18 +180,19 @@ static bool look(struct look *l, struct sched *s, char *app, bool tasks, struct 
     return true;
 }
 
-static void look_fini(struct look *l) {
+static void app_status_fini(struct app_status *l) {
     blockers_fini(&l->blockers);
     arena_fini(&l->d.arena);
 }
 
-static void answer(struct sched *s, struct bus_stream *stream, char *app, struct asker asker) {
-    struct look l;
-    if (look(&l, s, app, true, asker))
+static void respond_with_status(struct sched *s, struct bus_stream *stream, char *app,
+                                struct status_options options) {
+    struct app_status l;
+    if (compute_status(&l, s, app, true, options))
         bus_respond_pb(stream, &l.m.base);
     else
         describe_fail(&l.d, stream);
-    look_fini(&l);
+    app_status_fini(&l);
 }
 
 /* --- long polling ---------------------------------------------------------------------------- */
@@ -200,19 +200,20 @@ static void answer(struct sched *s, struct bus_stream *stream, char *app, struct
 struct app_watch {
     struct long_poll poll;
     uint64_t seen_mark, seen_idx;
-    struct asker asker;
+    struct status_options options;
 };
 
-/* Many may wait for one app: a turn looks at it once. 0: no memory. */
+/* Cached for one pass over the long polls, because many clients can wait for the same app. 0: out of memory. */
 static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
-    struct look l;
+    struct app_status l;
     char key[TENANT_FULL_MAX + 2];
     snprintf(key, sizeof key, "%d%s", last_good, app);
     uint64_t mark = s->turning ? (uintptr_t) map_get(&s->marks, key) : 0;
     if (mark) return mark;
-    if (look(&l, s, (char *) (uintptr_t) app, false, (struct asker){.last_good = last_good}))
+    if (compute_status(&l, s, (char *) (uintptr_t) app, false,
+                       (struct status_options){.last_good = last_good}))
         mark = l.m.mark;
-    look_fini(&l);
+    app_status_fini(&l);
     if (s->turning && mark) (void) !map_set(&s->marks, key, (void *) (uintptr_t) mark);
     return mark;
 }
@@ -220,33 +221,35 @@ static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
 static bool app_changed(const struct long_poll *p) {
     const struct app_watch *w = (const void *) p;
     if (p->quiet_over && p->sched->state.applied_idx != w->seen_idx) return true;
-    return mark_now(p->sched, p->app, w->asker.last_good) != w->seen_mark;
+    return mark_now(p->sched, p->app, w->options.last_good) != w->seen_mark;
 }
 
-static void respond(const struct long_poll *p) {
+static void respond_to_watch(const struct long_poll *p) {
     const struct app_watch *w = (const void *) p;
-    answer(p->sched, p->stream, (char *) (uintptr_t) p->app, w->asker);
+    respond_with_status(p->sched, p->stream, (char *) (uintptr_t) p->app, w->options);
 }
 
-static struct asker asker_of(const Orlop__AppStatusRequest *r) {
-    return (struct asker){
+static struct status_options options_of(const Orlop__AppStatusRequest *r) {
+    return (struct status_options){
         .without_values = r->without_values, .last_good = r->last_good, .written = r->revision};
 }
 
-static void hold(struct sched *s, struct bus_stream *stream, const Orlop__AppStatusRequest *r) {
-    static const struct long_poll_ops ops = {sizeof(struct app_watch), app_changed, respond};
+static void start_watch(struct sched *s, struct bus_stream *stream,
+                        const Orlop__AppStatusRequest *r) {
+    static const struct long_poll_ops ops = {sizeof(struct app_watch), app_changed,
+                                             respond_to_watch};
     struct app_watch *w = long_poll_new(s, stream, r->app, &ops);
     if (!w) return;
     w->seen_mark = r->seen_mark;
     w->seen_idx = r->seen_idx;
-    w->asker = asker_of(r);
+    w->options = options_of(r);
     long_poll_start(&w->poll, r->hold_ms);
 }
 
 void api__app_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__AppStatusRequest *r = (const void *) req;
     if (r->hold_ms && r->seen_mark)
-        hold(s, stream, r);
+        start_watch(s, stream, r);
     else
-        answer(s, stream, r->app, asker_of(r));
+        respond_with_status(s, stream, r->app, options_of(r));
 }

@@ -20,16 +20,16 @@
 
 enum {
     ANSWERS_BUDGET_BYTES = 128 << 20,
-    PLAIN_BUDGET_BYTES = 32 << 20, /* of that, for one plain node */
-    PART_SMALL_BYTES = 1 << 20,    /* of a list: such a one is not left out for its size */
+    WORKER_BUDGET_BYTES = 32 << 20, /* the share of one worker node */
+    PART_SMALL_BYTES = 1 << 20,     /* a part of a list up to this size is never omitted */
     LIST_BYTES = BUS_FRAME_MAX - (256 << 10), /* fanout_ops.finish adds to it */
 };
 
-static const struct bus_stream_ops nobody = {0};
+static const struct bus_stream_ops no_callbacks = {0};
 
 const char *forward_local_node(const struct sched *s, struct bus_stream *stream) {
     const struct bus_peer p = bus_conn_peer(bus_stream_conn(stream));
-    if (p.role == ROLE_SCHEDULER) { /* it passes on what people ask on its machine */
+    if (p.role == ROLE_SCHEDULER) { /* a follower forwards the requests of its local clients */
         const struct node *n = state_node(&s->state, p.name);
         return n ? n->name : NULL;
     }
@@ -42,29 +42,28 @@ static const struct method *node_method(uint32_t method) {
     return m;
 }
 
-/* A node that is not there yet: we may have just started, or its agent has. Who asks tries again, but
- * for those whose input may be a pipe. */
-static int unheard(const struct node *n, uint32_t method) {
+/* A node that is up reconnects soon after a restart of its agent or of this scheduler, so the client should retry.
+ * It cannot if it has already consumed piped input. */
+static int disconnected_error(const struct node *n, uint32_t method) {
     return n->up && node_method(method)->node != NODE_ONCE ? -EAGAIN : -ENOTCONN;
 }
 
-static void fail_unheard(const struct sched *s, struct bus_stream *stream, uint32_t method) {
+static void fail_without_nodes(const struct sched *s, struct bus_stream *stream, uint32_t method) {
     int code = -ENOTCONN;
     void *value;
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);)
-        if (unheard(value, method) == -EAGAIN) code = -EAGAIN;
+        if (disconnected_error(value, method) == -EAGAIN) code = -EAGAIN;
     bus_fail(stream, code, "no node is connected: is an agent running?");
 }
 
-/* --- one ------------------------------------------------------------------------------------- */
+/* --- one node -------------------------------------------------------------------------------- */
 
 bool forward_is_trusted(const struct sched *s, const char *node) {
     const char *own = agents_own_node(s->agents);
     return (own && str_eq(own, node)) || state_member_on(&s->state, node);
 }
 
-/* For who is on no machine of ours: the leader's own node, one on another scheduler's machine, or, where it does no
- * harm, any. */
+/* Prefers the leader's node, then that of another scheduler. Unless TRUSTED is set, a worker node is the last resort. */
 static const char *any_node(const struct sched *s, bool trusted) {
     const char *best = agents_own_node(s->agents);
     void *value;
@@ -83,20 +82,20 @@ const char *forward_trusted_node(const struct sched *s) {
     return any_node(s, true);
 }
 
-/* A node that is connected: NODE, or "": the client's own, else any. NULL: STREAM was told why. */
-static const char *choose(const struct sched *s, struct bus_stream *stream, const char *node,
-                          uint32_t method) {
+/* Returns NODE or, for "", the client's node or any other. Fails STREAM and returns NULL if it is not connected. */
+static const char *choose_node(const struct sched *s, struct bus_stream *stream, const char *node,
+                               uint32_t method) {
     if (*node && agents_conn(s->agents, node)) return node;
     if (*node) {
         const struct node *n = state_node(&s->state, node);
         char down[TASK_REPORT_TEXT_MAX];
         if (n && task_report_down(n, clock_unix_ms(), down))
-            bus_fail(stream, unheard(n, method),
+            bus_fail(stream, disconnected_error(n, method),
                      "node %s, so its containers and files are unreachable. Start the node; `orlop "
                      "status` shows what to do if it is lost",
                      down);
         else
-            bus_fail(stream, n ? unheard(n, method) : -ENOENT,
+            bus_fail(stream, n ? disconnected_error(n, method) : -ENOENT,
                      n ? "node %s is not connected: is its agent running?" : "no such node: %s",
                      node);
         return NULL;
@@ -104,13 +103,14 @@ static const char *choose(const struct sched *s, struct bus_stream *stream, cons
     const char *own = forward_local_node(s, stream);
     if (!own || !agents_conn(s->agents, own))
         own = any_node(s, node_method(method)->by == BY_TRUSTED_NODE);
-    if (!own) fail_unheard(s, stream, method);
+    if (!own) fail_without_nodes(s, stream, method);
     return own;
 }
 
-/* STREAM and one to NODE (choose) are joined: the latter. NULL: STREAM was told why not. */
-static struct bus_stream *join(struct sched *s, struct bus_stream *stream, const char *node,
-                               uint32_t method, const ProtobufCMessage *req) {
+/* Returns the stream to NODE that STREAM is relayed to, or NULL if STREAM has failed. */
+static struct bus_stream *relay_to_node(struct sched *s, struct bus_stream *stream,
+                                        const char *node, uint32_t method,
+                                        const ProtobufCMessage *req) {
     struct bus_stream *out = NULL;
     int r = node ? node_call_splice(s, node, method, req, stream, &out) : 0;
     if (r < 0) bus_fail(stream, r, "too many open requests to the node; retry");
@@ -119,7 +119,7 @@ static struct bus_stream *join(struct sched *s, struct bus_stream *stream, const
 
 void forward_to_node(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                      const ProtobufCMessage *req) {
-    (void) join(s, stream, choose(s, stream, node, method), method, req);
+    (void) relay_to_node(s, stream, choose_node(s, stream, node, method), method, req);
 }
 
 struct listener {
@@ -128,13 +128,14 @@ struct listener {
     char node[CHECK_NAME_MAX + 1];
 };
 
-static void on_heard(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_observed_data(void *ctx, struct bus_stream *stream, const uint8_t *body,
+                             size_t len) {
     struct listener *l = ctx;
     (void) stream;
     l->heard(l->ctx, l->node, body, len);
 }
 
-static void on_silence(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_observed_close(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct listener *l = ctx;
     (void) stream;
     (void) err;
@@ -144,12 +145,13 @@ static void on_silence(void *ctx, struct bus_stream *stream, const struct err *e
 
 void forward_observed(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                       const ProtobufCMessage *req, forward_observer heard, void *ctx) {
-    static const struct bus_stream_ops ops = {.data = on_heard, .closed = on_silence};
+    static const struct bus_stream_ops ops = {.data = on_observed_data,
+                                              .closed = on_observed_close};
     struct listener *l = mem_alloc(sizeof *l);
-    node = choose(s, stream, node, method);
-    struct bus_stream *out = join(s, stream, node, method, req);
+    node = choose_node(s, stream, node, method);
+    struct bus_stream *out = relay_to_node(s, stream, node, method, req);
     if (!out || !l) {
-        heard(ctx, "", NULL, 0); /* without memory nobody listens */
+        heard(ctx, "", NULL, 0); /* without memory, the request continues unobserved */
         mem_free(l);
         return;
     }
@@ -158,16 +160,16 @@ void forward_observed(struct sched *s, struct bus_stream *stream, const char *no
     bus_observe(out, &ops, l);
 }
 
-/* --- all ------------------------------------------------------------------------------------- */
+/* --- all nodes ------------------------------------------------------------------------------- */
 
-/* What a plain node adds to a list. */
+/* A worker node's part of a list. */
 struct part {
     ProtobufCMessage *one;
     const char *node;
     size_t bytes; /* at most */
 };
 
-/* What a round keeps of the answer of a node that is not trusted. */
+/* The memory that a round has charged for an untrusted node's response. */
 struct kept {
     struct kept *next;
     size_t bytes;
@@ -176,45 +178,47 @@ struct kept {
 
 struct round {
     struct sched *sched;
-    struct bus_stream *client; /* NULL: gone, or served */
-    bool all;                  /* not one that was named */
+    struct bus_stream *client; /* NULL once it has left or has its response */
+    bool all;                  /* false if the client selected a node */
     uint32_t method;
     const struct fanout_ops *kind;
-    struct fanout_ops as_it_is; /* KIND, where there is one node */
-    fanout_cb then;             /* NULL: the client is answered */
+    struct fanout_ops unmerged; /* replaces KIND in a cluster of one node */
+    fanout_cb then;             /* NULL: respond to the client */
     void *ctx;
-    const char *by;     /* who has done it first */
-    struct arena arena; /* the request, names of nodes, answers */
+    const char *by;     /* the first node that succeeded */
+    struct arena arena; /* owns the request, node names and responses */
     ProtobufCMessage *req, *sum;
     const char **nodes;
     size_t n, next, answers;
     struct map seen;
-    struct err err; /* the worst */
+    struct err err; /* the most relevant error */
     struct node_call *calls[FANOUT_CONCURRENCY];
     bool has_timeouts;
     char silent[CHECK_NAME_MAX + 1]; /* a node that timed out */
     const char *missed;              /* a node that is up, but had no session when its turn came */
-    struct err left_out; /* what a plain node has failed with, where that fails nobody else */
-    struct part *parts;  /* they come last, when it is known what fits */
+    struct err left_out;             /* a worker node's error that does not fail the request */
+    struct part *parts;              /* merged last, when the remaining space is known */
     size_t n_parts;
     struct kept *kept;
-    struct fair_share share; /* of a tenant's list or an onlooker; `app` says whose any round is */
+    struct fair_share
+        share; /* held for a tenant's list or a viewer; `app` also names who pays for CPU time */
 };
 
-/* M's text of that name; NULL: it has none. */
-static char **text_of(const ProtobufCMessage *m, const char *name) {
+/* Returns M's string field NAME, or NULL. */
+static char **string_field(const ProtobufCMessage *m, const char *name) {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
     bool is = f && f->type == PROTOBUF_C_TYPE_STRING && f->label != PROTOBUF_C_LABEL_REPEATED;
     return is ? (char **) ((uintptr_t) m + f->offset) : NULL;
 }
 
-static void forget_kept(struct round *r) {
+static void release_charges(struct round *r) {
     struct map *all = &r->sched->rounds_bytes;
     for (const struct kept *k = r->kept; k; k = k->next) {
         uintptr_t left = (uintptr_t) map_get(all, k->key) - k->bytes;
         if (left)
-            ensure(map_set(all, k->key, (void *) left) == 0); /* it is there */
+            ensure(map_set(all, k->key, (void *) left) ==
+                   0); /* the key exists, so this allocates nothing */
         else
             (void) map_del(all, k->key);
     }
@@ -224,7 +228,7 @@ static void forget_kept(struct round *r) {
 static void round_free(struct round *r) {
     node_calls_cancel(r->calls, FANOUT_CONCURRENCY);
     fair_share_release(&r->share);
-    forget_kept(r);
+    release_charges(r);
     map_fini(&r->seen);
     arena_fini(&r->arena);
     mem_free(r);
@@ -235,18 +239,18 @@ static bool is_untrusted(const struct round *r, const char *node) {
     return r->all && !forward_is_trusted(r->sched, node);
 }
 
-/* It has not what is asked for, or is gone itself. */
+/* The node lacks the object, or has disconnected. */
 static bool is_absent(int code) {
     return code == -ENOENT || code == -ECONNRESET || code == -ENOTCONN;
 }
 
-/* That it is not there is no news while another has it. */
+/* Any other error takes precedence over "not found". */
 static void note_error(struct round *r, const struct err *err) {
     if (!err->code || (r->err.code && is_absent(err->code))) return;
     if (!r->err.code || is_absent(r->err.code)) r->err = *err;
 }
 
-/* What changes something has not been done everywhere then. Who only reads gets what the others have. */
+/* A worker node's error fails a write, which is then incomplete. A read returns the other nodes' results. */
 static void note_error_of(struct round *r, const char *node, const struct err *err) {
     struct err named = {0};
     if (!err->code || is_absent(err->code) || !is_untrusted(r, node)) {
@@ -270,7 +274,7 @@ static int note_missed(struct round *r, const char *node) {
     return r->missed ? 0 : err_say(&r->err, -ENOMEM, "out of memory");
 }
 
-/* Who asks for an image would pull it, maybe a newer one, although a node has it. */
+/* A false "not found" would make the client pull an image, possibly a newer one, that a node already has. */
 static bool wait_for_others(struct round *r) {
     if (!r->missed || r->answers || (r->err.code && !is_absent(r->err.code))) return false;
     (void) err_say(&r->err, -EAGAIN,
@@ -279,8 +283,8 @@ static bool wait_for_others(struct round *r) {
     return true;
 }
 
-/* Whether that one has it is not known. */
-static void tell_silent(struct round *r) {
+/* Adds the nodes that gave no usable response to the error, because they may have the object. */
+static void explain_missing_nodes(struct round *r) {
     const struct err others = r->err;
     if (r->left_out.code && !others.code && !r->answers) {
         r->err = r->left_out;
@@ -301,8 +305,8 @@ void *fanout_grow(struct arena *a, const void *list, size_t n, size_t n_more) {
     return v;
 }
 
-/* Each row may get the name of its node. */
-static size_t bytes_of(const ProtobufCMessage *one, const char *node) {
+/* An upper bound after merging, which may add the node's name to each row. */
+static size_t merged_bytes(const ProtobufCMessage *one, const char *node) {
     enum { AROUND_NAME = 8 };
     size_t rows = 0;
     for (unsigned i = 0; i < one->descriptor->n_fields; i++) {
@@ -318,7 +322,7 @@ static int by_bytes(const void *a, const void *b) {
     return (x > y) - (x < y);
 }
 
-/* The smallest first. Where many small ones are too much, the list is refused as a whole. */
+/* Merges the smallest first, and omits large parts that no longer fit. Too many small ones fail the whole list. */
 static int merge_parts(struct round *r) {
     int e = 0;
     qsort(r->parts, r->n_parts, sizeof *r->parts, by_bytes);
@@ -334,11 +338,11 @@ static int merge_parts(struct round *r) {
     return e;
 }
 
-static void answer(struct round *r, struct bus_stream *client) {
-    char **left_out = text_of(r->sum, "left_out");
+static void respond_with_sum(struct round *r, struct bus_stream *client) {
+    char **left_out = string_field(r->sum, "left_out");
     if (merge_parts(r) < 0) (void) err_say(&r->err, -ENOMEM, "out of memory");
     if (left_out) *left_out = r->left_out.text;
-    tell_silent(r);
+    explain_missing_nodes(r);
     bool failed = r->err.code && (!is_absent(r->err.code) || !r->answers);
     bool absent = failed && is_absent(r->err.code);
     if (wait_for_others(r)) failed = true;
@@ -353,12 +357,12 @@ static void answer(struct round *r, struct bus_stream *client) {
         bus_respond_pb(client, r->sum);
 }
 
-static void serve(struct round *r) {
+static void finish_round(struct round *r) {
     struct bus_stream *client = r->client;
     r->client = NULL;
-    bus_stream_accept(client, &nobody, NULL);
+    bus_stream_accept(client, &no_callbacks, NULL);
     if (!r->then) {
-        answer(r, client);
+        respond_with_sum(r, client);
     } else if (r->kind->first && wait_for_others(r)) {
         bus_fail(client, r->err.code, "%s", r->err.text);
         r->then(r->ctx, NULL, &(struct fanout_result){0});
@@ -367,26 +371,26 @@ static void serve(struct round *r) {
     }
 }
 
-/* Tried apart: what it took of the round's memory would be missing for the others. 0: it cannot be read. */
-static size_t bytes_when_read(const struct round *r, const uint8_t *body, size_t len) {
-    SCOPED_ARENA(trial, PLAIN_BUDGET_BYTES);
+/* Decodes into a separate arena, so that an oversized response cannot exhaust the round's. 0: malformed or too large. */
+static size_t decoded_bytes(const struct round *r, const uint8_t *body, size_t len) {
+    SCOPED_ARENA(trial, WORKER_BUDGET_BYTES);
     size_t bytes = arena_unpack(&trial, r->kind->answer, body, len) ? trial.used : 0;
     return bytes;
 }
 
-/* Such a node keeps a round open for as long as it may, and by a container's docker.sock it begins rounds itself. So its answers
- * are counted over all rounds; those of each asker apart, lest one has a node left out for the others. */
-static int admit_answer(struct round *r, const char *node, const uint8_t *body, size_t len,
-                        struct err *why) {
+/* A compromised node can hold rounds open, and start more through a container's docker.sock. So its responses count across
+ * all rounds. They count per client, so that one client cannot make the node disappear from the lists of others. */
+static int charge_response(struct round *r, const char *node, const uint8_t *body, size_t len,
+                           struct err *why) {
     struct map *all = &r->sched->rounds_bytes;
     struct kept *k = arena_alloc(&r->arena, sizeof *k);
     if (!k) return err_say(why, -ENOMEM, "out of memory");
     snprintf(k->key, sizeof k->key, "%.*s/%.*s", TENANT_NAME_MAX, r->share.app, CHECK_NAME_MAX,
              node);
     uintptr_t before = (uintptr_t) map_get(all, k->key);
-    if (before >= PLAIN_BUDGET_BYTES)
+    if (before >= WORKER_BUDGET_BYTES)
         return err_say(why, -EAGAIN, "too many of its responses are buffered; retry");
-    k->bytes = bytes_when_read(r, body, len);
+    k->bytes = decoded_bytes(r, body, len);
     if (!k->bytes) return err_say(why, -EBADMSG, "malformed response");
     if (map_set(all, k->key, (void *) (before + k->bytes)) < 0)
         return err_say(why, -ENOMEM, "out of memory");
@@ -395,10 +399,11 @@ static int admit_answer(struct round *r, const char *node, const uint8_t *body, 
     return 0;
 }
 
-static void take_answer(struct round *r, const char *node, const uint8_t *body, size_t len) {
+static void add_response(struct round *r, const char *node, const uint8_t *body, size_t len) {
     bool untrusted = is_untrusted(r, node);
     struct err why = {0};
-    if (len && !forward_is_trusted(r->sched, node) && admit_answer(r, node, body, len, &why) < 0) {
+    if (len && !forward_is_trusted(r->sched, node) &&
+        charge_response(r, node, body, len, &why) < 0) {
         note_error_of(r, node, &why);
         return;
     }
@@ -416,7 +421,7 @@ static void take_answer(struct round *r, const char *node, const uint8_t *body, 
     if (one && r->kind->first)
         r->sum = one;
     else if (one && r->kind->merge && untrusted && node_method(r->method)->effect != METHOD_WRITES)
-        r->parts[r->n_parts++] = (struct part){one, node, bytes_of(one, node)};
+        r->parts[r->n_parts++] = (struct part){one, node, merged_bytes(one, node)};
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, node);
     r->answers++;
@@ -425,7 +430,7 @@ static void take_answer(struct round *r, const char *node, const uint8_t *body, 
     if (e) (void) err_say(&r->err, e, "out of memory");
     if (r->kind->first || e) {
         r->err = e ? r->err : (struct err){0};
-        serve(r);
+        finish_round(r);
     }
 }
 
@@ -434,7 +439,7 @@ static void on_response(void *ctx, struct node_call *call, const uint8_t *body, 
     struct cpu_budget_work work;
     if (!r->client) return;
     cpu_budget_begin(&work, r->share.app);
-    take_answer(r, call->node, body, len);
+    add_response(r, call->node, body, len);
     cpu_budget_end(r->sched, &work, CPU_BUDGET_REQUESTS);
     if (!r->client) round_free(r);
 }
@@ -445,7 +450,7 @@ static bool is_quick(const struct round *r) {
 
 /* A timeout of a quick method counts as a disconnection. For a slow one, the client must learn that
  * the work may not be done. */
-static void take_error(struct round *r, const struct node_call *call, const struct err *err) {
+static void add_error(struct round *r, const struct node_call *call, const struct err *err) {
     /* A worker node could respond with ECONNRESET for ever, and so block all pulls. */
     if (!agents_conn(r->sched->agents, call->node) ||
         (err->code == -ECONNRESET && !is_untrusted(r, call->node)))
@@ -467,7 +472,7 @@ static node_calls_next call_next_node;
 static void advance_round(struct round *r) {
     if (r->kind->first && !r->next && call_next_node(r, &r->calls[0]) && r->calls[0]) return;
     if (node_calls_fill(r->calls, FANOUT_CONCURRENCY, call_next_node, r)) return;
-    if (r->client) serve(r);
+    if (r->client) finish_round(r);
     round_free(r);
 }
 
@@ -475,7 +480,7 @@ static void on_node_done(void *ctx, const struct node_call *call, const struct e
     struct round *r = ctx;
     struct sched *s = r->sched;
     struct cpu_budget_work work;
-    if (r->client && err->code != -ECANCELED) take_error(r, call, err);
+    if (r->client && err->code != -ECANCELED) add_error(r, call, err);
     cpu_budget_begin(&work, r->share.app);
     advance_round(r);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
@@ -507,7 +512,7 @@ static void client_gone(void *ctx, struct bus_stream *stream, const struct err *
     if (r->then) r->then(r->ctx, NULL, &(struct fanout_result){0});
 }
 
-/* ONLY, or all; the client's own first. */
+/* Lists the node ONLY or, if that is NULL, all connected nodes, starting with HERE. */
 static int list_nodes(struct round *r, const char *only, const char *here) {
     size_t most = only ? 1 : map_len(&r->sched->state.nodes);
     void *value;
@@ -529,8 +534,8 @@ static int list_nodes(struct round *r, const char *only, const char *here) {
     return 0;
 }
 
-static int prepare(struct round *r, const ProtobufCMessage *req, const char *only,
-                   const char *here) {
+static int prepare_round(struct round *r, const ProtobufCMessage *req, const char *only,
+                         const char *here) {
     arena_init(&r->arena, ANSWERS_BUDGET_BYTES);
     r->req = arena_copy(&r->arena, req);
     r->sum = arena_alloc(&r->arena, r->kind->answer->sizeof_message);
@@ -539,9 +544,9 @@ static int prepare(struct round *r, const ProtobufCMessage *req, const char *onl
     return list_nodes(r, only, here);
 }
 
-/* For the tenant OF. False: STREAM was told why not. */
-static bool admits(const struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
-                   const char *of, bool is_list) {
+/* Applies the limits of the tenant OF. Fails STREAM if it returns false. */
+static bool admit_tenant(const struct sched *s, struct bus_stream *stream,
+                         const ProtobufCMessage *req, const char *of, bool is_list) {
     size_t most = is_list ? FANOUT_TENANT_LIST_BYTES : FANOUT_TENANT_BYTES;
     if (protobuf_c_message_get_packed_size(req) > most)
         bus_fail(stream, -E2BIG, "a tenant's request to all nodes is limited to %zu KiB",
@@ -553,9 +558,9 @@ static bool admits(const struct sched *s, struct bus_stream *stream, const Proto
     return false;
 }
 
-/* RET: under which name its place is counted. False: STREAM was told that there is none. */
-static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
-                            char ret[static TENANT_NAME_MAX]) {
+/* The same for viewers and non-tenant containers. RET receives the name of their shared limit. */
+static bool admit_viewer(const struct round *how, struct bus_stream *stream,
+                         char ret[static TENANT_NAME_MAX]) {
     bool quick = is_quick(how);
     size_t most = quick ? FANOUT_VIEWER_QUICK : FANOUT_VIEWER_SLOW;
     snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
@@ -564,17 +569,17 @@ static bool admits_onlooker(const struct round *how, struct bus_stream *stream,
     return false;
 }
 
-/* HOW: all that the round begins with. ONLY: one node; else HERE, if it is connected, is asked first. */
-static void begin(const struct round *how, struct bus_stream *stream, const ProtobufCMessage *req,
-                  const char *only, const char *here) {
+/* HOW has the round's initial values. Queries the node ONLY or, if that is NULL, all nodes, starting with HERE. */
+static void start_round(const struct round *how, struct bus_stream *stream,
+                        const ProtobufCMessage *req, const char *only, const char *here) {
     static const struct bus_stream_ops ops = {.closed = client_gone};
-    char **tenant = text_of(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
+    char **tenant = string_field(req, "tenant"), of[TENANT_NAME_MAX + 1] = "";
     if (tenant && *sched_payer(how->sched, *tenant))
         snprintf(of, sizeof of, "%.*s@", TENANT_NAME_MAX - 1, *tenant);
-    bool is_list = *of && how->kind->merge; /* it keeps what all have said until the last one has */
-    bool onlooker = how->sched->for_onlooker;
-    if (onlooker ? !admits_onlooker(how, stream, of)
-                 : *of && !admits(how->sched, stream, req, of, is_list)) {
+    bool is_list = *of && how->kind->merge; /* a list buffers every node's response */
+    bool viewer = how->sched->for_onlooker;
+    if (viewer ? !admit_viewer(how, stream, of)
+               : *of && !admit_tenant(how->sched, stream, req, of, is_list)) {
         if (how->then) how->then(how->ctx, NULL, &(struct fanout_result){0});
         return;
     }
@@ -583,8 +588,8 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
     if (here && !agents_conn(how->sched->agents, here)) here = NULL;
     struct round *r = mem_zalloc(sizeof *r);
     if (r) *r = *how;
-    if (r && how->kind == &how->as_it_is) r->kind = &r->as_it_is;
-    if (!r || prepare(r, req, only, here) < 0) {
+    if (r && how->kind == &how->unmerged) r->kind = &r->unmerged;
+    if (!r || prepare_round(r, req, only, here) < 0) {
         if (r) arena_fini(&r->arena);
         mem_free(r);
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -592,9 +597,9 @@ static void begin(const struct round *how, struct bus_stream *stream, const Prot
         return;
     }
     fair_share_take(&r->sched->rounds, &r->share, of);
-    if (!is_list && !onlooker) fair_share_release(&r->share);
+    if (!is_list && !viewer) fair_share_release(&r->share);
     r->client = stream;
-    r->has_timeouts = onlooker || r->kind != &r->as_it_is; /* a single node delays no others */
+    r->has_timeouts = viewer || r->kind != &r->unmerged; /* a single node delays no others */
     bus_stream_accept(stream, &ops, r);
     advance_round(r);
 }
@@ -603,14 +608,15 @@ void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *nod
                      const ProtobufCMessage *req, const struct fanout_ops *kind) {
     struct round how = {.sched = s, .all = true, .method = method, .kind = kind};
     bool alone = map_len(&s->state.nodes) <= 1 && !kind->done && !kind->narrow;
-    how.as_it_is = (struct fanout_ops){.answer = kind->answer, .first = true, .mark = kind->mark};
-    if (alone) how.kind = &how.as_it_is;          /* its answer is the answer */
-    if (alone && !kind->mark && !s->for_onlooker) /* joined streams are counted nowhere */
+    how.unmerged = (struct fanout_ops){.answer = kind->answer, .first = true, .mark = kind->mark};
+    if (alone) how.kind = &how.unmerged; /* nothing to merge */
+    if (alone && !kind->mark &&
+        !s->for_onlooker) /* a relayed stream would escape the viewers' limit */
         forward_to_node(s, stream, "", method, req);
     else if (any_node(s, false))
-        begin(&how, stream, req, NULL, node);
+        start_round(&how, stream, req, NULL, node);
     else
-        fail_unheard(s, stream, method);
+        fail_without_nodes(s, stream, method);
 }
 
 void fanout_all(struct sched *s, struct bus_stream *stream, uint32_t method,
@@ -621,8 +627,8 @@ void fanout_all(struct sched *s, struct bus_stream *stream, uint32_t method,
 void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
                 const ProtobufCMessage *req, const struct fanout_ops *kind) {
     const struct round how = {.sched = s, .method = method, .kind = kind};
-    node = choose(s, stream, node, method);
-    if (node) begin(&how, stream, req, node, NULL);
+    node = choose_node(s, stream, node, method);
+    if (node) start_round(&how, stream, req, node, NULL);
 }
 
 void fanout_then(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
@@ -631,7 +637,7 @@ void fanout_then(struct sched *s, struct bus_stream *stream, const char *only, u
     const struct round how = {
         .sched = s, .all = !only, .method = method, .kind = kind, .then = then, .ctx = ctx};
     if (any_node(s, false))
-        begin(&how, stream, req, only, NULL);
+        start_round(&how, stream, req, only, NULL);
     else
         then(ctx, stream, &(struct fanout_result){0});
 }

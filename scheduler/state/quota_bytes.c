@@ -42,7 +42,7 @@ static size_t bytes_of(const struct app *a) {
 }
 
 /* The oldest revision makes room for the next one, unless a task or an update still needs it. */
-static size_t makes_room(const struct app *a, measure_cb of) {
+static size_t freed_bytes(const struct app *a, measure_cb of) {
     size_t n = 0;
     if (!a || a->n_history < STATE_HISTORY) return 0;
     if (!counts_all(a->state, a->spec)) return of(a->state, a->history[a->n_history - 1]);
@@ -73,9 +73,9 @@ static bool all_have_room(const struct state *s, size_t more) {
     return m->bytes + more <= QUOTA_BYTES_ALL;
 }
 
-/* MORE comes for TENANT, and ROOM goes. */
-static int check(const struct state *s, const char *tenant, size_t more, size_t room,
-                 struct err *why) {
+/* Checks a change of TENANT that adds MORE bytes and frees ROOM. */
+static int check_stored_bytes(const struct state *s, const char *tenant, size_t more, size_t room,
+                              struct err *why) {
     if (s->admitted || s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
     if (!*tenant && all_have_room(s, more - room)) return 0;
     size_t own = more - room, tenants = own, all = own;
@@ -102,7 +102,8 @@ static int check(const struct state *s, const char *tenant, size_t more, size_t 
 
 int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p, bool oneoff,
                       struct err *why) {
-    return check(s, p->app->tenant, packed(s, p), oneoff ? 0 : makes_room(a, packed), why);
+    return check_stored_bytes(s, p->app->tenant, packed(s, p), oneoff ? 0 : freed_bytes(a, packed),
+                              why);
 }
 
 int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q, struct err *why) {
@@ -112,7 +113,7 @@ int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q,
         more += packed_login(q->logins[i]);
         if (old) room += packed_login(credentials_find(old->v, old->n, q->logins[i]->registry));
     }
-    return check(s, q->spec->app->tenant, more, room, why);
+    return check_stored_bytes(s, q->spec->app->tenant, more, room, why);
 }
 
 /* --- in memory ------------------------------------------------------------------------------- */
@@ -123,8 +124,8 @@ enum {
     ONE = OWN / (STATE_HISTORY + 1)
 };
 
-/* A small manifest may use one definition thousands of times. Each dry run and each start of a scheduler hashes all that again,
- * for every revision, while everybody waits: so many bytes of it count as one in memory. */
+/* A small manifest can refer to one definition thousands of times. Each dry run and each scheduler start hashes all of
+ * that on the event loop, so this many hashed bytes count as one byte of memory. */
 enum { HASHED_FOR_ONE = 8 };
 
 static size_t unpacked(const struct state *s, const struct spec *p) {
@@ -143,7 +144,7 @@ static int refuse_memory(const char *what, const char *tenant, size_t bytes, siz
 
 int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
     const char *tenant = q->spec->app->tenant;
-    size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : makes_room(q->app, unpacked);
+    size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : freed_bytes(q->app, unpacked);
     size_t own = more, all = more;
     if (!*tenant) return 0;
     void *value;
@@ -155,7 +156,7 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
     }
     own -= room;
     all -= room;
-    /* Also for who makes room: changes that are on their way together each count the same, and are merged. */
+    /* Applies even if the change frees space, because concurrent changes would each count the same freed revision. */
     if (more > ONE) return refuse_memory("this app of tenant ", tenant, more, ONE, why);
     if (own > OWN)
         return refuse_memory("all revisions of the apps of tenant ", tenant, own, OWN, why);
@@ -170,7 +171,7 @@ size_t quota_bytes_runs_left(const struct state *s, const char *tenant) {
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
         own += sum_revisions(a, unpacked);
-        if (a->spec->has_jobs) each += unpacked(s, a->spec); /* a run has a part of that */
+        if (a->spec->has_jobs) each += unpacked(s, a->spec); /* an upper bound for one run */
     }
     return own < OWN ? (OWN - own) / (each + 1) : 0;
 }

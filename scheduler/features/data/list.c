@@ -29,7 +29,7 @@ struct data_listing {
     struct node_call *calls[MEASURE_NODES];
 };
 
-/* --- what the state says --- */
+/* --- entries from the cluster state --- */
 
 static const char *entry_state(const struct state *s, const Orlop__DataEntry *e) {
     const struct node *n = state_node(s, e->node);
@@ -125,7 +125,7 @@ static void add_last_copies(struct data_listing *x) {
     }
 }
 
-/* --- what the nodes say --- */
+/* --- sizes from the nodes --- */
 
 static Orlop__DataInfo *add_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
                                         const char *path) {
