@@ -222,7 +222,7 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         {'y', "yes", NULL, OPT_FLAG, &how.yes,
          "do not ask before restoring an unreachable node's data"},
         {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &how.timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &how.timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);

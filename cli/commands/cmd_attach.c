@@ -86,7 +86,7 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     struct attach x = {.proxy = true, .keys = "ctrl-p,ctrl-q"};
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "index", "NUM", OPT_NUMBER, &x.index,
+        {0, "index", "N", OPT_NUMBER, &x.index,
          "replica number, from 1 (default: the first running)"},
         {0, "no-stdin", NULL, OPT_FLAG, &x.no_stdin, "do not attach stdin"},
         {0, "sig-proxy", NULL, OPT_FLAG, &x.proxy,

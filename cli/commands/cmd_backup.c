@@ -321,6 +321,7 @@ static int backup_fetch_command(struct cli *cli, int argc, char **argv) {
     uint32_t number = 0;
     const struct opt opts[] = {
         {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to read (default: the newest)"},
+        {0, "backup", "NUMBER", OPT_NUMBER, &number, NULL},
         {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: APP-backup-NUMBER)"},
         {0, "node", "NODE", OPT_TEXT, &node, "store it on NODE (default: where the data was)"},
         {0}};

@@ -63,10 +63,11 @@ static const struct field canary_fields[] = {
     {0}};
 
 static int canary_ls(struct cli *cli, int argc, char **argv) {
-    const Orlop__CanaryListRequest q = ORLOP__CANARY_LIST_REQUEST__INIT;
+    Orlop__CanaryListRequest q = ORLOP__CANARY_LIST_REQUEST__INIT;
     const struct list_command verb = {.usage = &canary_ls_usage,
                                       .method = ORLOP__TRAFFIC_METHOD__CANARY_LIST,
                                       .request = &q.base,
+                                      .app = &q.app,
                                       .answer = &orlop__canary_list__descriptor,
                                       .fields = canary_fields,
                                       .key = "Service"};

@@ -72,7 +72,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
         {0, "node", "NODE", OPT_TEXT, &node,
          "run the clone on this node (default: the original's nodes)"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
         {0}};
     int r = args_parse(cli, &clone_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

@@ -211,7 +211,7 @@ int cmd_commit(struct cli *cli, int argc, char **argv) {
          "CMD, ENTRYPOINT, ENV, EXPOSE, LABEL, STOPSIGNAL, USER, VOLUME or WORKDIR, as in a "
          "Dockerfile"},
         {'p', "pause", NULL, OPT_FLAG, &x.pause, "pause the container during the commit (default)"},
-        {0, "index", "NUM", OPT_NUMBER, &x.index, "replica number, from 1"},
+        {0, "index", "N", OPT_NUMBER, &x.index, "replica number, from 1"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -117,7 +117,7 @@ int cmd_cp(struct cli *cli, int argc, char **argv) {
         {'a', "archive", NULL, OPT_FLAG, &x.owners, "preserve file ownership, where permitted"},
         {'L', "follow-link", NULL, OPT_FLAG, &x.follow,
          "follow a symbolic link in the source path"},
-        {0, "index", "NUM", OPT_NUMBER, &x.index, "replica number, from 1"},
+        {0, "index", "N", OPT_NUMBER, &x.index, "replica number, from 1"},
         {0, "all", NULL, OPT_REFUSED, NULL, "run the command once per container"},
         {0},
     };

@@ -63,6 +63,7 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
     bool quiet = false;
     const struct opt opts[] = {
         {0, "node", "NODE", OPT_TEXT, &node, "list only the data on this node"},
+        APP_OPTION(cli),
         ROWS_FORMAT(&rows.format),
         {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only the names"},
         {0}};
@@ -74,14 +75,15 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
     if (!r) r = rows_check(&ls_usage, rows.format);
     if (!r) r = client_open(cli, &c);
     if (r) return args_exit(r);
-    if (args.n) q.app = args.operands[0];
+    const char *app = args.n ? args.operands[0] : cli->project.name;
+    if (app) q.app = need(arena_strdup(&a, app));
     q.node = need(arena_strdup(&a, node));
     q.sizes = true;
     r = client_call(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
                     &response);
     if (r) return r;
     const Orlop__DataList *list = response;
-    if (args.n && !list->n_entries) render_message("found no data of app %s", q.app);
+    if (app && !list->n_entries) render_message("found no data of app %s", q.app);
     rows.only = quiet ? "Name" : NULL;
     r = rows_print(&rows,
                    render_json_list(list->n_entries, (ProtobufCMessage *const *) list->entries));

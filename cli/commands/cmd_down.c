@@ -269,14 +269,14 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     struct life stop = {.verb = ORLOP__LIFE_VERB__LIFE_STOP, .whole = true, .before_removal = true};
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {'t', "timeout", "SECONDS", OPT_TEXT, &stop.timeout,
+        {'t', "timeout", "TIME", OPT_TEXT, &stop.timeout,
          "time before a container is killed (default: its stop_grace_period)"},
         {'v', "volumes", NULL, OPT_FLAG, &d.volumes,
          "remove the named volumes too, unless another app uses them"},
         {0, "rmi", "local|all", OPT_TEXT, &d.rmi,
          "also remove images: all, or only built images without a custom tag"},
         {'d', "detach", NULL, OPT_FLAG, &d.detach, "return once the change is stored"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &d.wait_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &d.wait_s, "maximum time to wait"},
         {0, "remove-orphans", NULL, OPT_FLAG, &orphans,
          "also remove services not in the file (default, except in 'orlop compose')"},
         {0},

@@ -96,7 +96,7 @@ int cmd_exec(struct cli *cli, int argc, char **argv) {
         {'u', "user", "USER[:GROUP]", OPT_TEXT, &x.user, "user to run as"},
         {'w', "workdir", "DIR", OPT_TEXT, &x.cwd, "working directory"},
         {'e', "env", "NAME[=VALUE]", OPT_LIST, &x.env, "set an environment variable (repeatable)"},
-        {0, "index", "NUM", OPT_NUMBER, &x.index,
+        {0, "index", "N", OPT_NUMBER, &x.index,
          "replica number, from 1 (default: the first running)"},
         {0, "no-TTY", NULL, OPT_FLAG, &x.no_tty, NULL},
         {'d', "detach", NULL, OPT_FLAG, &x.detach, "run in the background and discard the output"},

@@ -51,7 +51,7 @@ int cmd_export(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {'o', "output", "FILE", OPT_TEXT, &file, "write to this file instead of stdout"},
-        {0, "index", "NUM", OPT_NUMBER, &index, "replica number, from 1"},
+        {0, "index", "N", OPT_NUMBER, &index, "replica number, from 1"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

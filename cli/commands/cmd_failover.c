@@ -131,7 +131,7 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
         {'y', "yes", NULL, OPT_FLAG, &yes, "accept the loss of writes without a prompt"},
         {0, "force", NULL, OPT_FLAG, &force, "assert that the unreachable node is switched off"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s,
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s,
          "maximum time to wait once it has started"},
         {0}};
     int r = args_parse(cli, &failover_usage, opts, true, argc, argv, &args);

@@ -171,7 +171,7 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s,
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s,
          "how long to wait while the run is blocked"},
         {0}};
     int r = args_parse(cli, &run_usage, opts, true, argc, argv, &args);

@@ -91,7 +91,7 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
          "print raw output without container names"},
         {0, "no-color", NULL, OPT_FLAG, &o.how.no_color, "disable colours"},
         {0, "format", "text|json", OPT_TEXT, &o.format, "json prints one object per line"},
-        {0, "index", "NUM", OPT_NUMBER, &o.index, "show only this replica, numbered from 1"},
+        {0, "index", "N", OPT_NUMBER, &o.index, "show only this replica, numbered from 1"},
         {0, "details", NULL, OPT_REFUSED, NULL, "'orlop ps --format json' has the labels"},
         {0},
     };

@@ -24,7 +24,7 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "binds", NULL, OPT_FLAG, &binds, "copy its bind mounts to the same paths on NODE"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
         {0}};
     int r = args_parse(cli, &move_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);

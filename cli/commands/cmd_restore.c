@@ -211,7 +211,7 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
          "where a lost node's backup goes; with --cluster, OLD=NEW (repeatable)"},
         {'y', "yes", NULL, OPT_FLAG, &o.yes, "do not ask for confirmation"},
         {'d', "detach", NULL, OPT_FLAG, &o.app.detach, "return once the restore has started"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &o.app.timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &o.app.timeout_s, "maximum time to wait"},
         {0, "undo", NULL, OPT_FLAG, &o.app.undo, "cancel an unfinished restore or move"},
         {0, "accept", NULL, OPT_FLAG, &o.app.accept,
          "finish a restore or move whose app has failed to start"},

@@ -82,6 +82,7 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &route_ls_usage,
                                       .method = ORLOP__METHOD__ROUTE_LIST,
                                       .request = &q.base,
+                                      .app = &q.app,
                                       .answer = &orlop__route_list_answer__descriptor,
                                       .fields = route_fields,
                                       .key = "URL",

@@ -426,7 +426,7 @@ int cmd_run(struct cli *cli, int argc, char **argv) {
         {0, "no-tty", NULL, OPT_FLAG, &x.no_tty, NULL},
         {0, "build", NULL, OPT_FLAG, &x.images.build, "rebuild the image even if it exists"},
         {0, "pull", "POLICY", OPT_TEXT, &x.images.pull, "always, missing or never"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &x.wait_timeout_s,
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &x.wait_timeout_s,
          "how long to wait while the container is blocked"},
         {0, "quiet-pull", NULL, OPT_FLAG, &x.images.quiet, "do not show pull progress"},
         {0, "quiet-build", NULL, OPT_FLAG, &quiet_build, NULL},

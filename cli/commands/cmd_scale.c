@@ -78,7 +78,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the change is stored"},
         {0, "wait", NULL, OPT_FLAG, &wait, "wait until ready (default; overrides -d)"},
         {0, "no-deps", NULL, OPT_FLAG, &no_deps, NULL}, /* always so: they are left as they are */
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -7,6 +7,7 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -22,7 +23,7 @@ static const struct usage create_usage = {
     .max = 2};
 static const struct usage ls_usage = {.line = "secret ls [OPTIONS]",
                                       .summary = "List external secrets and configs."};
-static const struct usage inspect_usage = {.line = "secret inspect NAME...",
+static const struct usage inspect_usage = {.line = "secret inspect [OPTIONS] NAME...",
                                            .summary =
                                                "Show the metadata of secrets and configs as JSON.",
                                            .min = 1,
@@ -106,9 +107,8 @@ static int secret_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-/* Secrets and configs alike: what `secret ls` lists. */
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    (void) ctx;
+/* A secret and a config can have the same name. */
+static int inspect_one(void *format, struct client *c, char *name, struct arena *a) {
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
     q.name = name;
     void *answer;
@@ -116,7 +116,9 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
                         &orlop__content_list_answer__descriptor, a, &answer);
     const Orlop__ContentListAnswer *m = answer;
     for (size_t i = 0; !r && i < m->n_contents; i++)
-        r = render_json(render_json_of(&m->contents[i]->base));
+        r = inspect_print(&inspect_usage, *(const char **) format,
+                          render_json_of(&m->contents[i]->base),
+                          need(json_pack("{s:s}", "Name", m->contents[i]->name)));
     return r;
 }
 
@@ -132,7 +134,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
 }
 
 static int secret_inspect(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &inspect_usage, NULL, inspect_one, NULL, argc, argv);
+    return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
 static int secret_rm(struct cli *cli, int argc, char **argv) {

@@ -123,6 +123,7 @@ static int snapshot_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST,
                                       .request = &q.base,
+                                      .app = &q.app,
                                       .answer = &orlop__snap_list_answer__descriptor,
                                       .fields = snapshot_fields};
     return list_run(cli, &verb, argc, argv);

@@ -17,7 +17,7 @@ int cmd_start(struct cli *cli, int argc, char **argv) {
         {'a', "attach", NULL, OPT_REFUSED, NULL, "'orlop logs -f' shows what they print"},
         {'i', "interactive", NULL, OPT_REFUSED, NULL, "'orlop exec' starts a shell in them"},
         {'d', "detach", NULL, OPT_FLAG, &l.detach, "return once the change is stored"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &l.wait_timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &l.wait_timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);

@@ -161,7 +161,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
         {'d', "detach", NULL, OPT_FLAG, &up.detach, "return once the change is stored"},
         {0, "wait", NULL, OPT_FLAG, &up.wait, "wait until ready (default; overrides -d)"},
         {0, "follow", NULL, OPT_FLAG, &up.follow, "then follow the logs until Ctrl-C"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &up.timeout_s, "maximum time to wait"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &up.timeout_s, "maximum time to wait"},
         {0, "scale", "SERVICE=NUM", OPT_LIST, &up.scale,
          "set a service's replica count (repeatable)"},
         {0, "build", NULL, OPT_FLAG, &up.images.build, "rebuild images even if they exist"},
@@ -193,7 +193,7 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
          "like --attach, for all services except SERVICE"},
         {0, "attach-dependencies", NULL, OPT_FLAG, &up.attach_deps,
          "also follow the logs of dependencies"},
-        {'t', "timeout", "SECONDS", OPT_TEXT, &up.attached.timeout,
+        {'t', "timeout", "TIME", OPT_TEXT, &up.attached.timeout,
          "time before a replaced or interrupted container is killed (default: its "
          "stop_grace_period)"},
         {0, "timestamps", NULL, OPT_FLAG, &up.attached.how.stamps, "show timestamps in logs"},

@@ -177,8 +177,9 @@ static int webhook_rm(struct cli *cli, int argc, char **argv) {
 
 static const struct cli_command verbs[] = {
     {"add", "send events to a URL", webhook_add},
+    {"create", "the same as add", webhook_add},
     {"ls", "list webhooks and their last results", webhook_ls},
-    {"rm", "remove them", webhook_rm},
+    {"rm", "remove webhooks", webhook_rm},
     {0}};
 
 int cmd_webhook(struct cli *cli, int argc, char **argv) {

@@ -132,10 +132,6 @@ static const struct usage history_usage = {.line = "image history [OPTIONS] IMAG
                                            .min = 1,
                                            .max = 1};
 
-struct history {
-    bool whole, quiet;
-};
-
 enum { STEP_SHOWN = 45 };
 
 static int64_t time_of(const char *text) {
@@ -143,42 +139,62 @@ static int64_t time_of(const char *text) {
     return text && strptime(text, "%Y-%m-%dT%H:%M:%S", &t) ? (int64_t) timegm(&t) * 1000 : 0;
 }
 
-static int print_history(const struct history *h, const Orlop__ImageInfo *m) {
-    static const char *const head[] = {"CREATED", "CREATED BY", "COMMENT"};
+static json_t *show_command(json_t *value, const struct field_of *of) {
+    static const char metadata_prefix[] = "/bin/sh -c #(nop) ";
+    const char *text = json_string_value(value);
+    size_t n = strlen(text);
+    if (str_starts(text, metadata_prefix)) {
+        text += sizeof metadata_prefix - 1;
+        n -= sizeof metadata_prefix - 1;
+    }
+    if (of->whole || n <= STEP_SHOWN) return need(json_string(text));
+    for (n = STEP_SHOWN - 3; (text[n] & 0xc0) == 0x80;) n--; /* keeps UTF-8 characters whole */
+    return need(json_pack("s#+", text, (int) n, "..."));
+}
+
+static const struct field history_fields[] = {
+    {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+    {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
+    {"CreatedBy", "created_by", show_command, COLUMN, NULL},
+    {"Comment", "comment", NULL, COLUMN, NULL},
+    {0}};
+
+static const char *text_of(const json_t *step, const char *key) {
+    const char *text = json_string_value(json_object_get(step, key));
+    return text ? text : "";
+}
+
+static int print_history(const struct rows *rows, const Orlop__ImageInfo *m) {
     json_auto_t *config = json_loads(m->config_json, 0, NULL);
-    json_t *steps = json_object_get(config, "history");
-    struct table_out t;
-    char age[RENDER_AGE_MAX];
-    table_begin(&t, head, array_len(head));
+    json_t *steps = json_object_get(config, "history"), *list = need(json_array());
     for (size_t i = json_array_size(steps); i-- > 0;) {
         const json_t *step = json_array_get(steps, i);
-        const char *by = json_string_value(json_object_get(step, "created_by")),
-                   *comment = json_string_value(json_object_get(step, "comment"));
-        int64_t at = time_of(json_string_value(json_object_get(step, "created")));
-        if (by && str_starts(by, "/bin/sh -c #(nop) ")) by += sizeof "/bin/sh -c #(nop) " - 1;
-        bool cut = by && !h->whole && strlen(by) > STEP_SHOWN;
-        table_cell(&t, "%s", at ? render_age(at, age) : "");
-        table_cell(&t, "%.*s%s", cut ? STEP_SHOWN - 3 : 1 << 20, by ? by : "", cut ? "..." : "");
-        table_cell(&t, "%s", comment ? comment : "");
+        json_t *row = json_pack("{s:I, s:s, s:s}", "created_unix_ms",
+                                (json_int_t) time_of(text_of(step, "created")), "created_by",
+                                text_of(step, "created_by"), "comment", text_of(step, "comment"));
+        ensure(json_array_append_new(list, row) == 0);
     }
-    table_print(&t);
-    return 0;
+    return rows_print(rows, list);
 }
 
 static int history_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     void *answer;
-    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
+    int r = rows_check(&history_usage, ((const struct rows *) ctx)->format);
+    if (!r)
+        r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
                         &answer);
     return r ? r : print_history(ctx, answer);
 }
 
 int cmd_image_history(struct cli *cli, int argc, char **argv) {
-    struct history h = {0};
+    struct rows rows = {.usage = &history_usage, .fields = history_fields};
     const struct opt opts[] = {
-        {0, "no-trunc", NULL, OPT_FLAG, &h.whole, "do not truncate commands"}, {0}};
-    return each_run(cli, &history_usage, opts, history_one, &h, argc, argv);
+        {0, "no-trunc", NULL, OPT_FLAG, &rows.whole, "do not truncate commands"},
+        ROWS_FORMAT(&rows.format),
+        {0}};
+    return each_run(cli, &history_usage, opts, history_one, &rows, argc, argv);
 }
 
 /* ---- prune ---- */

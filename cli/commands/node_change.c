@@ -18,7 +18,7 @@
 enum {
     POLL_MS = 500,
     STALLED_MS = 12000, /* no container has left for this long */
-    DRAIN_S = 600,      /* without --timeout, for a drain that is slow but not blocked */
+    DRAIN_S = 600,      /* without --wait-timeout, for a drain that is slow but not blocked */
 };
 
 static const struct usage activate_usage = {
@@ -176,10 +176,11 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
 
 int node_drain(struct cli *cli, int argc, char **argv) {
     struct drain d = {.timeout_s = NO_TIMEOUT};
-    const struct opt opts[] = {
-        {'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
-        {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s, "maximum time to wait (default 600)"},
-        {0}};
+    const struct opt opts[] = {{'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
+                               {0, "wait-timeout", "TIME", OPT_SECONDS, &d.timeout_s,
+                                "maximum time to wait (default 10m)"},
+                               {'t', "timeout", "TIME", OPT_SECONDS, &d.timeout_s, NULL},
+                               {0}};
     int r = each_run(cli, &drain_usage, opts, drain_one, &d, argc, argv);
     strv_fini(&d.said);
     return r;

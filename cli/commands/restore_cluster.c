@@ -107,6 +107,7 @@ int backup_restore(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         REPOSITORY_OPTIONS(&how.repository),
         {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to restore (default: the newest)"},
+        {0, "backup", "NUMBER", OPT_NUMBER, &number, NULL},
         {0, "node", "OLD=NEW", OPT_LIST, &how.nodes,
          "put the data of node OLD on node NEW (repeatable)"},
         {0, "force", NULL, OPT_FLAG, &how.force,

@@ -32,7 +32,7 @@ static int run_verify(struct cli *cli, const struct usage *usage, int argc, char
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
-    const struct opt opts[] = {{0, "wait-timeout", "SECONDS", OPT_NUMBER, &q.timeout_s,
+    const struct opt opts[] = {{0, "wait-timeout", "TIME", OPT_SECONDS, &q.timeout_s,
                                 "maximum time for the health checks (default 600)"},
                                {0}};
     int r = args_parse(cli, usage, opts, true, argc, argv, &args);

@@ -79,15 +79,16 @@ static int parse_list(struct cli *cli, const struct list_command *verb, int argc
                       struct list_options *o) {
     auto_args struct args args = {0};
     bool all = false;
-    const struct opt opts[] = {ROWS_FORMAT(&o->format),
-                               {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
-                               {'f', "filter",
-                                verb->filter ? verb->filter_words : "name=EXPRESSION", OPT_LIST,
-                                &o->filter_texts, "filter the list"},
-                               {'a', "all", NULL, verb->all ? OPT_FLAG : 0, &all, verb->all},
-                               {0}};
+    struct opt opts[6] = {ROWS_FORMAT(&o->format),
+                          {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
+                          {'f', "filter", verb->filter ? verb->filter_words : "name=EXPRESSION",
+                           OPT_LIST, &o->filter_texts, "filter the list"}};
+    size_t n = 3;
+    if (verb->all) opts[n++] = (struct opt){'a', "all", NULL, OPT_FLAG, &all, verb->all};
+    if (verb->app) opts[n] = (struct opt) APP_OPTION(cli);
     int r = args_parse(cli, verb->usage, opts, false, argc, argv, &args);
     if (r) return r;
+    if (verb->app && cli->project.name) *verb->app = (char *) (uintptr_t) cli->project.name;
     if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
     for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
         r = add_filter(verb->usage, &o->filters, o->filter_texts.v[i]);

@@ -17,7 +17,8 @@ struct list_command {
     const ProtobufCMessageDescriptor *answer; /* its first field is the list */
     const struct field *fields;               /* rows.h; a row is an item as JSON */
     const char *key;                          /* the field that -q prints; NULL: Name */
-    bool sorted;                              /* by `name`; otherwise in response order */
+    char **app;                          /* the field of REQUEST that -p sets; NULL: no -p option */
+    bool sorted;                         /* by `name`; otherwise in response order */
     bool of_nodes;                       /* collected from the nodes; see subcommand_warn_down */
     bool (*several)(const void *answer); /* true to show COLUMN_OF_SEVERAL columns; may be NULL */
     json_t *(*spread)(json_t *list);   /* expands items into table rows; takes ownership of LIST */

@@ -6,17 +6,25 @@
 
 const struct cli_command cli_commands[] = {
     {"up", "deploy a Compose file and wait until the app is ready", cmd_up},
-    {"down", "remove an app", cmd_down},
+    {"ps", "list containers", cmd_ps},
+    {"logs", "show container logs", cmd_logs},
+    {"exec", "run a command in a running container", cmd_exec},
+    {"status", "list the current problems of the whole cluster", cmd_status},
+    {"why", "explain why a service is not running", cmd_why},
+    {"restart", "restart containers", cmd_restart},
     {"scale", "set the number of replicas of a service", cmd_scale},
+    {"down", "remove an app", cmd_down},
+    {"app", "list apps, show their history, roll one back", cmd_app},
+    {"backup", "back up the cluster, with its data", cmd_backup},
+    {"restore", "restore an app or the cluster from a snapshot or backup", cmd_restore},
+
     {"watch", "copy changed files into running containers while you edit", cmd_watch},
     {"config", "validate a Compose file and print it resolved", cmd_config},
     {"create", "create an app's containers without starting them", cmd_create},
     {"ls", "list the running apps and their Compose files", cmd_ls},
-    {"app", "list apps, show their history, roll one back", cmd_app},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"canary", "list, promote or abort canary releases", cmd_canary},
     {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},
-    {"restore", "restore an app or the cluster from a snapshot or backup", cmd_restore},
     {"clone", "run a copy of an app, with its data", cmd_clone},
     {"move", "move a service to another node, with its volumes", cmd_move},
     {"failover", "start a service from its standby copy on another node", cmd_failover},
@@ -24,10 +32,6 @@ const struct cli_command cli_commands[] = {
     {"compose", "act as 'docker compose', with its output and exit codes", cmd_compose},
     {"migrate", "migrate an app and its data from Docker Compose or Swarm", cmd_migrate},
 
-    {"ps", "list containers", cmd_ps},
-    {"status", "list the current problems of the whole cluster", cmd_status},
-    {"why", "explain why a service is not running", cmd_why},
-    {"logs", "show container logs", cmd_logs},
     {"events", "stream events", cmd_events},
     {"dashboard", "print a login link for the web dashboard", cmd_dashboard},
     {"stats", "show the CPU and memory use of containers", cmd_stats},
@@ -36,14 +40,12 @@ const struct cli_command cli_commands[] = {
     {"inspect", "show details, as 'docker inspect' does", cmd_inspect},
     {"task", "list and inspect tasks, including replaced containers", cmd_task},
 
-    {"exec", "run a command in a running container", cmd_exec},
     {"run", "run a command in a new container of a service", cmd_run},
     {"attach", "connect to a container's main process", cmd_attach},
     {"cp", "copy files from or to a container", cmd_cp},
     {"port-forward", "reach a port of a container that is not published", cmd_port_forward},
     {"stop", "stop containers; they keep their files", cmd_stop},
     {"start", "start stopped containers", cmd_start},
-    {"restart", "restart containers", cmd_restart},
     {"kill", "send a signal to containers", cmd_kill},
     {"pause", "pause containers", cmd_pause},
     {"unpause", "resume paused containers", cmd_unpause},
@@ -75,7 +77,6 @@ const struct cli_command cli_commands[] = {
     {"tenant", "manage tenants and their quotas", cmd_tenant},
     {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
     {"webhook", "send events to a URL", cmd_webhook},
-    {"backup", "back up the cluster, with its data", cmd_backup},
     {"recover", "recover from a permanent loss of quorum", cmd_recover},
     {"sim", "simulate placement and node failures", cmd_sim},
 
@@ -92,13 +93,9 @@ const char *help_heading(const struct cli_command *v) {
     static const struct {
         const char *first, *heading;
     } groups[] = {
-        {"up", "apps"},
-        {"ps", "monitoring"},
-        {"exec", "containers"},
-        {"build", "images"},
-        {"volume", "volumes, networks, secrets"},
-        {"init", "cluster"},
-        {"dev", "this machine"},
+        {"up", "daily use"},   {"watch", "apps"},       {"events", "monitoring"},
+        {"run", "containers"}, {"build", "images"},     {"volume", "volumes, networks, secrets"},
+        {"init", "cluster"},   {"dev", "this machine"},
     };
     for (size_t i = 0; i < array_len(groups); i++)
         if (str_eq(groups[i].first, v->name)) return groups[i].heading;

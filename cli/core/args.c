@@ -4,7 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "duration.h"
 #include "output_style.h"
 #include "proto/base/mem.h"
 #include "proto/base/nearest.h"
@@ -133,6 +135,10 @@ static int set(const struct parser *p, const struct opt *o, const char *shown, c
     case OPT_NUMBER:
         if (str_to_u32(value, UINT32_MAX, o->to) == 0) return 0;
         return args_error(p->usage, "%s: '%s' is not a number", shown, value);
+    case OPT_SECONDS:
+        if (duration_parse_seconds(value, UINT32_MAX, o->to) == 0) return 0;
+        return args_error(p->usage, "%s: '%s' is not a number of seconds, or a time such as 5m",
+                          shown, value);
     case OPT_REFUSED:
         return args_error(p->usage, "option '%s' is not supported: %s", shown, o->help);
     }
@@ -234,6 +240,28 @@ static int end(struct args *ret, int r) {
     return r;
 }
 
+static bool stores_to(const struct parser *p, const void *field) {
+    for (int i = 0; i < p->n; i++)
+        if (p->opts[i].to == field) return true;
+    return false;
+}
+
+/* Scripts often put the same options before every command, so only a terminal gets the warning. */
+static void warn_of_unused_options(const struct parser *p, const struct project_flags *f) {
+    const struct {
+        const char *name;
+        const void *field;
+        bool given;
+    } options[] = {{"--file", &f->files, f->files.n > 0},
+                   {"--project-name", &f->name, f->name != NULL},
+                   {"--project-directory", &f->directory, f->directory != NULL},
+                   {"--profile", &f->profiles, f->profiles.n > 0},
+                   {"--env-file", &f->env_files, f->env_files.n > 0}};
+    for (size_t i = 0; i < array_len(options); i++)
+        if (options[i].given && !stores_to(p, options[i].field) && isatty(STDERR_FILENO))
+            fprintf(stderr, "orlop: warning: %s has no effect on this command\n", options[i].name);
+}
+
 int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, bool project,
                int argc, char **argv, struct args *ret) {
     struct parser p = {.usage = u};
@@ -253,6 +281,7 @@ int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, b
     if (!r) r = check_operands(&p, ret);
     if (!r && cli->dry_run && !u->dry_run)
         r = args_error(u, "'%s' does not support --dry-run: nothing was done", argv[0]);
+    if (!r && cli->called == CALLED_ORLOP) warn_of_unused_options(&p, &cli->project);
     return end(ret, r);
 }
 

@@ -15,6 +15,7 @@ enum opt_kind {
     OPT_TEXT,     /* const char * */
     OPT_LIST,     /* struct strv, may be given again */
     OPT_NUMBER,   /* uint32_t */
+    OPT_SECONDS,  /* uint32_t; a number of seconds, or a duration with units */
     OPT_REFUSED,  /* unsupported Docker option; HELP gives the alternative */
 };
 
@@ -26,6 +27,10 @@ struct opt {
     void *to;
     const char *help; /* NULL: accepted, not shown */
 };
+
+/* -p alone, for a command that reads no Compose file. */
+#define APP_OPTION(cli)                                                                            \
+    { 'p', "project-name", "NAME", OPT_TEXT, &(cli)->project.name, "list only this app" }
 
 struct usage {
     const char *line; /* "up [OPTIONS] [SERVICE...]" */

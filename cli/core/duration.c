@@ -123,6 +123,18 @@ static int rfc3339(const char *s, int64_t *ret_ns) {
     return 0;
 }
 
+int duration_parse_seconds(const char *s, uint32_t max, uint32_t *ret) {
+    const int64_t second_ns = 1000000000;
+    int64_t ns;
+    if (str_to_u32(s, max, ret) == 0) return 0;
+    int r = duration_parse(s, &ns);
+    if (r < 0) return r;
+    const int64_t seconds = (ns + second_ns - 1) / second_ns;
+    if (seconds > max) return -ERANGE;
+    *ret = (uint32_t) seconds;
+    return 0;
+}
+
 int duration_parse_time(const char *s, int64_t now_ns, int64_t *ret_ns) {
     int64_t whole, fraction, before;
     const char *end = decimal(s, &whole, &fraction);

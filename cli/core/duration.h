@@ -11,6 +11,9 @@
  */
 must_use int duration_parse(const char *s, int64_t *ret_ns);
 
+/* The same in seconds, rounded up. Also -ERANGE above MAX. */
+must_use int duration_parse_seconds(const char *s, uint32_t max, uint32_t *ret);
+
 /* A point in time, in nanoseconds since 1970: a duration before NOW_NS, RFC 3339
  * ("2026-01-02T15:04:05.5Z", "...+02:00"; time, seconds and zone may be left out: local), or unix
  * seconds ("1700000000" or with a fraction). -EINVAL. */

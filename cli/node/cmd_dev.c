@@ -282,7 +282,7 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
         {0, "keep", NULL, OPT_FLAG, &d.keep, "with --stop: leave containers running"},
         {0, "shutdown", NULL, OPT_FLAG, &d.shutdown,
          "with --stop: for system shutdown; also stop an instance managed by systemd"},
-        {'t', "timeout", "SECONDS", OPT_NUMBER, &d.timeout_s,
+        {'t', "timeout", "TIME", OPT_SECONDS, &d.timeout_s,
          "maximum time to wait for the stop (default 120)"},
         {0, "nodes", "N", OPT_NUMBER, &d.cluster.nodes,
          "start a local test cluster of N nodes; --stop deletes it"},

@@ -105,7 +105,7 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
          "path of the generated Compose file (default: NAME/compose.yaml)"},
         {0, "skip-volume", "NAME", OPT_LIST, &m.skipped,
          "do not copy this Docker volume (repeatable)"},
-        {0, "wait-timeout", "SECONDS", OPT_NUMBER, &m.wait_s,
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &m.wait_s,
          "undo the migration if the app is not ready in time (default: 300)"},
         {0},
     };

@@ -8,6 +8,7 @@
 
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
+#include "cli/core/duration.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "data_loss.h"
@@ -557,8 +558,9 @@ int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *r
     uint32_t s = 0;
     *ret_ms = INT32_MAX; /* "-1": no timeout */
     if (!text || str_eq(text, "-1")) return 0;
-    if (str_to_u32(text, INT32_MAX / 1000, &s) < 0)
-        return args_error(u, "--timeout: '%s' is not a number of seconds", text);
+    if (duration_parse_seconds(text, INT32_MAX / 1000, &s) < 0)
+        return args_error(u, "--timeout: '%s' is not a number of seconds, or a time such as 5m",
+                          text);
     *ret_ms = (uint64_t) s * 1000;
     return 0;
 }

@@ -26,6 +26,7 @@ target_compile_definitions(test_cli_config PRIVATE
 orlop_unit_test(test_cli_registry SOURCES test_cli_registry.c LIBS orlop_cli)
 orlop_unit_test(test_cli_build SOURCES test_cli_build.c LIBS orlop_cli)
 orlop_unit_test(test_cli_dockerfile SOURCES test_cli_dockerfile.c LIBS orlop_cli)
+orlop_unit_test(test_cli_consistency SOURCES test_cli_consistency.c LIBS orlop_cli)
 orlop_unit_test(test_cli_complete SOURCES test_cli_complete.c LIBS orlop_cli)
 orlop_unit_test(test_cli_doctor SOURCES test_cli_doctor.c LIBS orlop_cli)
 orlop_unit_test(test_cli_watch SOURCES test_cli_watch.c LIBS orlop_cli)
