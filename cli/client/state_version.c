@@ -3,13 +3,20 @@
 
 #include "proto/model/state_version.h"
 
-int client_require_state_version(struct client *c, uint32_t version, const char *setting) {
+int client_state_version(struct client *c, uint32_t *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
                         &answer);
-    if (r || ((const Orlop__VersionAnswer *) answer)->state_version >= version) return r;
+    if (!r) *ret = ((const Orlop__VersionAnswer *) answer)->state_version;
+    return r;
+}
+
+int client_require_state_version(struct client *c, uint32_t version, const char *setting) {
+    uint32_t current = 0;
+    int r = client_state_version(c, &current);
+    if (r || current >= version) return r;
     return cli_fail(EXIT_FAILED, "not every scheduler supports %s yet: upgrade them all first",
                     setting);
 }

@@ -10,6 +10,7 @@
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
 #include "cli/operations/up/data_loss.h"
+#include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/egress.h"
@@ -36,11 +37,23 @@ static const struct usage update_usage = {
     .max = 1};
 static const struct usage ls_usage = {.line = "tenant ls [OPTIONS]",
                                       .summary = "List tenants with their usage and quotas."};
-static const struct usage inspect_usage = {.line = "tenant inspect NAME...",
+static const struct usage inspect_usage = {.line = "tenant inspect [OPTIONS] NAME...",
                                            .summary =
                                                "Show tenants with their apps and users, as JSON.",
                                            .min = 1,
                                            .max = -1};
+static const struct usage lock_usage = {
+    .line = "tenant lock NAME...",
+    .summary =
+        "Reject all requests of the tenants' users, and end their open sessions. Their apps\n"
+        "keep running, and administrators can still act with --tenant.",
+    .min = 1,
+    .max = -1};
+static const struct usage unlock_usage = {.line = "tenant unlock NAME...",
+                                          .summary =
+                                              "Give the users of locked tenants access again.",
+                                          .min = 1,
+                                          .max = -1};
 static const struct usage rm_usage = {
     .line = "tenant rm NAME...",
     .summary = "Remove tenants and revoke their users' certificates. A tenant must have no apps,\n"
@@ -55,7 +68,8 @@ static const struct usage rm_usage = {
 
 struct tenant_options {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate, *cpuset, *app, *userns; /* NULL: unchanged */
+        *bandwidth, *disk_rate, *cpuset, *app, *userns, *default_cpus,
+        *default_memory; /* NULL: unchanged */
     struct strv hosts, egress_rules;
     char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
     bool untrusted;
@@ -70,6 +84,8 @@ static void set_untrusted_defaults(Orlop__Tenant *t) {
     t->cpu_millis = 2000;
     t->memory_bytes = UINT64_C(2) << 30;
     t->disk_bytes = UINT64_C(20) << 30;
+    t->default_cpu_millis = 500;
+    t->default_memory_bytes = 512 << 20;
     t->tasks = t->volumes = t->ports = 10;
     t->link_bytes = 10 << 20;
     t->device_bytes = 50 << 20;
@@ -85,6 +101,29 @@ static int join_egress(const struct usage *u, struct tenant_options *w) {
     if (w->egress_rules.n && !*w->egress) return args_error(u, "--egress must not be empty");
     if (str_eq(w->egress, "any")) *w->egress = 0;
     return egress_check(w->egress, &err) < 0 ? args_error(u, "%s", err.text) : 0;
+}
+
+static int apply_quantities(const struct usage *u, const struct tenant_options *w,
+                            Orlop__Tenant *t) {
+    const struct {
+        const char *option, *text;
+        int (*parse)(const char *text, uint64_t *ret);
+        uint64_t *to;
+        const char *examples;
+    } all[] = {
+        {"cpus", w->cpus, quantity_cpus, &t->cpu_millis, "2, 0.5"},
+        {"default-cpus", w->default_cpus, quantity_cpus, &t->default_cpu_millis, "2, 0.5"},
+        {"memory", w->memory, quantity_bytes, &t->memory_bytes, "512m, 4g"},
+        {"default-memory", w->default_memory, quantity_bytes, &t->default_memory_bytes, "512m, 4g"},
+        {"disk", w->disk, quantity_bytes, &t->disk_bytes, "500m, 20g"},
+        {"bandwidth", w->bandwidth, quantity_bytes, &t->link_bytes, "10m, 1g"},
+        {"disk-rate", w->disk_rate, quantity_bytes, &t->device_bytes, "50m, 1g"}};
+    for (size_t i = 0; i < array_len(all); i++)
+        if (all[i].text && all[i].parse(all[i].text, all[i].to) < 0)
+            return args_error(u, "--%s: invalid %s '%s' (examples: %s)", all[i].option,
+                              all[i].parse == quantity_cpus ? "number" : "size", all[i].text,
+                              all[i].examples);
+    return 0;
 }
 
 static int apply_options(const struct usage *u, const struct tenant_options *w, Orlop__Tenant *t) {
@@ -110,16 +149,8 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
         t->hosts = w->hosts.v;
         t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
     }
-    if (w->cpus && quantity_cpus(w->cpus, &t->cpu_millis) < 0)
-        return args_error(u, "--cpus: invalid number '%s' (examples: 2, 0.5)", w->cpus);
-    if (w->memory && quantity_bytes(w->memory, &t->memory_bytes) < 0)
-        return args_error(u, "--memory: invalid size '%s' (examples: 512m, 4g)", w->memory);
-    if (w->disk && quantity_bytes(w->disk, &t->disk_bytes) < 0)
-        return args_error(u, "--disk: invalid size '%s' (examples: 500m, 20g)", w->disk);
-    if (w->bandwidth && quantity_bytes(w->bandwidth, &t->link_bytes) < 0)
-        return args_error(u, "--bandwidth: invalid size '%s' (examples: 10m, 1g)", w->bandwidth);
-    if (w->disk_rate && quantity_bytes(w->disk_rate, &t->device_bytes) < 0)
-        return args_error(u, "--disk-rate: invalid size '%s' (examples: 50m, 1g)", w->disk_rate);
+    int r = apply_quantities(u, w, t);
+    if (r) return r;
     for (size_t i = 0; i < array_len(counts); i++)
         if (counts[i].text && str_to_u32(counts[i].text, UINT32_MAX, counts[i].to) < 0)
             return args_error(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
@@ -160,6 +191,16 @@ static int check_supported(struct client *c, const struct tenant_options *w) {
         r = client_require_state_version(c, RULES_EGRESS, "egress policies");
     if (!r && w->userns && str_eq(w->userns, "auto"))
         r = client_require_state_version(c, RULES_USERNS, "user namespaces");
+    if (!r && (w->default_cpus || w->default_memory))
+        r = client_require_state_version(c, RULES_TENANT_DEFAULTS, "default limits");
+    return r;
+}
+
+/* --untrusted must keep working while older schedulers remain. */
+static int drop_unsupported_defaults(struct client *c, Orlop__Tenant *t) {
+    uint32_t version = 0;
+    int r = client_state_version(c, &version);
+    if (version < RULES_TENANT_DEFAULTS) t->default_cpu_millis = t->default_memory_bytes = 0;
     return r;
 }
 
@@ -189,6 +230,7 @@ static int write_tenant(struct cli *cli, const struct usage *u, const struct ten
     if (!r && !create) r = apply_options(u, w, q.wanted);
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
     if (!r) r = check_supported(c, w);
+    if (!r && w->untrusted) r = drop_unsupported_defaults(c, &fresh);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
         r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
@@ -202,7 +244,8 @@ static int write_tenant(struct cli *cli, const struct usage *u, const struct ten
 static bool is_empty(const struct tenant_options *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
-           !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns;
+           !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns &&
+           !w->default_cpus && !w->default_memory;
 }
 
 static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
@@ -222,6 +265,10 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
         {0, "cpuset", "LIST", OPT_TEXT, &w.cpuset,
          "CPUs that new containers can use on each node: 0-2,5, or all"},
         {0, "memory", "SIZE", OPT_TEXT, &w.memory, "total of container memory limits: 512m, 4g"},
+        {0, "default-cpus", "N", OPT_TEXT, &w.default_cpus,
+         "CPU limit of a service that sets none"},
+        {0, "default-memory", "SIZE", OPT_TEXT, &w.default_memory,
+         "memory limit of a service that sets none"},
         {0, "disk", "SIZE", OPT_TEXT, &w.disk,
          "total of disk size limits; each root and volume defaults to 1g"},
         {0, "tasks", "N", OPT_TEXT, &w.tasks, "maximum number of containers"},
@@ -257,6 +304,31 @@ static int tenant_create(struct cli *cli, int argc, char **argv) {
 
 static int tenant_update(struct cli *cli, int argc, char **argv) {
     return run_set(cli, &update_usage, false, argc, argv);
+}
+
+/* --- lock, unlock ---------------------------------------------------------------------------- */
+
+static int set_access(void *ctx, struct client *c, char *name, struct arena *a) {
+    Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
+    Orlop__TenantInfo *old = NULL;
+    int r = client_require_state_version(c, RULES_TENANT_LOCK, "locking tenants");
+    if (!r) r = find_tenant(c, name, a, &old);
+    if (r) return r;
+    q.wanted = old->wanted;
+    q.access = *(const Orlop__TenantSetRequest__Access *) ctx;
+    r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
+    if (!r) puts(name);
+    return r;
+}
+
+static int tenant_lock(struct cli *cli, int argc, char **argv) {
+    Orlop__TenantSetRequest__Access access = ORLOP__TENANT_SET_REQUEST__ACCESS__LOCK;
+    return each_run(cli, &lock_usage, NULL, set_access, &access, argc, argv);
+}
+
+static int tenant_unlock(struct cli *cli, int argc, char **argv) {
+    Orlop__TenantSetRequest__Access access = ORLOP__TENANT_SET_REQUEST__ACCESS__UNLOCK;
+    return each_run(cli, &unlock_usage, NULL, set_access, &access, argc, argv);
 }
 
 /* --- ls, inspect, rm ------------------------------------------------------------------------- */
@@ -326,6 +398,11 @@ static json_t *text_or_any(json_t *value, const struct field_of *of) {
     return need(json_string(json_string_length(value) ? json_string_value(value) : "any"));
 }
 
+static json_t *access_text(json_t *locked, const struct field_of *of) {
+    (void) of;
+    return need(json_string(json_is_true(locked) ? "locked" : "open"));
+}
+
 static json_t *apps(json_t *value, const struct field_of *of) {
     (void) of;
     return need(json_integer((json_int_t) json_array_size(value)));
@@ -343,6 +420,7 @@ static const struct field fields[] = {{"Name", "wanted.name", NULL, COLUMN, NULL
                                       {"Requests", "used.requests", requests, COLUMN, "REQUESTS/S"},
                                       {"Images", "image_bytes", images, COLUMN, NULL},
                                       {"Egress", "wanted.egress", text_or_any, COLUMN, NULL},
+                                      {"Access", "wanted.locked", access_text, COLUMN, NULL},
                                       {0}};
 
 static int tenant_ls(struct cli *cli, int argc, char **argv) {
@@ -357,15 +435,16 @@ static int tenant_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *format, struct client *c, char *name, struct arena *a) {
     Orlop__TenantInfo *m;
-    (void) ctx;
     int r = find_tenant(c, name, a, &m);
-    return r ? r : render_json(render_json_of(&m->base));
+    return r ? r
+             : inspect_print(&inspect_usage, *(const char **) format, render_json_of(&m->base),
+                             need(json_pack("{s:s}", "Name", m->wanted->name)));
 }
 
 static int tenant_inspect(struct cli *cli, int argc, char **argv) {
-    return each_run(cli, &inspect_usage, NULL, inspect_one, NULL, argc, argv);
+    return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
 static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
@@ -386,7 +465,9 @@ static const struct cli_command verbs[] = {{"create", "create a tenant", tenant_
                                            {"ls", "list tenants and their usage", tenant_ls},
                                            {"inspect", "show tenant details", tenant_inspect},
                                            {"update", "change a tenant's quotas", tenant_update},
-                                           {"rm", "remove them", tenant_rm},
+                                           {"lock", "block a tenant's users", tenant_lock},
+                                           {"unlock", "admit them again", tenant_unlock},
+                                           {"rm", "remove tenants", tenant_rm},
                                            {0}};
 
 int cmd_tenant(struct cli *cli, int argc, char **argv) {

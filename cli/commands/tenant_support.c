@@ -45,9 +45,13 @@ void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenan
 
 static void report_untrusted(const Orlop__Tenant *t) {
     fprintf(stderr,
-            "orlop: %s runs only in KVM micro-VMs, with egress policy %s. Each service must set "
-            "`cpus` and `mem_limit`; `orlop tenant inspect %s` shows the quotas\n",
-            t->name, t->egress, t->name);
+            "orlop: %s runs only in KVM micro-VMs, with egress policy %s. %s`orlop tenant inspect "
+            "%s` shows its limits\n",
+            t->name, t->egress,
+            t->default_cpu_millis && t->default_memory_bytes
+                ? ""
+                : "Each service must set `cpus` and `mem_limit`; ",
+            t->name);
 }
 
 static void report_trusted(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {

@@ -13,7 +13,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/str.h"
 
-enum { TABLE_COLUMNS_MAX = 12 };
+enum { TABLE_COLUMNS_MAX = 16 };
 
 /* Buffers all cells to size the columns. Very wide cells overflow. Control characters print as '?'. */
 struct table_out {

@@ -171,6 +171,9 @@ void bus_consumed(struct bus_stream *s, size_t n);
 void bus_relay(struct bus_stream *a, struct bus_stream *b);
 /* Charges the relay buffers of the inbound stream S to the client ASKER instead of the connection's peer. */
 void bus_stream_count_for(struct bus_stream *s, const char *asker);
+/* Fails each stream whose asker CHECK rejects with an error, and the stream that it is relayed to. */
+typedef int bus_asker_check(void *ctx, const char *asker, struct err *why);
+void bus_check_askers(struct bus *b, bus_asker_check *check, void *ctx);
 /* Call just before bus_relay to forward a message already received on the other stream, whose credit is still held.
  * Like bus_send, but never returns -EAGAIN. */
 must_use int bus_relay_first(struct bus_stream *to, const void *body, size_t len);

@@ -117,6 +117,24 @@ static void keep_bounded(struct bus *b) {
     }
 }
 
+static struct bus_stream *find_rejected(struct bus *b, bus_asker_check *check, void *ctx,
+                                        struct err *why) {
+    list_each (it, &b->conns) {
+        const struct table *t = &list_entry(it, struct bus_conn, link)->streams;
+        for (size_t i = 0; i < t->cap; i++)
+            for (struct bus_stream *s = t->buckets[i]; s; s = s->next)
+                if (*s->asker && !s->over && check(ctx, s->asker, why) < 0) return s;
+    }
+    return NULL;
+}
+
+/* The callbacks of a failed stream can close others, so each search starts again. */
+void bus_check_askers(struct bus *b, bus_asker_check *check, void *ctx) {
+    struct err why = {0};
+    for (struct bus_stream *s; (s = find_rejected(b, check, ctx, &why)) != NULL;)
+        fail_both(s, why.code, why.text);
+}
+
 void relay__data(struct bus_stream *s, const uint8_t *body, size_t len) {
     struct bus_stream *to = s->relay;
     if (s->ops && s->ops->data) s->ops->data(s->ctx, s, body, len);

@@ -54,6 +54,9 @@ enum {
     RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */
     RULES_STANDBY = 9,          /* x-orlop.standby and failover */
     RULES_KILL_PENDING = 9,     /* `kill` also stops a replica that has no node yet */
+    RULES_TENANT_LOCK = 9,      /* Tenant.locked */
+    RULES_TENANT_DEFAULTS = 9,  /* Tenant.default_cpu_millis and default_memory_bytes */
+    RULES_TENANT_TOKENS = 9,    /* each tenant has its own limit of API tokens */
     RULES_NEWEST = 9,
 };
 

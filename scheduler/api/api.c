@@ -304,7 +304,7 @@ static int afford(struct sched *s, const struct bus_peer *peer, const struct met
 static void name_asker(struct bus_stream *stream, const struct bus_peer *asker,
                        const struct scope *q) {
     char tenant[TENANT_NAME_MAX + 1];
-    snprintf(tenant, sizeof tenant, "%s/", q->tenant); /* no member has such a name */
+    snprintf(tenant, sizeof tenant, "%s" SCOPE_TENANT_SUFFIX, q->tenant);
     bus_stream_count_for(stream, q->own ? tenant : asker->name);
 }
 

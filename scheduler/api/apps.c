@@ -35,11 +35,11 @@
 
 /* What the log does not ask again. */
 static int admit_app(const struct sched *s, const Orlop__App *app, char *const *only, size_t n_only,
-                     struct err *why) {
+                     struct arena *a, struct err *why) {
     int r = 0;
     if (!app) return 0;
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
-    feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, why);
+    feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, a, why);
     microvm_set_reservations(app, s->state.rules);
     return r;
 }
@@ -176,7 +176,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     Orlop__App app;
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     int e = macvlan_admit_app(&s->state, &r.app, &arena, &why);
-    if (e == 0) e = admit_app(s, r.app, r.only, r.n_only, &why);
+    if (e == 0) e = admit_app(s, r.app, r.only, r.n_only, &arena, &why);
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;
@@ -200,7 +200,7 @@ void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     Orlop__App app;
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     int e = macvlan_admit_app(&s->state, &r.app, &arena, &why);
-    if (e == 0) e = admit_app(s, r.app, only, array_len(only), &why);
+    if (e == 0) e = admit_app(s, r.app, only, array_len(only), &arena, &why);
     if (r.app && e == 0) {
         app = *r.app;
         r.app = &app;

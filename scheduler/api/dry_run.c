@@ -370,7 +370,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     int r = applies ? macvlan_admit_app(&s->state, &apply.app, &arena, &why) : 0;
     feature_each (f, prepare_app)
-        r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &why);
+        r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &arena, &why);
     if (applies) microvm_set_reservations(apply.app, s->state.rules);
     if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
     if (r < 0) {

@@ -9,6 +9,9 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/cpu_budget.h"
 
+/* The asker (bus.h) of a tenant's own streams is its name with this suffix, which no member's name has. */
+#define SCOPE_TENANT_SUFFIX "/"
+
 struct scope {
     char tenant[TENANT_NAME_MAX];   /* "": none */
     bool own;                       /* the caller is the tenant's user, not an administrator */

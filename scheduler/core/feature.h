@@ -42,8 +42,9 @@ struct feature {
     /* Checks the images of the services ONLY (none: all). A dry run skips it. */
     int (*admit_images)(const struct sched *s, const Orlop__App *app, char *const *only,
                         size_t n_only, struct err *why);
-    /* May modify the services of APP before it is proposed. */
-    int (*prepare_app)(const struct state *s, const Orlop__App *app, struct err *why);
+    /* May modify the services of APP before it is proposed, with memory from A. */
+    int (*prepare_app)(const struct state *s, const Orlop__App *app, struct arena *a,
+                       struct err *why);
 
     /* Status; 0 or -ENOMEM. SERVICE_STATUS may append one note. SERVICE_PROGRESS follows it in
      * APP_STATUS, on which `up` waits. */

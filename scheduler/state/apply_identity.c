@@ -190,23 +190,33 @@ static void forget_old_tokens(struct state *s) {
             forget_token(s, t);
 }
 
-/* Join tokens have their own limit, so that API tokens cannot prevent joins. At the limit, the oldest browser token
- * is evicted. */
-static int make_room_for_token(struct state *s, Orlop__TokenKind kind, struct err *why) {
+/* Join tokens have their own limit, and so have the other tokens of the administrators and of each tenant. */
+static bool shares_token_limit(const struct state *s, const Orlop__StoredToken *a,
+                               const Orlop__StoredToken *b) {
+    if (s->rules >= RULES_JOIN_TOKENS && !a->kind != !b->kind) return false;
+    return s->rules < RULES_TENANT_TOKENS || !a->kind || str_eq(a->tenant, b->tenant);
+}
+
+/* At the limit, the oldest browser token is evicted. */
+static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, struct err *why) {
     const Orlop__StoredToken *t, *evicted = NULL;
-    size_t n = 0;
+    size_t n = 0, of_tenants = 0;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
-        if (s->rules >= RULES_JOIN_TOKENS && !t->kind != !kind) continue;
+        of_tenants += t->kind && *t->tenant;
+        if (!shares_token_limit(s, t, next)) continue;
         if (!evicted && is_of_browser(t)) evicted = t;
         n++;
     }
-    if (n < IDENTITIES_TOKENS_MAX) return 0;
+    const bool tenants_full =
+        next->kind && *next->tenant && of_tenants >= IDENTITIES_TENANT_TOKENS_MAX;
+    if (n < IDENTITIES_TOKENS_MAX && !tenants_full) return 0;
     if (evicted) {
         forget_token(s, evicted);
         return 0;
     }
-    return err_say(why, -ENOSPC, "the limit of %d tokens is reached: remove some",
-                   IDENTITIES_TOKENS_MAX);
+    return err_say(why, -ENOSPC, "the limit of %d tokens%s is reached: remove some",
+                   tenants_full ? IDENTITIES_TENANT_TOKENS_MAX : IDENTITIES_TOKENS_MAX,
+                   tenants_full ? " for all tenants together" : "");
 }
 
 int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
@@ -277,7 +287,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
     if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION) return add_session(s, &t, r->link, why);
-    e = make_room_for_token(s, t.kind, why);
+    e = make_room_for_token(s, &t, why);
     return e < 0 ? e : set_row(&s->identities.tokens, id, &t.base);
 }
 
@@ -541,7 +551,8 @@ int identities_put(struct arena *a, const struct state *s, Orlop__Snapshot *out)
 int identities_restore(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     char id[TOKEN_ID_MAX];
     int r = 0;
-    if (m->n_cas > IDENTITIES_CAS_MAX || m->n_tokens > 2 * (size_t) IDENTITIES_TOKENS_MAX ||
+    if (m->n_cas > IDENTITIES_CAS_MAX ||
+        m->n_tokens > 2 * (size_t) IDENTITIES_TOKENS_MAX + IDENTITIES_TENANT_TOKENS_MAX ||
         m->n_principals > IDENTITIES_MAX)
         return err_say(err, -EBADMSG, "Raft snapshot: too many identities");
     for (size_t i = 0; i < m->n_cas && !r; i++)

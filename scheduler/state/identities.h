@@ -16,7 +16,8 @@
 
 enum {
     IDENTITIES_CAS_MAX = 2,
-    IDENTITIES_TOKENS_MAX = 256, /* join tokens, and as many of the other kinds together */
+    IDENTITIES_TOKENS_MAX = 256, /* join tokens; other tokens of administrators, or of one tenant */
+    IDENTITIES_TENANT_TOKENS_MAX = 4096, /* other tokens of all tenants together */
     IDENTITIES_MAX = 20000,
     IDENTITIES_KEYS_MAX = 8, /* per principal; older keys become invalid */
     IDENTITIES_TTL_DAYS_MAX = 365,

@@ -111,6 +111,7 @@ COMMANDS = {
     "node-drain": Command("node drain {victim}", lacks("ps web --format {{{{.Node}}}}", "{victim}"), NODE | DISK | CAPACITY,
                           undo="node activate {victim}", cause="stays: volume", alone=True),
 }
+COMMANDS["tenant-lock"] = Command("tenant lock unpaid", shows("tenant ls", "locked"), setup=("tenant create unpaid",))
 for kind, create in {"volume": "create {}", "network": "create {}", "secret": "create {} compose.yaml", "tenant": "create {}",
                      "webhook": "add {} http://127.0.0.1:9/ --kind node.down"}.items():
     COMMANDS[f"{kind}-create"] = Command(f"{kind} {create.format('added')}", shows(f"{kind} ls", "added"), DISK)

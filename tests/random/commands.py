@@ -27,7 +27,7 @@ NOT_STEPS = {
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
     "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
-    "tenant create, tenant update, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
+    "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "webhook add, webhook rm": "they change nothing that the app's clients see",

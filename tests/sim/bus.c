@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "bus.pb-c.h"
@@ -426,6 +427,12 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
 
 void bus_stream_count_for(struct bus_stream *s, const char *asker) {
     (void) s, (void) asker;
+}
+
+/* The simulated bus records no askers, and no simulated tenant is locked. */
+void bus_check_askers(struct bus *b, bus_asker_check *admit, void *ctx) {
+    (void) b, (void) admit, (void) ctx;
+    abort();
 }
 
 int bus_relay_first(struct bus_stream *to, const void *body, size_t len) {

@@ -639,6 +639,7 @@ static unsigned status_of(int code) {
     case ERANGE:
         return 400;
     case EACCES:
+    case EDQUOT:
     case EPERM:
         return 403;
     case ENOENT:

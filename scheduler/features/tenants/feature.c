@@ -2,12 +2,14 @@
 /* The tenants feature: tenant methods, request limits and admission of apps. */
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
 #include "request_limit.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/scope.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/session/agents.h"
@@ -121,9 +123,43 @@ static int admit_images(const struct sched *s, const Orlop__App *app, char *cons
     return tenants_pin(app, only, n_only, why);
 }
 
-static int prepare_app(const struct state *s, const Orlop__App *app, struct err *why) {
+static int prepare_app(const struct state *s, const Orlop__App *app, struct arena *a,
+                       struct err *why) {
     int r = untrusted_admit_app(s, app, why);
-    return r < 0 ? r : tenants_isolate(s, app, why);
+    if (!r) r = tenants_isolate(s, app, why);
+    if (!r && tenants_set_default_limits(s, app, a) < 0) r = err_set(why, -ENOMEM, "app");
+    return r;
+}
+
+static int check_unlocked(const struct state *s, const char *tenant, struct err *why) {
+    const Orlop__Tenant *t = state_tenant(s, tenant);
+    if (!t || !t->locked) return 0;
+    return err_say(why, -EPERM, "tenant %s is locked; an administrator can unlock it", t->name);
+}
+
+static int admit_request(struct sched *s, const struct scope *q, bool writes, struct err *why) {
+    int r = q->own ? check_unlocked(&s->state, q->tenant, why) : 0;
+    return r < 0 ? r : request_limit_admit(s, q, writes, why);
+}
+
+static int check_asker(void *state, const char *asker, struct err *why) {
+    char tenant[TENANT_NAME_MAX];
+    if (!str_ends(asker, SCOPE_TENANT_SUFFIX)) return 0;
+    snprintf(tenant, sizeof tenant, "%.*s", (int) strcspn(asker, SCOPE_TENANT_SUFFIX), asker);
+    return check_unlocked(state, tenant, why);
+}
+
+static bool has_locked_tenant(const struct state *s) {
+    const char *name;
+    for (size_t i = 0; map_next(&s->tenants, &i, &name, NULL);)
+        if (state_tenant(s, name)->locked) return true;
+    return false;
+}
+
+/* Ends the sessions that were open before a lock, such as `exec` and `logs --follow`. */
+static void end_locked_streams(struct sched *s, bool may_plan) {
+    (void) may_plan;
+    if (s->bus && has_locked_tenant(&s->state)) bus_check_askers(s->bus, check_asker, &s->state);
 }
 
 static void view_task(const struct task *t, Orlop__TaskSpec *out) {
@@ -146,7 +182,8 @@ const struct feature tenants_feature = {
     .methods = methods,
     .data_size = sizeof(struct map), /* request_limit.c */
     .fini = request_limit_fini,
-    .admit_request = request_limit_admit,
+    .tick = end_locked_streams,
+    .admit_request = admit_request,
     .admit_images = admit_images,
     .prepare_app = prepare_app,
     .view_task = view_task,

@@ -130,7 +130,7 @@ static struct err add_token(struct fixture *f, char letter, char *role, uint32_t
     return add_token_for(f, letter, role, uses, 1);
 }
 
-static int add_token_of_kind(struct fixture *f, Orlop__TokenKind kind) {
+static int add_token_of_tenant(struct fixture *f, Orlop__TokenKind kind, char *tenant) {
     uint8_t hash[TOKEN_HASH_LEN], secret[TOKEN_SECRET_LEN] = {0};
     Orlop__RequestId id = next_request(f);
     Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
@@ -140,11 +140,16 @@ static int add_token_of_kind(struct fixture *f, Orlop__TokenKind kind) {
     r.request = &id;
     r.role = "admin";
     r.kind = kind;
+    r.tenant = tenant;
     r.hash = (ProtobufCBinaryData){sizeof hash, hash};
     r.ttl_ms = HOUR_MS;
     e.what_case = ORLOP__ENTRY__WHAT_TOKEN_CREATE;
     e.token_create = &r;
     return apply_one(f, &e).code;
+}
+
+static int add_token_of_kind(struct fixture *f, Orlop__TokenKind kind) {
+    return add_token_of_tenant(f, kind, "");
 }
 
 /* TOKEN 0: none. KEY: a letter too. */
@@ -277,6 +282,32 @@ static void test_api_tokens_do_not_block_join_tokens(void **state) {
     assert_int_equal(identities_put(&a, &f->state, &m), 0);
     assert_int_equal(identities_restore(&loaded, &m, NULL), 0);
     assert_int_equal(map_len(&loaded.identities.tokens), 2 * IDENTITIES_TOKENS_MAX);
+    state_fini(&loaded);
+}
+
+static void test_each_tenant_has_its_own_tokens(void **state) {
+    const Orlop__TokenKind api = ORLOP__TOKEN_KIND__TOKEN_API;
+    enum { FULL_TENANTS = IDENTITIES_TENANT_TOKENS_MAX / IDENTITIES_TOKENS_MAX };
+    struct fixture *f = *state;
+    struct state loaded;
+    Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
+    Orlop__Tenant tenant = ORLOP__TENANT__INIT;
+    char name[16];
+    SCOPED_ARENA(a, 1 << 20);
+    f->state.rules = RULES_TENANT_TOKENS;
+    tenant.name = name;
+    for (int k = 0; k <= FULL_TENANTS; k++) {
+        snprintf(name, sizeof name, "t%d", k);
+        assert_int_equal(tenants_restore(&f->state, &tenant, NULL), 0);
+        for (int i = 0; k < FULL_TENANTS && i < IDENTITIES_TOKENS_MAX; i++)
+            assert_int_equal(add_token_of_tenant(f, api, name), 0);
+        assert_int_equal(add_token_of_tenant(f, api, name), -ENOSPC);
+    }
+    assert_int_equal(add_token_of_tenant(f, api, ""), 0);
+    state_init(&loaded);
+    assert_int_equal(identities_put(&a, &f->state, &m), 0);
+    assert_int_equal(identities_restore(&loaded, &m, NULL), 0);
+    assert_int_equal(map_len(&loaded.identities.tokens), IDENTITIES_TENANT_TOKENS_MAX + 1);
     state_fini(&loaded);
 }
 
@@ -670,6 +701,7 @@ int main(void) {
         T(test_a_clock_that_was_behind_expires_no_long_lived_token),
         T(test_a_corrected_clock_revives_and_extends_no_token),
         T(test_api_tokens_do_not_block_join_tokens),
+        T(test_each_tenant_has_its_own_tokens),
         T(test_token_runs_out),
         T(test_token_ends_with_its_ca_by_the_newer_rules),
         T(test_who_has_left_is_remembered_until_the_certificates_end),

@@ -2,6 +2,7 @@
 /* Registers tenants with the state machine. */
 #include <errno.h>
 
+#include "proto/validate/check_service.h"
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
 #include "tenants.h"
@@ -20,6 +21,14 @@ static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct bu
     return ENTRY_NOT_HANDLED;
 }
 
+static int check_default_limits(const Orlop__Tenant *t, struct err *why) {
+    Orlop__Resources limits = ORLOP__RESOURCES__INIT;
+    limits.cpu_limit_millis = t->default_cpu_millis;
+    limits.memory_limit_bytes = t->default_memory_bytes;
+    int r = check__resources(&limits, why);
+    return r < 0 ? err_wrap(why, r, "invalid default limit") : 0;
+}
+
 static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase what,
                                const void *request, struct err *why) {
     const Orlop__TenantSetRequest *set = request;
@@ -27,7 +36,17 @@ static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase wha
     if (*set->wanted->app && s->rules < RULES_LEADER_ADMITS)
         return err_say(why, -ENOTSUP,
                        "not every scheduler supports --app yet: upgrade them all first");
-    int r = untrusted_admit_tenant(s, set->wanted, why);
+    if (set->access)
+        return s->rules >= RULES_TENANT_LOCK
+                   ? 0
+                   : err_say(why, -ENOTSUP,
+                             "not every scheduler can lock tenants yet: upgrade them all first");
+    if ((set->wanted->default_cpu_millis || set->wanted->default_memory_bytes) &&
+        s->rules < RULES_TENANT_DEFAULTS)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler supports default limits yet: upgrade them all first");
+    int r = check_default_limits(set->wanted, why);
+    if (!r) r = untrusted_admit_tenant(s, set->wanted, why);
     if (!r) r = compat_admit_tenant(s, set, why);
     return r ? r : tenant_userns_admit(s, set, why);
 }

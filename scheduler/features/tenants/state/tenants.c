@@ -68,6 +68,30 @@ int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *wh
     return 0;
 }
 
+/* A default above the quota would fit no service, and a limit below the reservation is invalid. */
+static uint64_t default_limit(uint64_t value, uint64_t quota, uint64_t reservation) {
+    if (quota && value > quota) value = quota;
+    return value && reservation > value ? reservation : value;
+}
+
+int tenants_set_default_limits(const struct state *s, const Orlop__App *app, struct arena *a) {
+    const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
+    if (!t || (!t->default_cpu_millis && !t->default_memory_bytes)) return 0;
+    for (size_t i = 0; i < app->n_services; i++) {
+        Orlop__Service *d = app->services[i];
+        Orlop__Resources *r = d->resources ? d->resources : arena_alloc(a, sizeof *r);
+        if (!r) return -ENOMEM;
+        if (!d->resources) orlop__resources__init(d->resources = r);
+        if (!r->cpu_limit_millis)
+            r->cpu_limit_millis =
+                default_limit(t->default_cpu_millis, t->cpu_millis, r->cpu_reservation_millis);
+        if (!r->memory_limit_bytes)
+            r->memory_limit_bytes = default_limit(t->default_memory_bytes, t->memory_bytes,
+                                                  r->memory_reservation_bytes);
+    }
+    return 0;
+}
+
 int tenants_check_isolation(const struct state *s, const char *tenant, const Orlop__Service *d,
                             const Orlop__Service *old, struct err *why) {
     const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
@@ -180,15 +204,26 @@ static void touch_networks(struct state *s, const char *tenant) {
         if (str_eq(n->tenant, tenant)) state__touch_network(s, n);
 }
 
+static int set_access(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
+    struct tenant *t = map_get(&s->tenants, r->wanted->name);
+    if (!t || r->access > ORLOP__TENANT_SET_REQUEST__ACCESS__UNLOCK)
+        return err_say(why, -EINVAL, "`access` must be LOCK or UNLOCK, for an existing tenant");
+    t->m.locked = r->access == ORLOP__TENANT_SET_REQUEST__ACCESS__LOCK;
+    return 0;
+}
+
 int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
     if (!r->wanted) return err_say(why, -EINVAL, "the request has no tenant");
     const Orlop__Tenant *old = state_tenant(s, r->wanted->name);
     if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
+    if (r->access && s->rules >= RULES_TENANT_LOCK) return set_access(s, r, why);
     int e = untrusted_check(r->wanted, old, why);
     if (e < 0) return e;
     Orlop__Tenant m = *r->wanted;
+    m.locked = old && old->locked;
+    if (s->rules < RULES_TENANT_DEFAULTS) m.default_cpu_millis = m.default_memory_bytes = 0;
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     tenant_userns_assign(s, old, &m);
     touch_networks(s, m.name);

@@ -13,6 +13,9 @@ must_use int tenants_name_volumes(const struct state *s, struct spec *p);
 /* Admission: defaults each service's isolation to the tenant's (borrowed from S), and ensures that no mount names a
  * node's docker.sock. Strips unknown fields, which would reach nodes unchecked. -EPERM: conflicting isolation. */
 must_use int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why);
+/* Admission: fills in the CPU and memory limits that services omit, with memory from A. -ENOMEM. */
+must_use int tenants_set_default_limits(const struct state *s, const Orlop__App *app,
+                                        struct arena *a);
 /* Checks D, which replaces OLD (may be NULL), as the tenant's isolation may have changed since tenants_isolate().
  * An existing service keeps its isolation until it is redeployed. -EPERM. */
 must_use int tenants_check_isolation(const struct state *s, const char *tenant,
