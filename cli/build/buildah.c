@@ -181,6 +181,8 @@ char *buildah_error(const char *line) {
     if (strstr(s, "looking up UID/GID"))
         return need(mem_printf(
             "%s; add the user and group in an earlier step, or give --chown numeric IDs", s));
+    if (strstr(s, "secret required but no secret"))
+        return need(mem_printf("%s; pass it with --secret, or `secrets` under `build`", s));
     if (strstr(s, "could not find \"netavark\""))
         return need(mem_strdup("Buildah needs netavark: install the package netavark"));
     if (!name || !str_ends(name, end) || strlen(name) < sizeof lacks + sizeof end)

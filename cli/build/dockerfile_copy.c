@@ -3,6 +3,8 @@
  * or has exclusions, reads from a view that contains only the wanted files. */
 #include <errno.h>
 #include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -32,14 +34,24 @@ static bool targets_directory(const struct reader *r, const struct copy *c) {
            (workdir && str_eq(target, workdir));
 }
 
+static printf_like(2, 3) void add_warning(struct reader *r, const char *fmt, ...) {
+    char text[ERR_TEXT_MAX];
+    struct err placed = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    (void) vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    (void) dockerfile__error(r, &placed, "%s", text);
+    ensure(strv_add(&r->out->warnings, placed.text) == 0);
+}
+
 /* BuildKit applies --exclude only inside directories, although its reference says otherwise. */
 static void warn_of_excluded_source(struct reader *r, const char *source) {
-    struct err text = {0};
-    (void) dockerfile__error(r, &text,
-                             "--exclude also omits files that %.100s names directly, which Docker "
-                             "copies; for the same image, copy their directory",
-                             source);
-    ensure(strv_add(&r->out->warnings, text.text) == 0);
+    add_warning(
+        r,
+        "--exclude also omits files that %.100s names directly, which Docker copies; for the "
+        "same image, copy their directory",
+        source);
 }
 
 /* ---- options and words ---- */
@@ -461,6 +473,12 @@ static int add_source(struct reader *r, const struct copy *c, const char *source
         r->asks->buildah < BUILDAH_CLONES)
         return dockerfile__error(r, err,
                                  "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
+    if (c->owner && !url)
+        add_warning(
+            r,
+            "--chown does not apply to the files in the archive %.100s, although it does in "
+            "recent versions of Docker; add RUN chown -R",
+            source);
     dockerfile__put(r, "ADD%s%s", buf_str(&c->options), buf_str(&c->checksum));
     put_words(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
               (const char *[]){source, target_of(c)}, 2);
