@@ -13,6 +13,7 @@
 #include "proto/base/str.h"
 
 #define VERSION_CHARACTERS "0123456789."
+#define VERSION_BROKEN "broken"
 
 #define ROW(name, feature, group, minimum, argument, apt, dnf, zypper, pacman, only_with, files)   \
     {name, feature, group, minimum, argument, {apt, dnf, zypper, pacman}, only_with, files},
@@ -98,24 +99,32 @@ static void read_library_version(const char *path, char ret[static HOST_PROGRAM_
     }
 }
 
-/* The version is the first word that begins like "2.6" or "v2.6". */
-void host_program_version(const struct host_program *p, const char *path,
-                          char ret[static HOST_PROGRAM_VERSION_MAX]) {
-    enum { TIMEOUT_MS = 20000 };
+/* The version is the first word that begins like "2.6" or "v2.6". Returns false if the program cannot start, for example
+ * because the dynamic linker misses a library. */
+static bool read_version(const struct host_program *p, const char *path,
+                         char ret[static HOST_PROGRAM_VERSION_MAX]) {
+    enum { TIMEOUT_MS = 20000, EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
     char output[1024];
     char *argv[] = {(char *) (uintptr_t) path, (char *) (uintptr_t) p->version_argument, NULL};
     *ret = 0;
     if (!*p->version_argument) {
         read_library_version(path, ret);
-        return;
+        return true;
     }
-    if (program_run(path, argv, "", TIMEOUT_MS, output, sizeof output) != 0) return;
+    const int code = program_run(path, argv, "", TIMEOUT_MS, output, sizeof output);
+    if (code) return code != EXIT_CANNOT_EXECUTE && code != EXIT_NOT_FOUND;
     for (char *rest = output, *word; !*ret && (word = strsep(&rest, " \n"));) {
         word += *word == 'v';
         size_t n = strspn(word, VERSION_CHARACTERS);
         if (*word != '.' && memchr(word, '.', n))
             (void) snprintf(ret, HOST_PROGRAM_VERSION_MAX, "%.*s", (int) n, word);
     }
+    return true;
+}
+
+void host_program_version(const struct host_program *p, const char *path,
+                          char ret[static HOST_PROGRAM_VERSION_MAX]) {
+    (void) read_version(p, path, ret);
 }
 
 static bool is_needed(const struct program_search *s, const struct host_program *p) {
@@ -134,7 +143,10 @@ bool host_program_is_missing(const struct program_search *s, const struct host_p
     char path[PROGRAM_PATH_MAX];
     *ret_version = 0;
     if (!host_program_find(s, p, path)) return is_needed(s, p);
-    if (*p->minimum) host_program_version(p, path, ret_version);
+    if (*p->minimum && !read_version(p, path, ret_version)) {
+        (void) snprintf(ret_version, HOST_PROGRAM_VERSION_MAX, VERSION_BROKEN);
+        return true;
+    }
     return *ret_version && version_is_older(ret_version, p->minimum);
 }
 
@@ -177,6 +189,9 @@ struct program_advice host_program_advice(const struct host_program *p, const ch
         (void) snprintf(state, sizeof state, "%.*s is too old", (int) n, version);
         (void) snprintf(a.remedy, sizeof a.remedy,
                         "install a newer %s, or upgrade the distribution", p->name);
+    } else if (str_eq(version, VERSION_BROKEN)) {
+        (void) snprintf(state, sizeof state, "is installed, but does not start");
+        (void) snprintf(a.remedy, sizeof a.remedy, "reinstall %s and its libraries", p->name);
     } else if (m != MANAGER_UNKNOWN && *p->packages[m]) {
         (void) snprintf(a.remedy, sizeof a.remedy, "%s %s", package_manager_install(m),
                         p->packages[m]);

@@ -36,7 +36,7 @@ bool host_program_find(const struct program_search *s, const struct host_program
 /* Runs PATH. RET is "" if it prints no version number, as Debian's lego does. */
 void host_program_version(const struct host_program *p, const char *path,
                           char ret[static HOST_PROGRAM_VERSION_MAX]);
-/* Whether the host needs P, and lacks it or has too old a version. RET_VERSION is that version, or "". */
+/* Whether the host needs P, and has none, a broken one or too old a version. RET_VERSION is for host_program_advice. */
 bool host_program_is_missing(const struct program_search *s, const struct host_program *p,
                              char ret_version[static HOST_PROGRAM_VERSION_MAX]);
 

@@ -281,6 +281,15 @@ static void test_each_old_program_is_named(void **state) {
     }
 }
 
+static void test_a_program_that_does_not_start_is_named(void **state) {
+    static const char script[] = "#!/bin/sh\nexit 127\n";
+    struct doctor_host m = machine(*state);
+    auto_free char *path = mem_printf("%s/usr/sbin/haproxy", (char *) *state);
+    assert_int_equal(fd_replace_file(AT_FDCWD, path, script, strlen(script), 0700), 0);
+    look(&m, "note packages: haproxy is installed, but does not start: routes need version 2.6 or "
+             "later [reinstall haproxy and its libraries]\n");
+}
+
 static void test_an_old_libnftables_is_named_without_nft(void **state) {
     char library[] = "\177ELF\0"
                      "0.0.0.0\0"
@@ -298,6 +307,8 @@ static void test_an_old_libnftables_is_named_without_nft(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_program_that_does_not_start_is_named, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_an_old_libnftables_is_named_without_nft, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_only_a_recent_buildah_needs_netavark, setup, teardown),
