@@ -103,6 +103,12 @@ static int join_egress(const struct usage *u, struct tenant_options *w) {
     return egress_check(w->egress, &err) < 0 ? args_error(u, "%s", err.text) : 0;
 }
 
+/* An amount that rounds to 0 would mean no limit. */
+static int parse_cpu_limit(const char *text, uint64_t *ret_millis) {
+    int r = quantity_cpus(text, ret_millis);
+    return r == 0 && !*ret_millis && strtod(text, NULL) > 0 ? -ERANGE : r;
+}
+
 static int apply_quantities(const struct usage *u, const struct tenant_options *w,
                             Orlop__Tenant *t) {
     const struct {
@@ -111,8 +117,8 @@ static int apply_quantities(const struct usage *u, const struct tenant_options *
         uint64_t *to;
         const char *examples;
     } all[] = {
-        {"cpus", w->cpus, quantity_cpus, &t->cpu_millis, "2, 0.5"},
-        {"default-cpus", w->default_cpus, quantity_cpus, &t->default_cpu_millis, "2, 0.5"},
+        {"cpus", w->cpus, parse_cpu_limit, &t->cpu_millis, "2, 0.5"},
+        {"default-cpus", w->default_cpus, parse_cpu_limit, &t->default_cpu_millis, "2, 0.5"},
         {"memory", w->memory, quantity_bytes, &t->memory_bytes, "512m, 4g"},
         {"default-memory", w->default_memory, quantity_bytes, &t->default_memory_bytes, "512m, 4g"},
         {"disk", w->disk, quantity_bytes, &t->disk_bytes, "500m, 20g"},
@@ -121,7 +127,7 @@ static int apply_quantities(const struct usage *u, const struct tenant_options *
     for (size_t i = 0; i < array_len(all); i++)
         if (all[i].text && all[i].parse(all[i].text, all[i].to) < 0)
             return args_error(u, "--%s: invalid %s '%s' (examples: %s)", all[i].option,
-                              all[i].parse == quantity_cpus ? "number" : "size", all[i].text,
+                              all[i].parse == parse_cpu_limit ? "number" : "size", all[i].text,
                               all[i].examples);
     return 0;
 }

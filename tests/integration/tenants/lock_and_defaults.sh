@@ -23,6 +23,7 @@ case_defaults_fill_missing_limits() {
     echo "services: {web: {$box}, db: {$box, mem_limit: 32m}}" >compose.yaml
     expect_output 1 "has no cpus limit" acme up
     expect_output 2 "default-memory: invalid size" admin tenant update acme --default-memory much
+    expect_output 2 "cpus: invalid number" admin tenant update acme --cpus 0.0001
     expect_output 1 "too low" admin tenant update acme --default-memory 1k
     expect_code 0 admin tenant update acme --default-cpus 0.25 --default-memory 64m
     expect_code 0 acme --dry-run up
