@@ -142,6 +142,12 @@ static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
     }
 }
 
+static bool is_external(const struct spec *p, const char *volume) {
+    for (size_t i = 0; i < p->app->n_volumes; i++)
+        if (volname_is(p, p->app->volumes[i], volume)) return p->app->volumes[i]->external;
+    return false;
+}
+
 static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     const char *filter = c->filter.app;
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
@@ -150,7 +156,7 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (a && !*e.service && !volname_in(a->spec, e.name)) return;
     if (!a) a = volname_user(c->s, e.name, NULL);
     const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
-    if (a && !other && a->remove_volumes) return;
+    if (a && !other && a->remove_volumes && !is_external(a->spec, e.name)) return;
     if (a) set_volume_user(&e, a);
     if (other && !*e.excluded) e.excluded = shared_volume;
     if (!a && data_deployed_app(c->s, e.app)) e.app = e.service = no_text;

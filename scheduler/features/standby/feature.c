@@ -21,6 +21,12 @@ static int plan_request(struct sched *s, struct arena *a, const Orlop__FailoverR
     orlop__failover_plan__init(&ret->plan);
     orlop__swap_begin_request__init(&ret->begin);
     const Orlop__Standby *m = snaps_standby(&s->state, q->app, q->service);
+    if (m && standbys_blocks_redeployment(&s->state, m))
+        return err_say(
+            why, -EBUSY,
+            "`down -v` is waiting for node %s: start it, or run `orlop node rm --force %s` "
+            "and `orlop up` first",
+            m->primary, m->primary);
     if (m && standbys_is_last_copy(&s->state, m) && !standby_of(svc, &ret->standby))
         return err_say(why, -EINVAL,
                        "node %s has a standby copy of %s: first deploy that service with "

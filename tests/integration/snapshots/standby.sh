@@ -151,6 +151,29 @@ case_down_just_after_a_crash_keeps_the_copy() {
     expect_code 0 o down -v
 }
 
+case_external_volume_stays_visible_during_down() {
+    expect_code 0 o volume create outside
+    expect_code 0 o node cordon m3
+    write_shop 1s
+    sed -i '/node.hostname != m1/d; s/{data: ,/{data: {name: outside, external: true},/' compose.yaml
+    expect_code 0 o up
+    await_copy
+    expect_code 0 o failover db
+    await_copy
+    machine_kill "$primary"
+    await_down "$primary"
+    expect_output 1 "node rm --force m$primary., .orlop up. and .orlop failover" o down -v
+    expect_output 0 "^outside .* m$second \(standby\)" o data ls
+    expect_absent "data" shop_wal o data ls
+    expect_output 1 "volume outside" o node rm "m$primary"
+    expect_output 1 "node rm --force m$primary" o failover --force --yes db
+    machine_boot "$primary"
+    eventually "^m$primary .* up " o node ls
+    expect_code 0 o down -v
+    expect_code 0 o volume rm outside
+    expect_code 0 o node activate m3
+}
+
 case_plan_warns_of_an_anonymous_volume() {
     write_shop 1s
     expect_code 0 o up

@@ -25,6 +25,11 @@ bool standbys_is_last_copy(const struct state *s, const Orlop__Standby *m) {
     return m->ready->n_parts && (source == SOURCE_DOWN || source == SOURCE_LOST);
 }
 
+bool standbys_blocks_redeployment(const struct state *s, const Orlop__Standby *m) {
+    const struct app *a = state_app(s, m->app);
+    return a && a->removing && a->remove_volumes && standbys_source(s, m) == SOURCE_DOWN;
+}
+
 const Orlop__SnapPart *standbys_part(const Orlop__StandbyCopy *c, const char *volume) {
     for (size_t i = 0; i < c->n_parts; i++)
         if (str_eq(c->parts[i]->place->volume, volume)) return c->parts[i];

@@ -20,6 +20,8 @@ enum standby_source standbys_source(const struct state *s, const Orlop__Standby 
 bool standbys_is_last_copy(const struct state *s, const Orlop__Standby *m);
 const Orlop__SnapPart *standbys_part(const Orlop__StandbyCopy *c, const char *volume); /* or NULL */
 bool standbys_is_mounted(const Orlop__StandbyCopy *c, const struct task *t);
+/* Whether `up` would wait for M's primary, because `down -v` has yet to remove volumes there. */
+bool standbys_blocks_redeployment(const struct state *s, const Orlop__Standby *m);
 /* Whether a swap is about to move or replace the data of M. */
 bool standbys_is_swapping(const struct state *s, const Orlop__Standby *m);
 
