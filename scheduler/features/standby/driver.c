@@ -14,6 +14,7 @@
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 
@@ -67,7 +68,7 @@ static bool is_obsolete(const struct sched *sched, const Orlop__Standby *m) {
     if (standbys_is_last_copy(s, m) || standbys_is_swapping(s, m)) return false;
     /* The removal of an app ends when the primary has responded, or is known to be down. */
     if (standbys_source(s, m) == SOURCE_UP &&
-        ((a && a->removing) || may_be_dead(sched, m->primary)))
+        ((a && a->removing && !leftovers_only(a)) || may_be_dead(sched, m->primary)))
         return false;
     return !standby_of(state_service(s, m->app, m->service), &b) ||
            standbys_source(s, m) == SOURCE_REPLACED || !b.primary ||

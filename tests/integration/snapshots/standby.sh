@@ -133,6 +133,8 @@ case_volume_keeps_its_origin() {
     expect_code 0 o volume rm shop_data
 }
 
+count_copies() { find "$test_dir"/?/state/swaps -name word | wc -l; }
+
 case_down_just_after_a_crash_keeps_the_copy() {
     write_shop 1s
     expect_code 0 o up
@@ -146,7 +148,6 @@ case_down_just_after_a_crash_keeps_the_copy() {
     machine_boot "$primary"
     await_copy
     expect_code 0 o down
-    count_copies() { find "$test_dir"/?/state/swaps -name word | wc -l; }
     eventually '^0$' count_copies
     expect_code 0 o down -v
 }

@@ -107,6 +107,20 @@ case_full_disk_leaves_a_stale_copy_for_manual_failover() {
     await_copy
 }
 
+case_down_removes_the_copy_while_another_node_is_dead() {
+    write_shop 1s $'\n  web: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, deploy: {placement: {constraints: [node.hostname == m2]}}}'
+    sed -i 's/node.hostname != m1/node.role == worker/' compose.yaml
+    expect_code 0 o up
+    await_copy
+    machine_kill 2
+    await_down 2
+    expect_code 0 o down
+    count_copies() { find "$test_dir"/[45]/state/swaps -name word | wc -l; }
+    eventually '^0$' count_copies
+    machine_boot 2
+    wait_until 60 cluster_is 5 3 || fail "m2 does not return"
+}
+
 case_loss_of_quorum_stops_it() {
     deploy '{every: 2s, max_loss: 1h, after: 15s}' quorum
     before=$(count_failovers)
