@@ -334,11 +334,11 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     caller_identify(&asker, m, q);
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
-    else if (is_answered_here(s, m))
-        answer_request(s, stream, m, q);
-    else if ((r = admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
+    else if (m->by != BY_THIS && (r = admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)
         bus_fail(stream, r, "%s",
                  why.text); /* by a follower, too: all share its way to the leader */
+    else if (is_answered_here(s, m))
+        answer_request(s, stream, m, q);
     else if (!s->ready && may_relay(m, q) && (asker.bears || peer.role == ROLE_SCHEDULER))
         /* Unchanged, so that the leader authorizes the original caller. */
         cluster_forward_any_path(s->cluster, stream, came.method, came.body, came.len);

@@ -63,14 +63,19 @@ case_lock_ends_sessions_and_rejects_requests() {
     expect_code 0 admin --tenant acme -p site exec -T web true
 }
 
-case_lock_survives_an_update_and_an_election() {
-    local old
+case_lock_survives_an_update_an_election_and_loss_of_quorum() {
+    local old third
     expect_code 0 admin tenant update acme --cpus 2
-    old=$(leader)
+    old=$((follower % 3 + 1))
+    [ "$(leader)" = "$follower" ] || old=$(leader)
     machine_kill "$old"
     eventually "tenant acme is locked" acme ps
-    machine_boot "$old"
-    wait_until 60 cluster_is 3 3 || fail "m$old does not return"
+    third=$((6 - old - follower))
+    machine_kill $third
+    eventually "1 of 3 reachable" admin status
+    expect_output 7 "tenant acme is locked" acme status
+    for m in "$old" $third; do machine_boot "$m"; done
+    wait_until 60 cluster_is 3 3 || fail "the schedulers do not return"
 }
 
 case_unlock() {
