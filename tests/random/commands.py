@@ -30,5 +30,5 @@ NOT_STEPS = {
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
-    "webhook add, webhook rm": "they change nothing that the app's clients see",
+    "webhook add, webhook create, webhook rm": "they change nothing that the app's clients see",
 }
