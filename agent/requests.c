@@ -162,9 +162,10 @@ static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct er
     if (r < 0) return r;
     if (wanted_by_a_task(a, m->name))
         return err_say(err, -EBUSY, "volume %s is in use by a container on this node", m->name);
+    /* The client retries, because the removal of an app also claims the volumes that it then keeps. */
     return actions_claim_volume(a, m->name)
                ? 0
-               : err_say(err, -EBUSY, "volume %s is already being removed", m->name);
+               : err_say(err, -EAGAIN, "volume %s is already being removed", m->name);
 }
 
 static int check_create(const struct agent *a, const Orlop__VolumeCreateRequest *m,
