@@ -14,7 +14,7 @@ word_file() { case $1 in mount) echo /data/disk/word ;; vm-disk) echo /word ;; *
 write_word() { expect_code 0 o exec -T "$1" sh -c "echo $2 >$(word_file "$1") && sync $(word_file "$1")"; }
 read_word() { wait_until 60 o exec -T "$1" true && o exec -T "$1" sh -c "cat $(word_file "$1") 2>/dev/null || echo nothing"; }
 # entry KIND FILTER: applies the jq FILTER to that kind's entries in the inventory
-entry() { o data ls --format json | jq -r ".[] | select(.kind == \"$1\" and (.name | endswith(\"/media\") | not)) | $2"; }
+entry() { on 1 orlop data ls --format json | jq -r ".[] | select(.kind == \"$1\" and (.name | endswith(\"/media\") | not)) | $2"; }
 
 # data_cluster KIND...: two machines, each with a home directory of its own. The app runs on m1.
 data_cluster() {

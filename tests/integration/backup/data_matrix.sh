@@ -206,7 +206,8 @@ case_tenant() {
         services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, environment: [KEY=kept-with-data], volumes: ["data:/data"]}}}'
     expect_code 0 tenant -p notes down
     expect "its entries" "notes_data notes unused 0 B" "$(tenant data ls --format '{{.Name}} {{.App}} {{.State}} {{.Size}}')"
-    expect_output 0 '^acme@notes_data$' o data ls -q
+    expect_output 0 '^acme@notes_data$' on 1 orlop data ls -q
+    expect_absent "the data of shop" notes_data o data ls -q
     expect_output 5 'no such data' tenant data rm "$project/files"
     expect_code 0 o backup state "$test_dir/with-data"
     expect_code 0 tenant -p notes down -v
