@@ -226,14 +226,13 @@ static int list_standbys_only_on(const struct node *n, struct strv *list) {
 static int advise_failover(const struct state *s, const Orlop__Standby *m, char *advice) {
     const struct service *svc = state_service(s, m->app, m->service);
     const struct tenant_id owner = tenant_of(m->app);
-    char first[STATE_NAME_MAX + 48] = "";
     if (standbys_source(s, m) == SOURCE_REPLACED) return 0;
-    if (standbys_blocks_redeployment(s, m))
-        snprintf(first, sizeof first, "`orlop node rm --force %s`, `orlop up` and ", m->primary);
-    else if (!svc || !standby_owner_def(svc))
-        snprintf(first, sizeof first, "`orlop up` and ");
+    const bool blocked = standbys_blocks_redeployment(s, m);
     snprintf(advice, ERR_TEXT_MAX,
-             "run %s`orlop %s%s%sfailover -p %s %s` to use the standby copy on node %s", first,
+             "run %s%s%s%s`orlop %s%s%sfailover -p %s %s` to use the standby copy on node %s",
+             blocked ? "`orlop node rm --force " : "", blocked ? m->primary : "",
+             blocked ? "`, " : "",
+             blocked || !svc || !standby_owner_def(svc) ? "`orlop up` and " : "",
              owner.set ? "--tenant " : "", owner.name, owner.set ? " " : "", tenant_bare(m->app),
              m->service, m->node);
     return 1;
