@@ -3,8 +3,6 @@
  * or has exclusions, reads from a view that contains only the wanted files. */
 #include <errno.h>
 #include <jansson.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -34,24 +32,13 @@ static bool targets_directory(const struct reader *r, const struct copy *c) {
            (workdir && str_eq(target, workdir));
 }
 
-static printf_like(2, 3) void add_warning(struct reader *r, const char *fmt, ...) {
-    char text[ERR_TEXT_MAX];
-    struct err placed = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    (void) vsnprintf(text, sizeof text, fmt, ap);
-    va_end(ap);
-    (void) dockerfile__error(r, &placed, "%s", text);
-    ensure(strv_add(&r->out->warnings, placed.text) == 0);
-}
-
-/* BuildKit applies --exclude only inside directories, although its reference says otherwise. */
-static void warn_of_excluded_source(struct reader *r, const char *source) {
-    add_warning(
-        r,
-        "--exclude also omits files that %.100s names directly, which Docker copies; for the "
-        "same image, copy their directory",
-        source);
+/* BuildKit applies --exclude only inside directories, although its reference says otherwise.
+ * Following either would surprise those who rely on the other. */
+static int refuse_excluded_source(const struct reader *r, const char *source, struct err *err) {
+    return dockerfile__error(r, err,
+                             "Docker does not apply --exclude to the files that %.100s names "
+                             "directly; copy their directory, or name only the files to copy",
+                             source);
 }
 
 /* ---- options and words ---- */
@@ -288,7 +275,7 @@ static int copy_files(struct reader *r, const struct copy *c, const struct strv 
     for (size_t k = 0; k < found->n; k++) {
         const char *path = found->v[k];
         if (strncmp(path, found->v[i], skip) != 0 || strchr(path + skip, '/') ||
-            r->asks->is_dir(r->asks->ctx, path) || ignore_matches(&c->less, path + skip))
+            r->asks->is_dir(r->asks->ctx, path))
             continue;
         if (k < i) { /* already copied with an earlier entry */
             strv_fini(&part.more);
@@ -335,14 +322,13 @@ static int copy_parents(struct reader *r, const struct copy *c, const char *sour
 
 static int copy_found(struct reader *r, const struct copy *c, const char *source,
                       const struct strv *found, struct err *err) {
-    bool omits = false;
     int e = 0;
     if (!targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found->v[0]))
         return dockerfile__error(r, err, "several files match: end the target with /");
-    for (size_t i = 0; i < found->n && !omits; i++)
-        omits = ignore_matches(&c->less, base_name(found->v[i])) &&
-                !r->asks->is_dir(r->asks->ctx, found->v[i]);
-    if (omits) warn_of_excluded_source(r, source);
+    for (size_t i = 0; i < found->n; i++)
+        if (ignore_matches(&c->less, base_name(found->v[i])) &&
+            !r->asks->is_dir(r->asks->ctx, found->v[i]))
+            return refuse_excluded_source(r, source, err);
     for (size_t i = 0; e == 0 && i < found->n; i++)
         e = r->asks->is_dir(r->asks->ctx, found->v[i]) ? copy_dir(r, c, found->v[i], err)
                                                        : copy_files(r, c, found, i, err);
@@ -457,6 +443,16 @@ static bool is_url(const char *source) {
     return strstr(source, "://") || str_starts(source, "git@");
 }
 
+/* The image is the one that Debian's Docker builds. BuildKit applies the option since 0.23. */
+static void warn_of_archive_owners(struct reader *r, const char *source) {
+    struct err placed = {0};
+    (void) dockerfile__error(r, &placed,
+                             "--chown does not apply to the files in the archive %.100s, although "
+                             "it does in recent versions of Docker; add RUN chown -R",
+                             source);
+    ensure(strv_add(&r->out->warnings, placed.text) == 0);
+}
+
 /* ADD is the same as COPY, unless a source is a URL or an archive. */
 static int add_source(struct reader *r, const struct copy *c, const char *source, struct err *err) {
     const bool url = is_url(source);
@@ -473,12 +469,7 @@ static int add_source(struct reader *r, const struct copy *c, const char *source
         r->asks->buildah < BUILDAH_CLONES)
         return dockerfile__error(r, err,
                                  "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
-    if (c->owner && !url)
-        add_warning(
-            r,
-            "--chown does not apply to the files in the archive %.100s, although it does in "
-            "recent versions of Docker; add RUN chown -R",
-            source);
+    if (c->owner && !url) warn_of_archive_owners(r, source);
     dockerfile__put(r, "ADD%s%s", buf_str(&c->options), buf_str(&c->checksum));
     put_words(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
               (const char *[]){source, target_of(c)}, 2);
@@ -532,7 +523,7 @@ static int copy_staged(struct reader *r, const struct copy *c, char *source,
     /* The files of another stage are not known yet. */
     if (c->from && c->less.n && into_directory && !d &&
         (is_pattern(base_name(cleaned)) || ignore_matches(&c->less, base_name(cleaned))))
-        warn_of_excluded_source(r, source);
+        return refuse_excluded_source(r, source, err);
     const char *name = into_directory || !*cleaned ? STAGED_FILES "/" : base_name(cleaned);
     auto_free char *stage = need(mem_printf("orlop-staged-%u", r->n_extra_stages)),
                    *path = need(mem_printf("/" STAGED_DIR "/%s", name)),

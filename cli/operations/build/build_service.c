@@ -35,6 +35,15 @@ static char **merge_args(char **file, const struct strv *more, struct arena *a) 
     return all;
 }
 
+/* As in Docker, the environment gives the default for this one argument. */
+static char **with_source_date(char **args, struct arena *a) {
+    static char name[] = "SOURCE_DATE_EPOCH";
+    for (char **arg = args; *arg; arg++)
+        if (str_starts(*arg, "SOURCE_DATE_EPOCH=")) return args;
+    return merge_args(args, &(struct strv){.v = (char *[]){name}, .n = !str_empty(getenv(name))},
+                      a);
+}
+
 static int build_image(struct cli *cli, struct client *c, const struct compose_build *b, bool quiet,
                        bool print_digest) {
     char context[CONTEXT_NAME_MAX];
@@ -82,7 +91,7 @@ static int build_one(struct cli *cli, struct client *c, const struct compose_bui
     struct compose_build one = *b;
     one.no_cache |= o->no_cache;
     one.pull |= o->pull;
-    one.args = merge_args(b->args, o->args, &a);
+    one.args = with_source_date(merge_args(b->args, o->args, &a), &a);
     if (compose_is_git_url(b->context)) return build_from_git(cli, c, &one, o->quiet, print_digest);
     return build_image(cli, c, &one, o->quiet, print_digest);
 }

@@ -34,4 +34,10 @@ case_default() {
     build 'ARG V=2 OTHER=1\nLABEL v=$V' --build-arg OTHER=2
     expect "the cached image" "$id" "$(inspect .Id)"
 }
+case_source_date_from_environment() {
+    SOURCE_DATE_EPOCH=1000000000 build 'LABEL a=b'
+    expect_match "the date" '^"2001-09-09T' "$(inspect .Created)"
+    SOURCE_DATE_EPOCH=1000000000 build 'LABEL a=b' --build-arg SOURCE_DATE_EPOCH=1500000000
+    expect_match "the date of the argument" '^"2017-07-14T' "$(inspect .Created)"
+}
 run_cases "$@"

@@ -534,26 +534,28 @@ static void test_the_file_alone_names_images(void **state) {
     dockerfile_fini(&d);
 }
 
-static void test_differences_from_docker_give_a_warning(void **state) {
+static void test_differences_from_docker_are_not_silent(void **state) {
     static const struct {
         const char *copy;
+        int result;
         size_t warnings;
-    } cases[] = {{"COPY --exclude=x.ts app/*.ts", 1},
-                 {"COPY --exclude=plain.ts plain.ts", 1},
-                 {"COPY --exclude=x.ts app", 0},
-                 {"COPY --exclude=*.md app/*.ts", 0},
-                 {"COPY --from=b --exclude=x.ts app/*.ts", 1},
-                 {"COPY --from=b --exclude=*.ts x.ts", 1},
-                 {"COPY --from=b --exclude=x.ts app", 0},
-                 {"ADD --chown=1 plain.ts", 1},
-                 {"ADD --chown=1 app/x.ts", 0},
-                 {"ADD plain.ts", 0}};
+    } cases[] = {{"COPY --exclude=x.ts app/*.ts", -EINVAL, 0},
+                 {"COPY --exclude=plain.ts plain.ts", -EINVAL, 0},
+                 {"COPY --exclude=x.ts app", 0, 0},
+                 {"COPY --exclude=*.md app/*.ts", 0, 0},
+                 {"COPY --from=b --exclude=x.ts app/*.ts", -EINVAL, 0},
+                 {"COPY --from=b --exclude=*.ts x.ts", -EINVAL, 0},
+                 {"COPY --from=b --exclude=x.ts app", 0, 0},
+                 {"ADD --chown=1 plain.ts", 0, 1},
+                 {"ADD --chown=1 app/x.ts", 0, 0},
+                 {"ADD plain.ts", 0, 0}};
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *text = mem_printf("FROM a\n%s /to/\n", cases[i].copy);
         struct dockerfile d;
         *loaded = 0;
-        assert_int_equal(dockerfile_translate(text, &asks, &d, NULL), 0);
+        assert_int_equal(dockerfile_translate(text, &asks, &d, NULL), cases[i].result);
+        if (cases[i].result < 0) continue;
         assert_int_equal(d.warnings.n, cases[i].warnings);
         assert_true(!d.warnings.n || str_starts(d.warnings.v[0], "Dockerfile:2:1: --"));
         dockerfile_fini(&d);
@@ -574,7 +576,7 @@ int main(void) {
         cmocka_unit_test(test_ignored_folders_may_have_more),
         cmocka_unit_test(test_a_trigger_has_plain_options_alone),
         cmocka_unit_test(test_symbolic_modes),
-        cmocka_unit_test(test_differences_from_docker_give_a_warning),
+        cmocka_unit_test(test_differences_from_docker_are_not_silent),
         cmocka_unit_test(test_an_image_adds_nothing_to_a_mount),
         cmocka_unit_test(test_the_file_alone_chooses_a_repository),
         cmocka_unit_test(test_the_file_alone_names_images),
