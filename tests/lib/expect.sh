@@ -33,7 +33,11 @@ patient() {
 # expect NAME EXPECTED ACTUAL
 expect() { [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"; }
 # expect_match NAME PATTERN ACTUAL (extended regular expression)
-expect_match() { printf '%s' "$3" | grep -Eq -- "$2" || fail "$1: expected something like '$2', got '$3'"; }
+expect_match() {
+    local -
+    set +o pipefail # grep exits at the first match, and printf then fails on a long text
+    printf '%s' "$3" | grep -Eq -- "$2" || fail "$1: expected something like '$2', got '$3'"
+}
 # expect_code CODE COMMAND...: also keeps stdout and stderr in $out
 expect_code() {
     local want=$1 code=0
