@@ -1,37 +1,28 @@
-# The C library and a shell: the lowest layer of the images that are not static.
-packages_base="libc6 busybox-static"
+# The image for the sandbox template `base`, with what users of E2B's SDK expect: bash, sudo, git, curl, Python and the user `user`.
+# shellcheck shell=sh disable=SC2034,SC2154 # deploy/images/build sources this file
+# Libraries are named by their dependents; the rest of the closure is for package management.
+base_programs="bash coreutils findutils grep sed tar gzip procps sudo git curl python3"
+packages_base="$base_programs ca-certificates netbase $(
+    # shellcheck disable=SC2086 # a list of words
+    apt-cache depends --recurse --important $base_programs |
+        grep -E '^(lib|python3|zlib)' | grep -Ev '^lib(perl|error-perl|gdbm|c6$|debconf|elogind|pam-runtime)|:' | sort -u
+)"
 layer_base() {
-    lib=$1/usr/lib/$(triplet)
-    # What programs load at run time; not the auditing, profiling and thread debugging ones.
-    rm -rf "$lib/audit" "$lib"/libmemusage.so "$lib"/libpcprofile.so "$lib"/libthread_db.so* \
-        "$lib"/libnsl.so* "$lib"/libnss_compat.so* "$lib"/libnss_hesiod.so* "$lib"/libSegFault.so \
-        "$1/etc/ld.so.conf.d"
-    applets "$1"
+    mkdir -p "$1/home" "$1/etc/sudoers.d" "$1/etc/pam.d" "$1/etc/ssl/certs"
     accounts "$1"
+    echo 'user:x:1000:1000::/home/user:/bin/bash' >>"$1/etc/passwd"
+    echo 'user:x:1000:' >>"$1/etc/group"
+    sed -i '/^root:/s|/bin/sh$|/bin/bash|' "$1/etc/passwd"
+    echo 'user ALL=(ALL:ALL) NOPASSWD: ALL' >"$1/etc/sudoers.d/user"
+    printf '%s required pam_permit.so\n' auth account session | tee "$1/etc/pam.d/sudo-i" >"$1/etc/pam.d/sudo"
+    chmod 440 "$1/etc/sudoers" "$1/etc/sudoers.d/user"
+    chmod 4755 "$1/usr/bin/sudo"
+    cat "$1"/usr/share/ca-certificates/mozilla/*.crt >"$1/etc/ssl/certs/ca-certificates.crt"
+    mkdir -p "$1/usr/lib/ssl"
+    ln -sfn /etc/ssl/certs/ca-certificates.crt "$1/usr/lib/ssl/cert.pem"
+    ln -s python3 "$1/usr/bin/python"
 }
-
-# applets DIR: every command of busybox beside it.
-applets() {
-    [ -x "$1/usr/bin/busybox" ] || fail "busybox is not where it should be"
-    $emulator "$1/usr/bin/busybox" --list | while read -r applet; do
-        case $applet in busybox | dpkg | dpkg-deb | rpm | rpm2cpio | init | linuxrc) continue ;; esac
-        [ -e "$1/usr/bin/$applet" ] || ln -s busybox "$1/usr/bin/$applet"
-    done
-}
-
-# accounts DIR: /etc/passwd, /etc/group and the directories everybody expects.
-accounts() {
-    dir=$1
-    mkdir -p "$dir/etc" "$dir/root" "$dir/run" "$dir/var" "$dir/proc" "$dir/sys" "$dir/dev"
-    mkdir -p -m 1777 "$dir/tmp" "$dir/var/tmp"
-    chmod 1777 "$dir/tmp" "$dir/var/tmp"
-    chmod 700 "$dir/root"
-    [ -e "$dir/var/run" ] || ln -s /run "$dir/var/run"
-    printf '%s\n' 'root:x:0:0:root:/root:/bin/sh' 'www-data:x:33:33:www-data:/var/www:/usr/sbin/nologin' \
-        'redis:x:999:999:redis:/data:/usr/sbin/nologin' \
-        'postgres:x:70:70:postgres:/var/lib/postgresql:/bin/sh' 'mysql:x:101:101:mysql:/var/lib/mysql:/usr/sbin/nologin' \
-        'nobody:x:65534:65534:nobody:/nonexistent:/usr/sbin/nologin' >"$dir/etc/passwd"
-    printf '%s\n' 'root:x:0:' 'tty:x:5:' 'www-data:x:33:' 'redis:x:999:' 'postgres:x:70:' 'mysql:x:101:' 'nogroup:x:65534:' >"$dir/etc/group"
-    printf 'hosts: files dns\n' >"$dir/etc/nsswitch.conf"
-}
-path='PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+layer_home() { mkdir -p "$1/home/user"; }
+owner_home=1000 root_home=./home/user
+layers_base="common base home"
+config_base="\"Env\":[\"$path\",\"LANG=C.UTF-8\"],\"Cmd\":[\"bash\"]"

@@ -62,5 +62,5 @@ exec "$@"
 SH
     chmod 755 "$1/usr/local/bin/mariadb-entrypoint"
 }
-layers_mariadb="base mariadb"
+layers_mariadb="common mariadb"
 config_mariadb="\"Env\":[\"$path\"],\"Entrypoint\":[\"mariadb-entrypoint\"],\"Cmd\":[\"mariadbd\"],\"ExposedPorts\":{\"3306/tcp\":{}},\"Volumes\":{\"/var/lib/mysql\":{}}"

@@ -35,5 +35,5 @@ CONF
 <!doctype html><title>nginx</title><h1>nginx</h1><p>It serves. Put your site here.</p>
 HTML
 }
-layers_nginx="base nginx"
+layers_nginx="common nginx"
 config_nginx="\"Env\":[\"$path\"],\"Cmd\":[\"nginx\",\"-g\",\"daemon off;\"],\"ExposedPorts\":{\"80/tcp\":{}},\"StopSignal\":\"SIGQUIT\""

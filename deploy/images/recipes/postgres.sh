@@ -60,5 +60,5 @@ exec "$@" -c listen_addresses='*'
 SH
     chmod 755 "$1/usr/local/bin/postgres-entrypoint"
 }
-layers_postgres="base postgres"
+layers_postgres="common postgres"
 config_postgres="\"Env\":[\"$path\",\"PGDATA=/var/lib/postgresql/data/pgdata\"],\"Entrypoint\":[\"postgres-entrypoint\"],\"Cmd\":[\"postgres\"],\"ExposedPorts\":{\"5432/tcp\":{}},\"StopSignal\":\"SIGINT\",\"Volumes\":{\"/var/lib/postgresql/data\":{}}"

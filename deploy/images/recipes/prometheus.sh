@@ -5,5 +5,5 @@ layer_prometheus() {
     chmod 1777 "$1/prometheus"
     rm -rf "$1/usr/bin/promtool" "$1/var/lib/prometheus" "$1/etc/cron.d" "$1/usr/share/apport"
 }
-layers_prometheus="base prometheus"
+layers_prometheus="common prometheus"
 config_prometheus="\"Env\":[\"$path\"],\"Entrypoint\":[\"prometheus\"],\"Cmd\":[\"--config.file=/etc/prometheus/prometheus.yml\",\"--storage.tsdb.path=/prometheus\"],\"WorkingDir\":\"/prometheus\",\"User\":\"65534:65534\",\"ExposedPorts\":{\"9090/tcp\":{}},\"Volumes\":{\"/prometheus\":{}}"

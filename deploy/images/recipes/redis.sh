@@ -20,5 +20,5 @@ exec "$@"
 SH
     chmod 755 "$1/usr/local/bin/redis-entrypoint"
 }
-layers_redis="base redis"
+layers_redis="common redis"
 config_redis="\"Env\":[\"$path\"],\"Entrypoint\":[\"redis-entrypoint\"],\"Cmd\":[\"redis-server\"],\"WorkingDir\":\"/data\",\"ExposedPorts\":{\"6379/tcp\":{}},\"Volumes\":{\"/data\":{}}"

@@ -37,5 +37,5 @@ esac 2>&1
 SH
     chmod 755 "$1/usr/local/bin/webapp" "$1/srv/cgi-bin/index.cgi"
 }
-layers_webapp="base postgres redis webapp"
+layers_webapp="common postgres redis webapp"
 config_webapp="\"Env\":[\"$path\"],\"Entrypoint\":[\"webapp\"],\"ExposedPorts\":{\"80/tcp\":{}}"

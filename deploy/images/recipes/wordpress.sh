@@ -29,5 +29,5 @@ if (!defined('ABSPATH')) define('ABSPATH', __DIR__ . '/');
 require_once ABSPATH . 'wp-settings.php';
 PHP
 }
-layers_wordpress="base wordpress"
+layers_wordpress="common wordpress"
 config_wordpress="\"Env\":[\"$path\",\"PHP_CLI_SERVER_WORKERS=4\"],\"Cmd\":[\"php\",\"-S\",\"0.0.0.0:80\",\"-t\",\"/usr/share/wordpress\"],\"WorkingDir\":\"/usr/share/wordpress\",\"ExposedPorts\":{\"80/tcp\":{}}"
