@@ -5,7 +5,7 @@ orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto build.proto images.proto metrics.proto rpc.proto store.proto
-  backup.proto data.proto history.proto problems.proto programs.proto snapshot.proto snapshot_api.proto snapshot_pack.proto traffic.proto)
+  backup.proto data.proto history.proto problems.proto programs.proto sandbox.proto snapshot.proto snapshot_api.proto snapshot_pack.proto traffic.proto usage.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
 orlop_protobuf(orlop_pb_http http.proto)
 target_link_libraries(orlop_pb_http PUBLIC orlop_pb)
@@ -30,6 +30,7 @@ target_link_libraries(orlop_proto PUBLIC orlop_arena orlop_pb orlop_pb_keeper or
 target_sources(orlop_proto PRIVATE model/ipv6.c model/ipv6_map.c model/node_files.c model/node_path.c)
 
 add_subdirectory(guest)
+add_subdirectory(http)
 add_subdirectory(identity)
 add_subdirectory(bus)
 

@@ -26,6 +26,7 @@ struct tunnel {
     void *ctx;
 
     /* From the socket: */
+    uint64_t *counter;
     bool reading, read_all, broken;
     bool told_eof, told_reset;
 
@@ -77,6 +78,10 @@ static void fail_tunnel(struct tunnel *t, int code, const char *why) {
     close_socket(t, true);
 }
 
+void tunnel_count(struct tunnel *t, uint64_t *counter) {
+    t->counter = counter;
+}
+
 void tunnel_abort(struct tunnel *t) {
     if (t->stream) bus_cancel(t->stream);
     close_socket(t, true);
@@ -104,6 +109,7 @@ static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
     if (n > 0) {
         Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
         m.data = (ProtobufCBinaryData){(size_t) n, (uint8_t *) piece->base};
+        if (t->counter) *t->counter += (size_t) n;
         int r = bus_send_pb(t->stream, &m.base);
         if (r < 0) fail_tunnel(t, r, "cannot forward data");
     }

@@ -71,7 +71,7 @@ const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static 
     return buf;
 }
 
-static const char api_prefix[] = "orlop-api-";
+static const char api_prefix[] = TOKEN_API_PREFIX;
 
 void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
                      char ret[static TOKEN_TEXT_MAX]) {

@@ -16,9 +16,11 @@
 #include "problems.pb-c.h"
 #include "programs.pb-c.h"
 #include "rpc.pb-c.h"
+#include "sandbox.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
 #include "traffic.pb-c.h"
+#include "usage.pb-c.h"
 
 /* Permissions. Root and the scheduler's own user, on api.sock, have all but NEED_PEER. */
 enum roles_need {

@@ -73,6 +73,18 @@ const char *microvm_suspend_error(const Orlop__Service *s) {
     return NULL;
 }
 
+bool microvm_is_kernel_name(const char *name) {
+    const size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_.-");
+    return n && n < 64 && !name[n] && *name != '.';
+}
+
+const char *microvm_kernel_error(const Orlop__Service *s) {
+    if (!*s->kernel) return NULL;
+    if (!microvm_is_kernel_name(s->kernel))
+        return "a guest kernel's name has at most 63 lowercase letters, digits and _.-";
+    return microvm_wanted(s) ? NULL : "`kernel` requires `isolation: microvm`";
+}
+
 bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret) {
     static const Orlop__Resources no_limits = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = s->resources ? s->resources : &no_limits;

@@ -12,7 +12,20 @@
 
 #define MICROVM_CLASS "microvm" /* Service.isolation */
 
+/* In STATE: NAME/boot and NAME/lib/modules of each guest kernel that x-orlop.kernel can choose. */
+#define MICROVM_KERNELS "kernels"
+
 bool microvm_wanted(const Orlop__Service *s);
+
+/* Whether the root disk of S's micro-VM is data, which is never silently replaced. */
+static inline bool microvm_disk_is_data(const Orlop__Service *s) {
+    return s->suspend_after_ms || *s->sandbox;
+}
+
+/* Whether APP is a run of a sandbox, which the scheduler manages and lists do not show. */
+static inline bool sandbox_is_app(const Orlop__App *app) {
+    return app->n_services == 1 && *app->services[0]->sandbox;
+}
 
 /* Node memory that placement reserves for one micro-VM of S. */
 uint64_t microvm_bytes(const Orlop__Service *s);
@@ -36,5 +49,9 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
 
 /* Why the `suspend_after` of S is invalid, or NULL. */
 const char *microvm_suspend_error(const Orlop__Service *s);
+
+bool microvm_is_kernel_name(const char *name);
+/* Why the `kernel` of S is invalid, or NULL. */
+const char *microvm_kernel_error(const Orlop__Service *s);
 
 #endif

@@ -57,6 +57,8 @@ enum {
     RULES_TENANT_LOCK = 9,      /* Tenant.locked */
     RULES_TENANT_DEFAULTS = 9,  /* Tenant.default_cpu_millis and default_memory_bytes */
     RULES_TENANT_TOKENS = 9,    /* each tenant has its own limit of API tokens */
+    RULES_SANDBOXES = 9,        /* SandboxChange, Network.isolated and Service.kernel */
+    RULES_USAGE = 9,            /* UsageChange */
     RULES_NEWEST = 9,
 };
 

@@ -601,6 +601,7 @@ static int check_isolation(const struct check_refs *refs, const Orlop__Service *
     struct microvm_refusal no;
     size_t at = 0;
     const char *error = microvm_suspend_error(s);
+    if (!error) error = microvm_kernel_error(s);
     if (error) return err_say(err, -EINVAL, "%s", error);
     if (!*s->isolation || str_eq(s->isolation, "container")) return 0;
     if (!microvm_wanted(s))

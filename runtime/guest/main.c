@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* orlop-guest: pid 1 of a micro-VM. */
+/* orlop-guest: pid 1 of a micro-VM. Under the name SANDBOX_DAEMON, it is the workload of a sandbox. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,9 +9,12 @@
 #include "memory.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/sandbox.h"
 #include "renew.h"
 #include "resume.h"
 #include "root.h"
+#include "runtime/sandbox/daemon.h"
 #include "start.h"
 
 static const struct guest_ops ops = {
@@ -36,8 +39,9 @@ static int boot_and_serve(struct err *err) {
     return r;
 }
 
-int main(void) {
+int main(int argc, char **argv) {
     struct err err = {0};
+    if (argc > 0 && str_eq(argv[0], SANDBOX_DAEMON)) return sandbox_daemon_main(argv + 1);
     if (getpid() != 1) {
         (void) fputs("orlop-guest is the init of a micro-VM: orlop starts it there\n", stderr);
         return 2;

@@ -171,6 +171,10 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     return clone_mount(AT_FDCWD, path, true, err);
 }
 
+int root_own_program(struct err *err) {
+    return clone_mount(AT_FDCWD, "/init", true, err);
+}
+
 /* Writes in place, because this inode is bind-mounted into the workload. */
 int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     char path[PATH_LEN];

@@ -17,6 +17,7 @@ must_use int root_file(const Orlop__GuestFile *f, size_t n, struct err *err);
 must_use int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err);
 
 /* Flushes all writes to the disks. */
+must_use int root_own_program(struct err *err); /* a read-only mount of orlop-guest */
 void root_release(void);
 
 #endif

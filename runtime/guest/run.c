@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -92,6 +93,14 @@ static int send_number(struct run_line *l, uint64_t process, Orlop__GuestUp__Wha
     return run_send(l, &m);
 }
 
+int run_begin_connection(struct run *r, struct run_line *l, uint64_t number, int socket) {
+    static const struct container_process none = {.pidfd = -1, .status_fd = -1};
+    run_begin(r, number, &none, -1, fcntl(socket, F_DUPFD_CLOEXEC, 3), (const int[2]){socket, -1});
+    r->state = RUN_RUNNING;
+    r->connection = r->reaped = true;
+    return send_number(l, number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) getpid());
+}
+
 int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory) {
     Orlop__GuestEnd e = ORLOP__GUEST_END__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
@@ -175,6 +184,7 @@ static void write_input(struct run *r) {
         r->taken += (uint32_t) done;
         buf_consume(&r->unread, done);
     }
+    if (r->input_ends && r->connection && r->input >= 0) (void) shutdown(r->input, SHUT_WR);
     if (r->input_ends && !r->terminal) fd_close(&r->input);
 }
 
@@ -233,12 +243,12 @@ int run_turn(struct run *r, struct run_line *l) {
     if (r->reaped && r->process.handover) e = adopt_exec_child(r, l);
     if (r->state == RUN_STARTING && !r->process.handover && e == 0) e = check_started(r, l);
     if (e < 0 || r->state == RUN_NONE || r->state == RUN_STARTING) return e;
-    if (r->reaped) return drain(r, l);
+    if (r->reaped && !r->connection) return drain(r, l);
     write_input(r);
     e = give_credit(r, l);
     if (e == 0) e = move_output(r, l, 0);
     if (e >= 0) e = move_output(r, l, 1);
-    return e < 0 ? e : 0;
+    return e < 0 ? e : r->connection && r->output[0] < 0;
 }
 
 size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[static RUN_POLLS]) {
@@ -257,6 +267,7 @@ size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[
 /* --- control --- */
 
 void run_signal(struct run *r, int signal) {
+    if (r->connection) fd_close(&r->output[0]);
     if (!r->reaped) (void) sys_pidfd_send_signal(r->process.pidfd, signal);
 }
 

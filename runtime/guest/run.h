@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A process in the guest, and its streams. It goes from STARTING to RUNNING at exec, and to NONE once it is reaped
+/* A process in the guest, or a connection to one of its ports, and its streams. It goes from STARTING to RUNNING at exec, and to NONE once it is reaped
  * and its output is sent (`ended`), or if its start fails (`failed`). */
 #ifndef ORLOP_GUEST_RUN_H
 #define ORLOP_GUEST_RUN_H
@@ -23,6 +23,7 @@ struct run {
     bool input_ends;   /* EOF follows the unread input */
     uint32_t taken;    /* input bytes consumed since the last credit */
     bool terminal, reaped;
+    bool connection; /* INPUT and OUTPUT[0] are one socket. There is no process, so REAPED is set */
     int wait_status;
 };
 
@@ -34,6 +35,8 @@ struct run_line { /* the control connection to the host */
 /* TAKES the descriptors and P's. MASTER -1: no terminal. */
 void run_begin(struct run *r, uint64_t number, const struct container_process *p, int master,
                int input, const int output[static 2]);
+/* TAKES the connected SOCKET. The run ends when the peer has closed it, or at any signal. */
+must_use int run_begin_connection(struct run *r, struct run_line *l, uint64_t number, int socket);
 void run_drop(struct run *r); /* in any state */
 
 /* Validates M against the session and queues it. */

@@ -10,6 +10,7 @@
 
 #include "copy.h"
 #include "idle.h"
+#include "port.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
@@ -120,7 +121,17 @@ static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes 
     return r;
 }
 
+static int begin_connection(struct guest *g, uint64_t number, uint32_t port) {
+    const struct run *first = find_run(g, 0);
+    struct err err = {0};
+    int fd = first ? port_connect(first->process.pidfd, g->workload.daemon_socket, port, &err)
+                   : err_say(&err, -ESRCH, "the workload has exited");
+    return fd < 0 ? run_send_failed(&g->line, number, -fd, "exec", err.text)
+                  : run_begin_connection(find_free(g), &g->line, number, fd);
+}
+
 static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec *e) {
+    if (e->port) return begin_connection(g, number, e->port);
     struct pipes p = {{-1, -1}, {-1, -1}, {-1, -1}};
     struct container_process process;
     struct err err = {0};

@@ -15,6 +15,7 @@ struct guest_workload {
     int filter; /* its seccomp program, for execs; -1 = none */
     int input;  /* write end of stdin; -1: none, or a terminal */
     const char *cgroup_parent, *cgroup;
+    const char *daemon_socket; /* the path behind SANDBOX_DAEMON_PORT; NULL: this is no sandbox */
 };
 
 struct guest_ops {

@@ -8,17 +8,19 @@
 #include <unistd.h>
 
 #include "machine.h"
+#include "port.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "proto/model/limits.h"
+#include "proto/model/sandbox.h"
 #include "proto/platform/sys.h"
 #include "renew.h"
 #include "root.h"
 #include "runtime/container/cgroup.h"
 
-static const char parent[] = "orlop", group[] = "workload";
+static const char parent[] = "orlop", group[] = "workload", daemon_socket[] = "/sandbox.sock";
 
 /* The request to the container code: the spec, and the descriptors that it refers to by index. */
 struct request {
@@ -92,7 +94,8 @@ static int add_volume(struct request *q, const Orlop__GuestDisk *d, struct err *
 
 static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err *err) {
     Orlop__SandboxSpec *spec = q->spec;
-    size_t n = spec->n_mounts + s->n_disks + s->n_files;
+    static char daemon[] = SANDBOX_DAEMON;
+    size_t n = spec->n_mounts + s->n_disks + s->n_files + (s->sandbox != 0);
     if (n > LIMIT_MOUNTS)
         return err_say(err, -E2BIG, "the micro-VM has more than %d mounts", LIMIT_MOUNTS);
     q->mounts = arena_alloc(q->arena, (n + 1) * sizeof *q->mounts);
@@ -107,6 +110,7 @@ static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err 
     for (size_t i = 0; r == 0 && i < s->n_disks; i++) r = add_volume(q, s->disks[i], err);
     for (size_t i = 0; r == 0 && i < s->n_files; i++)
         r = add_detached(q, root_file(s->files[i], i, err), s->files[i]->target, true, err);
+    if (r == 0 && s->sandbox) r = add_detached(q, root_own_program(err), daemon, true, err);
     spec->mounts = q->mounts;
     spec->n_mounts = q->n_mounts;
     return r;
@@ -131,6 +135,18 @@ static int add_filter(struct request *q, const Orlop__GuestStart *s, struct err 
     return 0;
 }
 
+/* Takes ownership of FD. */
+static int set_stdin(struct request *q, int fd, struct err *err) {
+    const int index = add_fd(q, fd);
+    Orlop__SandboxStreams *own = arena_alloc(q->arena, sizeof *own);
+    if (!own) return err_set(err, -ENOMEM, "standard input");
+    orlop__sandbox_streams__init(own);
+    own->fd_stdin = index;
+    own->fd_stdout = own->fd_stderr = -1;
+    q->spec->attached = own;
+    return 0;
+}
+
 /* An open stdin is a pipe that is fed from the control channel. */
 static int add_input(struct request *q, int *ret_input, struct err *err) {
     const Orlop__SandboxStreams *asked = q->spec->attached;
@@ -138,15 +154,16 @@ static int add_input(struct request *q, int *ret_input, struct err *err) {
     bool wanted = q->spec->stdin_open || (asked && asked->fd_stdin >= 0);
     q->spec->attached = NULL; /* its descriptor numbers are the host's */
     if (q->spec->tty || !wanted) return 0;
-    Orlop__SandboxStreams *own = arena_alloc(q->arena, sizeof *own);
-    if (!own) return err_set(err, -ENOMEM, "standard input");
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "standard input");
-    orlop__sandbox_streams__init(own);
-    own->fd_stdin = add_fd(q, ends[0]);
-    own->fd_stdout = own->fd_stderr = -1;
-    q->spec->attached = own;
     *ret_input = ends[1];
-    return 0;
+    return set_stdin(q, ends[0], err);
+}
+
+/* The daemon's stdin is its listener. So connections need not wait for it, and its commands cannot reach it. */
+static int add_daemon_listener(struct request *q, struct guest_workload *w, struct err *err) {
+    int fd = port_listen(daemon_socket, err);
+    w->daemon_socket = daemon_socket;
+    return fd < 0 ? fd : set_stdin(q, fd, err);
 }
 
 static int find_links(struct request *q, struct err *err) {
@@ -208,7 +225,7 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
     int r = prepare_request(&q, s, phase, err);
     if (r == 0) {
         *phase = "clone";
-        r = add_input(&q, &ret->input, err);
+        r = s->sandbox ? add_daemon_listener(&q, ret, err) : add_input(&q, &ret->input, err);
     }
     if (r == 0)
         r = container_spawn(q.spec, q.fds, q.n_fds, &host, fifo[0], fifo[1], &ret->process, err);

@@ -198,6 +198,7 @@ static void network_element(struct writer *w, const char *verb, const void *item
         element(w, verb, tables[i], "samenet", "%s . %s", subnet, subnet);
         if (w->v6) continue;
         if (n->internal) element(w, verb, tables[i], "internal", "%u", n->id);
+        if (n->isolated) element(w, verb, tables[i], "isolated", "%u", n->id);
         if (n->of_tenant) element(w, verb, tables[i], "tenants", "%u", n->id);
     }
 }

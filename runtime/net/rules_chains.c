@@ -13,6 +13,7 @@
 /* Sets that both tables have, because both filter. */
 static const char shared_sets[] = "  set ours { type devgroup; }\n"
                                   "  set internal { type devgroup; }\n"
+                                  "  set isolated { type devgroup; }\n"
                                   "  set tenants { type devgroup; }\n"
                                   "  set gateway$6 { type devgroup . $addr; }\n"
                                   "  set samenet$6 { type $addr . $addr; flags interval; }\n"
@@ -328,6 +329,7 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
                "    iifgroup != @ours oifgroup != @ours meta nfproto ipv4 iifname @uplink drop\n"
                "    iifgroup != @ours oifgroup != @ours accept\n" REPLIES_TO_BROADCAST
                "    ct state invalid drop\n"
+               "    oifgroup @isolated drop\n"
                "%s"
                "    oifgroup @ours iifgroup @ours $ip saddr . $ip daddr @samenet$6 accept\n"
                "%s"

@@ -54,7 +54,7 @@ struct net__forward {
 
 /* These are compared as bytes: no padding. */
 struct net__network {
-    uint32_t id, subnet, prefix_len, gateway, internal, of_tenant;
+    uint32_t id, subnet, prefix_len, gateway, internal, of_tenant, isolated;
     uint32_t refused; /* enum net__refusal: then nothing of it is in the kernel */
 };
 enum net__refusal {

@@ -100,6 +100,7 @@ static int add_networks(struct net__state *s, const struct net_config *cfg,
             .prefix_len = v->prefix_len,
             .gateway = v->gateway,
             .internal = v->internal ? 1 : 0,
+            .isolated = v->isolated ? 1 : 0,
             .of_tenant = *v->tenant ? 1 : 0,
             .refused = refusal_of(cfg, v),
         };

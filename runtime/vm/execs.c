@@ -21,6 +21,7 @@ struct exec {
     bool over;  /* ANSWER is sent after the last output */
     bool told_broken;
     bool background; /* KeeperExec.background */
+    bool is_port;
     struct relay relay;
     struct exec_packet answer;
 };
@@ -89,6 +90,7 @@ static int send_exec_request(struct link *l, struct exec *x, struct err *err) {
     m.what_case = ORLOP__GUEST_DOWN__WHAT_EXEC;
     int r = read_exec(x->order, &a, &m.exec, err);
     if (r == 0) x->background = m.exec->background;
+    if (r == 0) x->is_port = m.exec->port != 0;
     if (r == 0) r = link_send(l, &m, err);
     arena_fini(&a);
     return r;
@@ -212,6 +214,7 @@ static struct exec *find_exec(struct execs *e, uint64_t process) {
 }
 
 int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
+    static const struct exec_packet connected = {.kind = EXEC_CONNECTED};
     struct exec *x = find_exec(e, m->process);
     int r = 0;
     if (!x) return 0;
@@ -223,5 +226,8 @@ int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
         set_result(x, EXEC_ENDED, m->ended->wait_status, "");
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_FAILED)
         set_result(x, EXEC_FAILED, m->failed->error, m->failed->text);
+    else if (m->what_case == ORLOP__GUEST_UP__WHAT_STARTED &&
+             x->is_port) /* the client may be gone */
+        (void) !packet_send(x->client, &connected, sizeof connected, NULL, 0);
     return r < 0 ? err_set(err, r, "output of an exec") : 0;
 }

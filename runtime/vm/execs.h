@@ -1,23 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The single-threaded exec server of orlop-vm, for `orlop exec`, health checks and hooks. A client sends a memfd
- * with a KeeperExec and its three streams, then EXEC_SIGNAL or EXEC_RESIZE. It receives EXEC_FAILED, or EXEC_ENDED
- * after all output. A disconnect kills the process. Early clients wait for the workload to start. */
+/* The single-threaded server of EXECS_SOCKET (vm.h), for `orlop exec`, health checks, hooks and forwarded ports. */
 #ifndef ORLOP_VM_EXECS_H
 #define ORLOP_VM_EXECS_H
 
 #include "link.h"
 #include "proto/base/list.h"
 #include "vm.h"
-
-#define EXECS_SOCKET VM_RUN "/exec.sock"
-
-enum exec_kind { EXEC_UNSET, EXEC_SIGNAL, EXEC_RESIZE, EXEC_FAILED, EXEC_ENDED };
-
-struct exec_packet {
-    uint32_t kind;     /* enum exec_kind */
-    uint32_t value[2]; /* signal; rows and columns; errno; wait status */
-    char text[ERR_TEXT_MAX];
-};
 
 struct execs {
     int listener;

@@ -386,19 +386,34 @@ static int unpause(struct machine *m, struct err *err) {
     return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
 }
 
+/* Returns false if the workload was killed meanwhile. Its disk is saved, so it need not run to be synced. */
+static bool hold_after_save(struct machine *m) {
+    struct pollfd events[] = {
+        {m->signals, POLLIN, 0}, {m->execs.listener, POLLIN, 0}, {m->saves, POLLIN, 0}};
+    sigset_t pending;
+    (void) poll(events, array_len(events), VM_SAVE_HOLD_MS);
+    if (sigpending(&pending) < 0 || !sigismember(&pending, VM_SIGNAL_KILL)) return true;
+    m->code = 128 + SIGKILL;
+    enter_phase(m, LEAVING);
+    kill_monitor(m);
+    return false;
+}
+
 /* A failed save is reported to SAVER. Returns an error only if the VM cannot continue. */
 static int save_for(struct machine *m, int saver, struct err *err) {
     const struct saved_machine saved = as_saved(m);
     struct err why = {0};
     int files[LIMIT_PACKET_FDS];
     size_t n;
+    char mode = 0;
     await_saver(saver);
-    bool asked = packet_receive(saver, &(char){0}, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
+    bool asked = packet_receive(saver, &mode, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
     int r = asked ? vm_checkpoint_write(&saved, files, saver, &why) : 0;
     for (size_t i = 0; i < n; i++) fd_close(&files[i]);
     if (!asked) return 0;
     respond_to_saver(saver, r, &why);
     if (r == 0) await_saver(saver);
+    if (r == 0 && mode == VM_SAVE_HOLD && !hold_after_save(m)) return 0;
     return unpause(m, err);
 }
 

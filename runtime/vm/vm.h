@@ -16,6 +16,7 @@
 #define VM_RUN "/run"
 #define VM_MEMORY_DIR "/memory" /* optional: a tmpfs with huge pages, for the guest's memory */
 #define VM_SAVE_SOCKET VM_RUN "/save.sock"
+#define EXECS_SOCKET VM_RUN "/exec.sock"
 #define VM_QEMU "/usr/bin/qemu-system-x86_64"
 #define VM_PORT_NAME "orlop.control" /* as the guest finds it */
 
@@ -39,9 +40,21 @@ enum {
         22, /* disks and networks; of QEMU's 24 slots, the control port and balloon use two */
 };
 
+/* A client of EXECS_SOCKET sends a memfd with a KeeperExec and its three streams, then EXEC_SIGNAL or EXEC_RESIZE. It
+ * receives EXEC_FAILED, or EXEC_ENDED after all output. For a port, EXEC_CONNECTED precedes the output. A disconnect
+ * kills the process. Early clients wait for the workload to start. */
+enum exec_kind { EXEC_UNSET, EXEC_SIGNAL, EXEC_RESIZE, EXEC_FAILED, EXEC_ENDED, EXEC_CONNECTED };
+struct exec_packet {
+    uint32_t kind;     /* enum exec_kind */
+    uint32_t value[2]; /* signal; rows and columns; errno; wait status */
+    char text[ERR_TEXT_MAX];
+};
+
 /* Memory snapshots over VM_SAVE_SOCKET. The agent connects and gets a response once the workload is frozen. It sends
  * a byte with the empty VM_SAVED_FILES, and gets a response once they are written and consistent with the disks. The
- * workload resumes on disconnect. */
+ * workload resumes on disconnect. If the byte is VM_SAVE_HOLD, it resumes only at the next exec or signal, or after
+ * VM_SAVE_HOLD_MS, so that it does not act twice if the VM is replaced by its copy. */
+enum { VM_SAVE_HOLD = 'h', VM_SAVE_HOLD_MS = 120000 };
 #define VM_SAVED_FILES                                                                             \
     { "facts", "state", "memory" }
 enum { VM_SAVED_FACTS, VM_SAVED_STATE, VM_SAVED_MEMORY, VM_SAVED__COUNT };

@@ -3,8 +3,8 @@
  * they are cached. It is a separate program so that the agent need not link the decompressors.
  *
  * DIRECTORY receives kernel-DIGEST and initrd-DIGEST, named after their inputs; older ones are
- * removed. INIT is the guest's init, orlop-guest. KERNEL is a bzImage or vmlinux. It defaults to
- * that of deploy/kernel/build, of the orlop-kernel package, or in /boot.
+ * removed. INIT is the guest's init, orlop-guest. KERNEL is a bzImage or vmlinux, or a directory with vmlinuz-*. It
+ * defaults to that of deploy/kernel/build, of the orlop-kernel package, or in /boot.
  *
  * Prints "VERSION KERNEL-FILE INITRD-FILE", and the line "reads-disks" if the kernel reads disks
  * during boot. On failure, prints a message to stderr and exits with 1. */
@@ -75,7 +75,10 @@ static int name_by_digest(const char *kind, const void *data, size_t n, char ret
 }
 
 static int read_kernel(struct boot *b, struct err *err) {
-    int r = *b->kernel_path ? 0 : find_kernel(b->kernel_path, err);
+    char given[PATH_SIZE];
+    memcpy(given, b->kernel_path, sizeof given);
+    if (*given) (void) find_newest(given, b->kernel_path);
+    int r = *given ? 0 : find_kernel(b->kernel_path, err);
     if (r < 0) return r;
     r = fd_read_file(AT_FDCWD, b->kernel_path, KERNEL_MAX, &b->kernel, &b->kernel_len);
     if (r < 0) return err_set(err, r, "kernel %s", b->kernel_path);

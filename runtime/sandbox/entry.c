@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "entry.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "request.h"
+
+enum { XATTR_BYTES = 4096 }; /* ext4 keeps all attributes of a file in one block */
+
+/* /etc/passwd and /etc/group both begin with NAME:PASSWORD:ID. */
+static void match_name(char *line, void *ctx) {
+    struct entry_name *wanted = ctx;
+    const char *name = strsep(&line, ":");
+    uint32_t id;
+    (void) strsep(&line, ":");
+    if (!*wanted->text && line && str_to_u32(strsep(&line, ":"), UINT32_MAX, &id) == 0 &&
+        id == wanted->id)
+        snprintf(wanted->text, sizeof wanted->text, "%s", name);
+}
+
+static json_t *name_of(struct entry_name *last, const char *file, uint32_t id) {
+    if (!*last->text || last->id != id) {
+        *last = (struct entry_name){.id = id};
+        if (fd_each_line(file, match_name, last) < 0 || !*last->text)
+            snprintf(last->text, sizeof last->text, "%u", id);
+    }
+    return json_of_name(last->text);
+}
+
+static json_t *permissions_of(mode_t mode) {
+    char text[] = "-rwxrwxrwx";
+    if (S_ISDIR(mode)) *text = 'd';
+    if (S_ISLNK(mode)) *text = 'L';
+    for (unsigned i = 0; i < 9; i++)
+        if (!(mode & 0400U >> i)) text[1 + i] = '-';
+    return json_string(text);
+}
+
+static json_t *time_of(struct timespec t) {
+    const time_t end_of_year_9999 = 253402300799;
+    char date[sizeof "1970-01-01T00:00:00"];
+    struct tm tm;
+    if (t.tv_sec < 0 || t.tv_sec > end_of_year_9999 || !gmtime_r(&t.tv_sec, &tm) ||
+        !strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm))
+        return NULL;
+    return json_sprintf("%s.%09ldZ", date, t.tv_nsec);
+}
+
+static json_t *link_target_of(const char *path) {
+    char target[PATH_MAX] = "";
+    if (realpath(path, target)) return json_of_name(target);
+    const ssize_t n = readlink(path, target, sizeof target - 1);
+    target[n < 0 ? 0 : n] = 0;
+    return json_of_name(target);
+}
+
+json_t *entry_metadata(const char *path) {
+    char names[XATTR_BYTES], value[XATTR_BYTES];
+    json_t *all = json_object();
+    const ssize_t len = listxattr(path, names, sizeof names);
+    for (const char *name = names; name - names < len; name += strlen(name) + 1) {
+        if (!str_starts(name, ENTRY_METADATA_PREFIX)) continue;
+        const ssize_t n = getxattr(path, name, value, sizeof value);
+        if (n >= 0) /* skips what is not UTF-8 */
+            (void) json_object_set_new(all, name + strlen(ENTRY_METADATA_PREFIX),
+                                       json_stringn(value, (size_t) n));
+    }
+    return all;
+}
+
+json_t *entry_describe(const char *path, struct entry_names *names) {
+    struct stat st;
+    if (lstat(path, &st) < 0) return NULL;
+    const char *type = S_ISDIR(st.st_mode)   ? "FILE_TYPE_DIRECTORY"
+                       : S_ISLNK(st.st_mode) ? "FILE_TYPE_SYMLINK"
+                                             : "FILE_TYPE_FILE";
+    return json_pack("{s:o, s:s, s:o, s:o, s:i, s:o, s:o, s:o, s:o*, s:o*, s:o}", "name",
+                     json_of_name(path[1] ? strrchr(path, '/') + 1 : path), "type", type, "path",
+                     json_of_name(path), "size", json_sprintf("%jd", (intmax_t) st.st_size), "mode",
+                     (int) (st.st_mode & 0777), "permissions", permissions_of(st.st_mode), "owner",
+                     name_of(&names->owner, "/etc/passwd", st.st_uid), "group",
+                     name_of(&names->group, "/etc/group", st.st_gid), "modifiedTime",
+                     time_of(st.st_mtim), "symlinkTarget",
+                     S_ISLNK(st.st_mode) ? link_target_of(path) : NULL, "metadata",
+                     entry_metadata(path));
+}

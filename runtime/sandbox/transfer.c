@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Downloads and uploads. Files are written in place, so that watchers, links and open descriptors see the change. */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "entry.h"
+#include "handlers.h"
+#include "multipart.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+
+#define METADATA_HEADER "X-Metadata-"
+enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS };
+
+/* A FIFO would block the open. */
+static int open_regular(const char *path, int flags, struct stat *ret, struct err *err) {
+    auto_fd int fd = open(path, flags | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0644);
+    if (fd < 0 || fstat(fd, ret) < 0) return err_set(err, -errno, "cannot open %s", path);
+    if (S_ISREG(ret->st_mode)) return steal_fd(&fd);
+    return err_say(err, -EINVAL, "%.200s is %s", path,
+                   S_ISDIR(ret->st_mode) ? "a directory" : "not a regular file");
+}
+
+int transfer_download(struct request *q, struct err *err) {
+    auto_account struct account a = {0};
+    char path[PATH_MAX];
+    struct stat st;
+    int r = account_load(q->user, &a, err);
+    if (r == 0) r = account_resolve(&a, request_query(q, "path"), path, err);
+    auto_fd int fd = r < 0 ? r : open_regular(path, O_RDONLY, &st, err);
+    if (fd < 0) return fd;
+    /* The files of /proc and /sys have no blocks, and their size says nothing. */
+    r = response_send_head(q, 200, "application/octet-stream", st.st_blocks ? st.st_size : -1);
+    for (ssize_t n; r == 0 && (n = read(fd, q->buffer, sizeof q->buffer)) != 0;)
+        r = n < 0 ? -errno : fd_write_all(q->fd, q->buffer, (size_t) n);
+    return r;
+}
+
+/* --- uploads --- */
+
+struct upload {
+    struct request *request;
+    struct account account;
+    struct multipart *parts; /* NULL: the body is the file */
+    char path[PATH_MAX];
+    int fd;
+    json_t *written;
+    struct err *err;
+};
+
+/* Replaces the metadata of an earlier upload. */
+static int write_metadata(const struct upload *u) {
+    const struct http1_head *h = &u->request->head;
+    json_auto_t *old = entry_metadata(u->path);
+    char name[XATTR_NAME_MAX + 1];
+    for (void *it = json_object_iter(old); it; it = json_object_iter_next(old, it)) {
+        snprintf(name, sizeof name, ENTRY_METADATA_PREFIX "%s", json_object_iter_key(it));
+        if (fremovexattr(u->fd, name) < 0 && errno != ENODATA) return -errno;
+    }
+    for (size_t i = 0; i < h->n_fields; i++) {
+        if (strncasecmp(h->fields[i].name, METADATA_HEADER, strlen(METADATA_HEADER)) != 0) continue;
+        if (snprintf(name, sizeof name, ENTRY_METADATA_PREFIX "%s",
+                     h->fields[i].name + strlen(METADATA_HEADER)) > XATTR_NAME_MAX)
+            return -ENAMETOOLONG;
+        for (char *c = name; *c; c++) *c = (char) tolower((unsigned char) *c);
+        if (fsetxattr(u->fd, name, h->fields[i].value, strlen(h->fields[i].value), 0) < 0)
+            return -errno;
+    }
+    return 0;
+}
+
+static int open_upload(void *ctx, const char *file_name) {
+    struct upload *u = ctx;
+    const char *given = request_query(u->request, "path");
+    struct stat st;
+    if (*given ? json_array_size(u->written) != 0 : !*file_name)
+        return err_say(u->err, -EINVAL, "each file of an upload needs its own path");
+    int r = account_resolve(&u->account, *given ? given : file_name, u->path, u->err);
+    if (r == 0) r = account_make_parents(&u->account, u->path, u->err);
+    if (r == 0) r = u->fd = open_regular(u->path, O_WRONLY | O_CREAT | O_TRUNC, &st, u->err);
+    if (r < 0) return r;
+    if (fchown(u->fd, u->account.id.uid, u->account.id.gid) < 0)
+        return err_set(u->err, -errno, "cannot set the owner of %s", u->path);
+    r = write_metadata(u);
+    return r < 0 ? err_set(u->err, r, "cannot set the metadata of %s", u->path) : 0;
+}
+
+static int write_upload(void *ctx, const char *data, size_t n) {
+    const struct upload *u = ctx;
+    int r = fd_write_all(u->fd, data, n);
+    return r < 0 ? err_set(u->err, r, "cannot write %s", u->path) : 0;
+}
+
+static int close_upload(void *ctx) {
+    struct upload *u = ctx;
+    fd_close(&u->fd);
+    json_t *info =
+        json_pack("{s:o, s:s, s:o, s:o}", "name", json_of_name(strrchr(u->path, '/') + 1), "type",
+                  "file", "path", json_of_name(u->path), "metadata", entry_metadata(u->path));
+    return json_array_append_new(u->written, info) < 0 ? -ENOMEM : 0;
+}
+
+static int take_decoded(struct upload *u, const char *data, size_t n) {
+    int r = u->parts ? multipart_feed(u->parts, data, n) : write_upload(u, data, n);
+    return r == -EBADMSG ? err_say(u->err, -EINVAL, "the multipart body is malformed") : r;
+}
+
+/* Returns 1 if a gzip member ends with DATA. */
+static int take_compressed(struct upload *u, z_stream *z, char *data, size_t n) {
+    char out[8 << 10];
+    int status;
+    z->next_in = (Bytef *) data;
+    z->avail_in = (uInt) n;
+    do {
+        z->next_out = (Bytef *) out;
+        z->avail_out = sizeof out;
+        status = inflate(z, Z_NO_FLUSH);
+        if (status != Z_OK && status != Z_STREAM_END && status != Z_BUF_ERROR)
+            return err_say(u->err, -EINVAL, "the gzip body is damaged");
+        int r = take_decoded(u, out, sizeof out - z->avail_out);
+        if (r < 0) return r;
+        if (status == Z_STREAM_END) (void) inflateReset(z);
+    } while (z->avail_in || (!z->avail_out && status != Z_STREAM_END));
+    return status == Z_STREAM_END;
+}
+
+static int read_upload_body(struct upload *u, bool gzip) {
+    z_stream z = {0};
+    char *data;
+    int r = 0;
+    if (gzip && inflateInit2(&z, GZIP_WINDOW_BITS) != Z_OK) return -ENOMEM;
+    for (ssize_t n; r >= 0 && (n = request_read(u->request, &data, u->err)) != 0;)
+        r = n < 0  ? (int) n
+            : gzip ? take_compressed(u, &z, data, (size_t) n)
+                   : take_decoded(u, data, (size_t) n);
+    if (gzip) (void) inflateEnd(&z);
+    if (r >= 0 && ((gzip && r == 0) || (u->parts && u->parts->state != MULTIPART_DONE)))
+        return err_say(u->err, -EINVAL, "the body is truncated");
+    return r < 0 ? r : 0;
+}
+
+int transfer_upload(struct request *q, struct err *err) {
+    static const struct multipart_ops ops = {open_upload, write_upload, close_upload};
+    const char *type = http1_field(&q->head, "Content-Type"),
+               *coding = http1_field(&q->head, "Content-Encoding");
+    const bool gzip = coding && strcasecmp(coding, "gzip") == 0;
+    struct multipart parts = {0};
+    json_auto_t *written = json_array();
+    struct upload u = {.request = q, .fd = -1, .written = written, .err = err};
+    if (coding && !gzip && strcasecmp(coding, "identity") != 0)
+        return err_say(err, -EINVAL, "Content-Encoding %.40s is not supported", coding);
+    if (type && strncasecmp(type, "multipart/", strlen("multipart/")) == 0) u.parts = &parts;
+    int r = account_load(q->user, &u.account, err);
+    if (r == 0) r = u.parts ? multipart_init(&parts, type, &ops, &u) : open_upload(&u, "");
+    if (r == 0) r = read_upload_body(&u, gzip);
+    if (r == 0 && !u.parts) r = close_upload(&u);
+    fd_close(&u.fd);
+    multipart_fini(&parts);
+    account_fini(&u.account);
+    return r < 0 ? r : response_send_json(q, json_incref(written));
+}
