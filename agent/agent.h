@@ -5,9 +5,11 @@
 #define ORLOP_AGENT_AGENT_H
 
 #include "agent/core/core.h"
+#include "agent/exec/port_forward.h"
 #include "agent/host/docker_sockets.h"
 #include "agent/images/builds.h"
 #include "agent/prepare/microvm_node.h"
+#include "agent/usage/billing.h"
 #include "proto/base/str.h"
 
 struct agent {
@@ -36,9 +38,10 @@ struct agent {
     struct log_archive *log_archive;
     struct log_forwards *forwards;
     struct execs *execs;
-    struct history *history;   /* recent metrics */
-    struct list port_forwards; /* struct fair_share */
-    struct asession *session;  /* with the leader */
+    struct history *history; /* recent metrics */
+    struct billing billing;
+    struct port_forwards port_forwards;
+    struct asession *session; /* with the leader */
     struct schedulers *schedulers;
     struct alease *lease;
     struct asnapshots *snapshots;

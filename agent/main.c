@@ -562,6 +562,7 @@ static void free_all(struct process *p) {
     astore_free(a->core.store);
     net_free(a->net);
     microvm_node_fini(&a->microvm);
+    billing_fini(&a->billing);
     image_store_free(a->images);
     fd_close(&p->state_lock);
     fd_close(&p->lock);

@@ -43,6 +43,7 @@
 #include "proto/codec/arena.h"
 #include "proto/model/microvm.h"
 #include "proto/validate/check.h"
+#include "usage.pb-c.h"
 
 enum { REQUEST_BUDGET = 1 << 20 };
 
@@ -459,7 +460,10 @@ int requests_new(struct agent *a) {
     if (r == 0) r = agent_images_new(a->core.loop, a->images, images_in_use, a, &a->image_requests);
     if (r == 0) r = recall_images(a);
     if (r == 0) r = history_new(&a->core, &a->history);
-    list_init(&a->port_forwards);
+    if (r == 0) r = billing_init(&a->billing, &a->core);
+    a->port_forwards.billing = &a->billing;
+    list_init(&a->port_forwards.of_sandboxes);
+    list_init(&a->port_forwards.others);
     a->builds = (struct agent_builds){.core = &a->core, .bus = a->bus, .images = a->image_requests};
     return r;
 }
@@ -500,6 +504,9 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         return;
     case ORLOP__METHOD__USAGE_HISTORY:
         history_answer(a->history, s, body, len);
+        return;
+    case ORLOP__USAGE_METHOD__NODE_USAGE_REPORT:
+        billing_serve(&a->billing, s, body, len);
         return;
     case ORLOP__METHOD__NODE_COUNTERS:
         counters_serve(&a->core, traffic_meters(a->traffic), s, body, len);

@@ -10,6 +10,8 @@
 
 #include "agent/core/process.h"
 #include "agent/prepare/spec.h"
+#include "agent/prepare/vm_socket.h"
+#include "agent/usage/billing.h"
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -17,24 +19,36 @@
 #include "proto/base/timer.h"
 #include "proto/bus/tunnel.h"
 #include "proto/model/microvm.h"
+#include "runtime/vm/vm.h"
 
 enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_POLL_MAX_MS = 100 };
 
 struct port_forward {
     struct fair_share share;
     struct core *core;
+    uint64_t *sent_bytes;      /* its tenant's counter, or NULL */
     struct bus_stream *stream; /* NULL once closed or handed to the tunnel */
     char name[SPEC_NAME_MAX];
     int32_t pid;
     uint64_t start_ticks;
     bool opening; /* a pool thread is opening NETNS */
     int netns, fd;
+    int exec;        /* a micro-VM's connection lasts while this socket is open; -1: a container */
+    uv_poll_t *poll; /* of EXEC, until the guest has connected */
     uint16_t port;
     uint32_t addresses[2 + LIMIT_NETWORKS]; /* 0 stands for ::1 */
     size_t n, next;
     struct timer timer; /* polls the connect, then the delivery */
     int64_t began_ms;
 };
+
+static void free_handle(uv_handle_t *h) {
+    mem_free(h);
+}
+
+static void stop_polling(struct port_forward *f) {
+    if (f->poll) uv_close((uv_handle_t *) steal_ptr(&f->poll), free_handle);
+}
 
 /* Whether closing FD would leave undelivered data in the kernel. */
 static bool is_delivering(int fd) {
@@ -55,6 +69,8 @@ static void end_when_delivered(void *ctx) {
         return;
     }
     fair_share_release(&f->share);
+    stop_polling(f);
+    fd_close(&f->exec);
     fd_close(&f->netns);
     fd_close(&f->fd);
     timer_stop(&f->timer);
@@ -100,23 +116,25 @@ static int connect_result(int fd) {
     return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? -errno : -error;
 }
 
-static int send_container_name(struct bus_stream *s, char *name) {
+static int send_container_name(struct port_forward *f) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
-    m.container = name;
-    return bus_send_pb(s, &m.base);
+    m.container = f->name;
+    m.tenant = f->share.owner.name;
+    return bus_send_pb(f->stream, &m.base);
 }
 
 static void start_tunnel(struct port_forward *f) {
-    int r = send_container_name(f->stream, f->name);
+    int r = send_container_name(f);
     fd_close(&f->netns);
-    bool keeps = f->share.owner.set; /* for end_when_delivered */
+    bool keeps = f->share.owner.set && f->exec < 0; /* for end_when_delivered */
     auto_fd int kept = keeps ? fcntl(f->fd, F_DUPFD_CLOEXEC, 0) : -1;
     if (keeps && kept < 0) r = -errno;
-    if (r == 0 && !tunnel_new(f->core->loop, f->fd, f->stream, end_forward, f)) r = -ENOMEM;
-    if (r < 0) {
-        bus_fail(f->stream, r, "the node cannot forward the connection; retry");
+    struct tunnel *t = r < 0 ? NULL : tunnel_new(f->core->loop, f->fd, f->stream, end_forward, f);
+    if (!t) {
+        bus_fail(f->stream, r < 0 ? r : -ENOMEM, "the node cannot forward the connection; retry");
         return;
     }
+    tunnel_count(t, f->sent_bytes);
     f->stream = NULL;
     f->fd = steal_fd(&kept);
 }
@@ -145,6 +163,7 @@ static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, 
     (void) body;
     (void) len;
     timer_stop(&((struct port_forward *) ctx)->timer);
+    stop_polling(ctx);
     bus_fail(s, EPROTO, "received data before the connection was established");
 }
 
@@ -159,6 +178,18 @@ static void on_early_close(void *ctx, struct bus_stream *s, const struct err *er
     if (!f->opening) end_forward(f, err);
 }
 
+static int check_sandbox_share(const struct list *places, const char *app, struct err *why) {
+    size_t own = 0;
+    list_each (it, places) own += str_eq(list_entry(it, struct fair_share, node)->app, app);
+    if (own < FORWARDS_SANDBOX_MAX &&
+        fair_share_is_free(places, app, FORWARDS_SANDBOXES_MAX, FORWARDS_SANDBOXES_TENANT_MAX))
+        return 0;
+    return err_say(why, -EMFILE,
+                   "too many open requests: the limit is %d for a sandbox, and %d for a tenant's "
+                   "sandboxes on a node",
+                   FORWARDS_SANDBOX_MAX, FORWARDS_SANDBOXES_TENANT_MAX);
+}
+
 static int check_forward(const struct task *t, const Orlop__PortForwardRequest *q,
                          const struct list *places, struct err *why) {
     char name[SPEC_NAME_MAX];
@@ -166,13 +197,9 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
     const char *app = t->st->spec->app;
     spec_known_name(t->st->spec, name);
     if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
-    if (microvm_wanted(t->st->spec->spec))
-        return err_say(why, -ENOTSUP,
-                       "%s is a micro-VM, which does not support port forwarding: publish the "
-                       "port, or connect from another container",
-                       name);
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
+    if (*t->st->spec->spec->sandbox) return check_sandbox_share(places, app, why);
     int all = t->st->owner.set ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
     if (q->probe || fair_share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
     if (!t->st->owner.set)
@@ -204,26 +231,73 @@ static void on_netns_opened(void *ctx) {
     begin_connect(f);
 }
 
-static int begin_forward(struct core *c, struct list *places, struct bus_stream *s,
+/* --- micro-VMs: the guest connects, and its control channel carries the data --- */
+
+static void on_guest_result(uv_poll_t *h, int status, int events) {
+    struct port_forward *f = h->data;
+    struct exec_packet p;
+    (void) events;
+    const ssize_t n = recv(f->exec, &p, sizeof p, MSG_DONTWAIT);
+    if (n < 0 && errno == EAGAIN && status == 0) return;
+    stop_polling(f);
+    timer_stop(&f->timer);
+    if (n != sizeof p)
+        bus_fail(f->stream, -ESRCH, "%s is exiting", f->name);
+    else if (p.kind == EXEC_CONNECTED)
+        start_tunnel(f);
+    else if (p.kind == EXEC_FAILED && p.value[0] == ECONNREFUSED)
+        bus_fail(f->stream, -ECONNREFUSED, "nothing listens on port %u in %s", f->port, f->name);
+    else
+        bus_fail(f->stream, -EIO,
+                 "cannot connect to port %u of %s; if an earlier release started it, restart it",
+                 f->port, f->name);
+}
+
+static void on_guest_timeout(void *ctx) {
+    struct port_forward *f = ctx;
+    stop_polling(f);
+    bus_fail(f->stream, ETIMEDOUT, "timed out connecting to %s on port %u", f->name, f->port);
+}
+
+static int connect_in_guest(struct port_forward *f, const struct task *t, struct err *why) {
+    int r = vm_socket_open_port(&f->core->paths, t, f->port, &f->exec, &f->fd, why);
+    if (r < 0) return r;
+    auto_free uv_poll_t *poll = mem_alloc(sizeof *poll);
+    r = poll ? uv_poll_init(f->core->loop, poll, f->exec) : -ENOMEM;
+    if (r < 0) return err_set(why, r, "cannot wait for the micro-VM");
+    f->poll = steal_ptr(&poll);
+    f->poll->data = f;
+    timer_start(&f->timer, f->core->loop, FORWARD_GUEST_MS, on_guest_timeout, f);
+    r = uv_poll_start(f->poll, UV_READABLE, on_guest_result);
+    return r < 0 ? err_set(why, r, "cannot wait for the micro-VM") : 0;
+}
+
+/* --- requests --- */
+
+static int begin_forward(struct billing *b, struct list *places, struct bus_stream *s,
                          const struct task *t, uint16_t port, struct err *why) {
     static const struct bus_stream_ops ops = {on_early_data, on_early_end, NULL, on_early_close};
     const Orlop__TaskSpec *spec = t->st->spec;
+    struct core *c = b->core;
     struct port_forward *f = mem_zalloc(sizeof *f);
     if (!f) return err_say(why, -ENOMEM, "out of memory");
     *f = (struct port_forward){.core = c,
                                .stream = s,
                                .netns = -1,
                                .fd = -1,
+                               .exec = -1,
                                .port = port,
                                .addresses = {INADDR_LOOPBACK, 0},
                                .n = 2};
     spec_known_name(spec, f->name);
+    if (t->st->owner.set) f->sent_bytes = billing_relayed(b, t->st->owner.name);
     f->pid = t->run.pid;
     f->start_ticks = t->run.start_ticks;
     for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
         f->addresses[f->n++] = spec->addresses[i]->address;
     fair_share_take(places, &f->share, spec->app);
     bus_stream_accept(s, &ops, f);
+    if (microvm_wanted(spec->spec)) return connect_in_guest(f, t, why);
     f->opening = t->st->owner.set; /* a tenant's process could make the open block */
     if (f->opening) {
         core_queue(c, CORE_QUERIES, spec->app, open_netns, on_netns_opened, f);
@@ -242,7 +316,7 @@ static void answer_probe(struct bus_stream *s, const struct task *t) {
     bus_respond_pb(s, &m.base);
 }
 
-void port_forward_open(struct core *c, struct list *places, struct bus_stream *s,
+void port_forward_open(struct core *c, struct port_forwards *all, struct bus_stream *s,
                        const uint8_t *body, size_t len) {
     struct arena a;
     struct err why = {.code = -EBADMSG, .text = "malformed request"};
@@ -250,11 +324,13 @@ void port_forward_open(struct core *c, struct list *places, struct bus_stream *s
     const Orlop__PortForwardRequest *q =
         arena_unpack(&a, &orlop__port_forward_request__descriptor, body, len);
     const struct task *t = q ? rec_task(&c->rec, q->task) : NULL;
+    struct list *places =
+        t && t->st && *t->st->spec->spec->sandbox ? &all->of_sandboxes : &all->others;
     int r = q ? check_forward(t, q, places, &why) : why.code;
     if (r == 0 && q->probe)
         answer_probe(s, t);
     else if (r == 0)
-        r = begin_forward(c, places, s, t, (uint16_t) q->port, &why);
+        r = begin_forward(all->billing, places, s, t, (uint16_t) q->port, &why);
     if (r < 0) bus_fail(s, r, "%s", why.text);
     arena_fini(&a);
 }

@@ -50,11 +50,13 @@ static const char *copy_policy(struct wanted *w, const char *text) {
 
 /* A container's own interface limits what it sends (runtime/net/attach.c). A guest could remove such a limit. */
 static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__ViewNetwork *n,
-                      const Orlop__Service *s, const char *address6) {
+                      const Orlop__TaskSpec *task, const char *address6) {
+    const Orlop__Service *s = task->spec;
+    const char *policy = task->sandbox ? task->sandbox->egress : s ? s->egress : "";
     struct net_egress e = {.task = l->task,
                            .address = l->address,
                            .tenant = copy_policy(w, n->egress),
-                           .service = copy_policy(w, s ? s->egress : ""),
+                           .service = copy_policy(w, policy),
                            .send_bytes = s && microvm_wanted(s) ? n->link_bytes : 0};
     if (!e.tenant || !e.service) return -ENOMEM;
     (void) ipv6_parse(address6, &e.address6);
@@ -74,8 +76,8 @@ static int add_local(struct wanted *w, const struct astore *s, const struct asto
         snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
         w->local[w->n_local++] =
             (struct net_local){id, t->spec->addresses[i]->address, n->id, n->gateway, false};
-        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec->spec,
-                       t->spec->addresses[i]->address6) < 0)
+        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec, t->spec->addresses[i]->address6) <
+            0)
             return -ENOMEM;
     }
     if (w->n_local > first) w->local[asks == SIZE_MAX ? first : asks].asks = true;

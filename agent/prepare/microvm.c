@@ -53,6 +53,7 @@ int microvm_begin(struct microvm *vm, struct err *err) {
     vm->order.disk_rate_bytes = vm->in->task->device_bytes;
     vm->order.fixed_disk_sizes = vm->in->task->disk_bytes != 0;
     vm->order.start = &vm->start;
+    vm->start.sandbox = *vm->in->task->spec->sandbox != 0;
     vm->start.pids = r ? r->pids_limit : 0;
     vm->order.disks = arena_alloc(a, VM_DEVICES_MAX * sizeof(void *));
     vm->order.taps = arena_alloc(a, LIMIT_NETWORKS * sizeof(void *));
@@ -87,7 +88,8 @@ static int add_template(struct microvm *vm, struct err *err) {
                            .taps = (uint32_t) vm->in->n_networks,
                            .emulated = vm->order.emulated};
     int fds[2];
-    enum vm_template_use use = microvm_node_template(vm->in->microvm, &kind, fds);
+    enum vm_template_use use =
+        microvm_node_template(vm->in->microvm, vm->in->task->spec->kernel, &kind, fds);
     if (use == VM_TEMPLATE_NONE) return 0;
     Orlop__VmTemplate *t = arena_alloc(&vm->out->arena, sizeof *t);
     int memory = microvm__keep(vm, fds[0], err), state = microvm__keep(vm, fds[1], err);
@@ -263,7 +265,7 @@ static int add_suspend(struct microvm *vm, struct err *err) {
 /* Adds the kernel and initrd, and lists the jail's files in FILES. */
 static int add_boot_files(struct microvm *vm, struct strv *files, struct err *err) {
     struct vm_boot boot;
-    int r = microvm_node_base(vm->in->microvm, &boot, files, err);
+    int r = microvm_node_base(vm->in->microvm, vm->in->task->spec->kernel, &boot, files, err);
     if (r < 0) return r;
     vm->order.fd_kernel = microvm__keep(vm, boot.kernel, err);
     vm->order.fd_initrd = microvm__keep(vm, boot.initrd, err);

@@ -9,6 +9,8 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
 #include "runtime/vm/files.h"
 #include "runtime/vm/kvm.h"
 #include "runtime/vm/vm.h"
@@ -21,9 +23,10 @@ enum {
 
 void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emulate) {
     struct err err = {0};
-    *n = (struct microvm_node){.boot = {.kernel = -1, .initrd = -1}};
+    *n = (struct microvm_node){0};
     pthread_mutex_init(&n->mutex, NULL); /* cannot fail with default attributes */
     paths_state(p, "vm", n->folder);
+    paths_state(p, MICROVM_KERNELS, n->kernels);
     bool kvm = vm_kvm_runs(&err) == 0;
     n->emulated = !kvm && emulate;
     n->offered = kvm || emulate;
@@ -39,7 +42,12 @@ const char *microvm_node_class(const struct microvm_node *n) {
 }
 
 static void drop_boot_files(struct microvm_node *n) {
-    vm_boot_close(&n->boot);
+    void *boot;
+    for (size_t i = 0; map_next(&n->boots, &i, NULL, &boot);) {
+        vm_boot_close(boot);
+        mem_free(boot);
+    }
+    map_fini(&n->boots);
     strv_fini(&n->files);
     n->seen_ms = 0;
 }
@@ -50,36 +58,55 @@ void microvm_node_fini(struct microvm_node *n) {
     pthread_mutex_destroy(&n->mutex);
 }
 
-static int refresh_boot_files(struct microvm_node *n, struct err *err) {
-    const char *kernel = getenv("ORLOP_MICROVM_KERNEL");
-    int64_t now = clock_mono_ms();
-    if (n->seen_ms && now - n->seen_ms < REFRESH_MS) return 0;
-    drop_boot_files(n);
-    int r = vm_jail_files(&n->files, err);
-    if (r == 0) r = vm_boot_open(n->folder, str_empty(kernel) ? NULL : kernel, &n->boot, err);
-    if (r == 0) n->seen_ms = now;
-    return r;
+static int open_kernel(const struct microvm_node *n, const char *name, struct vm_boot *ret,
+                       struct err *err) {
+    const char *configured = getenv("ORLOP_MICROVM_KERNEL");
+    if (!*name) return vm_boot_open(n->folder, str_empty(configured) ? NULL : configured, ret, err);
+    auto_free char *cache = mem_printf("%s/named/%s", n->folder, name);
+    auto_free char *directory = mem_printf("%s/%s/boot", n->kernels, name);
+    return cache && directory ? vm_boot_open(cache, directory, ret, err)
+                              : err_set(err, -ENOMEM, "cannot open the guest kernel");
 }
 
-static int dup_boot_files(const struct microvm_node *n, struct vm_boot *ret, struct strv *files) {
+/* *RET is valid while the mutex is held. */
+static int find_boot_files(struct microvm_node *n, const char *kernel, const struct vm_boot **ret,
+                           struct err *err) {
+    const int64_t now = clock_mono_ms();
+    if (!n->seen_ms || now - n->seen_ms >= REFRESH_MS) {
+        drop_boot_files(n);
+        int r = vm_jail_files(&n->files, err);
+        if (r < 0) return r;
+        n->seen_ms = now;
+    }
+    if ((*ret = map_get(&n->boots, kernel)) != NULL) return 0;
+    auto_free struct vm_boot *boot = mem_alloc(sizeof *boot);
+    int r = boot ? open_kernel(n, kernel, boot, err) : -ENOMEM;
+    if (r == 0 && (r = map_set(&n->boots, kernel, boot)) < 0) vm_boot_close(boot);
+    if (r == 0) *ret = steal_ptr(&boot);
+    return r == -ENOMEM ? err_set(err, r, "cannot open the guest kernel") : r;
+}
+
+static int dup_boot_files(const struct microvm_node *n, const struct vm_boot *boot,
+                          struct vm_boot *ret, struct strv *files) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < n->files.n; i++) r = strv_add(files, n->files.v[i]);
     if (r < 0) return r;
-    *ret = n->boot;
-    ret->kernel = fcntl(n->boot.kernel, F_DUPFD_CLOEXEC, 3);
-    ret->initrd = fcntl(n->boot.initrd, F_DUPFD_CLOEXEC, 3);
+    *ret = *boot;
+    ret->kernel = fcntl(boot->kernel, F_DUPFD_CLOEXEC, 3);
+    ret->initrd = fcntl(boot->initrd, F_DUPFD_CLOEXEC, 3);
     if (ret->kernel >= 0 && ret->initrd >= 0) return 0;
     r = -errno;
     vm_boot_close(ret);
     return r;
 }
 
-int microvm_node_base(struct microvm_node *n, struct vm_boot *ret, struct strv *files,
-                      struct err *err) {
+int microvm_node_base(struct microvm_node *n, const char *kernel, struct vm_boot *ret,
+                      struct strv *files, struct err *err) {
+    const struct vm_boot *boot;
     if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node cannot run micro-VMs: %s", n->why);
     pthread_mutex_lock(&n->mutex);
-    int r = refresh_boot_files(n, err);
-    if (r == 0 && (r = dup_boot_files(n, ret, files)) < 0)
+    int r = find_boot_files(n, kernel, &boot, err);
+    if (r == 0 && (r = dup_boot_files(n, boot, ret, files)) < 0)
         err_set(err, r, "cannot open the micro-VM boot files");
     pthread_mutex_unlock(&n->mutex);
     return r;
@@ -92,15 +119,16 @@ static bool can_use_template(const struct vm_kind *k) {
            k->memory_bytes >> 20 <= TEMPLATES_GUEST_MIB;
 }
 
-enum vm_template_use microvm_node_template(struct microvm_node *n, struct vm_kind *k,
-                                           int ret_fds[static 2]) {
+enum vm_template_use microvm_node_template(struct microvm_node *n, const char *kernel,
+                                           struct vm_kind *k, int ret_fds[static 2]) {
     enum vm_template_use use = VM_TEMPLATE_NONE;
+    const struct vm_boot *boot;
     int fds[2];
     if (!can_use_template(k)) return use;
     pthread_mutex_lock(&n->mutex);
-    if (refresh_boot_files(n, NULL) == 0) { /* the start reports a failure */
-        k->boot = n->boot.key;
-        k->reads_disks = n->boot.reads_disks;
+    if (find_boot_files(n, kernel, &boot, NULL) == 0) { /* the start reports a failure */
+        k->boot = boot->key;
+        k->reads_disks = boot->reads_disks;
         use = vm_templates_choose(&n->templates, k, clock_mono_ms(), fds);
     }
     for (int i = 0; i < 2 && use != VM_TEMPLATE_NONE; i++)

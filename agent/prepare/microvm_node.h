@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 
+#include "proto/base/map.h"
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
 #include "runtime/vm/boot.h"
@@ -15,12 +16,12 @@
 struct microvm_node {
     bool offered, emulated;
     char why[ERR_TEXT_MAX]; /* the reason, if not offered */
-    char folder[PATHS_FULL_MAX];
+    char folder[PATHS_FULL_MAX], kernels[PATHS_FULL_MAX];
 
     pthread_mutex_t mutex; /* guards the fields below, which are refreshed periodically */
-    struct vm_boot boot;
-    struct strv files; /* of QEMU, for the jail */
-    int64_t seen_ms;   /* 0: never */
+    struct map boots;      /* struct vm_boot, by kernel name; "": the default */
+    struct strv files;     /* of QEMU, for the jail */
+    int64_t seen_ms;       /* 0: never */
     struct vm_templates templates;
 };
 
@@ -29,13 +30,13 @@ void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emula
 const char *microvm_node_class(const struct microvm_node *n); /* "kvm", "emulated", "" */
 void microvm_node_fini(struct microvm_node *n);
 
-/* Opens the kernel and initramfs (the caller owns *RET's descriptors), and adds the host paths that a jail needs to
+/* Opens KERNEL ("": the default) and its initramfs (the caller owns *RET's descriptors), and adds the host paths that a jail needs to
  * FILES. */
-must_use int microvm_node_base(struct microvm_node *n, struct vm_boot *ret, struct strv *files,
-                               struct err *err);
+must_use int microvm_node_base(struct microvm_node *n, const char *kernel, struct vm_boot *ret,
+                               struct strv *files, struct err *err);
 
 /* Sets K's `boot` and decides how the VM uses a template. The caller owns RET_FDS: memory and state. */
-enum vm_template_use microvm_node_template(struct microvm_node *n, struct vm_kind *k,
-                                           int ret_fds[static 2]);
+enum vm_template_use microvm_node_template(struct microvm_node *n, const char *kernel,
+                                           struct vm_kind *k, int ret_fds[static 2]);
 
 #endif

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/network/firewall.h"
 #include "agent/network/view.h"
@@ -9,9 +11,11 @@
 #include "agent/prepare/memory.h"
 #include "agent/session/internal.h"
 #include "proto/base/clock.h"
+#include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
 #include "proto/model/disk_space.h"
+#include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
 static bool send_on(const struct link *l, Orlop__AgentUp *m) {
@@ -39,6 +43,19 @@ static void fill_address(const struct core *core, Orlop__Inventory *inv) {
         (ProtobufCBinaryData){sizeof core->address.v6, (uint8_t *) (uintptr_t) core->address.v6};
 }
 
+static void fill_guest_kernels(const struct core *core, struct arena *a, Orlop__Inventory *inv) {
+    char path[PATHS_FULL_MAX];
+    paths_state(&core->paths, MICROVM_KERNELS, path);
+    auto_fd int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);
+    inv->guest_kernels = core_must(arena_alloc(a, LIMIT_LIST * sizeof *inv->guest_kernels));
+    for (struct dirent *e; inv->n_guest_kernels < LIMIT_LIST && (e = fd_next_entry(dir));) {
+        snprintf(path, sizeof path, "%.63s/boot", e->d_name);
+        if (microvm_is_kernel_name(e->d_name) && faccessat(fd, path, X_OK, 0) == 0)
+            inv->guest_kernels[inv->n_guest_kernels++] = core_must(arena_strdup(a, e->d_name));
+    }
+}
+
 bool session_send_hello(struct link *l) {
     const struct core *core = l->session->core;
     const struct astore_info *i = astore_info(core->store);
@@ -62,6 +79,7 @@ bool session_send_hello(struct link *l) {
         core_fatal("cannot build the node's registration message", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
     fill_address(core, &inv);
+    fill_guest_kernels(core, &a, &inv);
     Orlop__NodeNat nat;
     inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.answers_probes = true;

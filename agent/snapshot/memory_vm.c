@@ -2,15 +2,13 @@
 /* The agent's end of VM_SAVE_SOCKET (runtime/vm/vm.h). The VM resumes when the socket closes for any reason. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/prepare/microvm_task.h"
+#include "agent/prepare/vm_socket.h"
 #include "agent/snapshot/memory.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/platform/sys.h"
 #include "runtime/keeper/outq.h"
 #include "runtime/vm/vm.h"
 
@@ -22,44 +20,15 @@ struct saving {
     void *ctx;
 };
 
-/* Returns an O_PATH descriptor. */
-static int find_socket(const struct task *t, struct err *err) {
-    char path[32];
-    snprintf(path, sizeof path, "/proc/%d/root", t->run.pid);
-    auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (root < 0) return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
-    int fd = sys_openat2(root, VM_SAVE_SOCKET, O_PATH | O_CLOEXEC, 0,
-                         RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS);
-    if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "cannot connect to the micro-VM") : fd;
-    return err_say(
-        err, -ENOTSUP,
-        "it was started by an earlier release: run `orlop restart` before saving its memory");
-}
-
 static int check_machine(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
                          struct err *err) {
     (void) q;
-    auto_fd int fd = find_socket(t, err);
+    auto_fd int fd = vm_socket_find(t, VM_SAVE_SOCKET, err);
     (void) p;
-    return fd < 0 ? fd : 0;
-}
-
-/* Verifies the peer by the VM's unique UID, because its PID may have been reused. */
-static int connect_machine(const struct paths *p, const struct task *t, struct err *err) {
-    char path[32], sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
-    struct ucred peer;
-    uint32_t user;
-    auto_fd int name = find_socket(t, err);
-    if (name < 0) return name;
-    snprintf(path, sizeof path, "/proc/self/fd/%d", name);
-    auto_fd int fd = packet_connect(path);
-    if (fd < 0) return err_set(err, fd, "cannot connect to the micro-VM");
-    task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    if (microvm_user(prepare_private_dir(p, sandbox, dir), &user) < 0 ||
-        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 ||
-        peer.uid != user)
-        return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
-    return steal_fd(&fd);
+    if (fd != -ENOENT) return fd < 0 ? fd : 0;
+    return err_say(
+        err, -ENOTSUP,
+        "it was started by an earlier release: run `orlop restart` before saving its memory");
 }
 
 /* Returns 1 on success, 0 if there is no response yet, or a negative errno. */
@@ -77,7 +46,7 @@ static int read_response(int socket, struct err *err) {
 static int pause_machine(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
     struct saving *s = *saving;
     if (!s) {
-        auto_fd int fd = connect_machine(&p->core->paths, t, err);
+        auto_fd int fd = vm_socket_connect(&p->core->paths, t, VM_SAVE_SOCKET, err);
         if (fd < 0) return fd;
         s = core_must(mem_zalloc(sizeof *s));
         int r = uv_poll_init(p->core->loop, &s->poll, fd);
@@ -109,13 +78,14 @@ static int save_machine(struct asnapshots *p, struct task *t, int folder, memory
     static const char *const names[] = VM_SAVED_FILES;
     struct saving *s = *saving;
     int files[] = {-1, -1, -1}, r = 0;
+    const Orlop__SandboxOrders *sandbox = t->st->spec->sandbox;
+    const char mode = sandbox && sandbox->pausing ? VM_SAVE_HOLD : 0;
     (void) p;
-    (void) t;
     for (size_t i = 0; r == 0 && i < VM_SAVED__COUNT; i++) {
         files[i] = openat(folder, names[i], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (files[i] < 0) r = -errno;
     }
-    if (r == 0) r = packet_send(s->socket, "", 1, files, VM_SAVED__COUNT);
+    if (r == 0) r = packet_send(s->socket, &mode, 1, files, VM_SAVED__COUNT);
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) fd_close(&files[i]);
     s->done = done;
     s->ctx = ctx;

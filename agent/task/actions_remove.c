@@ -44,6 +44,7 @@ struct clean_job {
     int status;
     struct err err;
     int64_t since_ms;
+    uint64_t relayed_bytes;
     int sockets; /* -1 = not known */
     bool cut, said, may_restart;
 };
@@ -71,6 +72,8 @@ static void clean_run(void *ctx) {
     if (j->has_worker) /* no stray; whether all have ended is seen next */
         (void) !cgroup_kill(p->cgroup, j->cgroup, NULL);
     if (j->may_restart) counters_carry_over(p, j->spec, j->sandbox, j->cgroup);
+    if (j->spec)
+        billing_attempt_ended(&j->agent->billing, j->spec, j->sandbox, j->cgroup, j->relayed_bytes);
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
 }
 
@@ -162,6 +165,7 @@ void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
     cgroup_name_of(&a->core.paths, j->sandbox, j->spec, j->cgroup);
     j->may_restart = j->spec && j->spec->want == ORLOP__WANT__WANT_RUN && j->spec->spec->restart &&
                      j->spec->spec->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO;
+    if (j->spec) j->relayed_bytes = billing_take_relayed(&a->billing, t->st->owner.name);
     prepared_end(t->parts.prepared);
     j->has_worker = t->parts.docker != NULL;
     docker_socket_close(t);

@@ -171,14 +171,21 @@ static void count_final_links(const Orlop__TaskSpec *spec, struct counted *t) {
     map_fini(&links);
 }
 
+bool counters_read_final(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
+                         const char *cgroup, struct counted *ret) {
+    *ret = (struct counted){.task = spec->task, .sandbox = sandbox};
+    for (size_t i = 0; i < COUNTER__COUNT; i++) ret->values[i] = COUNTER_UNKNOWN;
+    cgroup_read_counters(p->cgroup, cgroup, true, ret->values);
+    if (ret->values[COUNTER_CPU_USEC] <= 0) return false;
+    count_final_links(spec, ret);
+    return true;
+}
+
 void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
                          const char *cgroup) {
-    struct counted t = {.task = spec->task, .sandbox = sandbox};
+    struct counted t;
     struct carried sum = {0};
-    for (size_t i = 0; i < COUNTER__COUNT; i++) t.values[i] = COUNTER_UNKNOWN;
-    cgroup_read_counters(p->cgroup, cgroup, true, t.values);
-    if (t.values[COUNTER_CPU_USEC] <= 0) return; /* it has not run */
-    count_final_links(spec, &t);
+    if (!counters_read_final(p, spec, sandbox, cgroup, &t)) return;
     if (!add_carried(p, &t)) return;
     snprintf(sum.sandbox, sizeof sum.sandbox, "%s", sandbox);
     memcpy(sum.values, t.values, sizeof sum.values);

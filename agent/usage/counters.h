@@ -35,6 +35,9 @@ struct counters {
 must_use int counters_list(const struct core *c, const char *tenant, bool all,
                            struct counters *ret);
 void counters_read(struct counters *c);
+/* Reads the counters of an attempt that has ended, in the thread pool. False: it has not run. */
+bool counters_read_final(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
+                         const char *cgroup, struct counted *ret);
 void counters_fini(struct counters *c);
 
 /* Call in the thread pool before the cgroup of an ended attempt is removed, if the task may restart. NODE_COUNTERS adds its
