@@ -266,7 +266,9 @@ void api__app_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     void *value;
     for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if ((!everybody && !names_app(r->app, a->name)) || leftovers_only(a)) continue;
+        if ((!everybody && !names_app(r->app, a->name)) || leftovers_only(a) ||
+            sandbox_is_app(a->spec->app))
+            continue;
         Orlop__AppSummary *one = api__app_summary(&d, a);
         ok = one != NULL;
         if (ok && everybody) one->name = a->name;

@@ -96,8 +96,10 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
                 const struct scope *q, const ProtobufCMessage *req, struct arena *a,
                 Orlop__AuditRecord **ret) {
     static char applied[] = "applied";
-    /* Port forwarding changes nothing, and makes one request per connection. */
-    bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD;
+    /* These come with each connection or heartbeat of a program, and would displace the other records. */
+    bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD &&
+                   m->number != ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT &&
+                   m->number != ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT;
     const char *action = changes ? action_of(m->number) : NULL;
     *ret = NULL;
     if (!action || !s->ready || s->state.rules < RULES_AUDIT || is_garbage_collection(q, req))

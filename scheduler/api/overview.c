@@ -9,6 +9,7 @@
 #include "handlers.h"
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/fairness.h"
 #include "scheduler/core/task_report.h"
@@ -188,7 +189,8 @@ static int update_feed(struct overview *o) {
     d.without_values = true;
     int r = *o->whose ? 0 : put_nodes(&o->board, s, &d.arena);
     for (size_t i = 0; !r && map_next(&s->state.apps, &i, &name, &value);)
-        if (tenant_same(o->whose, name)) r = put_app(&o->board, &d, value);
+        if (tenant_same(o->whose, name) && !sandbox_is_app(((struct app *) value)->spec->app))
+            r = put_app(&o->board, &d, value);
     if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;

@@ -75,7 +75,7 @@ struct feature {
     /* Called for the first network of SVC that is not internal. */
     int (*view_service)(const struct service *svc, const struct node *node, struct arena *a,
                         Orlop__ViewService *out);
-    void (*view_task)(const struct task *t, Orlop__TaskSpec *out);
+    int (*view_task)(const struct task *t, struct arena *a, Orlop__TaskSpec *out);
 };
 
 extern const struct feature *const sched_features[SCHED_FEATURES_MAX + 1]; /* ends with NULL */

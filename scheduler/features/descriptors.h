@@ -15,10 +15,12 @@ extern const struct feature jobs_feature;
 extern const struct feature links_feature;
 extern const struct feature metrics_feature;
 extern const struct feature recovery_feature;
+extern const struct feature sandboxes_feature;
 extern const struct feature snapshots_feature;
 extern const struct feature standby_feature;
 extern const struct feature tenants_feature;
 extern const struct feature traffic_feature;
+extern const struct feature usage_feature;
 extern const struct feature webhooks_feature;
 
 #endif

@@ -109,7 +109,8 @@ static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *
     struct http_port *p = ctx;
     bool has_token = method == ORLOP__METHOD__FOR_BEARER;
     if (!has_token && method != ORLOP__METHOD__TOKEN_SHOW &&
-        method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END)
+        method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END &&
+        method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN)
         bus_fail(stream, -ENOKEY, "an API token is required");
     else if (has_token && add_lease(p, stream, body, len) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");

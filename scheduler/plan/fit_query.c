@@ -52,6 +52,8 @@ static void write_query_key(const struct place *p, const struct affinities *l, s
         if (node_support_needs_ipv6(p->s, p->def)) buf_putc(b, 'i');
         if (p->def->def->start_needs_lease) buf_putc(b, 'l');
         if (p->def->for_managers) buf_putc(b, 'm');
+        if (*def->sandbox) buf_putc(b, 's');
+        if (*def->kernel) add_text(b, 'K', def->kernel);
         add_device_needs(b, def);
         for (size_t i = 0; how && i < how->n_constraints; i++)
             add_text(b, 'c', how->constraints[i]);

@@ -219,7 +219,8 @@ static void add_task(struct build *b, const struct task *t) {
         out->devices = t->more->devices->names;
         out->n_devices = t->more->devices->n;
     }
-    feature_each (f, view_task) f->view_task(t, out);
+    feature_each (f, view_task)
+        if (f->view_task(t, &b->arena, out) < 0) b->error = -ENOMEM;
     add_contents(b, out, t);
     add_logins(b, out, t);
     b->bytes += orlop__task_spec__get_packed_size(out);
@@ -258,6 +259,7 @@ static void add_network(struct build *b, const struct network *n) {
     out->macvlan = n->macvlan;
     const Orlop__Network *def = net_definition(n);
     if (def) out->mtu = def->mtu;
+    out->isolated = def && def->isolated;
     if (net_ipv6_fill_view(n, &b->arena, out) < 0) b->error = -ENOMEM;
     if (n->tenant) out->tenant = n->tenant;
     out->of_tenant = *out->tenant != 0;

@@ -57,6 +57,10 @@ int compat_admit_app(const struct state *s, const Orlop__App *a, struct err *why
             return err_say(
                 why, -ENOTSUP,
                 "not every scheduler supports `suspend_after` yet: upgrade them all first");
+    for (size_t i = 0; s->rules < RULES_SANDBOXES && i < a->n_services; i++)
+        if (*a->services[i]->kernel)
+            return err_say(why, -ENOTSUP,
+                           "not every scheduler supports `kernel` yet: upgrade them all first");
     for (size_t i = 0; s->rules < RULES_EGRESS && i < a->n_services; i++)
         if (*a->services[i]->egress)
             return err_say(

@@ -6,6 +6,7 @@
 
 #include "data_records.h"
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "rules.h"
 
 /* --- the data of a task ---------------------------------------------------------------------- */
@@ -32,7 +33,7 @@ static bool passes_root_to(const struct task *t, const struct spec_service *def)
 
 /* It also counts while the VM is awake. Otherwise one packet would let a pending drain discard it. */
 bool data_in_vm_disk(const struct task *t) {
-    if (!t->def->def->suspend_after_ms || !rule_started(t) || !keeps_files(t)) return false;
+    if (!microvm_disk_is_data(t->def->def) || !rule_started(t) || !keeps_files(t)) return false;
     if (t->superseded) return !t->anonymous_released;
     if (rule_lives(t)) return true;
     for (const struct task *next = t->newer; next; next = next->newer)
@@ -43,8 +44,8 @@ bool data_in_vm_disk(const struct task *t) {
 }
 
 bool data_update_replaces_vm_disk(const struct task *t) {
-    return t->def->def->suspend_after_ms && rule_started(t) && keeps_files(t) && !t->superseded &&
-           !passes_root_to(t, rule_wanted(t->service));
+    return microvm_disk_is_data(t->def->def) && rule_started(t) && keeps_files(t) &&
+           !t->superseded && !passes_root_to(t, rule_wanted(t->service));
 }
 
 bool data_in_task(const struct task *t) {
@@ -71,7 +72,7 @@ bool data_has_diverged(const struct task *t) {
 }
 
 bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *def) {
-    return svc->had_anonymous || def->def->suspend_after_ms;
+    return svc->had_anonymous || microvm_disk_is_data(def->def);
 }
 
 /* The node whose tasks have data that a container of DEF in SLOT uses. A one-shot service can run again anywhere. */
@@ -83,7 +84,7 @@ static const struct node *task_data_node(const struct service *svc, const struct
         snprintf(what, LOCALITY_TEXT_MAX, "its anonymous volume");
         return t->node;
     }
-    if (!def->def->suspend_after_ms || spec_is_global(def)) return NULL;
+    if (!microvm_disk_is_data(def->def) || spec_is_global(def)) return NULL;
     for (t = state_newest(svc, slot); t; t = t->older) {
         if (t->superseded || !data_in_vm_disk(t) || !passes_root_to(t, def)) continue;
         snprintf(what, LOCALITY_TEXT_MAX, "its micro-VM's disk");

@@ -39,6 +39,12 @@ bool node_support_needs_ipv6(const struct state *s, const struct spec_service *d
     return false;
 }
 
+static bool has_guest_kernel(const Orlop__Inventory *has, const char *name) {
+    for (size_t i = 0; i < has->n_guest_kernels; i++)
+        if (str_eq(has->guest_kernels[i], name)) return true;
+    return false;
+}
+
 int node_support_check(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Inventory *has = n->inventory; /* read last: it is rarely in the CPU cache */
     if (node_support_needs_egress(n->state, def) && has->rules < RULES_EGRESS)
@@ -54,6 +60,11 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
                        "%s has a standby, which node %s does not support: upgrade the node, and "
                        "end the exec and attach sessions from before its upgrade",
                        def->def->name, n->name);
+    if (*def->def->sandbox && has->rules < RULES_SANDBOXES)
+        return err_say(why, -ENOSPC, "node %s does not support sandboxes: upgrade it", n->name);
+    if (*def->def->kernel && !has_guest_kernel(has, def->def->kernel))
+        return err_say(why, -ENOSPC, "%s needs the guest kernel %.64s, which node %s does not have",
+                       def->def->name, def->def->kernel, n->name);
     /* rule_allows explains a node without any micro-VMs. */
     if (node_support_needs_kvm(n->state, def) && *has->microvms && !str_eq(has->microvms, "kvm"))
         return err_say(why, -ENOSPC,

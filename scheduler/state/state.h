@@ -379,9 +379,11 @@ struct state {
     uint64_t next_member, members_idx; /* idx: of their last change */
     struct identities identities;
     struct placing placing;
-    struct routing *routing; /* ingress_config.h; NULL: never configured */
-    struct backups *backups; /* backups.h; NULL: not configured */
-    struct links *links;     /* reach.h; NULL: no link is blocked */
+    struct routing *routing;                  /* ingress_config.h; NULL: never configured */
+    struct backups *backups;                  /* backups.h; NULL: not configured */
+    struct links *links;                      /* reach.h; NULL: no link is blocked */
+    struct map sandboxes, sandbox_templates;  /* by ID: features/sandboxes */
+    struct map usage_accounts, usage_cursors; /* features/usage */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

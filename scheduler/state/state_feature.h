@@ -29,6 +29,9 @@ struct state_feature {
     /* See apply_admits(). Returns 0 for requests of other features. */
     int (*admit)(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                  struct err *why);
+    /* Precedes the admission of every client write, to protect the objects that the feature manages. */
+    int (*guard)(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
+                 struct err *why);
     /* If E is a write for a tenant, sets *TENANT, or *APP to a qualified app name. */
     void (*entry_owner)(const Orlop__Entry *e, const char **tenant, const char **app);
 

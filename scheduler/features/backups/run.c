@@ -14,6 +14,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
+#include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
@@ -365,7 +366,9 @@ static char *visit_next_app(struct backup_run *x) {
     const char *key;
     int r = 0;
     for (size_t i = 0; !r && !map_len(&apps) && map_next(&s->apps, &i, &key, NULL);)
-        if (data_deployed_app(s, key) && !map_get(&x->visited, key)) r = map_set(&apps, key, x);
+        if (data_deployed_app(s, key) && !map_get(&x->visited, key) &&
+            !sandbox_is_app(state_app(s, key)->spec->app))
+            r = map_set(&apps, key, x);
     data_list_fini(&x->data);
     if (!r && !map_len(&apps))
         r = data_list(s, (struct data_filter){.project_files = true}, &x->data);

@@ -67,9 +67,11 @@ static int add_image_status(struct describe *d, const struct service *svc,
     return out->notes[out->n_notes++] ? 0 : -ENOMEM;
 }
 
-static void view_task(const struct task *t, Orlop__TaskSpec *out) {
+static int view_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     const struct state *s = t->service->app->state;
+    (void) a;
     out->image_bytes = images_share_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
+    return 0;
 }
 
 static void start_images(struct sched *s) {

@@ -29,6 +29,8 @@ struct creation {
     Orlop__EntrySnapAdd entry;
     struct create_capture capture; /* NULL once the capture has ended */
     create_failed_fn *failed;
+    void (*ended)(void *ctx, const struct err *result);
+    void *ctx;
     int64_t began_ms;
     bool had_turn; /* scheduled, and running for CREATE_TURN_MS, so it may be preempted */
 };
@@ -82,6 +84,7 @@ static void finish_creation(struct operation *op) {
     else if (c->order->policy)
         report_failure(c, c->order->app->name, c->order->policy->schedule);
     selection_fini(&c->choice);
+    if (c->ended) c->ended(c->ctx, &op->err);
 }
 
 int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
@@ -262,11 +265,13 @@ static int begin_creation(struct operation *op) {
 
 void create_snapshot(struct snapshots *x, const struct create_order *o) {
     static const struct op_kind kind = {.size = sizeof(struct creation), .finish = finish_creation};
-    if (respond_if_recorded(x->sched, o->stream, o->app->name, o->id)) return;
+    if (!o->ended && respond_if_recorded(x->sched, o->stream, o->app->name, o->id)) return;
     struct creation *c = op_new(x->sched, &kind, o->stream);
     c->x = x;
     c->order = o;
     c->failed = o->failed;
+    c->ended = o->ended;
+    c->ctx = o->ctx;
     c->began_ms = clock_mono_ms();
     orlop__entry_snap_add__init(&c->entry);
     op_run(&c->op, begin_creation);

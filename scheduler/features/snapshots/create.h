@@ -25,7 +25,10 @@ struct create_order {
     const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */
     struct bus_stream *stream;           /* the client, which gets a SnapInfo and may cancel */
     int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
-    create_failed_fn *failed;            /* with a policy; may be NULL */
+    void (*ended)(void *ctx,
+                  const struct err *result); /* may be NULL; may run before the call returns */
+    void *ctx;
+    create_failed_fn *failed; /* with a policy; may be NULL */
 };
 
 /* Idempotent by ID. A scheduled snapshot's failure emits an event. O is borrowed until return. */

@@ -61,7 +61,7 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
     if (m) PB_LIST_ADD(&a, &answer, snapshots, snap_info(&a, &s->state, m, true));
     const bool everybody = r->everybody && !*r->app;
     for (size_t i = 0; !*r->name && (m = snaps_next(&s->state, &i));) {
-        if (!everybody && !names_app(r->app, m->app)) continue;
+        if (m->of_sandbox || (!everybody && !names_app(r->app, m->app))) continue;
         Orlop__SnapInfo *info = snap_info(&a, &s->state, m, false);
         if (info && everybody) info->app = m->app;
         PB_LIST_ADD(&a, &answer, snapshots, info);

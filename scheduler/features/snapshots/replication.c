@@ -271,23 +271,26 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
 /* --- copies from snapshot policies ------------------------------------------------------------ */
 
 /* Starts at most ROOM copies of M, and returns their number. */
+bool replication_request(struct snapshots *x, const Orlop__Snap *m, const char *to) {
+    char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
+    if (snap_has_copy(&x->sched->state, m, to)) return false;
+    const struct snap_copy *c =
+        map_get(&x->copies, copy_name(tenant_beside(m->app, m->name, key), to, name));
+    if (c && (c->running || clock_mono_ms() < c->not_before_ms)) return false;
+    replication_begin(x, m, to, NULL);
+    return true;
+}
+
 static size_t start_policy_copies(struct snapshots *x, const Orlop__Snap *m, size_t room) {
     const Orlop__App *app = snaps_manifest(&x->sched->state, m->manifest);
-    char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
     size_t begun = 0;
     for (size_t i = 0; !m->imported && i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *p = app->services[i]->snapshot;
         if (!p || !p->n_copies) continue;
         if (m->n_services && !pb_list_has(m->services, m->n_services, app->services[i]->name))
             continue;
-        for (size_t k = 0; k < p->n_copies && begun < room; k++) {
-            if (snap_has_copy(&x->sched->state, m, p->copies[k])) continue;
-            const struct snap_copy *c = map_get(
-                &x->copies, copy_name(tenant_beside(m->app, m->name, key), p->copies[k], name));
-            if (c && (c->running || clock_mono_ms() < c->not_before_ms)) continue;
-            replication_begin(x, m, p->copies[k], NULL);
-            begun++;
-        }
+        for (size_t k = 0; k < p->n_copies && begun < room; k++)
+            begun += replication_request(x, m, p->copies[k]);
     }
     return begun;
 }

@@ -15,6 +15,8 @@ enum { REPLICATION_AT_ONCE = 2, REPLICATION_TURN_MS = 600000, REPLICATION_LATER_
 /* TO: see snap_copy_is_target. STREAM gets a SnapInfo, and may cancel. */
 void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
                        struct bus_stream *stream);
+/* Starts a background copy, unless TO has M, is getting it, or has failed to recently. True: it has started one. */
+bool replication_request(struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Why the latest automatic copy of M to TO has failed; NULL: none has. */
 const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Fails if the node or secret that TO names is missing or malformed. */

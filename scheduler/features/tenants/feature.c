@@ -162,13 +162,15 @@ static void end_locked_streams(struct sched *s, bool may_plan) {
     if (s->bus && has_locked_tenant(&s->state)) bus_check_askers(s->bus, check_asker, &s->state);
 }
 
-static void view_task(const struct task *t, Orlop__TaskSpec *out) {
+static int view_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
-    if (!tenant) return;
+    (void) a;
+    if (!tenant) return 0;
     out->device_bytes = tenant->device_bytes;
     out->id_range = tenant->id_range;
     out->disk_bytes = tenant->disk_bytes;
     out->cpuset = tenant->cpuset;
+    return 0;
 }
 
 static const struct method_binding methods[] = {

@@ -149,7 +149,8 @@ static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, con
 
 int apply_admits(const struct state *s, Orlop__Entry__WhatCase what,
                  const ProtobufCMessage *request, struct err *why) {
-    int r = admit_by_type(s, what, request, why);
+    int r = STATE_FEATURES_CALL(guard, s, what, request, why);
+    if (!r) r = admit_by_type(s, what, request, why);
     return r ? r : state_policy.admit_request(s, what, request, why);
 }
 

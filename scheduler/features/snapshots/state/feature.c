@@ -116,7 +116,7 @@ static int check_tenant_has_no_snapshots(const struct state *s, const char *tena
     const Orlop__Snap *m;
     const Orlop__Swap *w;
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(tenant_of(m->app).name, tenant) && !snap_is_automatic(m))
+        if (str_eq(tenant_of(m->app).name, tenant) && !snap_is_automatic(m) && !m->of_sandbox)
             return state_tenant_in_use(why, tenant, "snapshots", "snapshot rm", m->name);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));)
         if (str_eq(tenant_of(w->app).name, tenant) && !snaps_swap_is_over(w))

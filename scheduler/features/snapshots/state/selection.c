@@ -8,6 +8,7 @@
 #include "binds.h"
 #include "data_only.h"
 #include "pb_list.h"
+#include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/accepted.h"
@@ -370,6 +371,10 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
     c->snap.app = arena_strdup(&c->arena, a->name);
     c->snap.revision = c->spec->revision;
     c->snap.slot = slot;
+    c->snap.of_sandbox = (flags & SELECT_SANDBOX) != 0;
+    if (sandbox_is_app(a->spec->app) && !c->snap.of_sandbox)
+        return err_say(why, -EPERM, "app %s runs a sandbox, which has snapshots of its own",
+                       a->spec->app->name);
     if (a->files && !a->owner.set && a->state->rules >= RULES_PARTIAL_RESTORE)
         c->snap.compose_files = arena_strdup(&c->arena, a->files);
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)

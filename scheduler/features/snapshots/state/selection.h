@@ -19,8 +19,9 @@ enum {
     SELECT_BINDS = 2,  /* also the writable bind mounts below the project directory */
     SELECT_BACKUP =
         4, /* also read-only project files; no container files or `backup: false` services */
-    SELECT_VOLUMES = 8, /* set by selection_make_volumes */
-    SELECT_MADE = 16,   /* the volumes may change their node, so fill in SnapPart.made */
+    SELECT_VOLUMES = 8,  /* set by selection_make_volumes */
+    SELECT_MADE = 16,    /* the volumes may change their node, so fill in SnapPart.made */
+    SELECT_SANDBOX = 32, /* the app is a run of a sandbox */
 };
 
 struct choice {

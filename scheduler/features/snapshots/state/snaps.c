@@ -73,6 +73,7 @@ static void count_use(struct snaps_uses *u, const char *of, const char *app,
     for (size_t i = 0; i < array_len(sums); i++) {
         if (!sums[i]) continue;
         sums[i]->snaps += more.snaps;
+        sums[i]->of_sandboxes += more.of_sandboxes;
         sums[i]->swaps += more.swaps;
         sums[i]->state_bytes += more.state_bytes;
         sums[i]->file_bytes += more.file_bytes;
@@ -105,8 +106,10 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
     void *value;
     for (size_t i = 0; map_next(&t->snaps, &i, NULL, &value);) {
         const Orlop__Snap *m = value;
-        struct snaps_use use = {
-            .snaps = 1, .state_bytes = row_usage(value)->bytes, .file_bytes = snaps_file_bytes(m)};
+        struct snaps_use use = {.snaps = 1,
+                                .of_sandboxes = m->of_sandbox != 0,
+                                .state_bytes = row_usage(value)->bytes,
+                                .file_bytes = snaps_file_bytes(m)};
         count_use(&u, of, m->app, use);
     }
     for (size_t i = 0; map_next(&s->swaps, &i, NULL, &value);) {

@@ -44,6 +44,7 @@ must_use int snaps_check_standby(const Orlop__Standby *m, struct err *why);
 /* Usage by the tenant of OF, by all tenants, and in total. */
 struct snaps_use {
     size_t snaps, swaps, state_bytes;
+    size_t of_sandboxes; /* among SNAPS */
     uint64_t file_bytes;
 };
 struct snaps_uses {

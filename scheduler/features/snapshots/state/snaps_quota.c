@@ -97,7 +97,8 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
         going++;
         u.own.file_bytes -= snaps_file_bytes(old);
     }
-    if (tenant && u.own.snaps - going >= SNAPS_TENANT_MAX)
+    if (tenant && !e->snap->of_sandbox &&
+        u.own.snaps - u.own.of_sandboxes - going >= SNAPS_TENANT_MAX)
         return err_say(
             why, -EDQUOT,
             "tenant %s has %d snapshots, which is the limit: remove some with `orlop snapshot rm`",

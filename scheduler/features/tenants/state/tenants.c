@@ -15,6 +15,7 @@
 #include "scheduler/state/changes.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_feature.h"
 #include "untrusted.h"
@@ -249,6 +250,7 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, name)) continue;
+        if (sandbox_is_app(a->spec->app)) continue; /* it has a sandbox, which a feature reports */
         if (!a->removing) return state_tenant_in_use(why, name, "apps", "down -p", a->name);
         if (leftovers_only(a))
             return err_say(why, -EBUSY,
@@ -260,8 +262,11 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
     }
     list_each (it, &s->standing) {
         const struct network *n = list_entry(it, struct network, app_link);
-        if (str_eq(n->tenant, name))
-            return state_tenant_in_use(why, name, "networks", "network rm", n->name);
+        if (!str_eq(n->tenant, name)) continue;
+        /* The network of sandboxes goes with the last of them. */
+        const bool isolated = net_definition(n) && net_definition(n)->isolated;
+        int e = isolated ? STATE_FEATURES_CALL(check_tenant_removal, s, name, why) : 0;
+        return e ? e : state_tenant_in_use(why, name, "networks", "network rm", n->name);
     }
     for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) {
         const Orlop__StoredContent *c = ((const struct stored_content *) value)->m;

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "info.h"
+
+#include <errno.h>
+
+#include "lifecycle.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/rows.h"
+
+static void describe_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
+                         Orlop__SandboxInfo *info) {
+    static char unavailable[] = "unavailable",
+                restarted[] = "its micro-VM has crashed, or its node has restarted";
+    const struct task *t = sandbox_task(s, m);
+    struct err why = {0};
+    info->app = m->app;
+    if (t && t->node) info->node = t->node->name;
+    if (t && *t->more->not_resumed) info->memory_lost = t->more->not_resumed;
+    if (t && (t->status.restarts || t->older)) info->memory_lost = restarted;
+    if (m->phase != SANDBOX_RUNNING || lifecycle_running_task(s, m, &why)) return;
+    info->state = unavailable;
+    info->reason = arena_strdup(a, why.text);
+}
+
+Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m) {
+    const Orlop__Resources *size = m->program->app->services[0]->resources;
+    Orlop__SandboxInfo *info = pb_list_new(a, &orlop__sandbox_info__descriptor);
+    if (!info || !(info->settings = arena_alloc(a, sizeof *info->settings))) return NULL;
+    *info->settings = *m->settings;
+    info->settings->n_environment = 0;
+    info->id = m->id;
+    info->template_ = m->template_;
+    info->state = arena_strdup(a, m->phase == SANDBOX_STARTING || m->moving ? "starting"
+                                  : m->phase == SANDBOX_RUNNING             ? "running"
+                                  : m->phase == SANDBOX_PAUSING             ? "pausing"
+                                                                            : "paused");
+    info->reason = m->error;
+    info->cpu_millis = size->cpu_limit_millis;
+    info->memory_bytes = size->memory_limit_bytes;
+    info->disk_bytes = size->root_bytes;
+    info->created_unix_ms = m->created_unix_ms;
+    info->started_unix_ms = m->started_unix_ms;
+    info->deadline_unix_ms = m->phase == SANDBOX_STARTING
+                                 ? m->started_unix_ms + (int64_t) m->timeout_ms
+                                 : m->deadline_unix_ms;
+    info->memory_lost = m->memory_lost;
+    if (m->phase != SANDBOX_PAUSED) describe_run(a, s, m, info);
+    return a->exhausted ? NULL : info;
+}
+
+Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a,
+                                                  const Orlop__SandboxTemplate *t) {
+    const Orlop__Service *d = t->program->app->services[0];
+    Orlop__SandboxTemplateInfo *info = pb_list_new(a, &orlop__sandbox_template_info__descriptor);
+    if (!info) return NULL;
+    info->id = t->id;
+    info->name = t->name;
+    info->image = d->image;
+    info->kernel = d->kernel;
+    info->cpu_millis = d->resources->cpu_limit_millis;
+    info->memory_bytes = d->resources->memory_limit_bytes;
+    info->disk_bytes = d->resources->root_bytes;
+    info->start = t->program->start;
+    info->source = t->source;
+    info->created_unix_ms = t->created_unix_ms;
+    return info;
+}
+
+static void respond_with_list(struct bus_stream *stream, const struct arena *a,
+                              const ProtobufCMessage *list, const struct err *why) {
+    if (why->code)
+        bus_fail(stream, why->code, "%s", why->text);
+    else if (a->exhausted)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        bus_respond_pb(stream, list);
+}
+
+void api__sandbox_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SandboxRequest *q = (const void *) req;
+    Orlop__SandboxInfoList list = ORLOP__SANDBOX_INFO_LIST__INIT;
+    struct err why = {0};
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    const Orlop__Sandbox *m = *q->id ? sandbox_lookup(&s->state, q->tenant, q->id, &why) : NULL;
+    if (m) PB_LIST_ADD(&a, &list, sandboxes, sandbox_info(&a, &s->state, m));
+    for (size_t i = 0; !*q->id && (m = rows_next(&s->state.sandboxes, &i));)
+        if (str_eq(m->tenant, q->tenant) && m->phase != SANDBOX_REMOVING)
+            PB_LIST_ADD(&a, &list, sandboxes, sandbox_info(&a, &s->state, m));
+    respond_with_list(stream, &a, &list.base, &why);
+}
+
+void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
+    const Orlop__SandboxTemplateRequest *q = (const void *) req;
+    Orlop__SandboxTemplateList list = ORLOP__SANDBOX_TEMPLATE_LIST__INIT;
+    struct err why = {0};
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    const Orlop__SandboxTemplate *t =
+        *q->name ? sandbox_template_lookup(&s->state, q->tenant, q->name, &why) : NULL;
+    if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, t));
+    for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
+        if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
+            PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, t));
+    respond_with_list(stream, &a, &list.base, &why);
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "lifecycle.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/swap_locks.h"
+
+enum {
+    UNPLACED_MS = 15000,    /* it fitted when it was planned, but another start may have won */
+    ERROR_KEPT_MS = 5000,   /* for the request that waits for the row */
+    PAUSE_RETRY_MS = 60000, /* after a pause at the deadline has failed */
+};
+
+const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sandbox *m,
+                                          struct err *why) {
+    const struct task *t = sandbox_task(s, m);
+    if (!t)
+        (void) err_say(why, -ENODATA, "the disk of sandbox %s is lost", m->id);
+    else if (t->node && !t->node->up)
+        (void) err_say(why, -EHOSTDOWN, "the node of sandbox %s is down", m->id);
+    else if (t->status.state == ORLOP__TASK_STATE__RUNNING)
+        return t;
+    else if (t->node || STATE_FEATURES_CALL(check_task_data, t, why) == 0)
+        (void) err_say(why, -EHOSTDOWN, "sandbox %s waits for its node, or is restarting%s%.150s",
+                       m->id, *t->status.reason ? ": " : "", t->status.reason);
+    return NULL;
+}
+
+/* --- STARTING --- */
+
+/* Returns NULL while the run may still start. */
+static const char *start_failure(const struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Swap *w = snaps_swap(p->state, sandbox_app_key(m, key));
+    const struct task *t = sandbox_task(p->state, m);
+    if (w && (w->back || w->phase == ORLOP__SWAP__PHASE__FAILED)) return w->text;
+    for (const struct task *k = t; k; k = k->older)
+        if (rule_final(k) || k->status.failures)
+            return *k->status.reason ? k->status.reason : "its micro-VM has exited";
+    if (t && !t->node && p->now_ms - t->created_ms > UNPLACED_MS) return "no node has room for it";
+    if (sandbox_run_is_gone(p->state, m)) return "its start was interrupted";
+    return p->now_ms >= m->deadline_unix_ms ? "it has not started within ten minutes" : NULL;
+}
+
+/* A sandbox that has a snapshot of its own keeps it until it runs. */
+static enum lifecycle_step next_of_starting(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    const struct task *t = lifecycle_running_task(p->state, m, NULL);
+    const char *failure = t ? NULL : start_failure(p, m);
+    if (!t && !failure) return LIFECYCLE_WAIT;
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    next->moving = false;
+    if (t) {
+        next->phase = SANDBOX_RUNNING;
+        next->snapshot = plan_text(p, "");
+        next->deadline_unix_ms = p->now_ms + (int64_t) m->timeout_ms;
+        if (*t->more->not_resumed) next->memory_lost = t->more->not_resumed;
+    } else {
+        next->phase = *m->snapshot ? SANDBOX_PAUSED : SANDBOX_REMOVING;
+        next->error = plan_text(p, failure);
+        next->deadline_unix_ms = p->now_ms + (*m->snapshot ? 0 : ERROR_KEPT_MS);
+    }
+    return LIFECYCLE_CHANGE;
+}
+
+/* --- RUNNING and PAUSING --- */
+
+bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct err *why) {
+    if (*m->error) {
+        (void) err_say(why, -EIO, "%.200s", m->error);
+        return false;
+    }
+    const struct task *t = lifecycle_running_task(s, m, why);
+    return t && run_choose_node(s, t->def, NULL, why);
+}
+
+static enum lifecycle_step next_of_running(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    const struct task *t = sandbox_task(p->state, m);
+    struct err why = {0};
+    if (p->now_ms < m->deadline_unix_ms) {
+        if (!t || !t->node || t->node->mode != ORLOP__NODE_MODE__NODE_DRAINING ||
+            !lifecycle_can_move(p->state, m, NULL))
+            return LIFECYCLE_WAIT;
+        run_plan_pause(p, m, true);
+        p->sandbox.moving = true;
+        p->sandbox.timeout_ms = (uint64_t) (m->deadline_unix_ms - p->now_ms);
+    } else if (m->settings->pause_on_timeout && lifecycle_running_task(p->state, m, &why)) {
+        run_plan_pause(p, m, !m->settings->pause_without_memory);
+    } else if (why.code == -EHOSTDOWN) {
+        return LIFECYCLE_WAIT;
+    } else {
+        plan_edit_sandbox(p, m)->phase = SANDBOX_REMOVING;
+    }
+    return LIFECYCLE_CHANGE;
+}
+
+static enum lifecycle_step next_of_pausing(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                           const char *capture_error) {
+    struct err why = {0};
+    const bool saved = sandbox_snapshot(p->state, m->tenant, m->snapshot) != NULL;
+    if (!saved && !capture_error && lifecycle_running_task(p->state, m, &why))
+        return LIFECYCLE_CAPTURE;
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    if (saved) {
+        next->phase = SANDBOX_PAUSED;
+        next->deadline_unix_ms = p->now_ms;
+        return LIFECYCLE_CHANGE;
+    }
+    next->phase = SANDBOX_RUNNING;
+    next->moving = false;
+    next->snapshot = plan_text(p, "");
+    next->error = plan_text(p, capture_error ? capture_error : why.text);
+    if (m->settings->pause_on_timeout && m->deadline_unix_ms <= p->now_ms)
+        next->deadline_unix_ms = p->now_ms + PAUSE_RETRY_MS;
+    return LIFECYCLE_CHANGE;
+}
+
+/* --- PAUSED and REMOVING --- */
+
+/* Whether apply could not end the run earlier, but can now. */
+static bool run_can_be_ended(const struct state *s, const Orlop__Sandbox *m) {
+    char key[TENANT_FULL_MAX];
+    const struct app *a = sandbox_app(s, m);
+    return ((a && !a->removing) || sandbox_swap(s, m)) &&
+           swaps_check_removal(s, sandbox_app_key(m, key), NULL) == 0;
+}
+
+static enum lifecycle_step finish_move(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    struct err why = {0};
+    if (run_plan_resume(p, m, m->timeout_ms, true, &why) == 0) return LIFECYCLE_CHANGE;
+    plan_init_sandbox(p, p->state, p->arena, p->now_ms);
+    plan_edit_sandbox(p, m)->moving = false;
+    p->sandbox.error = plan_text(p, why.text);
+    return LIFECYCLE_CHANGE;
+}
+
+enum lifecycle_step lifecycle_next(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                   const char *capture_error) {
+    if (m->phase == SANDBOX_STARTING) return next_of_starting(p, m);
+    if (m->phase == SANDBOX_RUNNING) return next_of_running(p, m);
+    if (m->phase == SANDBOX_PAUSING) return next_of_pausing(p, m, capture_error);
+    if (run_can_be_ended(p->state, m)) {
+        (void) plan_edit_sandbox(p, m);
+        return LIFECYCLE_CHANGE;
+    }
+    if ((m->phase == SANDBOX_PAUSED && !m->moving) || !sandbox_run_is_gone(p->state, m))
+        return LIFECYCLE_WAIT;
+    if (m->phase == SANDBOX_PAUSED) return finish_move(p, m);
+    if (*m->error && p->now_ms < m->deadline_unix_ms) return LIFECYCLE_WAIT;
+    (void) plan_edit_sandbox(p, m);
+    p->change.remove = true;
+    return LIFECYCLE_CHANGE;
+}
+
+/* --- templates --- */
+
+enum lifecycle_step lifecycle_next_of_template(struct sandbox_plan *p,
+                                               const Orlop__SandboxTemplate *t,
+                                               const char *capture_error) {
+    struct err why = {0};
+    if (t->expires_unix_ms && p->now_ms >= t->expires_unix_ms) {
+        (void) plan_edit_template(p, t);
+        p->change.remove = true;
+        return LIFECYCLE_CHANGE;
+    }
+    if (!t->capturing || *t->error) return LIFECYCLE_WAIT;
+    if (sandbox_snapshot(p->state, t->tenant, t->snapshot)) {
+        plan_edit_template(p, t)->capturing = false;
+        return LIFECYCLE_CHANGE;
+    }
+    const Orlop__Sandbox *source = sandbox_lookup(p->state, t->tenant, t->source, &why);
+    if (source && source->phase == SANDBOX_PAUSED)
+        (void) err_say(&why, -EBUSY, "sandbox %s was paused meanwhile", source->id);
+    else if (source && !capture_error && lifecycle_running_task(p->state, source, &why))
+        return LIFECYCLE_CAPTURE;
+    plan_edit_template(p, t)->error = plan_text(p, capture_error ? capture_error : why.text);
+    p->template.expires_unix_ms = p->now_ms + ERROR_KEPT_MS;
+    return LIFECYCLE_CHANGE;
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Decides the next step of a sandbox or template that needs no client. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SANDBOXES_LIFECYCLE_H
+#define ORLOP_SCHEDULER_FEATURES_SANDBOXES_LIFECYCLE_H
+
+#include "run.h"
+
+enum lifecycle_step {
+    LIFECYCLE_WAIT,
+    LIFECYCLE_CHANGE,  /* propose the plan's change */
+    LIFECYCLE_CAPTURE, /* take the row's snapshot, unless that is in progress */
+};
+
+/* CAPTURE_ERROR: why the row's snapshot could not be taken, or NULL. */
+enum lifecycle_step lifecycle_next(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                   const char *capture_error);
+enum lifecycle_step lifecycle_next_of_template(struct sandbox_plan *p,
+                                               const Orlop__SandboxTemplate *t,
+                                               const char *capture_error);
+
+/* The task of M if requests can reach it; NULL with the reason in WHY. -ENODATA: it will never run again. */
+const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sandbox *m,
+                                          struct err *why);
+/* Whether M will leave its draining node by itself. WHY (may be NULL) gets the obstacle. */
+bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct err *why);
+
+#endif

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "manifest.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <openssl/sha.h>
+
+#include "proto/base/mem.h"
+#include "proto/model/microvm.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/policy.h"
+
+enum { DEFAULT_CPU_MILLIS = 1000, DEFAULT_MEMORY_MIB = 512, DEFAULT_DISK_MIB = 2048 };
+#define INTERNET "public"
+#define ALL_ADDRESSES "0.0.0.0/0"
+
+/* --- settings --- */
+
+/* False: it does not fit. */
+static bool join_rules(const Orlop__SandboxNetwork *n, const char *first,
+                       char buf[static EGRESS_POLICY_MAX]) {
+    size_t len = (size_t) snprintf(buf, EGRESS_POLICY_MAX, "%s", first);
+    for (size_t i = 0; n && i < n->n_allow && len < EGRESS_POLICY_MAX; i++)
+        if (!str_eq(n->allow[i], ALL_ADDRESSES))
+            len += (size_t) snprintf(buf + len, EGRESS_POLICY_MAX - len, "%s%s", len ? "," : "",
+                                     n->allow[i]);
+    return len < EGRESS_POLICY_MAX;
+}
+
+static const char *policy_of_tenant(const struct state *s, const char *tenant) {
+    const Orlop__Tenant *t = state_tenant(s, tenant);
+    return t ? t->egress : "";
+}
+
+/* As with E2B, "all addresses" does not include private networks. */
+const char *manifest_egress(const struct state *s, const char *tenant,
+                            const Orlop__SandboxNetwork *network,
+                            char buf[static EGRESS_POLICY_MAX]) {
+    const bool open = !network || !network->deny_others ||
+                      pb_list_has(network->allow, network->n_allow, ALL_ADDRESSES);
+    if (open && *policy_of_tenant(s, tenant)) return "";
+    return join_rules(network, open ? INTERNET : "", buf) && *buf ? buf : EGRESS_NONE;
+}
+
+int manifest_check_network(const struct state *s, const char *tenant,
+                           const Orlop__SandboxNetwork *network, struct err *why) {
+    char policy[EGRESS_POLICY_MAX];
+    if (!join_rules(network, INTERNET, policy))
+        return err_say(why, -EINVAL, "the allowed destinations take more than %d characters",
+                       EGRESS_POLICY_MAX - 1);
+    int r = egress_check(policy, why);
+    if (r < 0 || !*policy_of_tenant(s, tenant)) return r;
+    (void) join_rules(network, "", policy);
+    return *policy ? egress_check_narrows(policy_of_tenant(s, tenant), policy, why) : 0;
+}
+
+int manifest_check_settings(const struct state *s, const char *tenant,
+                            const Orlop__SandboxSettings *settings, struct err *why) {
+    if (protobuf_c_message_get_packed_size(&settings->base) > SANDBOX_SETTINGS_BYTES)
+        return err_say(
+            why, -E2BIG,
+            "a sandbox's metadata, environment and network rules can take at most %d KiB",
+            SANDBOX_SETTINGS_BYTES >> 10);
+    for (size_t i = 0; i < settings->n_environment; i++) {
+        const char *name = settings->environment[i]->key;
+        if (!*name || strchr(name, '='))
+            return err_say(why, -EINVAL, "'%.64s' is not a valid name for a variable", name);
+    }
+    return manifest_check_network(s, tenant, settings->network, why);
+}
+
+/* --- apps --- */
+
+Orlop__SandboxProgram *manifest_program(struct arena *a, const Orlop__SandboxTemplateRequest *q) {
+    static char name[] = SANDBOX_SERVICE, isolation[] = MICROVM_CLASS;
+    Orlop__SandboxProgram *p = pb_list_new(a, &orlop__sandbox_program__descriptor);
+    Orlop__App *app = pb_list_new(a, &orlop__app__descriptor);
+    Orlop__Service *d = pb_list_new(a, &orlop__service__descriptor);
+    Orlop__Resources *r = pb_list_new(a, &orlop__resources__descriptor);
+    if (!p || !app || !d || !r) return NULL;
+    r->cpu_limit_millis = q->cpu_millis ? q->cpu_millis : DEFAULT_CPU_MILLIS;
+    r->memory_limit_bytes = q->memory_bytes ? q->memory_bytes : (uint64_t) DEFAULT_MEMORY_MIB << 20;
+    r->root_bytes = q->disk_bytes ? q->disk_bytes : (uint64_t) DEFAULT_DISK_MIB << 20;
+    d->name = app->name = name;
+    d->image = q->image;
+    d->image_digest = q->image_digest;
+    d->isolation = isolation;
+    d->kernel = q->kernel;
+    d->replicas = 1;
+    d->resources = r;
+    app->tenant = q->tenant;
+    PB_LIST_ADD(a, app, services, d);
+    p->app = app;
+    p->user = q->user;
+    p->start = q->start;
+    return a->exhausted ? NULL : p;
+}
+
+/* Returns the text of SANDBOX_SETTINGS. */
+static char *write_guest_settings(struct arena *a, const Orlop__Sandbox *m) {
+    json_t *env = json_pack("{s:s, s:s, s:s}", "E2B_SANDBOX", "true", "E2B_SANDBOX_ID", m->id,
+                            "E2B_TEMPLATE_ID", m->template_);
+    json_auto_t *all = json_pack("{s:s, s:s, s:o}", "user", m->program->user, "start",
+                                 m->program->start, "env", env);
+    for (size_t i = 0; all && i < m->settings->n_environment; i++) {
+        const Orlop__KeyValue *v = m->settings->environment[i];
+        if (json_object_set_new(env, v->key, json_string(v->value)) < 0) return NULL;
+    }
+    auto_free char *text = json_dumps(all, JSON_COMPACT);
+    return text ? arena_strdup(a, text) : NULL;
+}
+
+static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__App *app) {
+    static char name[] = "settings", target[] = SANDBOX_SETTINGS;
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char digest[sizeof "sha256:" + 2 * sizeof hash] = "sha256:";
+    Orlop__Content *content = pb_list_new(a, &orlop__content__descriptor);
+    Orlop__ContentUse *use = pb_list_new(a, &orlop__content_use__descriptor);
+    char *text = write_guest_settings(a, m);
+    if (!content || !use || !text) return false;
+    content->name = use->source = name;
+    content->data = (ProtobufCBinaryData){strlen(text), (uint8_t *) text};
+    SHA256(content->data.data, content->data.len, hash);
+    for (size_t i = 0; i < sizeof hash; i++) snprintf(digest + strlen(digest), 3, "%02x", hash[i]);
+    content->digest = arena_strdup(a, digest);
+    use->target = target;
+    use->mode = 0400;
+    PB_LIST_ADD(a, app, secrets, content);
+    PB_LIST_ADD(a, app->services[0], secrets, use);
+    return true;
+}
+
+static bool add_network(struct arena *a, Orlop__App *app) {
+    static char name[] = SANDBOX_NETWORK;
+    Orlop__Network *network = pb_list_new(a, &orlop__network__descriptor);
+    Orlop__ServiceNetwork *use = pb_list_new(a, &orlop__service_network__descriptor);
+    if (!network || !use) return false;
+    network->key = network->name = use->network = name;
+    network->external = use->no_service_name = app->services[0]->no_vip = true;
+    PB_LIST_ADD(a, app, networks, network);
+    PB_LIST_ADD(a, app->services[0], networks, use);
+    return true;
+}
+
+/* The daemon is root of the guest. After a crash or a reboot of its node, it starts again on the same disk. */
+static bool set_workload(struct arena *a, Orlop__Service *d) {
+    static char daemon[] = SANDBOX_DAEMON, root[] = "0:0", directory[] = "/", none[] = "none";
+    d->restart = pb_list_new(a, &orlop__restart_policy__descriptor);
+    d->healthcheck = pb_list_new(a, &orlop__healthcheck__descriptor);
+    d->logging = pb_list_new(a, &orlop__logging__descriptor);
+    d->snapshot = pb_list_new(a, &orlop__snapshot_policy__descriptor);
+    if (!d->restart || !d->healthcheck || !d->logging || !d->snapshot) return false;
+    PB_LIST_ADD(a, d, entrypoint, daemon);
+    d->has_entrypoint = d->has_command = d->privileged = d->new_privileges = true;
+    d->user = root;
+    d->working_dir = directory;
+    d->restart->condition = ORLOP__RESTART_POLICY__CONDITION__ALWAYS;
+    d->healthcheck->disable = d->snapshot->no_backup = true;
+    d->logging->driver = none;
+    return true;
+}
+
+Orlop__App *manifest_of_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m) {
+    char egress[EGRESS_POLICY_MAX];
+    Orlop__App *app = arena_copy(a, &m->program->app->base);
+    if (!app) return NULL;
+    Orlop__Service *d = app->services[0];
+    app->name = m->app;
+    d->sandbox = m->id;
+    d->egress = arena_strdup(a, manifest_egress(s, m->tenant, m->settings->network, egress));
+    microvm_set_reservations(app, s->rules);
+    return set_workload(a, d) && add_network(a, app) && add_guest_settings(a, m, app) &&
+                   !a->exhausted
+               ? app
+               : NULL;
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Connects a client to a port of a guest. The request authenticates itself, and writes nothing to the log unless it
+ * resumes the sandbox. -EINPROGRESS tells the gateway to try again. */
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/sha.h>
+
+#include "bus.pb-c.h"
+#include "metrics.pb-c.h"
+#include "proto/base/mem.h"
+#include "request.h"
+#include "scheduler/api/scope.h"
+#include "scheduler/fanout/fanout.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/rows.h"
+
+enum { SIGNED_TEXT_MAX = 4200, SIGNATURE_LEN = 46 };
+
+static bool is_same_secret(const char *given, const char *secret) {
+    return strlen(given) == strlen(secret) && CRYPTO_memcmp(given, secret, strlen(secret)) == 0;
+}
+
+static bool has_signed(const Orlop__Sandbox *m, const Orlop__SandboxOpenRequest *q) {
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    char signature[SIGNATURE_LEN + 2] = "v1_";
+    auto_free char *text = mem_printf("%s%s%s", q->before, m->access_token, q->after);
+    if (!text) return false;
+    SHA256((const uint8_t *) text, strlen(text), hash);
+    (void) EVP_EncodeBlock((uint8_t *) signature + strlen(signature), hash, sizeof hash);
+    signature[SIGNATURE_LEN] = 0; /* without its padding */
+    return is_same_secret(q->signature, signature);
+}
+
+/* With a single address for all sandboxes, a signed URL does not name one. */
+static const Orlop__Sandbox *find_signer(const struct state *s,
+                                         const Orlop__SandboxOpenRequest *q) {
+    const Orlop__Sandbox *m;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+        if ((m->phase != SANDBOX_PAUSED || m->settings->auto_resume) && has_signed(m, q)) break;
+    return m;
+}
+
+static int authenticate(const struct state *s, const Orlop__SandboxOpenRequest *q,
+                        const Orlop__Sandbox **ret, struct err *why) {
+    const bool daemon = q->port == SANDBOX_DAEMON_PORT, is_signed = daemon && *q->signature;
+    if (strlen(q->before) + strlen(q->after) > SIGNED_TEXT_MAX)
+        return err_say(why, -EINVAL, "the path is too long");
+    const Orlop__Sandbox *m = *ret =
+        is_signed && !*q->id ? find_signer(s, q) : map_get(&s->sandboxes, q->id);
+    if (is_signed && (m ? !has_signed(m, q) : !*q->id))
+        return err_say(why, -ENOKEY, "invalid signature");
+    if (!m || m->phase == SANDBOX_REMOVING)
+        return err_say(why, -ENOENT, "the sandbox was not found: it was killed or has timed out");
+    if (daemon && !is_signed && !is_same_secret(q->token, m->access_token))
+        return err_say(why, -ENOKEY, "missing or invalid access token");
+    if (!daemon && m->settings->private_ports && !is_same_secret(q->token, m->traffic_token))
+        return err_say(why, -EPERM, "missing or invalid traffic access token");
+    const Orlop__Tenant *tenant = state_tenant(s, m->tenant);
+    return tenant && tenant->locked ? err_say(why, -EPERM, "the sandbox's tenant is locked") : 0;
+}
+
+/* After a failed resume, only `sandbox-connect` tries again, so that requests cannot keep a node busy. */
+static int resume_for_request(struct sched *s, const Orlop__Sandbox *m, struct err *why) {
+    struct sandbox_plan plan;
+    SCOPED_ARENA(a, SANDBOX_PLAN_BYTES);
+    if (*m->error) return err_say(why, -EIO, "cannot resume the sandbox: %.200s", m->error);
+    if (!sandbox_run_is_gone(&s->state, m)) return 0;
+    plan_init_sandbox(&plan, &s->state, &a, sched_now_ms(s));
+    int r = run_plan_resume(&plan, m, SANDBOX_DEFAULT_TIMEOUT_MS, true, why);
+    if (r < 0) return r;
+    r = a.exhausted ? -ENOMEM
+                    : sched_propose_one(s, ORLOP__ENTRY__WHAT_SANDBOX, &plan.change, NULL, NULL);
+    return r < 0 ? err_set(why, r, "cannot resume the sandbox") : 0;
+}
+
+static int check_phase(struct sched *s, const Orlop__Sandbox *m, struct err *why) {
+    if (m->phase == SANDBOX_RUNNING) return 0;
+    if (m->phase == SANDBOX_PAUSED && !m->moving) {
+        int r = m->settings->auto_resume ? resume_for_request(s, m, why)
+                                         : err_say(why, -ENOENT, "the sandbox is paused");
+        if (r < 0) return r;
+    }
+    return err_say(why, -EINPROGRESS, "the sandbox is starting or pausing");
+}
+
+void api__sandbox_open(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SandboxOpenRequest *q = (const void *) req;
+    Orlop__PortForwardRequest forward = ORLOP__PORT_FORWARD_REQUEST__INIT;
+    char asker[TENANT_NAME_MAX + 1];
+    const Orlop__Sandbox *m = NULL;
+    struct task *t = NULL;
+    struct err why = {0};
+    if (authenticate(&s->state, q, &m, &why) == 0 && check_phase(s, m, &why) == 0 &&
+        lifecycle_running_task(&s->state, m, &why))
+        t = sandbox_task(&s->state, m);
+    if (!t) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+    snprintf(asker, sizeof asker, "%s" SCOPE_TENANT_SUFFIX, m->tenant);
+    if (*m->tenant) bus_stream_count_for(stream, asker); /* so that a lock ends the stream */
+    forward.task = t->id;
+    forward.port = q->port;
+    forward_to_node(s, stream, t->node->name, ORLOP__METHOD__PORT_FORWARD, &forward.base);
+}

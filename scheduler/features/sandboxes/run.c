@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "run.h"
+
+#include <errno.h>
+#include <openssl/sha.h>
+#include <sys/random.h>
+
+#include "manifest.h"
+#include "scheduler/features/snapshots/api.h"
+#include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/features/snapshots/state/info.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/apply.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/rules_place.h"
+
+void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct arena *a,
+                       int64_t now_ms) {
+    *p = (struct sandbox_plan){
+        .state = s, .arena = a, .now_ms = now_ms, .change = ORLOP__SANDBOX_CHANGE__INIT};
+}
+
+Orlop__Sandbox *plan_edit_sandbox(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    p->sandbox = *m;
+    return p->change.sandbox = &p->sandbox;
+}
+
+Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p,
+                                           const Orlop__SandboxTemplate *t) {
+    p->template = *t;
+    return p->change.template_ = &p->template;
+}
+
+char *plan_text(struct sandbox_plan *p, const char *text) {
+    static char none[] = "";
+    char *copy = arena_strdup(p->arena, text);
+    if (copy) str_make_printable(copy, ""); /* truncated UTF-8 could not be stored */
+    return copy ? copy : none;
+}
+
+void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN + 1]) {
+    uint8_t seed[16 + sizeof request->number], hash[SHA256_DIGEST_LENGTH];
+    if (request && request->client.len == 16) {
+        memcpy(seed, request->client.data, 16);
+        memcpy(seed + 16, &request->number, sizeof request->number);
+    } else {
+        ensure(getrandom(seed, sizeof seed, 0) == sizeof seed); /* no short reads at this size */
+    }
+    SHA256(seed, sizeof seed, hash);
+    for (size_t i = 0; i < SANDBOX_ID_LEN / 2; i++) snprintf(ret + 2 * i, 3, "%02x", hash[i]);
+}
+
+/* --- placement --- */
+
+static int check_node(const struct node *n, const struct spec_service *def, struct err *why) {
+    if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
+        return err_say(why, -ENOSPC, "node %s is down, cordoned or draining", n->name);
+    int r = rule_allows(n, def, why);
+    return r < 0 ? r : rule_fits(n, def, why);
+}
+
+const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
+                                   const struct node *preferred, struct err *why) {
+    struct err refusal = {.text = "no node has registered yet"};
+    const struct node *best = NULL;
+    void *value;
+    if (preferred && check_node(preferred, def, &refusal) == 0) return preferred;
+    for (size_t i = 0; !best && map_next(&s->nodes, &i, NULL, &value);)
+        if (check_node(value, def, &refusal) == 0) best = value;
+    if (!best) (void) err_say(why, -ENOSPC, "no node can run the sandbox: %.200s", refusal.text);
+    return best;
+}
+
+static int choose_node_for(const struct state *s, const Orlop__App *app,
+                           const struct node *preferred, const struct node **ret, struct err *why) {
+    struct spec *spec = NULL;
+    int r = spec_copy(app, 1, &spec);
+    if (!r) r = spec_seal(spec);
+    if (r < 0)
+        (void) err_set(why, r, "cannot place the sandbox");
+    else if (!(*ret = run_choose_node(s, &spec->services[0], preferred, why)))
+        r = -ENOSPC;
+    spec_unref(spec);
+    return r;
+}
+
+/* --- starting --- */
+
+static int plan_network(struct sandbox_plan *p, struct err *why) {
+    static char name[] = SANDBOX_NETWORK;
+    Orlop__NetworkCreateRequest *r =
+        pb_list_new(p->arena, &orlop__network_create_request__descriptor);
+    if (!r || !(r->network = pb_list_new(p->arena, &orlop__network__descriptor)))
+        return err_set(why, -ENOMEM, "cannot start the sandbox");
+    r->tenant = p->sandbox.tenant;
+    r->network->name = r->network->key = name;
+    r->network->isolated = true;
+    p->change.sandbox = NULL;
+    p->change.network = r;
+    return apply_admits(p->state, ORLOP__ENTRY__WHAT_NETWORK_CREATE, &r->base, why);
+}
+
+static int add_fill(struct sandbox_plan *p, Orlop__Swap *w, const Orlop__SnapPart *part,
+                    const struct node *n, struct err *why) {
+    const Orlop__Service *def = p->sandbox.program->app->services[0];
+    const bool is_memory = snap_is_memory(part->place);
+    if (!snap_holder(p->state, part, NULL))
+        return is_memory ? 0
+                         : snap_refuse_unreachable(p->state, "the sandbox's saved disk",
+                                                   part->nodes, part->n_nodes, why);
+    Orlop__SwapFill *f = pb_list_new(p->arena, &orlop__swap_fill__descriptor);
+    if (!f) return err_set(why, -ENOMEM, "cannot start the sandbox");
+    f->place = part->place;
+    f->node = n->name;
+    f->tree = part->tree;
+    f->bytes = part->bytes;
+    f->from = part->nodes;
+    f->n_from = part->n_nodes;
+    if (!is_memory) f->limit_bytes = def->resources->root_bytes;
+    PB_LIST_ADD(p->arena, w, fills, f);
+    if (is_memory) p->sandbox.memory_lost = plan_text(p, "");
+    return 0;
+}
+
+static int plan_swap(struct sandbox_plan *p, Orlop__App *app, const Orlop__Snap *from,
+                     bool with_memory, struct err *why) {
+    char key[TENANT_FULL_MAX];
+    const struct node *n;
+    int r = choose_node_for(p->state, app, snap_holder_of_all(p->state, from), &n, why);
+    if (r < 0) return r;
+    Orlop__SwapBeginRequest *q = pb_list_new(p->arena, &orlop__swap_begin_request__descriptor);
+    Orlop__Swap *w = pb_list_new(p->arena, &orlop__swap__descriptor);
+    if (!q || !w) return err_set(why, -ENOMEM, "cannot start the sandbox");
+    q->swap = w;
+    q->manifest = app;
+    w->id = snapshots_new_swap_id();
+    w->kind = ORLOP__SWAP__KIND__CLONE;
+    w->app = plan_text(p, sandbox_app_key(&p->sandbox, key));
+    w->snapshot = from->name;
+    PB_LIST_ADD(p->arena, w, services, app->services[0]->name);
+    p->sandbox.memory_lost = plan_text(p, with_memory ? "its memory was not saved, or is on no "
+                                                        "node that is up"
+                                                      : "a boot was requested");
+    for (size_t i = 0; !r && i < from->n_parts; i++)
+        if (with_memory || !snap_is_memory(from->parts[i]->place))
+            r = add_fill(p, w, from->parts[i], n, why);
+    p->change.swap = q;
+    return r < 0 ? r : apply__may_swap(p->state, q, why);
+}
+
+static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, const char *snapshot,
+                           bool with_memory, struct err *why) {
+    const struct node *n;
+    Orlop__AppApplyRequest *q = pb_list_new(p->arena, &orlop__app_apply_request__descriptor);
+    if (!q || !app) return err_set(why, -ENOMEM, "cannot start the sandbox");
+    q->app = app;
+    q->tenant = app->tenant;
+    int r = apply_admits_app(p->state, q, why);
+    if (r < 0) return r;
+    if (!*snapshot) {
+        p->change.deploy = q;
+        return choose_node_for(p->state, app, NULL, &n, why);
+    }
+    const Orlop__Snap *from = sandbox_snapshot(p->state, app->tenant, snapshot);
+    return from ? plan_swap(p, app, from, with_memory, why)
+                : err_say(why, -ENODATA, "the sandbox's saved disk is lost");
+}
+
+/* Sandboxes can look up each other's container names, so the app's name does not contain the ID, which opens ports. */
+int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memory,
+                   struct err *why) {
+    Orlop__Sandbox *m = &p->sandbox;
+    char suffix[SANDBOX_ID_LEN + 1], name[32];
+    const struct network *network = state_network_named(p->state, m->tenant, SANDBOX_NETWORK);
+    if (!network) return plan_network(p, why);
+    if (!net_definition(network) || !net_definition(network)->isolated)
+        return err_say(why, -EEXIST,
+                       "sandboxes need the name of network " SANDBOX_NETWORK
+                       "; remove that network");
+    run_make_id(NULL, suffix);
+    snprintf(name, sizeof name, "sandbox-%.12s", suffix);
+    m->app = plan_text(p, name);
+    m->phase = SANDBOX_STARTING;
+    m->started_unix_ms = p->now_ms;
+    m->deadline_unix_ms = p->now_ms + SANDBOX_START_MS;
+    m->error = m->memory_lost = plan_text(p, "");
+    return plan_deployment(p, manifest_of_run(p->arena, p->state, m), snapshot, with_memory, why);
+}
+
+int run_plan_resume(struct sandbox_plan *p, const Orlop__Sandbox *m, uint64_t timeout_ms,
+                    bool with_memory, struct err *why) {
+    plan_edit_sandbox(p, m)->timeout_ms = timeout_ms;
+    return run_plan_start(p, m->snapshot, with_memory, why);
+}
+
+void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_memory) {
+    char name[SANDBOX_SNAPSHOT_NAME_MAX];
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    next->phase = SANDBOX_PAUSING;
+    next->without_memory = !with_memory;
+    next->snapshot = plan_text(p, sandbox_snapshot_name(p->state, m->id, name));
+    next->error = plan_text(p, "");
+}

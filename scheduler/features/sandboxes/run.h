@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Plans changes of sandboxes. They are allocated in A, and borrow from the state. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SANDBOXES_RUN_H
+#define ORLOP_SCHEDULER_FEATURES_SANDBOXES_RUN_H
+
+#include "state/table.h"
+
+enum {
+    SANDBOX_DEFAULT_TIMEOUT_MS = 300000,
+    SANDBOX_START_MS = 600000, /* includes the transfer of the image or the snapshot */
+};
+
+struct sandbox_plan {
+    const struct state *state;
+    struct arena *arena;
+    int64_t now_ms;
+    Orlop__SandboxChange change;
+    Orlop__Sandbox sandbox; /* what CHANGE points to */
+    Orlop__SandboxTemplate template;
+};
+
+void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct arena *a,
+                       int64_t now_ms);
+/* These make the change replace a row with a shallow copy, which the caller edits. */
+Orlop__Sandbox *plan_edit_sandbox(struct sandbox_plan *p, const Orlop__Sandbox *m);
+Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p, const Orlop__SandboxTemplate *t);
+/* A copy of TEXT, or "" if the arena is exhausted. */
+char *plan_text(struct sandbox_plan *p, const char *text);
+
+/* Starts a run of the edited sandbox, from the named SNAPSHOT or, if that is "", from its image. If its tenant has no
+ * network yet, the change creates that instead, and the caller plans again afterwards. */
+must_use int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memory,
+                            struct err *why);
+/* The same for the paused sandbox M. */
+must_use int run_plan_resume(struct sandbox_plan *p, const Orlop__Sandbox *m, uint64_t timeout_ms,
+                             bool with_memory, struct err *why);
+void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_memory);
+
+/* An active node with room for DEF, if possible PREFERRED (may be NULL). NULL with -ENOSPC in WHY. */
+const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
+                                   const struct node *preferred, struct err *why);
+
+/* Writes SANDBOX_ID_LEN random hexadecimal digits, or those that REQUEST (may be NULL) determines. */
+void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN + 1]);
+
+#endif

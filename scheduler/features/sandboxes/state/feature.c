@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Applies SandboxChange, and stores the tables. The new row decides what becomes of the objects that the old one owned. */
+#include "guard.h"
+#include "proto/model/state_version.h"
+#include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/state/apply/apply_internal.h"
+#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/rows.h"
+#include "scheduler/state/state_feature.h"
+#include "scheduler/state/swap_locks.h"
+
+enum { ROW_BUDGET_BYTES = 1 << 20, ANSWER_BYTES = 4096 };
+
+/* For an action that may be rejected because it is not needed. */
+static int only_fatal(int result) {
+    return result == -ENOMEM ? result : 0;
+}
+
+/* --- owned objects --- */
+
+static int remove_snapshot(struct state *s, char *tenant, char *name) {
+    Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    r.tenant = tenant;
+    r.name = name;
+    return sandbox_snapshot(s, tenant, name) ? only_fatal(apply__snap_remove(s, &r, NULL)) : 0;
+}
+
+static int remove_unused_network(struct state *s, char *tenant) {
+    static char name[] = SANDBOX_NETWORK;
+    Orlop__NetworkRemoveRequest r = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
+    const struct network *n = state_network_named(s, tenant, name);
+    if (!n || !net_definition(n) || !net_definition(n)->isolated ||
+        sandbox_any_of(&s->sandboxes, tenant) || sandbox_any_of(&s->sandbox_templates, tenant))
+        return 0;
+    r.tenant = tenant;
+    r.name = name;
+    return only_fatal(apply__network_remove(s, &r, NULL));
+}
+
+static int begin_run(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
+    struct buf answer;
+    if (c->swap) return apply__swap_begin(s, c->swap, why);
+    if (!c->deploy) return 0;
+    buf_init(&answer, ANSWER_BYTES);
+    int r = apply__app_apply(s, c->deploy, &answer, why);
+    buf_fini(&answer);
+    return r;
+}
+
+/* There are no previous files to return to, and an unfinished swap would count against the tenant. */
+static int accept_swap(struct state *s, const Orlop__Sandbox *m) {
+    char key[TENANT_FULL_MAX];
+    Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    Orlop__Swap swap = ORLOP__SWAP__INIT;
+    if (!sandbox_swap(s, m)) return 0;
+    (void) sandbox_app_key(m, key);
+    swap.app = key;
+    r.swap = &swap;
+    r.accept = true;
+    return only_fatal(apply__swap_begin(s, &r, NULL));
+}
+
+/* A swap may forbid it for a moment. The leader then repeats the change. */
+static int end_run(struct state *s, const Orlop__Sandbox *m) {
+    char key[TENANT_FULL_MAX];
+    Orlop__AppRemoveRequest removal = ORLOP__APP_REMOVE_REQUEST__INIT;
+    Orlop__AppLifeRequest kill = ORLOP__APP_LIFE_REQUEST__INIT;
+    struct app *a = sandbox_app(s, m);
+    struct buf answer;
+    if (swaps_check_removal(s, sandbox_app_key(m, key), NULL) < 0) return 0;
+    removal.app = kill.app = key;
+    removal.volumes = true;
+    kill.verb = ORLOP__LIFE_VERB__LIFE_KILL;
+    int r = a ? apply__remove_app(s, a, &removal) : 0;
+    if (!r) r = apply__swap_without_app(s, key, true);
+    buf_init(&answer, ANSWER_BYTES);
+    if (!r) r = only_fatal(apply__app_life(s, &kill, &answer, NULL));
+    buf_fini(&answer);
+    return r;
+}
+
+static int follow_phase(struct state *s, const Orlop__Sandbox *m) {
+    struct task *t = sandbox_task(s, m);
+    if (t) state__touch_task(s, t); /* for its SandboxOrders */
+    if (m->phase == SANDBOX_RUNNING) return accept_swap(s, m);
+    return m->phase == SANDBOX_PAUSED || m->phase == SANDBOX_REMOVING ? end_run(s, m) : 0;
+}
+
+/* --- rows --- */
+
+static int check_mod(const struct state *s, const struct map *table, const char *tenant,
+                     uint64_t has, uint64_t expected, struct err *why) {
+    if (has != expected) return err_say(why, -ESTALE, "the sandbox or template has changed");
+    if (*tenant && !state_tenant(s, tenant))
+        return err_say(why, -ENOENT, "there is no tenant %.64s", tenant);
+    return has ? 0 : sandbox_check_count(s, table, tenant, why);
+}
+
+/* TAKES ROW; NULL deletes ID. The previous row is the caller's. */
+static int replace_row(struct map *table, const char *id, void *row) {
+    if (!row) map_del(table, id);
+    if (!row || map_set(table, id, row) == 0) return 0;
+    row_free(row);
+    return -ENOMEM;
+}
+
+static int change_sandbox(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
+    const Orlop__Sandbox *m = c->sandbox;
+    Orlop__Sandbox *old = map_get(&s->sandboxes, m->id);
+    void *row = NULL;
+    int r = check_mod(s, &s->sandboxes, m->tenant, old ? old->mod : 0, m->mod, why);
+    if (!r && !c->remove) r = row_new(&m->base, ROW_BUDGET_BYTES, "a sandbox", &row, why);
+    if (!r) r = begin_run(s, c, why);
+    if (r < 0) {
+        row_free(row);
+        return r;
+    }
+    if (row) ((Orlop__Sandbox *) row)->mod = s->applied_idx;
+    if (replace_row(&s->sandboxes, m->id, row) < 0) return -ENOMEM;
+    r = c->remove ? remove_unused_network(s, m->tenant) : follow_phase(s, m);
+    if (!r && old && (c->remove || !str_eq(old->snapshot, m->snapshot)))
+        r = remove_snapshot(s, old->tenant, old->snapshot);
+    row_free(old);
+    return r;
+}
+
+static int remove_template(struct state *s, const char *id) {
+    Orlop__SandboxTemplate *t = map_get(&s->sandbox_templates, id);
+    if (!t) return 0;
+    map_del(&s->sandbox_templates, t->id);
+    int r = remove_snapshot(s, t->tenant, t->snapshot);
+    row_free(t);
+    return r;
+}
+
+static int change_template(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
+    const Orlop__SandboxTemplate *t = c->template_;
+    Orlop__SandboxTemplate *old = map_get(&s->sandbox_templates, t->id);
+    void *row = NULL;
+    int r = check_mod(s, &s->sandbox_templates, t->tenant, old ? old->mod : 0, t->mod, why);
+    if (r < 0) return r;
+    if (c->remove)
+        return remove_template(s, t->id) < 0 ? -ENOMEM : remove_unused_network(s, t->tenant);
+    r = row_new(&t->base, ROW_BUDGET_BYTES, "a sandbox template", &row, why);
+    if (r < 0) return r;
+    ((Orlop__SandboxTemplate *) row)->mod = s->applied_idx;
+    const Orlop__SandboxTemplate *namesake =
+        t->capturing ? NULL : sandbox_template_lookup(s, t->tenant, t->name, NULL);
+    if (replace_row(&s->sandbox_templates, t->id, row) < 0) return -ENOMEM;
+    if (namesake && namesake != old) r = remove_template(s, namesake->id);
+    row_free(old);
+    return r;
+}
+
+static int apply_change(struct state *s, const Orlop__Entry *e, struct buf *response,
+                        struct err *why) {
+    (void) response;
+    if (e->what_case != ORLOP__ENTRY__WHAT_SANDBOX) return ENTRY_NOT_HANDLED;
+    const Orlop__SandboxChange *c = e->sandbox;
+    if (s->rules < RULES_SANDBOXES)
+        return err_say(why, -ENOTSUP, "not every scheduler supports sandboxes yet");
+    if (c->network) return apply__network_create(s, c->network, why);
+    if (c->sandbox) return change_sandbox(s, c, why);
+    return c->template_ ? change_template(s, c, why) : err_say(why, -EINVAL, "the change is empty");
+}
+
+/* --- Raft snapshots --- */
+
+static int save_sandboxes(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    if (!map_len(&s->sandboxes) && !map_len(&s->sandbox_templates)) return 0;
+    Orlop__SandboxState *m = out->sandboxes = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__sandbox_state__init(m);
+    m->sandboxes = rows_list(a, &s->sandboxes, &m->n_sandboxes);
+    m->templates = rows_list(a, &s->sandbox_templates, &m->n_templates);
+    return m->sandboxes && m->templates ? 0 : -ENOMEM;
+}
+
+static int load_row(struct map *table, const char *id, const Orlop__SandboxProgram *program,
+                    const ProtobufCMessage *m, struct err *why) {
+    void *row;
+    if (map_get(table, id) || !program || !program->app || program->app->n_services != 1 ||
+        !program->app->services[0]->resources)
+        return -EINVAL;
+    int r = row_new(m, ROW_BUDGET_BYTES, "a sandbox", &row, why);
+    return r < 0 ? r : replace_row(table, id, row);
+}
+
+static int load_sandboxes(struct state *s, const Orlop__Snapshot *snapshot, struct err *why) {
+    const Orlop__SandboxState *all = snapshot->sandboxes;
+    int r = 0;
+    for (size_t i = 0; !r && all && i < all->n_sandboxes; i++) {
+        const Orlop__Sandbox *m = all->sandboxes[i];
+        r = m->settings ? load_row(&s->sandboxes, m->id, m->program, &m->base, why) : -EINVAL;
+    }
+    for (size_t i = 0; !r && all && i < all->n_templates; i++) {
+        const Orlop__SandboxTemplate *t = all->templates[i];
+        r = load_row(&s->sandbox_templates, t->id, t->program, &t->base, why);
+    }
+    return state_load_result(r, "a sandbox or its template", why);
+}
+
+static void free_sandboxes(struct state *s) {
+    rows_fini(&s->sandboxes, row_free);
+    rows_fini(&s->sandbox_templates, row_free);
+}
+
+/* --- hooks --- */
+
+/* A clock that was ahead would otherwise extend every deadline by its error. */
+static int clamp_deadlines(struct state *s) {
+    Orlop__Sandbox *m;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+        if (m->started_unix_ms <= s->now_ms) continue;
+        m->deadline_unix_ms -= m->started_unix_ms - s->now_ms;
+        m->started_unix_ms = s->now_ms;
+    }
+    return 0;
+}
+
+static int check_disk_exists(const struct task *t, struct err *why) {
+    char what[LOCALITY_TEXT_MAX];
+    const Orlop__Sandbox *m = sandbox_of_service(t->service);
+    if (!m || m->phase == SANDBOX_STARTING ||
+        data_home(t->service->app->state, t->service, t->spec, t->def, t->slot, what))
+        return 0;
+    return err_say(why, -ENODATA, "the disk of sandbox %s is lost", m->id);
+}
+
+static int list_templates(const struct state *s, int (*add)(const Orlop__App *app, struct map *ret),
+                          struct map *ret) {
+    const Orlop__SandboxTemplate *t;
+    int r = 0;
+    for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));)
+        r = add(t->program->app, ret);
+    return r;
+}
+
+static int check_tenant_has_no_sandboxes(const struct state *s, const char *tenant,
+                                         struct err *why) {
+    const char *id = sandbox_any_of(&s->sandboxes, tenant);
+    if (id) return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", id);
+    id = sandbox_any_of(&s->sandbox_templates, tenant);
+    return id ? state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm", id)
+              : 0;
+}
+
+const struct state_feature sandboxes_state = {
+    .apply = apply_change,
+    .guard = sandbox_guard,
+    .save = save_sandboxes,
+    .load = load_sandboxes,
+    .fini = free_sandboxes,
+    .clamp_times = clamp_deadlines,
+    .check_task_data = check_disk_exists,
+    .list_saved_apps = list_templates,
+    .check_tenant_removal = check_tenant_has_no_sandboxes,
+};

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "account.h"
+
+#include "scheduler/features/tenants/state/quota_math.h"
+
+const char *usage_account_key(const char *tenant, int64_t created_ms,
+                              char buf[static USAGE_KEY_MAX]) {
+    snprintf(buf, USAGE_KEY_MAX, "%.*s %020jd", TENANT_NAME_MAX, tenant, (intmax_t) created_ms);
+    return buf;
+}
+
+bool usage_reservations_equal(const Orlop__UsageReservation *a, const Orlop__UsageReservation *b) {
+    static const Orlop__UsageReservation none = ORLOP__USAGE_RESERVATION__INIT;
+    if (!a) a = &none;
+    if (!b) b = &none;
+    return a->cpu_millis == b->cpu_millis && a->memory_mib == b->memory_mib &&
+           a->disk_mib == b->disk_mib;
+}
+
+/* M has room for USAGE_DAYS_KEPT days, and none after DAY. */
+static Orlop__UsageDay *last_day(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t day) {
+    if (m->n_days && m->days[m->n_days - 1]->day == day) return m->days[m->n_days - 1];
+    Orlop__UsageDay *d = m->days[m->n_days] = &storage[m->n_days];
+    m->n_days++;
+    orlop__usage_day__init(d);
+    d->day = day;
+    return d;
+}
+
+static void add_reservation(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t from_ms,
+                            int64_t to_ms) {
+    while (from_ms < to_ms) {
+        const int64_t day = from_ms / USAGE_DAY_MS, midnight_ms = (day + 1) * USAGE_DAY_MS;
+        const int64_t ms = (to_ms < midnight_ms ? to_ms : midnight_ms) - from_ms;
+        Orlop__UsageDay *d = last_day(m, storage, day);
+        quota_add(&d->reserved_cpu_usec, m->reserved->cpu_millis, (uint64_t) ms);
+        quota_add(&d->memory_mib_ms, m->reserved->memory_mib, (uint64_t) ms);
+        quota_add(&d->disk_mib_ms, m->reserved->disk_mib, (uint64_t) ms);
+        from_ms += ms;
+    }
+}
+
+Orlop__UsageAccount *usage_account_advance(struct arena *a, const Orlop__UsageAccount *m,
+                                           int64_t now_ms, const Orlop__UsageAmount *used) {
+    const int64_t today = now_ms / USAGE_DAY_MS, first = today - USAGE_DAYS_KEPT + 1;
+    Orlop__UsageAccount *next = arena_alloc(a, sizeof *next);
+    Orlop__UsageDay *storage = arena_alloc(a, USAGE_DAYS_KEPT * sizeof *storage);
+    Orlop__UsageDay **days = arena_alloc(a, USAGE_DAYS_KEPT * sizeof *days);
+    int64_t from_day = first; /* days must ascend, also if the clock has gone back */
+    if (!next || !storage || !days) return NULL;
+    *next = *m;
+    next->days = days;
+    next->n_days = 0;
+    next->counted_unix_ms = now_ms;
+    for (size_t i = 0; i < m->n_days; i++) {
+        if (m->days[i]->day < from_day || m->days[i]->day > today) continue;
+        from_day = m->days[i]->day;
+        *last_day(next, storage, from_day) = *m->days[i];
+    }
+    const int64_t earliest_ms = from_day * USAGE_DAY_MS;
+    if (!usage_reservations_equal(m->reserved, NULL))
+        add_reservation(next, storage,
+                        m->counted_unix_ms > earliest_ms ? m->counted_unix_ms : earliest_ms,
+                        now_ms);
+    if (!used) return next;
+    Orlop__UsageDay *d = last_day(next, storage, today);
+    quota_add(&d->cpu_usec, used->cpu_usec, 1);
+    quota_add(&d->sent_bytes, used->sent_bytes, 1);
+    return next;
+}
